@@ -125,7 +125,7 @@ TEST_CASE("--join at start makes the node a member") {
   TestNode first({.name = "first"});
   first.put("key", "value");
   TestNode second({.name = "second", .arguments = {"--join", first.peer()}});
-  CHECK(eventually([&] { return first.peers().size() == 2 && second.peers().size() == 2; }));
+  CHECK(eventually([&] { return first.peers().size() == 2 && second.is_ready(); }));
   CHECK(second.get("key") == "value");
 }
 
@@ -133,7 +133,7 @@ TEST_CASE("--join waits for a host that comes up later") {
   const std::uint16_t port = free_port();
   TestNode early({.name = "early", .arguments = {"--join", fmt::format("127.0.0.1:{}", port)}});
   TestNode late({.name = "late", .port = port});
-  CHECK(eventually([&] { return late.peers().size() == 2; }));
+  CHECK(eventually([&] { return late.peers().size() == 2 && early.is_ready(); }));
   late.put("key", "value");
   CHECK(early.get("key") == "value");
 }
