@@ -196,8 +196,9 @@ enum class JoinGoal : std::uint8_t {
 /// The time of a cluster, by which its entries expire. The members' times differ only by the delay of messages,
 /// whatever their wall clocks show.
 struct ClusterTime {
-  std::uint64_t now_ms = 0;          ///< milliseconds since 1970, about as the founder's wall clock showed them
-  std::uint64_t lease_since_ms = 0;  ///< since this time the node has held its lease without a gap
+  std::uint64_t now_ms = 0;  ///< milliseconds since 1970, about as the founder's wall clock showed them
+  Instant at{};              ///< the same moment by the node's steady clock, which no leader corrects
+  Instant lease_since{};     ///< since this moment the node has held its lease without a gap
 };
 
 class Membership {
@@ -220,7 +221,7 @@ class Membership {
   /// Returns the time of the node's cluster at the moment `now`. The default is for clusters whose partitions never
   /// move: each node then has a time of its own.
   virtual ClusterTime cluster_time(Instant now) const {
-    return {.now_ms = static_cast<std::uint64_t>(now.since_start / std::chrono::milliseconds(1)) + 1};
+    return {.now_ms = static_cast<std::uint64_t>(now.since_start / std::chrono::milliseconds(1)) + 1, .at = now};
   }
   /// Called when the result of `MembershipCallbacks::report()` has changed. Sends the newest report to the leader
   /// within `time`.

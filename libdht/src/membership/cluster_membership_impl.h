@@ -71,10 +71,9 @@ class ClusterMembership final : public Membership {
   }
   bool may_serve(Instant now) const override { return heartbeats_.may_serve(now); }
   ClusterTime cluster_time(Instant now) const override {
-    const auto in_ms = [this](Instant at) {
-      return static_cast<std::uint64_t>(member_.clock().at(at) / std::chrono::milliseconds(1));
-    };
-    return {.now_ms = in_ms(now), .lease_since_ms = in_ms(heartbeats_.lease_since())};
+    return {.now_ms = static_cast<std::uint64_t>(member_.clock().at(now) / std::chrono::milliseconds(1)),
+            .at = now,
+            .lease_since = heartbeats_.lease_since()};
   }
 
   void report_within(Duration time) override {

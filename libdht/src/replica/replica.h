@@ -21,9 +21,8 @@
 //   - A backup whose primary is down is *sealed*: it takes no more changes from that primary. So the position that it
 //     reports stays true.
 //   - Only the primary ends an entry that has expired, by an erase that is numbered and replicated like any other
-//   change.
-//     An operation that meets such an entry first makes this erase. So nobody is told that the entry is gone before
-//     every copy has the erase, and no copy shows the entry again.
+//     change. An operation that meets such an entry first makes this erase. So nobody is told that the entry is gone
+//     before every copy has the erase, and no copy shows the entry again.
 //
 // If storage calls complete later, operations on the same key run in order of arrival, one at a time. Operations on
 // other keys go on. Work on many keys (a scan, a chunk for a learner, a merge batch) has the partition to itself: it
@@ -43,6 +42,7 @@
 // storage call completes later, its result comes through `ReplicaRunner`.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -87,7 +87,7 @@ struct ReplicaOptions {
   /// The size of the changes that the replica keeps for followers that return after an absence. Durable storage only.
   std::size_t history_bytes = 16 * 1024;
   /// After a takeover, and after a time without a lease, entries do not expire for this time: see `begin_grace`.
-  std::uint64_t grace_ms = 2000;
+  Duration grace = std::chrono::seconds(2);
 };
 
 /// The time of a client's operation. A write gets its version from `wall_ms`.
@@ -206,10 +206,11 @@ class Replica {
 
   // Expiry.
 
-  /// Entries that exist now do not expire for `ReplicaOptions::grace_ms`, because their clients could not renew them
+  /// Entries that exist now do not expire for `ReplicaOptions::grace`, because their clients could not renew them
   /// while nobody served. Newer entries expire on time. Call this when the replica begins to serve. The replica itself
-  /// calls it after a time without a lease.
-  void begin_grace(std::uint64_t since_ms) noexcept;
+  /// calls it after a time without a lease. The grace runs on the steady clock, because the leader may correct this
+  /// node's cluster time just after a restart.
+  void begin_grace(Instant since) noexcept;
   /// Ends up to `most` entries that have expired, and reads that have waited long enough. Call it regularly. Returns
   /// true if more entries may have expired.
   bool end_expired(const OperationTime& time, std::size_t most, ReplicaActions& effects);
@@ -217,7 +218,7 @@ class Replica {
   /// Fails all reads that wait for a change with Errc::not_applied, so that the present primary is asked again.
   void send_readers_back(ReplicaActions& effects);
   /// Before this cluster time `end_expired` has nothing to do.
-  std::uint64_t next_expiry_ms(std::uint64_t now_ms) const noexcept;
+  std::uint64_t next_expiry_ms(const ClusterTime& time) const noexcept;
 
   // Eviction.
 
@@ -308,8 +309,9 @@ class Replica {
   /// True if the entry has expired and may be ended now.
   bool may_end(const StoredEntry& entry, const ClusterTime& time) noexcept;
   void note_lease(const ClusterTime& time) noexcept {
-    if (time.lease_since_ms > grace_since_ms_) begin_grace(time.lease_since_ms);
+    if (time.lease_since > grace_since_) begin_grace(time.lease_since);
   }
+  Duration grace_left(Instant now) const noexcept { return grace_since_ + options_.grace - now; }
   void note_written(std::string_view key, Version version_before, ReplicaActions& effects) const {
     if (notes_written_keys_) effects.written_keys.push_back({std::string(key), version_before});
   }
@@ -442,9 +444,8 @@ class Replica {
   WaitingReads waiting_reads_;
   ScanCursor next_to_evict_ = 0;  ///< where `evict` goes on
   bool notes_written_keys_ = false;
-  std::uint64_t now_ms_ = 0;          ///< the cluster time of the last client's write
-  std::uint64_t grace_since_ms_ = 0;  ///< when the last grace began
-  std::uint64_t grace_until_ms_ = 0;
+  std::uint64_t now_ms_ = 0;                    ///< the cluster time of the last client's write
+  Instant grace_since_{};                       ///< when the last grace began
   Version grace_up_to_ = 0;                     ///< entries up to this version are older than the grace
   std::optional<PartitionRecord> to_activate_;  ///< the takeover that begins when all received pieces are applied
 

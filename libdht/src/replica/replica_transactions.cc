@@ -121,22 +121,22 @@ std::optional<TransactionOutcome> Replica::answer_unchanged(const TransactionJob
 
 // Expiry.
 
-void Replica::begin_grace(std::uint64_t since_ms) noexcept {
-  grace_since_ms_ = since_ms;
-  grace_until_ms_ = since_ms + options_.grace_ms;
+void Replica::begin_grace(Instant since) noexcept {
+  grace_since_ = since;
   grace_up_to_ = clock_.last();
 }
 
 bool Replica::may_end(const StoredEntry& entry, const ClusterTime& time) noexcept {
   if (entry.expires_at_ms == 0 || entry.expires_at_ms > time.now_ms) return false;
   note_lease(time);
-  return entry.version > grace_up_to_ || time.now_ms >= grace_until_ms_;
+  return entry.version > grace_up_to_ || grace_left(time.at) <= Duration{0};
 }
 
-std::uint64_t Replica::next_expiry_ms(std::uint64_t now_ms) const noexcept {
+std::uint64_t Replica::next_expiry_ms(const ClusterTime& time) const noexcept {
   if (!is_serving()) return PartitionStorage::kNeverExpires;
   const std::uint64_t next_ms = storage_.next_expiry_ms();
-  return now_ms < grace_until_ms_ ? std::max(next_ms, grace_until_ms_) : next_ms;
+  const auto grace_ms = std::chrono::ceil<std::chrono::milliseconds>(grace_left(time.at)).count();
+  return grace_ms > 0 ? std::max(next_ms, time.now_ms + static_cast<std::uint64_t>(grace_ms)) : next_ms;
 }
 
 bool Replica::end_expired(const OperationTime& time, std::size_t most, ReplicaActions& effects) {
@@ -151,8 +151,8 @@ bool Replica::end_expired(const OperationTime& time, std::size_t most, ReplicaAc
   if (!is_serving() || !turns_.is_idle()) return false;
   note_lease(time.cluster);
   // During the grace most expired entries must stay. Only end the entries that reads wait for, if that is allowed.
-  if (now_ms < grace_until_ms_) {
-    end_keys(waiting_reads_.keys(most), time, effects);
+  if (grace_left(time.cluster.at) > Duration{0}) {
+    end_keys(waiting_reads_.keys(SIZE_MAX), time, effects);
     return false;
   }
   if (storage_.next_expiry_ms() > now_ms) return false;

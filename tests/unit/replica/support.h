@@ -194,6 +194,7 @@ class Host final : public ReplicaRunner {
   int openings = 0;  ///< how often it began to serve
   std::uint64_t wall_ms = 1000;
   std::uint64_t now_ms = 10'000;     ///< the cluster's time
+  std::uint64_t correction_ms = 0;   ///< how far a leader has set the cluster's time ahead of `now_ms`
   std::uint64_t lease_since_ms = 0;  ///< since when the host has a lease
 
   Replica& replica() { return replica_; }
@@ -247,7 +248,10 @@ class Host final : public ReplicaRunner {
     in_step([&](ReplicaActions& effects) { replica_.stop(epoch, effects); });
   }
 
-  OperationTime time() const { return {wall_ms, {now_ms, lease_since_ms}}; }
+  OperationTime time() const {
+    return {wall_ms,
+            {now_ms + correction_ms, {std::chrono::milliseconds(now_ms)}, {std::chrono::milliseconds(lease_since_ms)}}};
+  }
 
   /// Reads `key`. With `changed_from` the read waits for a change, for a second of the cluster's time.
   ReadAnswer get(std::string_view key, std::optional<Version> changed_from = {}) {
@@ -384,7 +388,7 @@ class Host final : public ReplicaRunner {
     in_step_ = true;
     ReplicaActions effects;
     body(effects);
-    if (effects.opened) replica_.begin_grace(now_ms);
+    if (effects.opened) replica_.begin_grace(time().cluster.at);
     in_step_ = false;
     carry_out(effects);
   }

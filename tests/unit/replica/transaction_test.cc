@@ -150,7 +150,7 @@ TEST_CASE("after a takeover, old entries get time to be renewed, and new entries
   host.serve(1);
   host.now_ms += 10'000;
   host.put_for("old", "1", 1s);
-  SUBCASE("a takeover") { host.replica().begin_grace(host.now_ms); }
+  SUBCASE("a takeover") { host.replica().begin_grace(host.time().cluster.at); }
   SUBCASE("a time without a lease") { host.lease_since_ms = host.now_ms; }
   host.put_for("new", "1", 1s);
   host.now_ms += 1500;
@@ -158,6 +158,22 @@ TEST_CASE("after a takeover, old entries get time to be renewed, and new entries
   CHECK_FALSE(host.get("new")->outcome.entry);
   host.now_ms += 500;
   CHECK_FALSE(host.get("old")->outcome.entry);
+}
+
+TEST_CASE("a correction of the cluster's time neither shortens nor prolongs the grace") {
+  for (const bool is_set_back : {false, true}) {
+    CAPTURE(is_set_back);
+    Host host;
+    host.serve(1);
+    host.put_for("old", "1", 1s);
+    host.correction_ms = is_set_back ? 60'000 : 0;
+    host.replica().begin_grace(host.time().cluster.at);
+    host.correction_ms = is_set_back ? 0 : 60'000;
+    host.now_ms += 1999;
+    CHECK(host.get("old")->outcome.entry);
+    host.now_ms += 1;
+    CHECK_FALSE(host.get("old")->outcome.entry);
+  }
 }
 
 TEST_CASE("end_expired() ends what has expired, in parts, although nobody reads it") {
@@ -175,7 +191,7 @@ TEST_CASE("end_expired() ends what has expired, in parts, although nobody reads 
   CHECK(host.entries().size() == 6);
   CHECK_FALSE(host.end_expired(6));
   CHECK(host.entries().size() == 2);
-  CHECK(host.replica().next_expiry_ms(host.now_ms) == host.now_ms + 8000);
+  CHECK(host.replica().next_expiry_ms(host.time().cluster) == host.now_ms + 8000);
 }
 
 TEST_CASE("evict() erases what nobody has read since the last check, at the backup, too") {

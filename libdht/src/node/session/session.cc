@@ -72,7 +72,7 @@ std::unique_ptr<replica::Replica> ClusterSession::make_replica(PartitionId parti
                                                                std::unique_ptr<PartitionStorage> storage) {
   replica::ReplicaOptions options;
   options.history_bytes = kHistoryBytes / partitions_;
-  options.grace_ms = 2 * std::uint64_t{map()->settings.lease_ms};
+  options.grace = 2 * std::chrono::milliseconds(map()->settings.lease_ms);
   auto replica = std::make_unique<replica::Replica>(partition, std::move(storage), *this, options);
   replica->note_written_keys(noting_);
   return replica;
@@ -96,9 +96,7 @@ void ClusterSession::note_out_of_reach(NodeId node) {
 }
 
 void ClusterSession::conclude_step(PartitionSlot& slot, replica::ReplicaActions& effects) {
-  if (effects.opened) {
-    slot.replica->begin_grace(parts_.membership->cluster_time(parts_.scheduler->now()).now_ms);
-  }
+  if (effects.opened) slot.replica->begin_grace(parts_.scheduler->now());
   if (effects.opened || effects.is_due_earlier) {
     next_expiry_ms_ = 0;
     if (slot.replica->has_waiting_reads() && !has_waiting_reads_.exchange(true)) (*parts_.run_housekeeping)();

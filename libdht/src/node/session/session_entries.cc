@@ -103,11 +103,11 @@ bool ClusterSession::end_expired_in(PartitionSlot& slot, Instant now, std::uint6
     if (!serves(slot, now)) return false;
     const replica::OperationTime time = operation_time(now);
     const std::uint64_t now_ms = time.cluster.now_ms;
-    if (slot.replica->has_waiting_reads() || slot.replica->next_expiry_ms(now_ms) <= now_ms) {
+    if (slot.replica->has_waiting_reads() || slot.replica->next_expiry_ms(time.cluster) <= now_ms) {
       has_more = slot.replica->end_expired(time, kMostEndedTogether, effects);
       conclude_step(slot, effects);
     }
-    next_ms = std::min(next_ms, slot.replica->next_expiry_ms(now_ms));
+    next_ms = std::min(next_ms, slot.replica->next_expiry_ms(time.cluster));
     if (slot.replica->has_waiting_reads()) {
       has_waiting_reads_ = true;
       next_ms = std::min(next_ms, now_ms + kReadsLookedAfterMs);
