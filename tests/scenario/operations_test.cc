@@ -205,3 +205,37 @@ TEST_CASE("bad transactions are refused as a whole") {
   CHECK(fails({TransactionStep::add("large", 1)}) == Errc::out_of_range);
   CHECK(listed(table).size() == 2);
 }
+
+TEST_CASE("a small transaction that would read, return or change too many bytes is refused as a whole") {
+  Cluster cluster({.nodes = 1, .node = {.partitions = 1}});
+  dht::Table& table = cluster.table(0);
+  const std::string large(dht::kDefaultMaxValueBytes, 'x');
+  std::vector<std::string> keys;
+  for (int i = 0; i < 66; ++i)
+    table.put(keys.emplace_back("{a}" + std::to_string(i)), large);
+  std::vector reads{TransactionStep::put("{a}new", "1")};
+  std::vector returns = reads;
+  std::vector changes = reads;
+  for (const std::string& key : keys) {
+    reads.push_back({.key = key, .condition = Precondition::equals("other"), .skips = true});
+    returns.push_back(TransactionStep::read(keys.front()));
+    changes.push_back(changes.size() % 2 == 0 ? TransactionStep::expire(key, 1h) : TransactionStep::put(key, large));
+  }
+  for (const auto& steps : {reads, returns, changes}) {
+    std::error_code error;
+    table.transact(steps, {}, error);
+    CHECK(error == Errc::too_large);
+    CHECK_FALSE(table.get("{a}new"));
+  }
+}
+
+TEST_CASE("a read may wait for the longest time that a duration can hold") {
+  Cluster cluster({.nodes = 1});
+  bool is_answered = false;
+  cluster.table(0).wait_for_change("key", 0, std::chrono::milliseconds::max(),
+                                   [&](std::error_code, const std::optional<dht::Entry>&) { is_answered = true; });
+  cluster.run_for(10s);
+  CHECK_FALSE(is_answered);
+  cluster.table(0).put("key", "x");
+  CHECK(is_answered);
+}

@@ -1,7 +1,6 @@
 #include "base/transaction_run.h"
 
 #include <algorithm>
-#include <charconv>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -9,6 +8,7 @@
 #include <dht/error.h>
 
 #include "base/assert.h"
+#include "base/integer_text.h"
 
 namespace dht::base {
 namespace {
@@ -21,14 +21,6 @@ bool needs_value(const TransactionStep& step) noexcept {
   // `expire` stores the entry again, with its value.
   return step.returns != Returns::nothing || step.condition.kind == Precondition::Kind::value ||
          step.action == Action::add || step.action == Action::expire;
-}
-
-/// Parses a decimal integer as `std::to_string` writes it. Any other text is no number: "007" may mean something else.
-std::optional<std::int64_t> parse_integer(std::string_view text) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const bool is_whole = error == std::errc() && end == text.data() + text.size();
-  return is_whole && std::to_string(number) == text ? std::optional(number) : std::nullopt;
 }
 
 /// True if an entry that ends at `now_at_ms` may get the new end `next_ms`. Zero means that the entry does not end.
@@ -49,7 +41,25 @@ bool allows(OnlyIf only_if, std::uint64_t now_at_ms, std::uint64_t next_ms) noex
   return false;
 }
 
+std::size_t size_of_change(const TransactionRun::KeyState& state) noexcept {
+  return state.is_changed ? state.key.size() + (state.entry ? state.entry->value.size() : 0) : 0;
+}
+
 }  // namespace
+
+std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,
+                            std::size_t max_value_bytes) noexcept {
+  if (steps.empty()) return Errc::invalid_argument;
+  if (steps.size() > kMaxTransactionSteps) return Errc::too_large;
+  std::size_t bytes = 0;
+  for (const TransactionStep& step : steps) {
+    if (const std::error_code error = check_key(step.key, max_key_bytes)) return error;
+    if (!step.ttl.is_valid()) return Errc::invalid_argument;
+    if (step.value.size() > max_value_bytes) return Errc::too_large;
+    bytes += step.key.size() + step.value.size() + step.condition.value.size();
+  }
+  return bytes > kMaxTransactionBytes ? Errc::too_large : std::error_code();
+}
 
 std::optional<std::chrono::milliseconds> ttl_at(std::uint64_t now_ms, std::uint64_t expires_at_ms) noexcept {
   if (expires_at_ms == 0) return std::nullopt;
@@ -91,10 +101,27 @@ void TransactionRun::own_bytes() {
     state_of_step(i).key = steps_[i].key;
 }
 
+void TransactionRun::set_entry(std::size_t index, std::optional<StoredEntry> entry) noexcept {
+  KeyState& state = keys()[index];
+  state.entry = std::move(entry);
+  if (!state.entry) return;
+  state.version_before = state.entry->version;
+  if (state.needs_value) read_bytes_ += state.entry->value.size();
+}
+
 std::error_code TransactionRun::run(std::uint64_t now_ms, Function<Version()> next_version) {
+  if (has_read_too_much()) return Errc::too_large;
   result_.steps.resize(steps_.size());
+  // The result travels in one message, and so do the changes.
+  std::size_t returned_bytes = 0;
+  std::size_t changed_bytes = 0;
   for (std::size_t i = 0; i < steps_.size(); ++i) {
-    const std::error_code error = run_step(steps_[i], state_of_step(i), result_.steps[i], now_ms, next_version);
+    KeyState& state = state_of_step(i);
+    changed_bytes -= size_of_change(state);
+    std::error_code error = run_step(steps_[i], state, result_.steps[i], now_ms, next_version);
+    changed_bytes += size_of_change(state);
+    if (result_.steps[i].value) returned_bytes += result_.steps[i].value->size();
+    if (std::max(returned_bytes, changed_bytes) > kMaxTransactionBytes) error = Errc::too_large;
     if (!error) continue;
     result_ = {.failed_step = i};
     return error;

@@ -12,6 +12,7 @@
 #include <system_error>
 #include <vector>
 
+#include <dht/error.h>
 #include <dht/function.h>
 #include <dht/storage.h>
 #include <dht/transaction.h>
@@ -24,12 +25,21 @@ std::optional<std::chrono::milliseconds> ttl_at(std::uint64_t now_ms, std::uint6
 /// Returns when an entry ends that is written at `now_ms`. `before_ms` is the end of the entry that it replaces.
 std::uint64_t expiry_after(const Ttl& ttl, std::uint64_t now_ms, std::uint64_t before_ms) noexcept;
 
+/// Returns the reason to refuse an operation on this key, or no error.
+inline std::error_code check_key(std::string_view key, std::size_t max_key_bytes) noexcept {
+  if (key.empty()) return Errc::invalid_argument;
+  return key.size() > max_key_bytes ? Errc::too_large : std::error_code();
+}
+/// Returns the reason to refuse these steps, or no error. Does not compare the hash slots of the keys.
+std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,
+                            std::size_t max_value_bytes) noexcept;
+
 class TransactionRun {
  public:
   /// The entry of one key.
   struct KeyState {
     std::string_view key{};
-    std::optional<StoredEntry> entry{};  ///< set it before `run`, which then changes it
+    std::optional<StoredEntry> entry{};  ///< see `set_entry`; `run` changes it
     Version version_before = 0;          ///< the version of the entry that the caller has read
     bool needs_value = false;            ///< false: `entry` may lack its value
     bool is_changed = false;
@@ -47,6 +57,11 @@ class TransactionRun {
   std::span<const KeyState> keys() const noexcept {
     return keys_.empty() ? std::span(&only_key_, 1) : std::span(keys_);
   }
+
+  /// Takes the present entry of `keys()[index]`. Call this for each key before `run`.
+  void set_entry(std::size_t index, std::optional<StoredEntry> entry) noexcept;
+  /// True if the values that were read exceed kMaxTransactionBytes. `run` then fails, so read no further entries.
+  bool has_read_too_much() const noexcept { return read_bytes_ > kMaxTransactionBytes; }
 
   /// Carries out all steps at the cluster time `now_ms`. `next_version` gives the version of each change. After an
   /// error nothing may be stored, and `result()` names the step that failed.
@@ -69,6 +84,7 @@ class TransactionRun {
   std::vector<std::uint32_t> key_of_step_;  ///< empty if there is one step
   StorageChange only_change_;
   std::vector<StorageChange> changes_;
+  std::size_t read_bytes_ = 0;
   TransactionResult result_;
 };
 

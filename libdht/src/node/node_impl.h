@@ -4,6 +4,7 @@
 // transport calls it on the transport's threads.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <memory>
@@ -27,8 +28,7 @@
 
 namespace dht {
 
-/// The longest time allowed for an option or a deadline. A longer time could overflow when it is added to an Instant.
-inline constexpr std::chrono::milliseconds kLongestTime = std::chrono::hours(24 * 365);
+using node::kLongestTime;
 
 class Node::Impl final : private MembershipCallbacks, private TransportReceiver {
  public:
@@ -96,8 +96,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   /// Returns the session in `cluster` or, if there is none, the current session.
   SessionPtr session_in(ClusterId cluster) const;
   node::SessionParts session_parts();
+  Instant deadline_after(std::chrono::milliseconds time) const { return strand_.now() + std::min(time, kLongestTime); }
   std::error_code check_node() const;
-  std::error_code check_key(std::string_view key) const;
   std::error_code check_request(std::string_view key) const;
   std::error_code check_transaction(std::span<const TransactionStep> steps) const;
   OperationId write_as_transaction(const WriteRequest& request, const WriteOptions& options, WriteHandler handler);

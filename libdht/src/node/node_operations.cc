@@ -6,6 +6,7 @@
 #include <dht/error.h>
 
 #include "base/handler_scope.h"
+#include "base/transaction_run.h"
 #include "node/node_impl.h"
 
 namespace dht {
@@ -36,15 +37,9 @@ std::error_code Node::Impl::check_node() const {
   return {};
 }
 
-std::error_code Node::Impl::check_key(std::string_view key) const {
-  if (key.empty()) return Errc::invalid_argument;
-  if (key.size() > options_.max_key_bytes) return Errc::too_large;
-  return {};
-}
-
 std::error_code Node::Impl::check_request(std::string_view key) const {
   const std::error_code error = check_node();
-  return error ? error : check_key(key);
+  return error ? error : base::check_key(key, options_.max_key_bytes);
 }
 
 OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, GetHandler handler) {
@@ -58,11 +53,8 @@ OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, Ge
   const OperationId id = operations_.next_id();
   const SessionPtr session = current();
   const auto make_operation = [&] {
-    auto operation = std::make_unique<node::Operation>();
-    operation->id = id;
-    operation->in_cluster = session->cluster();
-    operation->kind = node::Operation::Kind::get;
-    operation->deadline = strand_.now() + std::min(options.deadline, kLongestTime);
+    auto operation =
+        node::make_operation(node::Operation::Kind::get, id, session->cluster(), deadline_after(options.deadline));
     if (options.changed_from) operation->deadline = operation->deadline + node::kWaitMargin;
     operation->changed_from = options.changed_from;
     operation->key = key;
@@ -108,11 +100,8 @@ OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& o
   const OperationId id = operations_.next_id();
   const SessionPtr session = current();
   const auto make_operation = [&] {
-    auto operation = std::make_unique<node::Operation>();
-    operation->id = id;
-    operation->in_cluster = session->cluster();
-    operation->kind = node::Operation::Kind::write;
-    operation->deadline = strand_.now() + std::min(options.deadline, kLongestTime);
+    auto operation =
+        node::make_operation(node::Operation::Kind::write, id, session->cluster(), deadline_after(options.deadline));
     operation->on_write = std::move(handler);
     return operation;
   };

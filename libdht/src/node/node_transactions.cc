@@ -8,6 +8,7 @@
 #include <dht/partitioner.h>
 
 #include "base/handler_scope.h"
+#include "base/transaction_run.h"
 #include "node/node_impl.h"
 
 namespace dht {
@@ -49,19 +50,12 @@ std::optional<ListPlace> decode_cursor(const ClusterMap& map, TableCursor cursor
 }  // namespace
 
 std::error_code Node::Impl::check_transaction(std::span<const TransactionStep> steps) const {
-  if (steps.empty()) return Errc::invalid_argument;
-  if (steps.size() > kMaxTransactionSteps) return Errc::too_large;
-  const std::uint32_t slot = steps.size() == 1 ? 0 : hash_slot(steps.front().key);
-  std::size_t bytes = 0;
-  for (const TransactionStep& step : steps) {
-    if (const std::error_code error = check_key(step.key)) return error;
-    if (!step.ttl.is_valid()) return Errc::invalid_argument;
-    if (step.value.size() > options_.max_value_bytes) return Errc::too_large;
-    if (steps.size() > 1 && hash_slot(step.key) != slot) return Errc::different_slots;
-    bytes += step.key.size() + step.value.size() + step.condition.value.size();
-  }
-  // The steps travel in one message.
-  return bytes > kMaxKeyBytes + kMaxValueBytes ? Errc::too_large : std::error_code();
+  if (const auto error = base::check_steps(steps, options_.max_key_bytes, options_.max_value_bytes)) return error;
+  if (steps.size() == 1) return {};
+  const auto is_in_slot = [slot = hash_slot(steps.front().key)](const TransactionStep& step) {
+    return hash_slot(step.key) == slot;
+  };
+  return std::ranges::all_of(steps.subspan(1), is_in_slot) ? std::error_code() : Errc::different_slots;
 }
 
 OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
@@ -76,13 +70,11 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
   }
   const OperationId id = operations_.next_id();
   const SessionPtr session = current();
+  const bool only_reads = std::ranges::all_of(steps, is_read);
   const auto make_operation = [&] {
-    auto operation = std::make_unique<node::Operation>();
-    operation->id = id;
-    operation->in_cluster = session->cluster();
-    operation->kind = node::Operation::Kind::transact;
-    operation->deadline = strand_.now() + std::min(options.deadline, kLongestTime);
-    operation->only_reads = std::ranges::all_of(steps, is_read);
+    auto operation =
+        node::make_operation(node::Operation::Kind::transact, id, session->cluster(), deadline_after(options.deadline));
+    operation->only_reads = only_reads;
     operation->on_transact = std::move(handler);
     return operation;
   };
@@ -102,7 +94,7 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
   node::OperationPtr refused;
   auto here = session->transact(steps, from_replica, [&] {
     // A transaction that only reads may have to be repeated, so it needs its steps.
-    node::OperationPtr operation = std::ranges::all_of(steps, is_read) ? make_whole_operation() : make_operation();
+    node::OperationPtr operation = only_reads ? make_whole_operation() : make_operation();
     operation->state = node::Operation::State::in_replica;
     if (!add(operation)) refused = std::move(operation);
   });
@@ -172,17 +164,14 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
   listing->prefix = options.prefix;
   listing->with_values = options.with_values;
   listing->page_bytes = std::clamp<std::size_t>(options.page_bytes, 1, kMaxValueBytes);
-  listing->deadline = strand_.now() + std::min(options.deadline, kLongestTime);
+  listing->deadline = deadline_after(options.deadline);
   must_defer ? strand_.post([this, listing] { ask_next_partition(listing); }) : ask_next_partition(listing);
   return 0;
 }
 
 void Node::Impl::ask_next_partition(const std::shared_ptr<Listing>& listing) {
-  auto operation = std::make_unique<node::Operation>();
-  operation->id = operations_.next_id();
-  operation->in_cluster = listing->session->cluster();
-  operation->kind = node::Operation::Kind::list;
-  operation->deadline = listing->deadline;
+  auto operation = node::make_operation(node::Operation::Kind::list, operations_.next_id(), listing->session->cluster(),
+                                        listing->deadline);
   operation->partition = listing->at.partition;
   operation->body = wire::encode(wire::ListRequest{
       .from = listing->at.position,

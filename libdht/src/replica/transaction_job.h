@@ -24,12 +24,8 @@ struct Replica::TransactionJob {
   /// What the transaction occupies in the queue. A transaction on several keys needs the whole partition: otherwise two
   /// of them could wait for each other.
   std::string_view scope() const noexcept { return run.keys().size() == 1 ? run.keys().front().key : kWholePartition; }
-  bool is_read() const noexcept { return next == run.keys().size(); }
-  void take(StorageReadResult read) noexcept {
-    base::TransactionRun::KeyState& state = run.keys()[next++];
-    state.entry = std::move(read.entry);
-    state.version_before = state.entry ? state.entry->version : 0;
-  }
+  bool is_read() const noexcept { return next == run.keys().size() || run.has_read_too_much(); }
+  void take(StorageReadResult read) noexcept { run.set_entry(next++, std::move(read.entry)); }
 };
 
 }  // namespace dht::replica

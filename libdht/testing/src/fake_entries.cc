@@ -25,11 +25,8 @@ std::error_code FakeEntries::read(std::string_view key, std::optional<Version> c
 }
 
 std::error_code FakeEntries::transact(base::TransactionRun& transaction) {
-  for (base::TransactionRun::KeyState& state : transaction.keys()) {
-    const StoredEntry* const stored = find(state.key);
-    if (stored == nullptr) continue;
-    state.entry = *stored;
-    state.version_before = stored->version;
+  for (std::size_t i = 0; i < transaction.keys().size(); ++i) {
+    if (const StoredEntry* stored = find(transaction.keys()[i].key)) transaction.set_entry(i, *stored);
   }
   if (const std::error_code error = transaction.run(now_ms_, [this] { return ++last_version_; })) return error;
   for (const StorageChange& change : transaction.changes())

@@ -15,19 +15,9 @@ namespace dht::testing {
 
 namespace {
 
-/// Returns the reason to refuse an operation with this key, or no error.
-std::error_code check(std::string_view key, const FakeTableLimits& limits) {
-  if (key.empty()) return Errc::invalid_argument;
-  return key.size() > limits.max_key_bytes ? Errc::too_large : std::error_code();
-}
-
 std::error_code check(std::span<const TransactionStep> steps, const FakeTableLimits& limits) {
-  if (steps.empty()) return Errc::invalid_argument;
-  if (steps.size() > kMaxTransactionSteps) return Errc::too_large;
+  if (const auto error = base::check_steps(steps, limits.max_key_bytes, limits.max_value_bytes)) return error;
   for (const TransactionStep& step : steps) {
-    if (const std::error_code error = check(step.key, limits)) return error;
-    if (step.value.size() > limits.max_value_bytes) return Errc::too_large;
-    if (!step.ttl.is_valid()) return Errc::invalid_argument;
     if (hash_slot(step.key) != hash_slot(steps.front().key)) return Errc::different_slots;
   }
   return {};
@@ -77,8 +67,8 @@ OperationId FakeTable::begin(Function<void(std::error_code, Result)> handler, st
 
 OperationId FakeTable::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
   return begin(std::move(handler), options.deadline,
-               [refusal = check(key, limits_), key = std::string(key), changed_from = options.changed_from](
-                   FakeEntries& entries, std::optional<Entry>& result) {
+               [refusal = base::check_key(key, limits_.max_key_bytes), key = std::string(key),
+                changed_from = options.changed_from](FakeEntries& entries, std::optional<Entry>& result) {
                  return refusal ? refusal : entries.read(key, changed_from, result);
                });
 }

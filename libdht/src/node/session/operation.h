@@ -26,6 +26,8 @@
 
 namespace dht::node {
 
+/// The longest time allowed for an option or a deadline. A longer time could overflow when it is added to an Instant.
+inline constexpr std::chrono::milliseconds kLongestTime = std::chrono::hours(24 * 365);
 /// A read that waits for a change may be answered this much later than its client wants, so that the primary's answer
 /// arrives before the operation ends without one.
 inline constexpr std::chrono::milliseconds kWaitMargin{250};
@@ -107,5 +109,14 @@ struct Operation : DeadlineWheel::Link {
 };
 
 using OperationPtr = std::unique_ptr<Operation>;
+
+inline OperationPtr make_operation(Operation::Kind kind, OperationId id, ClusterId cluster, Instant deadline) {
+  auto operation = std::make_unique<Operation>();
+  operation->kind = kind;
+  operation->id = id;
+  operation->in_cluster = cluster;
+  operation->deadline = deadline;
+  return operation;
+}
 
 }  // namespace dht::node

@@ -12,6 +12,18 @@
 #include "node/session/session.h"
 
 namespace dht::node {
+namespace {
+
+std::uint64_t bytes_added_by(std::span<const TransactionStep> steps) noexcept {
+  std::uint64_t bytes = 0;
+  for (const TransactionStep& step : steps) {
+    const bool stores = step.action == TransactionStep::Action::put || step.action == TransactionStep::Action::add;
+    if (stores) bytes += MemoryLimit::bytes_of_entry(step.key, step.value);
+  }
+  return bytes;
+}
+
+}  // namespace
 
 PartitionId ClusterSession::partition_of(const Operation& operation) const noexcept {
   return operation.key.empty() ? operation.partition : partition_of(operation.key);
@@ -45,7 +57,7 @@ ClusterSession::LocalResult<replica::ReadOutcome> ClusterSession::read(std::stri
                                                                        GetHandler& handler,
                                                                        Function<void()> on_waiting) {
   const auto run = [&](PartitionSlot& slot, Instant now, replica::ReplicaActions& effects) {
-    return read_in(slot, key, options.changed_from, options.deadline, now, handler, effects);
+    return read_in(slot, key, options.changed_from, std::min(options.deadline, kLongestTime), now, handler, effects);
   };
   return offer<replica::ReadOutcome>(partition_of(key), run, on_waiting);
 }
@@ -96,12 +108,7 @@ std::optional<replica::TransactionOutcome> ClusterSession::transact_in(Partition
                                                                        std::span<const TransactionStep> steps,
                                                                        Instant now, TransactionHandler& handler,
                                                                        replica::ReplicaActions& effects) {
-  std::uint64_t added_bytes = 0;
-  for (const TransactionStep& step : steps) {
-    const bool stores = step.action == TransactionStep::Action::put || step.action == TransactionStep::Action::add;
-    if (stores) added_bytes += MemoryLimit::bytes_of_entry(step.key, step.value);
-  }
-  if (parts_.memory->may_refuse() && !has_room(slot.replica->partition(), added_bytes)) {
+  if (parts_.memory->may_refuse() && !has_room(slot.replica->partition(), bytes_added_by(steps))) {
     return replica::TransactionOutcome{.error = Errc::out_of_memory};
   }
   return slot.replica->transact(steps, operation_time(now), handler, effects);
