@@ -4,7 +4,6 @@
 #include <iterator>
 #include <limits>
 #include <memory>
-#include <span>
 #include <utility>
 
 #include <fmt/format.h>
@@ -18,35 +17,20 @@
 namespace dhtd {
 namespace {
 
-constexpr std::size_t kEntryPageBytes = 64u * 1024;
 constexpr std::int64_t kLargestLimit = 1'000'000'000;
 constexpr std::int64_t kNoLimit = std::numeric_limits<std::int64_t>::max();
 constexpr std::int64_t kLargestCursor = (std::int64_t{1} << 53) - 1;
 
-/// The size of the first `count` entries, as ListOptions::page_bytes counts it.
-std::size_t size_of_first(const dht::TablePage& page, std::uint64_t count) {
-  std::size_t bytes = 0;
-  for (const dht::ListedEntry& listed : std::span(page.entries).first(std::min(page.entries.size(), count)))
-    bytes += listed.key.size() + listed.entry.value.size();
-  return bytes;
-}
-
 }  // namespace
 
-void EntryListSource::next(http::BodyPieceHandler handler) { read_page(kEntryPageBytes, std::move(handler)); }
-
-/// A cursor can only be between two pages. So if a page has more entries than the client wants, reads a smaller page
-/// instead.
-void EntryListSource::read_page(std::size_t page_bytes, http::BodyPieceHandler handler) {
-  table_.list(selection_.from,
-              {.prefix = selection_.prefix, .with_values = selection_.with_values, .page_bytes = page_bytes},
-              [this, page_bytes, handler = std::move(handler)](std::error_code error, dht::TablePage page) mutable {
-                if (error) return handler(end_with(error));
-                const std::size_t wanted_bytes = size_of_first(page, selection_.limit);
-                // Entries with the same place in the order cannot be separated, whatever the size of the page is.
-                const bool is_too_long = page.entries.size() > selection_.limit && wanted_bytes < page_bytes;
-                if (is_too_long) return read_page(wanted_bytes, std::move(handler));
-                handler(take(page));  // may destroy this object
+void EntryListSource::next(http::BodyPieceHandler handler) {
+  const dht::ListOptions options{
+      .prefix = selection_.prefix,
+      .with_values = selection_.with_values,
+      .page_entries = static_cast<std::uint32_t>(std::min<std::uint64_t>(selection_.limit, UINT32_MAX))};
+  table_.list(selection_.from, options,
+              [this, handler = std::move(handler)](std::error_code error, const dht::TablePage& page) mutable {
+                handler(error ? end_with(error) : take(page));  // may destroy this object
               });
 }
 

@@ -34,7 +34,6 @@ class EntryListSource final : public http::BodySource {
   void next(http::BodyPieceHandler handler) override;
 
  private:
-  void read_page(std::size_t page_bytes, http::BodyPieceHandler handler);
   http::BodyPiece take(const dht::TablePage& page);
   http::BodyPiece end_with(std::error_code error) const;
 

@@ -67,6 +67,8 @@ struct ListOptions {
   bool with_values = true;    ///< false: the values of the listed entries are empty
   /// About how many bytes of keys and values a page has.
   std::size_t page_bytes = 64 * 1024;
+  /// The most entries of a page. A page has more only if the further entries have the same cursor as the last one.
+  std::uint32_t page_entries = UINT32_MAX;
   std::chrono::milliseconds deadline{5000};  ///< for each page
 };
 

@@ -17,9 +17,9 @@ namespace {
 constexpr unsigned kPartitionBits = 14;
 constexpr unsigned kClusterBits = 12;
 static_assert(kClusterBits + kPartitionBits + node::kCursorPositionBits == 53, "a double has 53 bits for an integer");
-/// A page ends after this many partitions, even if it is not full. So one page does not take long if the table is
-/// small.
-constexpr PartitionId kMostPartitions = 128;
+/// A page ends after this many requests to partitions, even if it is not full. So a page does not take long if the
+/// table is small, or if few keys have the prefix.
+constexpr unsigned kMostRequestsOfPage = 128;
 
 bool is_read(const TransactionStep& step) noexcept { return step.action == TransactionStep::Action::read; }
 
@@ -125,11 +125,12 @@ OperationId Node::Impl::write_as_transaction(const WriteRequest& request, const 
 struct Node::Impl::Listing {
   SessionPtr session;
   ListPlace at;
-  PartitionId end = 0;      ///< the first partition that is not listed
-  PartitionId stop_at = 0;  ///< the page ends here at the latest
+  PartitionId end = 0;  ///< the first partition that is not listed
+  unsigned requests = 0;
   std::string prefix;
   bool with_values = true;
   std::size_t page_bytes = 0;
+  std::uint32_t page_entries = 0;
   Instant deadline{};
   std::size_t bytes = 0;
   TablePage page{};
@@ -160,10 +161,10 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
     listing->end = only + 1;
   }
   listing->at = *place;
-  listing->stop_at = std::min(listing->end, place->partition + kMostPartitions);
   listing->prefix = options.prefix;
   listing->with_values = options.with_values;
   listing->page_bytes = std::clamp<std::size_t>(options.page_bytes, 1, kMaxValueBytes);
+  listing->page_entries = std::max<std::uint32_t>(options.page_entries, 1);
   listing->deadline = deadline_after(options.deadline);
   must_defer ? strand_.post([this, listing] { ask_next_partition(listing); }) : ask_next_partition(listing);
   return 0;
@@ -176,6 +177,7 @@ void Node::Impl::ask_next_partition(const std::shared_ptr<Listing>& listing) {
   operation->body = wire::encode(wire::ListRequest{
       .from = listing->at.position,
       .page_bytes = static_cast<std::uint32_t>(listing->page_bytes - std::min(listing->bytes, listing->page_bytes - 1)),
+      .page_entries = listing->page_entries - static_cast<std::uint32_t>(listing->page.entries.size()),
       .with_values = listing->with_values,
       .prefix = listing->prefix});
   operation->on_list = [this, listing](std::error_code error, wire::PartitionPage part) {
@@ -193,13 +195,13 @@ void Node::Impl::take_part(const std::shared_ptr<Listing>& listing, wire::Partit
   }
   listing->at.position = part.next;
   if (part.next == kScanEnd) listing->at = {.partition = listing->at.partition + 1};
-  const bool is_complete = listing->bytes >= listing->page_bytes || listing->at.partition >= listing->stop_at;
-  if (!is_complete) {
+  const bool is_last = listing->at.partition >= listing->end;
+  const bool is_full = listing->bytes >= listing->page_bytes || listing->page.entries.size() >= listing->page_entries;
+  if (!is_last && !is_full && ++listing->requests < kMostRequestsOfPage) {
     // Answers may nest only so deep, so the next partition is asked in a task of its own.
     if (!base::HandlerScope::must_defer_answer()) return ask_next_partition(listing);
     return strand_.post([this, listing] { ask_next_partition(listing); });
   }
-  const bool is_last = listing->at.partition >= listing->end;
   listing->page.next = is_last ? 0 : encode_cursor(*listing->session->map(), listing->at);
   listing->handler({}, std::move(listing->page));
 }

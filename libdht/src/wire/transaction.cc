@@ -116,6 +116,7 @@ std::string encode(const ListRequest& request) {
   return encode_fixed([&request](auto& out) {
     out.put(request.from);
     out.put(request.page_bytes);
+    out.put(request.page_entries);
     out.put(static_cast<std::uint8_t>(request.with_values));
     out.put_bytes(request.prefix);
   });
@@ -126,6 +127,7 @@ std::optional<ListRequest> decode_list_request(std::string_view bytes) {
   ListRequest request;
   request.from = in.get<ScanCursor>();
   request.page_bytes = in.get<std::uint32_t>();
+  request.page_entries = in.get<std::uint32_t>();
   request.with_values = in.get<std::uint8_t>() != 0;
   request.prefix = in.get_bytes();
   return checked(request, in);

@@ -27,6 +27,7 @@ std::optional<std::vector<TransactionStep>> decode_steps(std::string_view bytes)
 struct ListRequest {
   ScanCursor from = 0;
   std::uint32_t page_bytes = 0;
+  std::uint32_t page_entries = 0;
   bool with_values = true;
   std::string_view prefix{};
 };

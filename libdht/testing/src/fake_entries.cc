@@ -39,8 +39,9 @@ TablePage FakeEntries::list(TableCursor from, const ListOptions& options) const 
   std::size_t bytes = 0;
   for (auto at = entries_.lower_bound({from, {}}); at != entries_.end(); ++at) {
     const auto& [place, stored] = *at;
+    const bool is_full = bytes >= options.page_bytes || page.entries.size() >= options.page_entries;
     // Entries with the same cursor share a page, because no cursor points between them.
-    if (!page.entries.empty() && bytes >= options.page_bytes && place.cursor >= page.next) return page;
+    if (!page.entries.empty() && is_full && place.cursor >= page.next) return page;
     page.next = place.cursor + 1;
     if (!place.key.starts_with(options.prefix)) continue;
     Entry entry = entry_at(now_ms_, stored);

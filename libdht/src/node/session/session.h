@@ -282,7 +282,9 @@ class ClusterSession final : public replica::ReplicaRunner {
   /// Ends one part of the expired entries of one partition. Returns true if there are more. Lowers `next_ms` to the end
   /// of the partition's next entry.
   bool end_expired_in(PartitionSlot& slot, Instant now, std::uint64_t& next_ms);
-  void list_again(PartitionId partition, const wire::ListRequest& request, PageHandler handler);
+  void scan_for_page(PartitionSlot& slot, const wire::ListRequest& request, std::size_t scan_bytes, Instant now,
+                     PageHandler handler, replica::ReplicaActions& effects);
+  void list_again(PartitionId partition, const wire::ListRequest& request, std::size_t scan_bytes, PageHandler handler);
   replica::Replica::Eviction evict_in(PartitionSlot& slot, std::size_t most_bytes, Instant now);
   replica::OperationTime operation_time(Instant now) const {
     return {parts_.scheduler->wall_ms(), parts_.membership->cluster_time(now)};

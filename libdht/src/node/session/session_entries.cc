@@ -20,48 +20,65 @@ constexpr Duration kLongestSweep = std::chrono::milliseconds(1);
 constexpr std::uint64_t kReadsLookedAfterMs = 100;
 constexpr Duration kNothingDue = std::chrono::seconds(1);
 
-}  // namespace
+/// The least size of a scan for a prefix, since most entries may have other keys.
+constexpr std::size_t kPrefixScanBytes = 16 * 1024;
+/// A guess at the size of an entry, so that a page of a few entries needs only a short scan.
+constexpr std::size_t kUsualEntryBytes = 256;
 
-/// A part of a partition is always a whole number of groups. A group has the entries whose positions have the same
-/// first bits, because a TableCursor has only these bits.
-void ClusterSession::list_in(PartitionSlot& slot, const wire::ListRequest& request, Instant now, PageHandler handler,
-                             replica::ReplicaActions& effects) {
-  const std::uint64_t now_ms = parts_.membership->cluster_time(now).now_ms;
-  StorageScanHandler on_scanned = [this, partition = slot.replica->partition(), request = wire::ListRequest(request),
-                                   now_ms, prefix = std::string(request.prefix),
-                                   handler = std::move(handler)](StorageScanResult scanned) mutable {
-    wire::PartitionPage page{.next = scanned.chunk.next};
-    if (scanned.error) return handler(Errc::not_applied, {});
-    const ScanCursor end = first_in_group(scanned.chunk.next);
-    if (scanned.chunk.next != kScanEnd) {
-      if (end <= request.from) {
-        // The group is larger than a page. Scan on with a larger page.
-        request.page_bytes = std::max(request.page_bytes, std::uint32_t{1024}) * 2;
-        request.prefix = prefix;
-        return list_again(partition, request, std::move(handler));
-      }
-      page.next = end;
-    }
-    for (ScannedEntry& found : scanned.chunk.entries) {
-      if (found.at >= page.next || !found.key.starts_with(prefix)) continue;
-      page.entries.push_back({std::move(found.key),
-                              {.value = request.with_values ? std::move(found.entry.value) : Value(),
-                               .version = found.entry.version,
-                               .ttl = base::ttl_at(now_ms, found.entry.expires_at_ms)}});
-    }
-    handler({}, std::move(page));
-  };
-  effects.answer(on_scanned, slot.replica->scan(request.from, request.page_bytes, on_scanned, effects));
+/// Takes whole groups from the chunk until the page is full. A group has the entries whose positions have the same
+/// first bits, because a TableCursor has only these bits. So the last group of an unfinished scan is left out.
+wire::PartitionPage page_of(ScanChunk chunk, const wire::ListRequest& request, std::uint64_t now_ms) {
+  wire::PartitionPage page{.next = chunk.next == kScanEnd ? kScanEnd : first_in_group(chunk.next)};
+  std::size_t bytes = 0;
+  ScanCursor last_group = 0;
+  for (ScannedEntry& found : chunk.entries) {
+    const bool is_full = bytes >= request.page_bytes || page.entries.size() >= request.page_entries;
+    if (is_full && first_in_group(found.at) != last_group) page.next = first_in_group(found.at);
+    if (found.at >= page.next) break;
+    if (!found.key.starts_with(request.prefix)) continue;
+    last_group = first_in_group(found.at);
+    bytes += found.key.size() + (request.with_values ? found.entry.value.size() : 0);
+    page.entries.push_back({std::move(found.key),
+                            {.value = request.with_values ? std::move(found.entry.value) : Value(),
+                             .version = found.entry.version,
+                             .ttl = base::ttl_at(now_ms, found.entry.expires_at_ms)}});
+  }
+  return page;
 }
 
-void ClusterSession::list_again(PartitionId partition, const wire::ListRequest& request, PageHandler handler) {
+}  // namespace
+
+void ClusterSession::list_in(PartitionSlot& slot, const wire::ListRequest& request, Instant now, PageHandler handler,
+                             replica::ReplicaActions& effects) {
+  const std::size_t page_bytes = std::min<std::size_t>(request.page_bytes, request.page_entries * kUsualEntryBytes);
+  const std::size_t scan_bytes = std::max(page_bytes, request.prefix.empty() ? kUsualEntryBytes : kPrefixScanBytes);
+  scan_for_page(slot, request, scan_bytes, now, std::move(handler), effects);
+}
+
+void ClusterSession::scan_for_page(PartitionSlot& slot, const wire::ListRequest& request, std::size_t scan_bytes,
+                                   Instant now, PageHandler handler, replica::ReplicaActions& effects) {
+  const std::uint64_t now_ms = parts_.membership->cluster_time(now).now_ms;
+  StorageScanHandler on_scanned = [this, partition = slot.replica->partition(), request = wire::ListRequest(request),
+                                   scan_bytes, now_ms, prefix = std::string(request.prefix),
+                                   handler = std::move(handler)](StorageScanResult scanned) mutable {
+    if (scanned.error) return handler(Errc::not_applied, {});
+    request.prefix = prefix;
+    const bool has_whole_group = scanned.chunk.next == kScanEnd || first_in_group(scanned.chunk.next) > request.from;
+    if (!has_whole_group) return list_again(partition, request, scan_bytes * 4, std::move(handler));
+    handler({}, page_of(std::move(scanned.chunk), request, now_ms));
+  };
+  effects.answer(on_scanned, slot.replica->scan(request.from, scan_bytes, on_scanned, effects));
+}
+
+void ClusterSession::list_again(PartitionId partition, const wire::ListRequest& request, std::size_t scan_bytes,
+                                PageHandler handler) {
   replica::ReplicaActions effects;
   {
     PartitionSlot& slot = this->slot(partition);
     std::lock_guard lock(slot.mutex);
     const Instant now = parts_.scheduler->now();
     if (serves(slot, now)) {
-      list_in(slot, request, now, std::move(handler), effects);
+      scan_for_page(slot, request, scan_bytes, now, std::move(handler), effects);
       conclude_step(slot, effects);
       handler = nullptr;
     }

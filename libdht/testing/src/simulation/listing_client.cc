@@ -36,8 +36,11 @@ void ListingClient::put(std::size_t place) {
 
 void ListingClient::list(std::size_t place) {
   const Call call = begin(place, "page of a listing");
-  const ListOptions options{
-      .prefix = kPrefix, .with_values = dice_.percent(50), .page_bytes = dice_.between(1, 200), .deadline = deadline_};
+  const ListOptions options{.prefix = kPrefix,
+                            .with_values = dice_.percent(50),
+                            .page_bytes = dice_.between(1, 200),
+                            .page_entries = static_cast<std::uint32_t>(dice_.between(1, kEntries)),
+                            .deadline = deadline_};
   recorder_.world().cluster().table(place).list(next_, options,
                                                 [this, call](std::error_code error, const TablePage& page) {
                                                   if (end(call, error)) take(page);
