@@ -249,3 +249,15 @@ TEST_CASE("a page has no more entries than wanted, and ends in time although no 
   CHECK(none.entries.empty());
   CHECK(none.next != 0);
 }
+
+TEST_CASE("a listing misses no entry if its node joins another cluster between two pages") {
+  Cluster cluster(small());
+  const std::size_t added = cluster.add_node();
+  for (int i = 0; i < 100; ++i)
+    cluster.table(added).put("{one partition}" + std::to_string(i), "x");
+  const dht::TablePage first = cluster.table(added).list(0, {.page_entries = 50});
+  REQUIRE_FALSE(cluster.join_and_wait(added, 0));
+  const dht::TablePage rest = cluster.table(added).list(first.next);
+  CHECK(rest.next == 0);
+  CHECK(rest.entries.size() == 100);
+}

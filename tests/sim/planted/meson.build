@@ -7,6 +7,7 @@ foreach name : [
   'absent_backup_misses_writes',
   'answers_before_backups',
   'answers_before_sync',
+  'backup_expires_by_itself',
   'ballot_used_again',
   'blank_voter_believed',
   'change_without_write_back',
@@ -16,6 +17,7 @@ foreach name : [
   'configuration_emptied',
   'confirmed_by_former_voters',
   'copy_opened_unreported',
+  'cursor_kept_across_clusters',
   'end_sent_as_time_left',
   'founder_nobody_can_reach',
   'founders_counted_by_address',
@@ -32,6 +34,8 @@ foreach name : [
   'merge_repeated',
   'move_drops_end',
   'nearest_copy_opened',
+  'no_grace_after_lapse',
+  'no_grace_after_takeover',
   'no_lease_check',
   'no_position_check',
   'old_acknowledgements_trusted',
@@ -47,6 +51,7 @@ foreach name : [
   'serves_after_hand_over',
   'stale_replica_believed',
   'stopped_primary_resumes',
+  'token_given_twice',
   'transaction_before_its_turn',
   'vote_dropped_while_down',
   'wait_from_proposal',
@@ -97,3 +102,10 @@ foreach name : ['nearest_copy_opened', 'vote_dropped_while_down']
       include_directories: [dht_include, dht_src], dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep]),
     suite: 'planted', should_fail: true, timeout: 300)
 endforeach
+
+# A scenario must find this bug: the simulator's listings stay in one cluster.
+test('planted_cursor_kept_across_clusters',
+  executable('scenario_with_cursor_kept_across_clusters', planted_sources['cursor_kept_across_clusters'],
+    objects: scenario_exe.extract_all_objects(recursive: false), link_with: scenario_support,
+    include_directories: [dht_include, dht_src], dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep]),
+  args: '--test-case=a listing misses no entry*', suite: 'planted', should_fail: true)

@@ -1,10 +1,12 @@
 #include "observer.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "lock_client.h"
 #include "properties/one_primary.h"
 
 namespace dht::testing::simulation {
@@ -49,8 +51,10 @@ std::string describe(const ClusterMap& map, const PartitionRecord& record) {
 
 }  // namespace
 
-Observer::Observer(World& world, Findings& findings, const Trace& trace, std::uint64_t seed)
+Observer::Observer(World& world, const StorageWatch& storage_watch, Findings& findings, const Trace& trace,
+                   std::uint64_t seed)
     : world_(world),
+      storage_watch_(storage_watch),
       findings_(findings),
       trace_(trace),
       dice_(seed),
@@ -99,6 +103,7 @@ void Observer::look() {
     if (!is_at_home && world_.standing(place) == Standing::member) cast_out.push_back(place);
     if (!is_at_home && status.map->nodes.size() > 1) hosts.push_back(place);
     look_at(place, status.id, status.map);
+    look_at_lock(place, status);
     if (is_at_home && (status.ready || !status.serving.empty())) holders.push_back({world_.name(place), status.id});
     claims.push_back({world_.name(place), status.map->table(), std::move(status.serving)});
     const bool leads = is_at_home && status.map->leader == status.id;
@@ -120,6 +125,19 @@ void Observer::look_at(std::size_t place, NodeId node, const ClusterMapPtr& map)
   const unsigned incarnation = world_.incarnation(place);
   if (std::exchange(incarnations_[place], incarnation) != incarnation) chain_.restart(node);
   if (std::exchange(seen_[place], map) != map) note_map(node, map);
+}
+
+void Observer::look_at_lock(std::size_t place, const NodeStatus& status) {
+  const ClusterSettings& settings = status.map->settings;
+  const PartitionId partition = HashSlotPartitioner().partition_of(kLockKey, settings.partitions);
+  const bool serves = world_.is_home(*status.map) && std::ranges::count(status.serving, partition) != 0;
+  const StorageWatch::PartitionEntries& entries = storage_watch_.of(place, world_.home(), partition);
+  const auto lock = entries.find(kLockKey);
+  if (graces_[place].has_ended_early(world_.timeline().now(), std::chrono::milliseconds(settings.lease_ms), serves,
+                                     lock == entries.end() ? 0 : lock->second.version)) {
+    findings_.add("grace",
+                  fmt::format("{} has ended the lock within two leases after it began to serve", world_.name(place)));
+  }
 }
 
 void Observer::note_map(NodeId node, const ClusterMapPtr& map) {

@@ -13,8 +13,10 @@
 #include "dice.h"
 #include "findings.h"
 #include "planned_tasks.h"
+#include "properties/grace.h"
 #include "properties/map_chain.h"
 #include "properties/no_lease_while_down.h"
+#include "storage_watch.h"
 #include "trace.h"
 #include "world.h"
 
@@ -22,7 +24,7 @@ namespace dht::testing::simulation {
 
 class Observer {
  public:
-  Observer(World& world, Findings& findings, const Trace& trace, std::uint64_t seed);
+  Observer(World& world, const StorageWatch& storage_watch, Findings& findings, const Trace& trace, std::uint64_t seed);
 
   void start();
   /// `listener` gets each map of the home cluster that is newer than all before.
@@ -38,9 +40,11 @@ class Observer {
   void look_again();
   void look_soon();
   void look_at(std::size_t place, NodeId node, const ClusterMapPtr& map);
+  void look_at_lock(std::size_t place, const NodeStatus& status);
   void note_map(NodeId node, const ClusterMapPtr& map);
 
   World& world_;
+  const StorageWatch& storage_watch_;
   Findings& findings_;
   const Trace& trace_;
   Dice dice_;
@@ -50,6 +54,7 @@ class Observer {
   CrashLimits crash_limits_;
   std::map<std::size_t, ClusterMapPtr> seen_;     ///< by place, the last map
   std::map<std::size_t, unsigned> incarnations_;  ///< by place
+  std::map<std::size_t, GraceWatch> graces_;      ///< by place
   ClusterMapPtr newest_{};                        ///< of the home cluster
   bool looks_soon_ = false;
   Function<void(const ClusterMapPtr&)> on_new_map_;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "listing_client.h"
+#include "lock_client.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -39,6 +40,7 @@ void Workload::add_member_clients(const Losses& losses) {
     member_clients_.push_back(std::make_unique<CounterClient>(recorder_, losses, setting_, dice_.roll(), counters_));
     member_clients_.push_back(std::make_unique<TokenClient>(recorder_, losses, setting_, dice_.roll(), token_));
   }
+  member_clients_.push_back(std::make_unique<LockClient>(recorder_, losses, setting_, dice_.roll()));
   member_clients_.push_back(std::make_unique<ListingClient>(recorder_, losses, setting_, dice_.roll()));
 }
 

@@ -7,7 +7,7 @@
 // failed one.
 //
 // Further clients use keys of their own, which are checked exactly (MemberClient): counters, a token that transactions
-// move, and listings.
+// move, a lock, and listings.
 //
 // Thread rule: that of the timeline.
 #pragma once

@@ -16,6 +16,8 @@
 //   exact counters       the results of a counter's increments differ and grow, and no acknowledged increment is lost
 //   whole transactions   a token that transactions move between keys is in exactly one place at each moment
 //   whole listings       an entry that nobody changes is listed exactly once, even if its partition moves
+//   growing tokens       each holder of a lock has a higher version than the earlier ones, even after a loss of data
+//   grace                a node that begins to serve ends no older entry for two leases
 //   ended entries go     at rest no copy keeps an entry whose time is over, even if nobody reads the entry
 //   one primary          at most one node serves a partition at any instant
 //   no lease while down  a node that the newest map calls down holds no lease
