@@ -261,3 +261,18 @@ TEST_CASE("a listing misses no entry if its node joins another cluster between t
   CHECK(rest.next == 0);
   CHECK(rest.entries.size() == 100);
 }
+
+TEST_CASE("a listing can count the entries, of the whole table or of one node") {
+  Cluster cluster(small());
+  for (int i = 0; i < 200; ++i)
+    cluster.table(0).put("user" + std::to_string(i), "x");
+  CHECK(cluster.table(1).list(0, {.only_counts = true}).count == 200);
+  CHECK(cluster.table(1).list(0, {.prefix = "user1", .only_counts = true}).count == 111);
+  std::uint64_t sum = 0;
+  for (const std::size_t node : {0U, 1U, 2U}) {
+    const std::uint64_t own = cluster.table(node).list(0, {.only_counts = true, .only_own = true}).count;
+    CHECK(cluster.table(node).list(0, {.only_own = true}).entries.size() == own);
+    sum += own;
+  }
+  CHECK(sum == 200);
+}

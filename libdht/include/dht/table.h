@@ -65,6 +65,10 @@ struct IncrementOptions {
 struct ListOptions {
   std::string_view prefix{};  ///< only keys that begin with these bytes
   bool with_values = true;    ///< false: the values of the listed entries are empty
+  /// True: a page has only the number of its entries (`TablePage::count`). Without a prefix no entry is read for this.
+  bool only_counts = false;
+  /// True: only the partitions of which this node is the primary. A partition that moves meanwhile may be left out.
+  bool only_own = false;
   /// About how many bytes of keys and values a page has.
   std::size_t page_bytes = 64 * 1024;
   /// The most entries of a page. A page has more only if the further entries have the same cursor as the last one.
@@ -86,6 +90,7 @@ struct ListedEntry {
 struct TablePage {
   std::vector<ListedEntry> entries{};  ///< may be empty, even if more pages follow
   TableCursor next = 0;
+  std::uint64_t count = 0;  ///< with `ListOptions::only_counts`: the number of entries that the page stands for
 };
 
 using GetHandler = Function<void(std::error_code, std::optional<Entry>)>;

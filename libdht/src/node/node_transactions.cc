@@ -129,6 +129,8 @@ struct Node::Impl::Listing {
   unsigned requests = 0;
   std::string prefix;
   bool with_values = true;
+  bool only_counts = false;
+  bool only_own = false;
   std::size_t page_bytes = 0;
   std::uint32_t page_entries = 0;
   Instant deadline{};
@@ -163,6 +165,8 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
   listing->at = *place;
   listing->prefix = options.prefix;
   listing->with_values = options.with_values;
+  listing->only_counts = options.only_counts;
+  listing->only_own = options.only_own;
   listing->page_bytes = std::clamp<std::size_t>(options.page_bytes, 1, kMaxValueBytes);
   listing->page_entries = std::max<std::uint32_t>(options.page_entries, 1);
   listing->deadline = deadline_after(options.deadline);
@@ -171,6 +175,9 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
 }
 
 void Node::Impl::ask_next_partition(const std::shared_ptr<Listing>& listing) {
+  if (listing->only_own && listing->session->map()->partitions[listing->at.partition].primary != id_) {
+    return take_part(listing, {});
+  }
   auto operation = node::make_operation(node::Operation::Kind::list, operations_.next_id(), listing->session->cluster(),
                                         listing->deadline);
   operation->partition = listing->at.partition;
@@ -179,6 +186,7 @@ void Node::Impl::ask_next_partition(const std::shared_ptr<Listing>& listing) {
       .page_bytes = static_cast<std::uint32_t>(listing->page_bytes - std::min(listing->bytes, listing->page_bytes - 1)),
       .page_entries = listing->page_entries - static_cast<std::uint32_t>(listing->page.entries.size()),
       .with_values = listing->with_values,
+      .only_counts = listing->only_counts,
       .prefix = listing->prefix});
   operation->on_list = [this, listing](std::error_code error, wire::PartitionPage part) {
     if (error) return listing->handler(error, {});
@@ -193,6 +201,7 @@ void Node::Impl::take_part(const std::shared_ptr<Listing>& listing, wire::Partit
     listing->bytes += listed.key.size() + listed.entry.value.size();
     listing->page.entries.push_back(std::move(listed));
   }
+  listing->page.count += part.count;
   listing->at.position = part.next;
   if (part.next == kScanEnd) listing->at = {.partition = listing->at.partition + 1};
   const bool is_last = listing->at.partition >= listing->end;

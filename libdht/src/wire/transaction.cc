@@ -118,6 +118,7 @@ std::string encode(const ListRequest& request) {
     out.put(request.page_bytes);
     out.put(request.page_entries);
     out.put(static_cast<std::uint8_t>(request.with_values));
+    out.put(static_cast<std::uint8_t>(request.only_counts));
     out.put_bytes(request.prefix);
   });
 }
@@ -129,6 +130,7 @@ std::optional<ListRequest> decode_list_request(std::string_view bytes) {
   request.page_bytes = in.get<std::uint32_t>();
   request.page_entries = in.get<std::uint32_t>();
   request.with_values = in.get<std::uint8_t>() != 0;
+  request.only_counts = in.get<std::uint8_t>() != 0;
   request.prefix = in.get_bytes();
   return checked(request, in);
 }
@@ -176,6 +178,7 @@ std::string_view encode_briefly(const ListReply& message) {
   return encode_fixed_briefly([&message](auto& out) {
     put(out, message.header);
     out.put(message.page.next);
+    out.put(message.page.count);
     out.put(static_cast<std::uint32_t>(message.page.entries.size()));
     for (const ListedEntry& listed : message.page.entries) {
       out.put_bytes(listed.key);
@@ -191,6 +194,7 @@ std::optional<ListReply> decode_list_reply(std::string_view bytes) {
   ListReply message;
   message.header = get_reply_header(in);
   message.page.next = in.get<ScanCursor>();
+  message.page.count = in.get<std::uint64_t>();
   const std::uint32_t count = get_count(in, kLeastEntryBytes);
   message.page.entries.reserve(count);
   for (std::uint32_t i = 0; i < count; ++i) {

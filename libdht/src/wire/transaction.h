@@ -29,6 +29,7 @@ struct ListRequest {
   std::uint32_t page_bytes = 0;
   std::uint32_t page_entries = 0;
   bool with_values = true;
+  bool only_counts = false;
   std::string_view prefix{};
 };
 std::string encode(const ListRequest& request);
@@ -53,6 +54,7 @@ std::optional<TransactReply> decode_transact_reply(std::string_view bytes);
 struct PartitionPage {
   std::vector<ListedEntry> entries{};
   ScanCursor next = kScanEnd;
+  std::uint64_t count = 0;  ///< see TablePage
 };
 struct ListReply {
   ReplyHeader header{};

@@ -44,6 +44,10 @@ TablePage FakeEntries::list(TableCursor from, const ListOptions& options) const 
     if (!page.entries.empty() && is_full && place.cursor >= page.next) return page;
     page.next = place.cursor + 1;
     if (!place.key.starts_with(options.prefix)) continue;
+    if (options.only_counts) {
+      ++page.count;
+      continue;
+    }
     Entry entry = entry_at(now_ms_, stored);
     if (!options.with_values) entry.value = Value();
     bytes += place.key.size() + entry.value.size();

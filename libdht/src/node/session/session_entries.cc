@@ -36,6 +36,10 @@ wire::PartitionPage page_of(ScanChunk chunk, const wire::ListRequest& request, s
     if (is_full && first_in_group(found.at) != last_group) page.next = first_in_group(found.at);
     if (found.at >= page.next) break;
     if (!found.key.starts_with(request.prefix)) continue;
+    if (request.only_counts) {
+      ++page.count;
+      continue;
+    }
     last_group = first_in_group(found.at);
     bytes += found.key.size() + (request.with_values ? found.entry.value.size() : 0);
     page.entries.push_back({std::move(found.key),
@@ -50,6 +54,14 @@ wire::PartitionPage page_of(ScanChunk chunk, const wire::ListRequest& request, s
 
 void ClusterSession::list_in(PartitionSlot& slot, const wire::ListRequest& request, Instant now, PageHandler handler,
                              replica::ReplicaActions& effects) {
+  if (request.only_counts && request.prefix.empty() && request.from == 0) {
+    // The statistics include pending writes. A scan waits for these writes, so an empty scan delivers the number.
+    StorageScanHandler on_scanned = [count = slot.replica->statistics().entries,
+                                     handler = std::move(handler)](const StorageScanResult& scanned) mutable {
+      handler(scanned.error ? Errc::not_applied : std::error_code(), {.count = count});
+    };
+    return effects.answer(on_scanned, slot.replica->scan(kScanEnd - 1, 1, on_scanned, effects));
+  }
   const std::size_t page_bytes = std::min<std::size_t>(request.page_bytes, request.page_entries * kUsualEntryBytes);
   const std::size_t scan_bytes = std::max(page_bytes, request.prefix.empty() ? kUsualEntryBytes : kPrefixScanBytes);
   scan_for_page(slot, request, scan_bytes, now, std::move(handler), effects);
