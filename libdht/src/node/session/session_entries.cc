@@ -29,6 +29,7 @@ constexpr std::size_t kUsualEntryBytes = 256;
 /// first bits, because a TableCursor has only these bits. So the last group of an unfinished scan is left out.
 wire::PartitionPage page_of(ScanChunk chunk, const wire::ListRequest& request, std::uint64_t now_ms) {
   wire::PartitionPage page{.next = chunk.next == kScanEnd ? kScanEnd : first_in_group(chunk.next)};
+  std::ranges::sort(chunk.entries, {}, &ScannedEntry::at);  // a storage may give neighbours in any order
   std::size_t bytes = 0;
   ScanCursor last_group = 0;
   for (ScannedEntry& found : chunk.entries) {
