@@ -29,6 +29,7 @@ if get_option('fuzz')
       '../../libdht/src/wire/report.cc',
       '../../libdht/src/wire/requested_settings.cc',
       '../../libdht/src/wire/stream.cc',
+      '../../libdht/src/wire/transaction.cc',
       '../../libdht/src/codec/tagged.cc',
       'wire_fuzz.cc',
     ),

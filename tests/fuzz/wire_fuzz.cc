@@ -16,6 +16,7 @@
 #include "wire/frame.h"
 #include "wire/handshake.h"
 #include "wire/stream.h"
+#include "wire/transaction.h"
 
 namespace {
 
@@ -121,6 +122,15 @@ void fuzz_data(std::string_view bytes) {
   require_stable(decode_stream_ack, bytes);
 }
 
+void fuzz_transactions(std::string_view bytes) {
+  require_stable(decode_steps, bytes);
+  require_stable(decode_list_request, bytes);
+  if (const auto reply = decode_transact_reply(bytes))
+    require(decode_transact_reply(encode_briefly(*reply))->result == reply->result);
+  if (const auto reply = decode_list_reply(bytes))
+    require(decode_list_reply(encode_briefly(*reply))->page.entries == reply->page.entries);
+}
+
 void fuzz_map(std::string_view bytes) {
   if (const auto map = decode_cluster_map(bytes)) {
     require(!violation(*map));
@@ -152,6 +162,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case 5:
       fuzz_data(bytes);
+      fuzz_transactions(bytes);
       break;
     case 6:
       fuzz_fragments(bytes);
