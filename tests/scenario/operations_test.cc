@@ -276,3 +276,20 @@ TEST_CASE("a listing can count the entries, of the whole table or of one node") 
   }
   CHECK(sum == 200);
 }
+
+TEST_CASE("every member knows the metadata of each node, also if a restart changes it") {
+  std::string next = "first";
+  Cluster cluster({.durable = true, .on_new_process = [&next](const dht::testing::NewProcess& process) {
+                     process.options.metadata = next;
+                     return nullptr;
+                   }});
+  const auto metadata_of = [&](std::size_t node) {
+    return cluster.node(2).map()->find(cluster.node(node).id())->metadata;
+  };
+  CHECK(metadata_of(0) == "first");
+  CHECK(metadata_of(1) == "first");
+  next = "second";
+  cluster.crash(1);
+  cluster.restart(1);
+  CHECK(cluster.run_until([&] { return metadata_of(1) == "second"; }, 30s));
+}

@@ -52,6 +52,8 @@ enum class NodeState : std::uint8_t {
 };
 std::string_view to_string(NodeState state) noexcept;
 
+inline constexpr std::size_t kMaxMetadataBytes = 256;
+
 /// One node in the cluster map.
 struct NodeRecord {
   NodeId id{};
@@ -59,6 +61,7 @@ struct NodeRecord {
   Address address{};
   NodeState state = NodeState::joining;
   bool is_durable = false;  ///< true if the node has durable storage: after a restart it has the same id and data
+  std::string metadata{};   ///< see `NodeOptions::metadata`
 
   bool operator==(const NodeRecord&) const = default;
 };

@@ -53,6 +53,9 @@ struct NodeOptions {
   /// "host:port" at which other nodes reach this node. By default it is the listening address. Set this if the node
   /// listens on a wildcard such as 0.0.0.0.
   std::string advertise{};
+  /// Up to kMaxMetadataBytes that the program tells all members, such as the port of another service. The members find
+  /// them in this node's record in the cluster map. libdht does not interpret them.
+  std::string metadata{};
   /// Where a new node looks for other nodes: a list as for `parse_peer_list`, in which a host name may have several
   /// addresses. The node joins the cluster of these nodes. If none of them has a cluster, they found one together.
   /// Until then the node's operations fail with Errc::no_cluster. With an empty list the node immediately founds a

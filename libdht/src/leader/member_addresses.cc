@@ -6,7 +6,9 @@
 
 namespace dht::cluster {
 
-bool has_same_address(const NodeRecord& a, const NodeRecord& b) { return a.name == b.name && a.address == b.address; }
+bool has_same_address(const NodeRecord& a, const NodeRecord& b) {
+  return a.name == b.name && a.address == b.address && a.metadata == b.metadata;
+}
 
 bool note_address(const NodeRecord& reported, const NodeRecord& listed, TrackedMember& member) {
   if (has_same_address(reported, listed)) return false;
@@ -24,7 +26,9 @@ void change_addresses(const MemberTracker& members, MapChange& change) {
     const NodeRecord* holder = change.map().find_name(reported.name);
     const bool is_free = holder == nullptr || holder->id == id || holder->state == NodeState::down;
     const std::string name = is_free ? reported.name : node->name;
-    if (name != node->name || reported.address != node->address) change.rename(id, name, reported.address);
+    if (name != node->name || reported.address != node->address || reported.metadata != node->metadata) {
+      change.rename(id, name, reported.address, reported.metadata);
+    }
   }
 }
 

@@ -104,13 +104,14 @@ void MapChange::finish_voter_change() {
   map_.voters = std::exchange(map_.next_voters, {});
 }
 
-void MapChange::rename(NodeId id, std::string name, Address address) {
+void MapChange::rename(NodeId id, std::string name, Address address, std::string metadata) {
   NodeRecord& node = member(id);
   const NodeRecord* holder = map_.find_name(name);
   DHT_ASSERT(is_valid_name(name));
   DHT_ASSERT(holder == nullptr || holder->id == id || holder->state == NodeState::down);
   node.name = std::move(name);
   node.address = std::move(address);
+  node.metadata = std::move(metadata);
 }
 
 void MapChange::add_learner(PartitionId partition, NodeId node, bool has_old_copy) {

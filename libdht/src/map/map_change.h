@@ -46,8 +46,8 @@ class MapChange {
   /// Completes the change of voters. The map that began the change must be chosen, and the leader must be a next voter.
   void finish_voter_change();
 
-  /// Sets a node's name and address. Another member may have the same name only if it is down.
-  void rename(NodeId id, std::string name, Address address);
+  /// Sets a node's name, address and metadata. Another member may have the same name only if it is down.
+  void rename(NodeId id, std::string name, Address address, std::string metadata);
 
   // Roles.
 

@@ -7,7 +7,7 @@ namespace dht::wire {
 namespace {
 
 namespace node_tag {
-enum : std::uint32_t { id = 1, name, host, port, state, is_durable };
+enum : std::uint32_t { id = 1, name, host, port, state, is_durable, metadata };
 }
 
 }  // namespace
@@ -20,6 +20,7 @@ TaggedWriter write(const NodeRecord& node) {
   w.put_u64(node_tag::port, node.address.port);
   w.put_enum(node_tag::state, node.state);
   if (node.is_durable) w.put_bool(node_tag::is_durable, true);
+  if (!node.metadata.empty()) w.put_bytes(node_tag::metadata, node.metadata);
   return w;
 }
 
@@ -44,9 +45,12 @@ bool read(TaggedReader r, NodeRecord& node) {
       case node_tag::is_durable:
         node.is_durable = r.boolean();
         break;
+      case node_tag::metadata:
+        node.metadata = r.string();
+        break;
     }
   }
-  return r.ok();
+  return r.ok() && node.metadata.size() <= kMaxMetadataBytes;
 }
 
 }  // namespace dht::wire

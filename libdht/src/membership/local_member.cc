@@ -174,7 +174,8 @@ wire::Call LocalMember::make_call(wire::CallKind kind) const {
                .name = options_.name,
                .address = options_.address,
                .state = NodeState::joining,
-               .is_durable = store_.is_durable()};
+               .is_durable = store_.is_durable(),
+               .metadata = options_.metadata};
   call.wall_ms = scheduler_.wall_ms();
   return call;
 }

@@ -31,6 +31,7 @@ struct MemberOptions {
   NodeId id{};
   std::string name{};
   Address address{};
+  std::string metadata{};
   /// True if other nodes can connect to `address`. If false, the node stays a cluster of one.
   bool is_reachable = true;
   wire::RequestedSettings requested{};

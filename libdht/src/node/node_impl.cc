@@ -38,6 +38,7 @@ void check_time(std::string_view setting, std::chrono::milliseconds value, std::
 void check_limits(const NodeOptions& options) {
   check_bytes("max_key_bytes", options.max_key_bytes, kMaxKeyBytes);
   check_bytes("max_value_bytes", options.max_value_bytes, kMaxValueBytes);
+  if (!options.metadata.empty()) check_bytes("metadata", options.metadata.size(), kMaxMetadataBytes);
   check_least("max_requests_in_flight", options.max_requests_in_flight == 0 ? 0 : 1, 1);
   check_least("max_moves_per_node", options.max_moves_per_node, 1);
   check_time("join_step_timeout", options.join_step_timeout, std::chrono::milliseconds(1));
@@ -146,6 +147,7 @@ cluster::MemberOptions member_options(const NodeOptions& options, NodeId id, con
   return {.id = id,
           .name = options.name,
           .address = address,
+          .metadata = options.metadata,
           .is_reachable = !node::is_wildcard(address),
           .requested = requested_settings(options, partitioner),
           .step_timeout = options.join_step_timeout,
