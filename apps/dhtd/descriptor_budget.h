@@ -17,7 +17,7 @@ struct DescriptorNeeds {
 
 struct DescriptorBudget {
   std::size_t clients = 0;      ///< client connections, at most `max_connections`
-  std::size_t spare = 0;        ///< more connections, not for clients: see http::HttpServerOptions
+  std::size_t spare = 0;        ///< more connections, not for clients: see listener::ListenerOptions
   std::size_t table_files = 0;  ///< for dht::RocksdbOptions::max_open_files; zero if not durable
 };
 

@@ -46,25 +46,32 @@ dhtd_http_sources = files(
   'handlers/web_pages.cc',
   'http/allowed_hosts.cc',
   'http/request_batch.cc',
-  'http/bind.cc',
-  'http/connection.cc',
   'http/failure.cc',
-  'http/http_server.cc',
+  'http/http_protocol.cc',
   'http/json_text.cc',
   'http/parser.cc',
   'http/request_head.cc',
   'http/response.cc',
   'http/session.cc',
-  'http/socket_handle.cc',
-  'http/syn_filter.cc',
   'http/target.cc',
   'http/text.cc',
-  'http/watched_socket.cc',
-  'http/worker.cc',
 )
 dhtd_http_lib = static_library('dhtd_http', dhtd_http_sources,
   include_directories: [dhtd_include, dht_include, dht_src],
-  dependencies: [llhttp_dep, json_dep, fmt_dep, asio_dep])
+  dependencies: [llhttp_dep, json_dep, fmt_dep])
+
+dhtd_listener_lib = static_library('dhtd_listener',
+  files(
+    'listener/bind.cc',
+    'listener/connection.cc',
+    'listener/listener.cc',
+    'listener/socket_handle.cc',
+    'listener/syn_filter.cc',
+    'listener/watched_socket.cc',
+    'listener/worker.cc',
+  ),
+  include_directories: [dhtd_include, dht_include, dht_src],
+  dependencies: [fmt_dep, asio_dep])
 
 # The rest of the server, except what puts the process together.
 dhtd_lib = static_library('dhtd_app',
@@ -89,7 +96,7 @@ jemalloc_dep = dependency('jemalloc', required: get_option('jemalloc').disable_a
 
 dhtd_exe = executable('dhtd', files('data_dir.cc', 'main.cc', 'server.cc', jemalloc_dep.found() ? ['jemalloc.cc'] : []),
   include_directories: [dhtd_include, dht_include, dht_src],
-  link_with: [dhtd_http_lib, dhtd_lib],
+  link_with: [dhtd_http_lib, dhtd_listener_lib, dhtd_lib],
   cpp_args: dhtd_storage_args,
   dependencies: [dht_dep, dht_rocksdb_dep, llhttp_dep, spdlog_dep, json_dep, fmt_dep, asio_dep, jemalloc_dep],
   install: true)

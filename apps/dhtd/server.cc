@@ -14,6 +14,7 @@
 #include <dht/types.h>
 
 #include "data_dir.h"
+#include "http/http_protocol.h"
 
 namespace dhtd {
 namespace {
@@ -84,7 +85,7 @@ http::AllowedHosts allowed_hosts(const Options& options) {
   return hosts;
 }
 
-std::string why_no_join(const Options& options, const http::ListeningSockets& bound) {
+std::string why_no_join(const Options& options, const listener::ListeningSockets& bound) {
   if (!options.advertise.empty() || !bound.has_wildcard()) return {};
   return fmt::format(
       "Nothing was changed: this node listens on '{}', which is no address that other nodes can connect to. Start the "
@@ -105,7 +106,7 @@ Server::Server(const Options& options, dht::LogSink log)
     signals_.add(signal);
   for (const auto& [signal, name] : kReloadSignals)
     signals_.add(signal);
-  http::ListeningSockets bound = bind(options);
+  listener::ListeningSockets bound = bind(options);
   const auto port = bound.port;
   transport_ =
       dht::make_tcp_transport(loops(), {.max_queue_bytes = dht::queue_bytes_for(options.max_value_bytes), .log = log_});
@@ -118,17 +119,18 @@ Server::Server(const Options& options, dht::LogSink log)
   router_ = std::make_unique<HttpRouter>(*table_, *admin_, limits_, state_, allowed_hosts(options));
   announce(options, bound);
 
-  http::HttpServerOptions serve;
-  serve.limits = limits_;
+  listener::ListenerOptions serve;
   serve.timeouts.idle = options.idle_timeout;
   serve.timeouts.header = options.header_timeout;
   serve.max_connections = budget_.clients;
   serve.spare_connections = budget_.spare;
   serve.log = log_;
-  listener_ = std::make_unique<http::HttpServer>(loops(), std::move(bound), std::move(serve), *router_,
-                                                 [this](asio::ip::tcp::socket socket, std::string_view leftover) {
-                                                   transport_->adopt(std::move(socket), leftover);
-                                                 });
+  std::vector<listener::ListenerPort> ports;
+  ports.push_back({std::move(bound), {[this] { return std::make_unique<http::HttpProtocol>(*router_, limits_); }}});
+  listener_ = std::make_unique<listener::Listener>(loops(), std::move(ports), std::move(serve),
+                                                   [this](asio::ip::tcp::socket socket, std::string_view leftover) {
+                                                     transport_->adopt(std::move(socket), leftover);
+                                                   });
   stop_sequence_ = std::make_unique<StopSequence>(
       StopSequence::Parts{*admin_, *scheduler_, state_, log_, [this] { listener_->finish(); },
                           [this] { return listener_->has_finished(); }, [this] { return listener_->connections(); },
@@ -164,8 +166,8 @@ std::vector<asio::io_context*> Server::loops() {
   return loops;
 }
 
-http::ListeningSockets Server::bind(const Options& options) {
-  http::ListeningSockets bound = http::bind_all(options.host, options.port, loops());
+listener::ListeningSockets Server::bind(const Options& options) {
+  listener::ListeningSockets bound = listener::bind_all(options.host, options.port, loops());
   for (const std::string& warning : bound.warnings)
     log_(dht::LogLevel::warning, warning);
   return bound;
@@ -191,7 +193,7 @@ dht::NodeOptions Server::node_options(const Options& options, std::uint16_t port
   return node;
 }
 
-void Server::announce(const Options& options, const http::ListeningSockets& bound) const {
+void Server::announce(const Options& options, const listener::ListeningSockets& bound) const {
   const bool public_address = std::any_of(bound.endpoints.begin(), bound.endpoints.end(),
                                           [](const auto& endpoint) { return !endpoint.address().is_loopback(); });
   if (public_address) {

@@ -26,7 +26,7 @@
 #include "closable_table.h"
 #include "descriptor_budget.h"
 #include "handlers/http_router.h"
-#include "http/http_server.h"
+#include "listener/listener.h"
 #include "node_cluster_admin.h"
 #include "options.h"
 #include "service_state.h"
@@ -56,9 +56,9 @@ class Server {
 
  private:
   std::vector<asio::io_context*> loops();
-  http::ListeningSockets bind(const Options& options);
+  listener::ListeningSockets bind(const Options& options);
   dht::NodeOptions node_options(const Options& options, std::uint16_t port);
-  void announce(const Options& options, const http::ListeningSockets& bound) const;
+  void announce(const Options& options, const listener::ListeningSockets& bound) const;
   /// Makes `run` return. May be called from any thread.
   void end(int exit_code);
   void await_signal();
@@ -80,7 +80,7 @@ class Server {
   /// The scheduler runs on the first serving loop. So messages of other nodes that arrive on this loop need no other
   /// thread.
   std::optional<dht::AsioScheduler> scheduler_;
-  std::unique_ptr<http::HttpServer> listener_;
+  std::unique_ptr<listener::Listener> listener_;
   std::unique_ptr<HttpRouter> router_;
   std::unique_ptr<ClosableTable> table_;
   std::unique_ptr<NodeClusterAdmin> admin_;

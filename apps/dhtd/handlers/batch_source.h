@@ -18,9 +18,9 @@
 
 #include "cluster_admin.h"
 #include "handlers/batch_line.h"
-#include "http/answer_size.h"
 #include "http/body_source.h"
 #include "http/limits.h"
+#include "listener/answer_size.h"
 
 namespace dhtd {
 
@@ -53,7 +53,7 @@ class BatchSource final : public http::BodySource {
   std::unordered_set<std::string_view> keys_;  ///< the keys of the present group
   std::atomic<std::size_t> missing_{0};        ///< how many requests have no answer yet
   http::BodyPieceHandler handler_;
-  http::AnswerSizeEstimate value_size_;
+  listener::AnswerSizeEstimate value_size_;
 };
 
 }  // namespace dhtd

@@ -17,8 +17,8 @@
 
 namespace dhtd::http {
 
-/// Takes the answers; see Connection. Thread rule: call `upgrade`, `admits` and `when_unwanted` on the connection's
-/// thread. All other methods may be called from any thread.
+/// Takes the answers; see http_protocol.cc. Thread rule: call `upgrade`, `admits` and `when_unwanted` on the
+/// connection's thread. All other methods may be called from any thread.
 class ResponseSink {
  public:
   virtual ~ResponseSink() = default;

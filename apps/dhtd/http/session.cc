@@ -9,8 +9,8 @@
 namespace dhtd::http {
 namespace {
 
-/// When the output is empty, a buffer larger than this is freed.
-constexpr std::size_t kKeptOutput = 64u * 1024;
+using listener::Phase;
+
 /// A long answer is produced in parts of about this size, so that the thread can do other work in between.
 constexpr std::size_t kStreamedTogether = 64u * 1024;
 /// A request body makes progress each time this many more bytes have arrived.
@@ -23,10 +23,7 @@ HttpSession::HttpSession(const Limits& limits, bool over_loopback)
 
 bool HttpSession::wants_input() const noexcept {
   if (closing_ || upgraded_ || waits_for_answer_) return false;
-  if (output().size() + waiting_bytes_ >= limits_.max_output_bytes) return false;
-  if (in_flight() == 0) return true;
-  return in_flight() < limits_.max_in_flight &&
-         (in_flight() + 1) * expected_answer_.bytes() <= limits_.max_expected_bytes;
+  return limits_.allow_request(in_flight(), output().size() + waiting_bytes_, expected_answer_.bytes());
 }
 
 std::size_t HttpSession::take(std::string_view bytes, const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch) {
@@ -126,9 +123,9 @@ void HttpSession::finish() noexcept {
 void HttpSession::respond(RequestTag tag, const Response& response) {
   if (tag.number == first_unanswered_) {
     DHT_ASSERT(source_ == nullptr);
-    const std::size_t before = output_.size();
-    append_response(output_, response, tag);
-    expected_answer_.add_answer(output_.size() - before);
+    const std::size_t before = output_.text().size();
+    append_response(output_.text(), response, tag);
+    expected_answer_.add_answer(output_.text().size() - before);
     answered();
     return;
   }
@@ -194,7 +191,7 @@ void HttpSession::answered() {
 void HttpSession::release_ready() {
   while (source_ == nullptr && !waiting_.empty() && waiting_.front().ready) {
     PendingAnswer& front = waiting_.front();
-    output_.append(front.bytes);
+    output_.text().append(front.bytes);
     waiting_bytes_ -= front.bytes.size();
     if (front.source != nullptr) {
       source_ = std::move(front.source);
@@ -219,7 +216,7 @@ void HttpSession::upgrade(RequestTag tag) {
 void HttpSession::send_piece(RequestTag tag, BodyPiece piece, const std::shared_ptr<ResponseSink>& sink) {
   DHT_ASSERT(source_ != nullptr && piece_pending_ && tag.number == source_ticket_.number);
   piece_pending_ = false;
-  append_stream_piece(output_, piece.bytes, source_ticket_);
+  append_stream_piece(output_.text(), piece.bytes, source_ticket_);
   if (piece.failure) {
     broken_ = true;
     closing_ = true;
@@ -247,7 +244,7 @@ void HttpSession::pump(const std::shared_ptr<ResponseSink>& sink) {
 }
 
 void HttpSession::end_stream() {
-  append_stream_end(output_, source_ticket_);
+  append_stream_end(output_.text(), source_ticket_);
   source_ = nullptr;
   source_finished_ = false;
   answered();
@@ -256,29 +253,16 @@ void HttpSession::end_stream() {
 /// Sends "100 Continue" if the client waits for it and all earlier requests are answered.
 void HttpSession::send_continue() {
   if (closing_ || in_flight() != 0 || !parser_.awaits_continue()) return;
-  output_.append("HTTP/1.1 100 Continue\r\n\r\n");
+  output_.text().append("HTTP/1.1 100 Continue\r\n\r\n");
   parser_.continue_sent();
 }
 
 void HttpSession::output_written(std::size_t bytes, const std::shared_ptr<ResponseSink>& sink) {
-  written_ += bytes;
-  total_written_ += bytes;
-  DHT_ASSERT(written_ <= output_.size());
-  if (written_ == output_.size()) {
-    written_ = 0;
-    if (output_.capacity() > kKeptOutput) {
-      output_ = {};
-    } else {
-      output_.clear();
-    }
-  } else if (written_ > kKeptOutput && written_ > output_.size() / 2) {
-    output_.erase(0, written_);
-    written_ = 0;
-  }
+  output_.drop_sent(bytes);
   pump(sink);
 }
 
-HttpSession::Phase HttpSession::phase() const noexcept {
+Phase HttpSession::phase() const noexcept {
   if (!output().empty()) return Phase::writing;
   if (in_flight() != 0) return Phase::answering;
   switch (parser_.phase()) {
@@ -295,7 +279,7 @@ HttpSession::Phase HttpSession::phase() const noexcept {
 std::uint64_t HttpSession::progress() const noexcept {
   switch (phase()) {
     case Phase::writing:
-      return total_written_;
+      return output_.total_sent();
     case Phase::body:
       return parser_.body_progress() / kBodyProgressUnit;
     default:

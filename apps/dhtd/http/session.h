@@ -9,7 +9,7 @@
 // requests as fit into `max_expected_bytes`, but always at least one.
 //
 // Pure logic: no sockets, no clock. Thread rule: used from one thread only. The owner passes on answers from other
-// threads: see Connection.
+// threads: see http_protocol.cc.
 #pragma once
 
 #include <cstddef>
@@ -22,20 +22,19 @@
 
 #include <dht/function.h>
 
-#include "http/answer_size.h"
 #include "http/limits.h"
 #include "http/parser.h"
 #include "http/request_batch.h"
 #include "http/responder.h"
 #include "http/response.h"
+#include "listener/answer_size.h"
+#include "listener/output_buffer.h"
+#include "listener/protocol.h"
 
 namespace dhtd::http {
 
 class HttpSession {
  public:
-  /// What the connection is waiting for; decides which time-out applies.
-  enum class Phase : std::uint8_t { idle, head, body, answering, writing };
-
   /// `limits` must outlive the session. The session copies `over_loopback` into each request.
   explicit HttpSession(const Limits& limits, bool over_loopback = false);
 
@@ -73,7 +72,7 @@ class HttpSession {
   void end_waiting_requests();
 
   // Output.
-  std::string_view output() const noexcept { return std::string_view(output_).substr(written_); }
+  std::string_view output() const noexcept { return output_.unsent(); }
   /// Call this after the first `bytes` of the output were sent to the client.
   void output_written(std::size_t bytes, const std::shared_ptr<ResponseSink>& sink);
 
@@ -91,13 +90,11 @@ class HttpSession {
   bool looks_complete_if_closed() const noexcept {
     return body_ends_with_connection_ && (source_ != nullptr || !output().empty());
   }
-  /// True while a long answer is being written and its source has more.
-  bool is_streaming() const noexcept { return source_ != nullptr && !broken(); }
   /// True if the connection has changed from HTTP to another protocol. Bytes that `take` has not taken belong to that
   /// protocol.
   bool upgraded() const noexcept { return upgraded_ && in_flight() == 0; }
 
-  Phase phase() const noexcept;
+  listener::Phase phase() const noexcept;
   /// A counter that grows when the connection makes progress in its present phase.
   std::uint64_t progress() const noexcept;
   std::size_t in_flight() const noexcept { return static_cast<std::size_t>(next_ticket_ - first_unanswered_); }
@@ -135,7 +132,7 @@ class HttpSession {
   std::uint64_t first_unanswered_ = 0;
   std::deque<PendingAnswer> waiting_;  ///< waiting_[i] is for request number first_unanswered_ + i
   std::size_t waiting_bytes_ = 0;
-  AnswerSizeEstimate expected_answer_;
+  listener::AnswerSizeEstimate expected_answer_;
 
   /// Produces the long answer that is being written: the answer to request number first_unanswered_.
   std::unique_ptr<BodySource> source_;
@@ -144,9 +141,7 @@ class HttpSession {
   bool source_finished_ = false;
   bool pumping_ = false;  ///< `pump` is running: a nested call must do nothing
 
-  std::string output_;
-  std::size_t written_ = 0;  ///< bytes at the front of output_ that were sent already
-  std::uint64_t total_written_ = 0;
+  listener::OutputBuffer output_;
   bool waits_for_answer_ = false;           ///< an HTTP/1.0 client waits for its answer: it does not pipeline
   bool ending_ = false;                     ///< the next request is the last one
   bool closing_ = false;                    ///< no more requests are taken

@@ -34,7 +34,7 @@ TEST_CASE("a client that reads nothing is no longer served, so its output stays 
     server.wire.send(get(1));
   CHECK(server.wire.session().output().size() < 16'000);
   CHECK_FALSE(server.wire.session().wants_input());
-  CHECK(server.wire.session().phase() == http::HttpSession::Phase::writing);
+  CHECK(server.wire.session().phase() == listener::Phase::writing);
   const auto all = server.wire.receive();
   CHECK(all.size() > 5'000'000);
   CHECK(server.wire.unread() == 0);

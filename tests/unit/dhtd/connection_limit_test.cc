@@ -1,4 +1,4 @@
-// http::HttpServer with more clients than connections: who is served, who is closed, who is refused.
+// listener::Listener with more clients than connections: who is served, who is closed, who is refused.
 #include <chrono>
 #include <memory>
 #include <string_view>
@@ -22,13 +22,13 @@ constexpr std::string_view kGetRoot = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
 
 /// A server whose only place for clients is taken by a client that waits for its answer.
 struct FullServer {
-  explicit FullServer(std::size_t spare_connections = http::HttpServerOptions().spare_connections)
+  explicit FullServer(std::size_t spare_connections = ServedOptions().spare_connections)
       : server(options(spare_connections)), busy(server) {
     busy.send("GET /db/k HTTP/1.1\r\nHost: a\r\n\r\n");
     REQUIRE(server.run_until([this] { return server.table.gets.size() == 1; }));
   }
-  static http::HttpServerOptions options(std::size_t spare_connections) {
-    http::HttpServerOptions options;
+  static ServedOptions options(std::size_t spare_connections) {
+    ServedOptions options;
     options.max_connections = 1;
     options.spare_connections = spare_connections;
     return options;
@@ -90,7 +90,7 @@ TEST_CASE("clients that are slow with their first request take no place from ope
 }
 
 TEST_CASE("at the limit the longest idle client is closed for a new one") {
-  http::HttpServerOptions options;
+  ServedOptions options;
   options.max_connections = 3;
   options.timeouts.header = 40ms;
   Server server(options);
@@ -121,7 +121,7 @@ TEST_CASE("at the limit the longest idle client is closed for a new one") {
 }
 
 TEST_CASE("if the only idle client is at another worker, a new client succeeds at its second attempt at the latest") {
-  http::HttpServerOptions options;
+  ServedOptions options;
   options.max_connections = 1;
   Server server(options, Workers::two);
   std::vector<tcp::socket> idle_clients;

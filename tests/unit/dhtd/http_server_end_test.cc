@@ -1,4 +1,4 @@
-// http::HttpServer when the node ends: requests under way are answered, and connections are closed.
+// listener::Listener when the node ends: requests under way are answered, and connections are closed.
 #include <atomic>
 #include <chrono>
 #include <memory>

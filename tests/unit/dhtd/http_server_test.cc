@@ -1,6 +1,4 @@
-// http::HttpServer on real sockets over loopback.
-#include "http/http_server.h"
-
+// listener::Listener on real sockets over loopback.
 #include <chrono>
 #include <functional>
 #include <string>
@@ -14,6 +12,7 @@
 #include <fmt/format.h>
 #include <sys/socket.h>
 
+#include "listener/listener.h"
 #include "support/served_table.h"
 
 using namespace dhtd;
@@ -49,7 +48,7 @@ TEST_CASE("large values and deep pipelines get through, both ways") {
 }
 
 TEST_CASE("after an error the client gets the answer and an orderly end, even if input is unread") {
-  http::HttpServerOptions options;
+  ServedOptions options;
   options.limits.max_value_bytes = 1000;
   Server server(options);
   Client client(server);
@@ -72,7 +71,7 @@ TEST_CASE("a request that the client cuts off gets an error, and other clients a
 }
 
 TEST_CASE("a client that closes its sending side right after a request is answered, and its connection ends") {
-  http::HttpServerOptions options;
+  ServedOptions options;
   options.timeouts.linger = 40ms;  // so that connections are checked every 10 ms
   Server server(options);
   Client client(server);
@@ -144,7 +143,7 @@ TEST_CASE("a peer's connection is handed over with the bytes that follow its req
 }
 
 TEST_CASE("slow and silent clients are closed after their time-outs") {
-  http::HttpServerOptions options;
+  ServedOptions options;
   options.timeouts.header = 40ms;
   options.timeouts.idle = 80ms;
   options.timeouts.linger = 40ms;
@@ -162,7 +161,7 @@ TEST_CASE("slow and silent clients are closed after their time-outs") {
 }
 
 TEST_CASE("a connection whose client reads nothing is closed") {
-  http::HttpServerOptions options;
+  ServedOptions options;
   options.timeouts.header = options.timeouts.idle = options.timeouts.linger = 80ms;
   Server server(options);
   server.table.put("k", std::string(1024 * 1024, 'v'));
@@ -176,7 +175,7 @@ TEST_CASE("a connection whose client reads nothing is closed") {
 }
 
 TEST_CASE("bytes that arrive while earlier ones wait are taken after them, whatever the loop does first") {
-  http::HttpServerOptions options;
+  ServedOptions options;
   options.limits.max_in_flight = 1;
   // The answer that lets the second request go on is given `turns` turns of the loop after the third request was sent.
   // One of these turns is between the event that the socket is readable and the round that reads it.

@@ -321,7 +321,7 @@ TEST_CASE("a request whose handler is dropped is answered with 503") {
 TEST_CASE("a request that is too slow gets 408, and its connection ends") {
   ServerDouble server;
   server.wire.send("GET /db/slow HT");
-  CHECK(server.wire.session().phase() == http::HttpSession::Phase::head);
+  CHECK(server.wire.session().phase() == listener::Phase::head);
   server.wire.session().time_out();
   const auto answer = server.wire.receive();
   CHECK(status_of(answer) == "408");
@@ -330,7 +330,7 @@ TEST_CASE("a request that is too slow gets 408, and its connection ends") {
 }
 
 TEST_CASE("the phase tells what a connection waits for") {
-  using Phase = http::HttpSession::Phase;
+  using Phase = listener::Phase;
   HeldDouble server;
   auto& session = server.wire.session();
   CHECK(session.phase() == Phase::idle);

@@ -10,13 +10,14 @@
 #include "handlers/etag.h"
 #include "handlers/seconds.h"
 #include "http/json_text.h"
-#include "http/log_throttle.h"
-#include "http/progress_timeout.h"
 #include "http/split_text.h"
 #include "http/target.h"
+#include "listener/log_throttle.h"
+#include "listener/progress_timeout.h"
 
 using namespace dhtd;
 using namespace dhtd::http;
+using namespace dhtd::listener;
 
 namespace {
 
@@ -189,7 +190,6 @@ TEST_CASE("a SplitText is a view while its pieces are adjacent, and keep() lets 
 }
 
 TEST_CASE("patience ends when a phase has lasted its time-out without progress") {
-  using Phase = HttpSession::Phase;
   Timeouts timeouts;
   timeouts.idle = std::chrono::seconds(4);
   timeouts.header = std::chrono::seconds(2);

@@ -1,5 +1,5 @@
 // WatchedSocket on loopback. The loop runs in the test's own thread until the expected event has happened.
-#include "http/watched_socket.h"
+#include "listener/watched_socket.h"
 
 #include <array>
 #include <chrono>
@@ -15,7 +15,7 @@
 #include <asio/write.hpp>
 #include <doctest/doctest.h>
 
-namespace dhtd::http {
+namespace dhtd::listener {
 namespace {
 
 using asio::ip::tcp;
@@ -216,4 +216,4 @@ TEST_CASE("an IPv6 socket recognizes loopback for clients of both families") {
 }
 
 }  // namespace
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

@@ -1,4 +1,4 @@
-// Served: a table behind an HttpServer, on real sockets over loopback. Client: a client of such a server. The loop runs
+// Served: a table behind a Listener, on real sockets over loopback. Client: a client of such a server. The loop runs
 // in the test's own thread, without sleeps, until the expected event has happened.
 #pragma once
 
@@ -16,8 +16,9 @@
 #include <dht/testing/fake_table.h>
 
 #include "handlers/http_router.h"
-#include "http/bind.h"
-#include "http/http_server.h"
+#include "http/http_protocol.h"
+#include "listener/bind.h"
+#include "listener/listener.h"
 #include "support/held_table.h"
 #include "support/server_double.h"
 
@@ -25,22 +26,28 @@ namespace dhtd::testing {
 
 inline constexpr std::chrono::seconds kLongEnough{10};
 
+struct ServedOptions : listener::ListenerOptions {
+  http::Limits limits;
+};
+
 enum class Workers : std::uint8_t { one, two };
 
-/// A router over `Table`, behind an HttpServer on a free port of 127.0.0.1.
+/// A router over `Table`, behind a Listener on a free port of 127.0.0.1.
 template <typename Table>
 struct Served {
-  explicit Served(http::HttpServerOptions options = {}, Workers workers = Workers::one) {
+  explicit Served(ServedOptions options = {}, Workers workers = Workers::one) {
     std::vector<asio::io_context*> loops{&loop};
     if (workers == Workers::two) loops.push_back(&second_loop);
-    auto bound = http::bind_all("127.0.0.1", 0, loops);
+    auto bound = listener::bind_all("127.0.0.1", 0, loops);
     port = bound.port;
     limits = options.limits;
     options.log = [this](dht::LogLevel, std::string_view line) { lines.emplace_back(line); };
-    listener = std::make_unique<http::HttpServer>(loops, std::move(bound), options, router,
-                                                  [this](asio::ip::tcp::socket socket, std::string_view leftover) {
-                                                    adopted.emplace_back(std::move(socket), leftover);
-                                                  });
+    std::vector<listener::ListenerPort> ports;
+    ports.push_back({std::move(bound), {[this] { return std::make_unique<http::HttpProtocol>(router, limits); }}});
+    listener = std::make_unique<listener::Listener>(loops, std::move(ports), options,
+                                                    [this](asio::ip::tcp::socket socket, std::string_view leftover) {
+                                                      adopted.emplace_back(std::move(socket), leftover);
+                                                    });
     listener->start();
   }
   Served(const Served&) = delete;
@@ -60,7 +67,7 @@ struct Served {
 
   asio::io_context loop;
   asio::io_context second_loop;
-  std::unique_ptr<http::HttpServer> listener;  // outlives the table, which may still answer
+  std::unique_ptr<dhtd::listener::Listener> listener;  // outlives the table, which may still answer
   std::uint16_t port = 0;
   http::Limits limits;
   SharedServiceState state{ServiceState::serving};

@@ -1,4 +1,4 @@
-#include "http/worker.h"
+#include "listener/worker.h"
 
 #include <cerrno>
 #include <string>
@@ -8,10 +8,10 @@
 #include <asio/post.hpp>
 #include <fmt/format.h>
 
-#include "http/connection.h"
-#include "http/syn_filter.h"
+#include "listener/connection.h"
+#include "listener/syn_filter.h"
 
-namespace dhtd::http {
+namespace dhtd::listener {
 namespace {
 
 using asio::ip::tcp;
@@ -40,7 +40,6 @@ Worker::Worker(asio::io_context& loop, SharedWorkerState& service)
     : loop_(loop),
       service_(service),
       next_visited_(connections_.end()),
-      batch_(service.handler),
       read_buffer_(kReadBuffer),
       sweep_timer_(loop),
       farewell_(loop) {
@@ -52,11 +51,14 @@ Worker::~Worker() {
     connections_.front()->close();
 }
 
-void Worker::add(tcp::acceptor acceptor) {
-  acceptor.native_non_blocking(true);
-  // Send each answer without delay, since it is written as a whole. Accepted sockets inherit this option.
-  acceptor.set_option(tcp::no_delay(true));
-  doors_.emplace_back(std::move(acceptor));
+void Worker::add(std::vector<tcp::acceptor> acceptors, Protocols protocols) {
+  protocols_.push_back(std::move(protocols));
+  for (tcp::acceptor& acceptor : acceptors) {
+    acceptor.native_non_blocking(true);
+    // Send each answer without delay, since it is written as a whole. Accepted sockets inherit this option.
+    acceptor.set_option(tcp::no_delay(true));
+    doors_.emplace_back(std::move(acceptor), protocols_.back());
+  }
 }
 
 void Worker::start() {
@@ -78,10 +80,17 @@ void Worker::run_round() {
     connection->receive();
   for (const auto& connection : round_)
     connection->take();
-  batch_.handle();
+  handle_batches();
   for (const auto& connection : round_)
     connection->end_round();
   round_.clear();
+}
+
+void Worker::handle_batches() {
+  for (const Protocols& of_port : protocols_) {
+    for (const std::unique_ptr<Protocol>& protocol : of_port)
+      protocol->handle_batch();
+  }
 }
 
 void Worker::accept(ListeningSocket& door) {
@@ -123,14 +132,14 @@ bool Worker::accept_waiting(ListeningSocket& door, std::error_code& error) {
       door.accepted.emplace(std::move(socket));
     }
     if (!take_place(service_.connections)) return false;
-    admit(*std::move(door.accepted));
+    admit(*std::move(door.accepted), door.protocols);
     door.accepted.reset();
   }
   return true;
 }
 
-void Worker::admit(SocketHandle socket) {
-  const auto connection = std::make_shared<Connection>(std::move(socket), *this);
+void Worker::admit(SocketHandle socket, const Protocols& protocols) {
+  const auto connection = std::make_shared<Connection>(std::move(socket), *this, protocols);
   connection->set_place(connections_.insert(connections_.begin(), connection));
   connection->start();
   if (finishing_) connection->announce_end();
@@ -201,12 +210,12 @@ void Worker::remove(Connection& connection) {
 
 void Worker::upgraded(tcp::socket socket, std::string_view leftover) { service_.upgrade(std::move(socket), leftover); }
 
-void Worker::refused(const WatchedSocket& socket, const HttpFailure& failure) {
+void Worker::refused(const WatchedSocket& socket, std::string_view reason) {
   if (!service_.refusals.begins(LogThrottle::Clock::now())) return;
   const std::string client = socket.remote_address();
   log(dht::LogLevel::warning,
       fmt::format("refusing requests that are malformed or over a limit; the first came from {}: {}",
-                  client.empty() ? "a client that has disconnected" : client, failure.message));
+                  client.empty() ? "a client that has disconnected" : client, reason));
 }
 
 void Worker::schedule_sweep() {
@@ -266,4 +275,4 @@ void Worker::log(dht::LogLevel level, std::string_view line) const {
   if (service_.options.log) service_.options.log(level, line);
 }
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

@@ -1,4 +1,4 @@
-// Connection: one accepted socket and its HttpSession. A connection moves bytes between the socket and the session,
+// Connection: one accepted socket and its ProtocolSession. A connection moves bytes between the socket and the session,
 // takes answers from other threads, and closes the socket without losing an answer.
 //
 // Each connection has a small buffer for input. All connections of a worker share a large buffer for longer input. A
@@ -10,7 +10,7 @@
 // its end: it shuts down its sending side, and discards input until the client closes its side. Closing a socket with
 // unread input would reset the connection, and the client would lose the last answer.
 //
-// Thread rule: used from its worker's thread. Only `respond`, `stream` and `send_piece` may be called from any thread.
+// Thread rule: used from its worker's thread. Only `runs_here` and `post` may be called from any thread.
 #pragma once
 
 #include <array>
@@ -18,23 +18,23 @@
 #include <list>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "http/progress_timeout.h"
-#include "http/responder.h"
-#include "http/session.h"
-#include "http/watched_socket.h"
+#include "listener/progress_timeout.h"
+#include "listener/protocol.h"
+#include "listener/watched_socket.h"
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
 class Worker;
 
-class Connection final : public ResponseSink, public std::enable_shared_from_this<Connection> {
+class Connection final : public SessionHost {
  public:
-  /// `worker` must exist as long as this connection is used: see Worker.
-  Connection(SocketHandle socket, Worker& worker);
+  /// `worker` must exist as long as this connection is used: see Worker. For `protocols` see ListenerPort.
+  Connection(SocketHandle socket, Worker& worker, std::span<const std::unique_ptr<Protocol>> protocols);
 
   /// The position of this connection in the worker's list of connections.
   using ListPosition = std::list<std::shared_ptr<Connection>>::iterator;
@@ -55,28 +55,25 @@ class Connection final : public ResponseSink, public std::enable_shared_from_thi
 
   /// Checks the time-outs. The worker's timer calls this regularly for all connections.
   void sweep();
-  /// See HttpSession::announce_end.
-  void announce_end() noexcept { session_.announce_end(); }
-  /// Ends the connection once the requests under way are answered: see HttpSession::finish.
+  /// See ProtocolSession::announce_end.
+  void announce_end() noexcept { session_->announce_end(); }
+  /// Ends the connection once the requests under way are answered: see ProtocolSession::finish.
   void finish();
-  /// See HttpSession::stop_taking_requests.
+  /// See ProtocolSession::stop_taking_requests.
   void stop_taking_requests();
-  /// True if the connection counts towards the limit of client connections: see `admits`.
-  bool is_client() const noexcept { return is_client_; }
   /// True if no request is unanswered and no input is unread. Until a client's request arrives, an incomplete head does
   /// not count: otherwise slow clients could occupy the connections that are kept for operators and other members.
   bool is_idle() const noexcept;
   /// Closes the socket immediately, and removes this connection from the worker.
   void close();
 
-  void respond(RequestTag tag, const Response& response) override;
-  void stream(RequestTag tag, ContentType type, BodyPiece first, std::unique_ptr<BodySource> source) override;
-  void send_piece(RequestTag tag, BodyPiece piece) override;
-  void upgrade(RequestTag tag) override;
-  void when_unwanted(RequestTag tag, dht::Function<void()> action) override;
-  /// The first request of a client makes this a client connection until its end. Returns false if there are too many
-  /// client connections.
-  bool admits(const Request& request) override;
+  bool runs_here() const noexcept override;
+  void post(dht::Function<void()> task) override;
+  void wake() override;
+  bool admit_client() override;
+  bool is_client() const noexcept override { return is_client_; }
+  bool is_over_loopback() const override { return socket_.is_over_loopback(); }
+  void log_refusal(std::string_view reason) override;
 
  private:
   static constexpr std::size_t kIdleBuffer = 4096;
@@ -84,21 +81,15 @@ class Connection final : public ResponseSink, public std::enable_shared_from_thi
   /// read detects a client that sends all its requests, closes its side and waits for the answers.
   static constexpr unsigned kCarefulReads = 8;
 
-  /// An answer from another thread, already written as HTTP.
-  struct AnswerFromOtherThread {
-    RequestTag tag;
-    std::string bytes;
-  };
-
+  std::shared_ptr<Connection> shared() { return {shared_from_this(), this}; }
+  void choose_protocol(char first_byte);
   void join_round();
   void read();
   void read_more();
   void received(std::size_t bytes, std::size_t asked);
-  void take_from(std::string_view& bytes);
   void handle(std::string_view& bytes);
   bool feed_leftover();
-  void take_arrivals();
-  void schedule_advance();
+  void run_tasks();
   void advance();
   bool flush();
   void await_writable();
@@ -108,7 +99,8 @@ class Connection final : public ResponseSink, public std::enable_shared_from_thi
 
   Worker& worker_;
   WatchedSocket socket_;
-  HttpSession session_;
+  std::span<const std::unique_ptr<Protocol>> other_protocols_;  ///< empty after the first byte
+  std::unique_ptr<ProtocolSession> session_;
   ProgressTimeout patience_;
   std::array<char, kIdleBuffer> buffer_;
   std::string_view input_;          ///< input that was read in this round and is not parsed yet
@@ -129,8 +121,8 @@ class Connection final : public ResponseSink, public std::enable_shared_from_thi
   unsigned linger_sweeps_ = 0;
   ListPosition place_;
 
-  std::mutex arrivals_mutex_;
-  std::vector<AnswerFromOtherThread> arrivals_;
+  std::mutex tasks_mutex_;
+  std::vector<dht::Function<void()>> tasks_;
 };
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

@@ -1,4 +1,4 @@
-#include "http/socket_handle.h"
+#include "listener/socket_handle.h"
 
 #include <cerrno>
 
@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
 SocketHandle SocketHandle::accept(asio::ip::tcp::acceptor& acceptor, std::error_code& error) noexcept {
   const int handle = ::accept4(acceptor.native_handle(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -18,4 +18,4 @@ SocketHandle::~SocketHandle() {
   if (handle_ >= 0) ::close(handle_);
 }
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

@@ -27,9 +27,9 @@
 
 #include <dht/function.h>
 
-#include "http/socket_handle.h"
+#include "listener/socket_handle.h"
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
 class WatchedSocket {
  public:
@@ -82,4 +82,4 @@ class WatchedSocket {
   Operation* awaiting_writable_ = nullptr;
 };
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

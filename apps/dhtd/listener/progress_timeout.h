@@ -8,9 +8,9 @@
 #include <chrono>
 #include <cstdint>
 
-#include "http/session.h"
+#include "listener/protocol.h"
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
 struct Timeouts {
   std::chrono::milliseconds idle{60'000};    ///< between two requests, or while a body or an answer makes no progress
@@ -27,7 +27,7 @@ struct Timeouts {
 class ProgressTimeout {
  public:
   /// Returns true if the phase has made no progress for its whole time-out. Call this at every sweep.
-  bool exhausted(HttpSession::Phase phase, std::uint64_t progress, const Timeouts& timeouts) noexcept {
+  bool exhausted(Phase phase, std::uint64_t progress, const Timeouts& timeouts) noexcept {
     if (phase != phase_ || progress != progress_) {
       phase_ = phase;
       progress_ = progress;
@@ -36,13 +36,13 @@ class ProgressTimeout {
     }
     ++sweeps_;
     switch (phase) {
-      case HttpSession::Phase::answering:
+      case Phase::answering:
         return false;  // no time-out: a join may take long
-      case HttpSession::Phase::head:
+      case Phase::head:
         return lasted(timeouts.header, timeouts);
-      case HttpSession::Phase::idle:
-      case HttpSession::Phase::body:
-      case HttpSession::Phase::writing:
+      case Phase::idle:
+      case Phase::body:
+      case Phase::writing:
         return lasted(timeouts.idle, timeouts);
     }
     return false;
@@ -56,9 +56,9 @@ class ProgressTimeout {
     return timeouts.sweep_period() * sweeps_ >= limit;
   }
 
-  HttpSession::Phase phase_ = HttpSession::Phase::idle;
+  Phase phase_ = Phase::idle;
   std::uint64_t progress_ = 0;
   std::uint32_t sweeps_ = 0;
 };
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

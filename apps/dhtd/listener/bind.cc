@@ -1,4 +1,4 @@
-#include "http/bind.h"
+#include "listener/bind.h"
 
 #include <algorithm>
 #include <sstream>
@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 #include <sys/socket.h>
 
-namespace dhtd::http {
+namespace dhtd::listener {
 namespace {
 
 using asio::ip::tcp;
@@ -120,4 +120,4 @@ ListeningSockets bind_all(const std::string& host, std::uint16_t port, const std
   }
 }
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <cstddef>
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
 class AnswerSizeEstimate {
  public:
@@ -23,4 +23,4 @@ class AnswerSizeEstimate {
   std::size_t bytes_;
 };
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

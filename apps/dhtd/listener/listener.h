@@ -1,4 +1,4 @@
-// HttpServer: an HTTP server on one port, spread over several event loops.
+// Listener: serves the connections of some ports, spread over several event loops.
 //
 // To end the server, stop the loops and call `stop_taking_requests`. Then destroy the objects that answer requests, and
 // call `write_last_answers`. In this order no request reaches a destroyed object, and the last answers are still sent.
@@ -10,24 +10,33 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <list>
+#include <memory>
 #include <vector>
 
 #include <asio/io_context.hpp>
 
-#include "http/bind.h"
-#include "http/worker.h"
+#include "listener/bind.h"
+#include "listener/worker.h"
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
-class HttpServer {
+struct ListenerPort {
+  ListeningSockets sockets;
+  /// Each function makes a protocol for one worker. A connection speaks the first protocol, unless another one
+  /// recognizes its first byte.
+  std::vector<std::function<std::unique_ptr<Protocol>()>> protocols;
+};
+
+class Listener {
  public:
-  /// `bound` is the result of `bind_all` for the same `loops`. Each loop must run on one thread only. New connections
+  /// The sockets come from `bind_all` for the same `loops`. Each loop must run on one thread only. New connections
   /// wait until `start` is called.
-  HttpServer(const std::vector<asio::io_context*>& loops, ListeningSockets bound, HttpServerOptions options,
-             RequestHandler& handler, UpgradeHandler upgrade);
-  HttpServer(const HttpServer&) = delete;
-  HttpServer& operator=(const HttpServer&) = delete;
+  Listener(const std::vector<asio::io_context*>& loops, std::vector<ListenerPort> ports, ListenerOptions options,
+           UpgradeHandler upgrade);
+  Listener(const Listener&) = delete;
+  Listener& operator=(const Listener&) = delete;
 
   void start();
   /// Stops accepting connections, and closes each open connection once its requests are answered.
@@ -48,4 +57,4 @@ class HttpServer {
   std::list<Worker> workers_;
 };
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

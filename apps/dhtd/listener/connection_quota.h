@@ -6,7 +6,7 @@
 #include <atomic>
 #include <cstddef>
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
 class ConnectionQuota {
  public:
@@ -27,4 +27,4 @@ class ConnectionQuota {
   std::atomic<std::size_t> taken_{0};
 };
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

@@ -7,7 +7,7 @@
 #include <atomic>
 #include <chrono>
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
 class LogThrottle {
  public:
@@ -26,4 +26,4 @@ class LogThrottle {
   std::atomic<Clock::rep> last_{(-2 * kQuiet).count()};
 };
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

@@ -1,11 +1,11 @@
-#include "http/syn_filter.h"
+#include "listener/syn_filter.h"
 
 #include <iterator>
 
 #include <linux/filter.h>
 #include <sys/socket.h>
 
-namespace dhtd::http {
+namespace dhtd::listener {
 namespace {
 
 // The offset of the flags in the TCP header, and two of the flags (RFC 9293, 3.1). For the filter, a packet begins with
@@ -31,4 +31,4 @@ void drop_syns(asio::ip::tcp::acceptor& acceptor) noexcept {
   setsockopt(acceptor.native_handle(), SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter);
 }
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

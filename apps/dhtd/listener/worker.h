@@ -1,6 +1,6 @@
-// Worker: the part of an HttpServer that runs on one event loop: acceptors, connections, and the timer for time-outs.
+// Worker: the part of a Listener that runs on one event loop: acceptors, connections, and the timer for time-outs.
 //
-// Each worker has its own listening sockets on the common port (SO_REUSEPORT). The kernel spreads new connections over
+// Each worker has its own listening sockets on each port (SO_REUSEPORT). The kernel spreads new connections over
 // the workers.
 //
 // The worker serves its connections in rounds. It reads from all connections that have input, then handles all
@@ -34,44 +34,38 @@
 
 #include <dht/log.h>
 
-#include "http/connection_quota.h"
-#include "http/failure.h"
-#include "http/limits.h"
-#include "http/log_throttle.h"
-#include "http/progress_timeout.h"
-#include "http/request_batch.h"
-#include "http/responder.h"
-#include "http/socket_handle.h"
-#include "http/watched_socket.h"
+#include "listener/connection_quota.h"
+#include "listener/log_throttle.h"
+#include "listener/progress_timeout.h"
+#include "listener/protocol.h"
+#include "listener/socket_handle.h"
+#include "listener/watched_socket.h"
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
 class Connection;
 class Worker;
 
-struct HttpServerOptions {
-  Limits limits;
+struct ListenerOptions {
   Timeouts timeouts;
   std::size_t max_connections = 10'000;  ///< the most client connections of all workers together
-  /// Extra connections for requests of operators and other members: see `RequestHandler::is_for_clients`.
+  /// Extra connections for requests of operators and other members: see `SessionHost::admit_client`.
   std::size_t spare_connections = 32;
   dht::LogSink log;
 };
 
-/// Takes over a connection that changes from HTTP to another protocol. `leftover` is the input after the request.
+/// Takes over a connection that changes to the protocol between nodes. `leftover` is the input after the request.
 using UpgradeHandler = std::function<void(asio::ip::tcp::socket socket, std::string_view leftover)>;
 
 /// The settings and counters that all workers share.
 struct SharedWorkerState {
-  SharedWorkerState(HttpServerOptions its_options, RequestHandler& its_handler, UpgradeHandler its_upgrade)
+  SharedWorkerState(ListenerOptions its_options, UpgradeHandler its_upgrade)
       : options(std::move(its_options)),
-        handler(its_handler),
         upgrade(std::move(its_upgrade)),
         connections(options.max_connections + options.spare_connections),
         clients(options.max_connections) {}
 
-  const HttpServerOptions options;
-  RequestHandler& handler;
+  const ListenerOptions options;
   UpgradeHandler upgrade;
   std::vector<Worker*> workers;  ///< all workers; complete before the first worker starts
   ConnectionQuota connections;   ///< all open connections
@@ -85,13 +79,15 @@ struct SharedWorkerState {
 
 class Worker {
  public:
+  using Protocols = std::vector<std::unique_ptr<Protocol>>;
+
   Worker(asio::io_context& loop, SharedWorkerState& service);
   ~Worker();
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
 
-  /// Adds a listening socket. Call this before `start`.
-  void add(asio::ip::tcp::acceptor acceptor);
+  /// Adds the listening sockets and the protocols of one port: see ListenerPort. Call this before `start`.
+  void add(std::vector<asio::ip::tcp::acceptor> acceptors, Protocols protocols);
   void start();
   /// Stops accepting connections, and closes each open connection once its requests are answered. At first, answers say
   /// `Connection: close`, so that busy clients disconnect and lose no request. Later the other connections are closed.
@@ -103,30 +99,30 @@ class Worker {
   asio::io_context& loop() noexcept { return loop_; }
   bool has_connections() const noexcept { return !connections_.empty(); }
   bool runs_here() const noexcept { return loop_.get_executor().running_in_this_thread(); }
-  const HttpServerOptions& options() const noexcept { return service_.options; }
+  const ListenerOptions& options() const noexcept { return service_.options; }
   /// A buffer for the connection that is reading now. The next connection that reads overwrites the contents.
   std::span<char> read_buffer() noexcept { return read_buffer_; }
 
   // Only connections call these methods.
   /// Adds a connection that may have input to the next round.
   void join_round(std::shared_ptr<Connection> connection);
-  /// The requests of the current round.
-  RequestBatch& batch() noexcept { return batch_; }
+  /// Calls `handle_batch` of every protocol.
+  void handle_batches();
   void remove(Connection& connection);
-  bool is_for_clients(const Request& request) const { return service_.handler.is_for_clients(request); }
   /// Counts one more client connection. Returns false if there are too many and this worker has no idle one.
   bool take_client_place();
   /// Marks the connection as recently used, so that connections that are idle for longer are closed first.
   void note_active(Connection& connection);
   void upgraded(asio::ip::tcp::socket socket, std::string_view leftover);
   /// Logs that a request was malformed or over a limit.
-  void refused(const WatchedSocket& socket, const HttpFailure& failure);
+  void refused(const WatchedSocket& socket, std::string_view reason);
 
  private:
   struct ListeningSocket {
-    explicit ListeningSocket(asio::ip::tcp::acceptor its_acceptor)
-        : acceptor(std::move(its_acceptor)), pause(acceptor.get_executor()) {}
+    ListeningSocket(asio::ip::tcp::acceptor its_acceptor, const Protocols& its_protocols)
+        : acceptor(std::move(its_acceptor)), protocols(its_protocols), pause(acceptor.get_executor()) {}
     asio::ip::tcp::acceptor acceptor;
+    const Protocols& protocols;
     asio::steady_timer pause;
     std::optional<SocketHandle> accepted;  ///< an accepted connection that waits because there are too many connections
   };
@@ -138,7 +134,7 @@ class Worker {
   void pause(ListeningSocket& door);
   void stop_accepting();
   void for_each_connection(void (Connection::*action)());
-  void admit(SocketHandle socket);
+  void admit(SocketHandle socket, const Protocols& protocols);
   bool take_place(ConnectionQuota& places);
   bool close_longest_idle(const ConnectionQuota& places);
   void ask_other_workers();
@@ -147,13 +143,13 @@ class Worker {
 
   asio::io_context& loop_;
   SharedWorkerState& service_;
+  std::list<Protocols> protocols_;  ///< one item for each port
   std::list<ListeningSocket> doors_;
   /// The longest idle connections are at the end. Only sweeps update this order, so it is not exact.
   std::list<std::shared_ptr<Connection>> connections_;
   std::list<std::shared_ptr<Connection>>::iterator next_visited_;  ///< where `for_each_connection` continues
   std::vector<std::shared_ptr<Connection>> next_round_;
   std::vector<std::shared_ptr<Connection>> round_;  ///< the connections of the current round
-  RequestBatch batch_;
   std::vector<char> read_buffer_;
   asio::steady_timer sweep_timer_;
   asio::steady_timer farewell_;
@@ -161,4 +157,4 @@ class Worker {
   std::atomic<bool> was_asked_{false};  ///< another worker has asked this worker to close an idle connection
 };
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

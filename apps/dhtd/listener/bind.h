@@ -10,7 +10,7 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
 struct ListeningSockets {
   std::uint16_t port = 0;                                       ///< the port that all sockets use; never 0
@@ -28,4 +28,4 @@ struct ListeningSockets {
 /// std::system_error, with a message.
 ListeningSockets bind_all(const std::string& host, std::uint16_t port, const std::vector<asio::io_context*>& loops);
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

@@ -1,4 +1,4 @@
-#include "http/watched_socket.h"
+#include "listener/watched_socket.h"
 
 #include <cerrno>
 #include <cstdint>
@@ -13,7 +13,7 @@
 
 #include "base/assert.h"
 
-namespace dhtd::http {
+namespace dhtd::listener {
 namespace {
 
 using asio::ip::tcp;
@@ -181,4 +181,4 @@ std::string WatchedSocket::remote_address() const {
   return remote ? remote->address().to_string() : std::string();
 }
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

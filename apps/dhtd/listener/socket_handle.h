@@ -11,7 +11,7 @@
 
 #include <asio/ip/tcp.hpp>
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
 class SocketHandle {
  public:
@@ -32,4 +32,4 @@ class SocketHandle {
   int handle_;
 };
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

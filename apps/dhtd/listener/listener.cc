@@ -1,4 +1,4 @@
-#include "http/http_server.h"
+#include "listener/listener.h"
 
 #include <utility>
 
@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 
-namespace dhtd::http {
+namespace dhtd::listener {
 namespace {
 
 /// How long `write_last_answers` runs one event loop before it runs the next one.
@@ -14,34 +14,38 @@ constexpr std::chrono::milliseconds kTurn{10};
 
 }  // namespace
 
-HttpServer::HttpServer(const std::vector<asio::io_context*>& loops, ListeningSockets bound, HttpServerOptions options,
-                       RequestHandler& handler, UpgradeHandler upgrade)
-    : service_(std::move(options), handler, std::move(upgrade)) {
-  DHT_ASSERT(bound.acceptors.size() == loops.size());
+Listener::Listener(const std::vector<asio::io_context*>& loops, std::vector<ListenerPort> ports,
+                   ListenerOptions options, UpgradeHandler upgrade)
+    : service_(std::move(options), std::move(upgrade)) {
   for (std::size_t i = 0; i < loops.size(); ++i) {
     Worker& worker = workers_.emplace_back(*loops[i], service_);
-    for (auto& acceptor : bound.acceptors[i])
-      worker.add(std::move(acceptor));
+    for (ListenerPort& port : ports) {
+      DHT_ASSERT(port.sockets.acceptors.size() == loops.size() && !port.protocols.empty());
+      Worker::Protocols protocols;
+      for (const auto& make_protocol : port.protocols)
+        protocols.push_back(make_protocol());
+      worker.add(std::move(port.sockets.acceptors[i]), std::move(protocols));
+    }
     service_.workers.push_back(&worker);
   }
 }
 
-void HttpServer::start() {
+void Listener::start() {
   for (Worker& worker : workers_)
     asio::post(worker.loop(), [&worker] { worker.start(); });
 }
 
-void HttpServer::finish() {
+void Listener::finish() {
   for (Worker& worker : workers_)
     asio::post(worker.loop(), [&worker] { worker.finish(); });
 }
 
-void HttpServer::stop_taking_requests() {
+void Listener::stop_taking_requests() {
   for (Worker& worker : workers_)
     worker.stop_taking_requests();
 }
 
-void HttpServer::write_last_answers(std::chrono::milliseconds limit) {
+void Listener::write_last_answers(std::chrono::milliseconds limit) {
   const auto give_up = std::chrono::steady_clock::now() + limit;
   while (connections() != 0 && std::chrono::steady_clock::now() < give_up) {
     for (Worker& worker : workers_) {
@@ -52,4 +56,4 @@ void HttpServer::write_last_answers(std::chrono::milliseconds limit) {
   }
 }
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

@@ -6,11 +6,11 @@
 
 #include <asio/ip/tcp.hpp>
 
-namespace dhtd::http {
+namespace dhtd::listener {
 
 /// Makes the kernel ignore clients that begin to connect to this socket. Connections that have already begun continue.
 /// An ignored client tries again by itself, on Linux after a second. If the socket is closed at that time, the client
 /// is refused. If the system has no such filter, this function does nothing.
 void drop_syns(asio::ip::tcp::acceptor& acceptor) noexcept;
 
-}  // namespace dhtd::http
+}  // namespace dhtd::listener

@@ -1,0 +1,29 @@
+// HttpProtocol: connects HttpSession and RequestBatch to the connections of one worker.
+//
+// Thread rule: used from the worker's thread.
+#pragma once
+
+#include <memory>
+
+#include "http/limits.h"
+#include "http/request_batch.h"
+#include "http/responder.h"
+#include "listener/protocol.h"
+
+namespace dhtd::http {
+
+class HttpProtocol final : public listener::Protocol {
+ public:
+  /// `handler` and `limits` must exist as long as requests are taken.
+  HttpProtocol(RequestHandler& handler, const Limits& limits) : handler_(handler), limits_(limits), batch_(handler) {}
+
+  std::unique_ptr<listener::ProtocolSession> open(listener::SessionHost& host) override;
+  void handle_batch() override { batch_.handle(); }
+
+ private:
+  RequestHandler& handler_;
+  const Limits& limits_;
+  RequestBatch batch_;
+};
+
+}  // namespace dhtd::http

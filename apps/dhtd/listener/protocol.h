@@ -1,0 +1,113 @@
+// Protocol, ProtocolSession and SessionHost: what a connection and its protocol know of each other. The connection
+// moves bytes, and the session gives them their meaning.
+//
+// Implementations: `http::HttpProtocol` and `redis::RedisProtocol`. The host is a `Connection`, or a fake in the tests.
+//
+// Thread rule: used from the worker's thread. Only `SessionHost::runs_here` and `post` may be called from any thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include <dht/function.h>
+
+namespace dhtd::listener {
+
+/// What a connection is waiting for; decides which time-out applies.
+enum class Phase : std::uint8_t { idle, head, body, answering, writing };
+
+/// What becomes of a connection once its output is written.
+enum class SessionEnd : std::uint8_t {
+  none,       ///< the connection goes on
+  linger,     ///< it ends in order, although the client may still send: see Connection
+  close,      ///< it is closed at once
+  hand_over,  ///< its socket goes to the `UpgradeHandler`
+};
+
+/// The host owns the session. So a handler that holds the host may use the session, even after the connection's end.
+class SessionHost : public std::enable_shared_from_this<SessionHost> {
+ public:
+  virtual ~SessionHost() = default;
+
+  /// True on the worker's thread.
+  virtual bool runs_here() const noexcept = 0;
+  /// Runs `task` on the worker's thread, after this call has returned. Then resumes the session, unless it has ended.
+  virtual void post(dht::Function<void()> task) = 0;
+  /// Call this when the session has new output.
+  virtual void wake() = 0;
+  /// Resumes the session after the other connections had their turn.
+  void resume_later() {
+    post([] {});
+  }
+
+  /// Counts the connection as a client's until its end. Returns false if there are too many clients.
+  virtual bool admit_client() = 0;
+  virtual bool is_client() const noexcept = 0;
+  virtual bool is_over_loopback() const = 0;
+  /// Logs that the input was malformed or over a limit.
+  virtual void log_refusal(std::string_view reason) = 0;
+};
+
+/// Returns a handler for the table, which passes its arguments to `handler` in a task of the host.
+template <typename Handler>
+auto on_thread_of(SessionHost& host, Handler handler) {
+  return [kept = host.shared_from_this(), handler = std::move(handler)](std::error_code error, auto result) mutable {
+    kept->post([handler = std::move(handler), error, result = std::move(result)]() mutable {
+      handler(error, std::move(result));
+    });
+  };
+}
+
+class ProtocolSession {
+ public:
+  virtual ~ProtocolSession() = default;
+
+  /// Takes input, and returns the number of bytes taken. The rest comes again when `wants_input()` is true. The bytes
+  /// are valid until `Protocol::handle_batch`, which is called before this session gets more input.
+  virtual std::size_t take(std::string_view bytes) = 0;
+  virtual bool wants_input() const noexcept = 0;
+  /// Begins the requests that had to wait. Called before the output is written.
+  virtual void resume() {}
+  virtual std::string_view output() const noexcept = 0;
+  virtual void output_written(std::size_t bytes) = 0;
+
+  /// The client sends nothing more. Complete requests are still answered.
+  virtual void end_of_input() = 0;
+  /// A request has not arrived in time.
+  virtual void time_out() = 0;
+  /// The server will stop soon.
+  virtual void announce_end() noexcept {}
+  /// The server stops: end once the requests that have arrived are answered.
+  virtual void finish() = 0;
+  /// The node will be destroyed: begin no further request.
+  virtual void stop_taking_requests() = 0;
+  /// The socket is closed.
+  virtual void on_closed() = 0;
+  virtual SessionEnd end() const noexcept = 0;
+  /// True if a normal end of the connection would make an incomplete answer look complete.
+  virtual bool looks_complete_if_closed() const noexcept { return false; }
+
+  virtual Phase phase() const noexcept = 0;
+  /// A counter that changes when the connection makes progress in its present phase.
+  virtual std::uint64_t progress() const noexcept = 0;
+  /// True if the phase `idle` has no time-out.
+  virtual bool may_stay_idle() const noexcept { return false; }
+};
+
+/// Each worker has its own Protocol objects. They outlive the worker's open connections.
+class Protocol {
+ public:
+  virtual ~Protocol() = default;
+
+  /// True if a connection that begins with this byte speaks this protocol, and not the port's first protocol.
+  virtual bool recognizes(char /*first_byte*/) const noexcept { return false; }
+  virtual std::unique_ptr<ProtocolSession> open(SessionHost& host) = 0;
+  /// Carries out the requests that the sessions have taken since the last call.
+  virtual void handle_batch() = 0;
+};
+
+}  // namespace dhtd::listener
