@@ -1,4 +1,4 @@
-// ClosableTable: the table that HTTP clients use. If this node leaves its cluster in order to stop, the table then
+// ClosableTable: the table that clients use. If this node leaves its cluster in order to stop, the table then
 // refuses all operations.
 //
 // After the leave the node still has a copy of its entries, but loses this copy when the process ends. Clients must not
@@ -42,7 +42,9 @@ class ClosableTable final : public dht::Table {
   dht::OperationId do_list(dht::TableCursor from, const dht::ListOptions& options,
                            dht::TablePageHandler handler) override;
   void do_cancel(dht::OperationId operation) override { table_.cancel(operation); }
-  void do_expect(std::span<const std::string_view> keys) override { table_.expect(keys); }
+  void do_expect(std::span<const std::string_view> keys) override {
+    if (state() != ServiceState::left) table_.expect(keys);
+  }
 
   /// Calls `begin` with a handler, unless the operation must be refused. If the result may come from this node's own
   /// copy, `handler` gets the error `if_own_copy` instead.

@@ -7,9 +7,10 @@ namespace {
 
 /// Descriptors for standard input and output, signals, the main thread's loop, and name look-ups.
 constexpr std::size_t kProcess = 20;
-/// Descriptors of one thread: three for its event loop, and three for listening sockets. A thread has one listening
-/// socket for each address of `--host`.
-constexpr std::size_t kEachThread = 6;
+/// Descriptors of one thread's event loop.
+constexpr std::size_t kEachLoop = 3;
+/// Listening sockets of one thread on one port: one for each address of `--host`.
+constexpr std::size_t kEachPort = 3;
 /// Connections beyond those of clients. They serve operators and other members even if clients use all their
 /// connections.
 constexpr std::size_t kSpare = 16;
@@ -29,7 +30,7 @@ constexpr std::size_t kMostMembers = 100;
 constexpr std::size_t kLeastClients = 16;
 
 std::size_t own_descriptors(const DescriptorNeeds& needs) noexcept {
-  return kProcess + kEachThread * needs.threads + kSpare;
+  return kProcess + (kEachLoop + kEachPort * needs.ports) * needs.threads + kSpare;
 }
 
 }  // namespace

@@ -13,6 +13,7 @@ struct DescriptorNeeds {
   std::size_t threads = 1;  ///< the number of threads that serve requests
   bool is_durable = false;  ///< true if the entries are on disk
   std::size_t max_connections = 10'000;
+  std::size_t ports = 1;
 };
 
 struct DescriptorBudget {

@@ -1,5 +1,6 @@
 spdlog_dep = dependency('spdlog')
 cli11_dep = dependency('CLI11', fallback: ['cli11', 'CLI11_dep'])
+crypto_dep = dependency('libcrypto')
 json_dep = dependency('nlohmann_json', include_type: 'system')
 
 # llhttp: as a library where there is one; as C sources where Debian 12 puts them; else the wrap.
@@ -21,6 +22,7 @@ if not llhttp_dep.found()
 endif
 
 dhtd_include = include_directories('.')
+dhtd_version_args = ['-DDHTD_VERSION="' + meson.project_version() + '"']
 
 # Everything of the server that works on the contracts alone; the tests link this, with fakes.
 dhtd_http_sources = files(
@@ -60,6 +62,43 @@ dhtd_http_lib = static_library('dhtd_http', dhtd_http_sources,
   include_directories: [dhtd_include, dht_include, dht_src],
   dependencies: [llhttp_dep, json_dep, fmt_dep])
 
+dhtd_redis_sources = files(
+  'redis/arguments.cc',
+  'redis/cluster_view.cc',
+  'redis/command.cc',
+  'redis/command_reader.cc',
+  'redis/command_table.cc',
+  'redis/commands/cluster.cc',
+  'redis/commands/connection.cc',
+  'redis/commands/expiry.cc',
+  'redis/commands/introspection.cc',
+  'redis/commands/keys.cc',
+  'redis/commands/keyspace.cc',
+  'redis/commands/multi_get.cc',
+  'redis/commands/numbers.cc',
+  'redis/commands/scripts.cc',
+  'redis/commands/server.cc',
+  'redis/commands/strings.cc',
+  'redis/commands/transactions.cc',
+  'redis/error_texts.cc',
+  'redis/glob_pattern.cc',
+  'redis/inline_command.cc',
+  'redis/key_job.cc',
+  'redis/known_scripts.cc',
+  'redis/redirector.cc',
+  'redis/redis_session.cc',
+  'redis/reply_queue.cc',
+  'redis/reply_writer.cc',
+  'redis/script_text.cc',
+  'redis/slot_transaction.cc',
+  'redis/table_walk.cc',
+  'redis/time_to_live.cc',
+  'redis/translation.cc',
+)
+dhtd_redis_lib = static_library('dhtd_redis', dhtd_redis_sources,
+  include_directories: [dhtd_include, dht_include, dht_src],
+  dependencies: [crypto_dep, fmt_dep], override_options: in_units)
+
 dhtd_listener_lib = static_library('dhtd_listener',
   files(
     'listener/bind.cc',
@@ -85,7 +124,7 @@ dhtd_lib = static_library('dhtd_app',
     'stop_sequence.cc',
     'closable_table.cc',
   ),
-  cpp_args: '-DDHTD_VERSION="' + meson.project_version() + '"',
+  cpp_args: dhtd_version_args,
   include_directories: [dhtd_include, dht_include, dht_src],
   dependencies: [spdlog_dep, cli11_dep, json_dep, fmt_dep])
 
@@ -96,7 +135,7 @@ jemalloc_dep = dependency('jemalloc', required: get_option('jemalloc').disable_a
 
 dhtd_exe = executable('dhtd', files('data_dir.cc', 'main.cc', 'server.cc', jemalloc_dep.found() ? ['jemalloc.cc'] : []),
   include_directories: [dhtd_include, dht_include, dht_src],
-  link_with: [dhtd_http_lib, dhtd_listener_lib, dhtd_lib],
-  cpp_args: dhtd_storage_args,
+  link_with: [dhtd_http_lib, dhtd_redis_lib, dhtd_listener_lib, dhtd_lib],
+  cpp_args: dhtd_storage_args + dhtd_version_args,
   dependencies: [dht_dep, dht_rocksdb_dep, llhttp_dep, spdlog_dep, json_dep, fmt_dep, asio_dep, jemalloc_dep],
   install: true)

@@ -1,6 +1,7 @@
 #include "options.h"
 
 #include <algorithm>
+#include <map>
 #include <sstream>
 #include <stdexcept>
 #include <utility>
@@ -24,7 +25,7 @@ constexpr int kBadUsage = 2;
 constexpr double kLongestTimeout = 7 * 24 * 3600;
 
 constexpr const char* kDescription =
-    "dhtd: one node of a distributed hash table, used over HTTP.\n"
+    "dhtd: one node of a distributed hash table, used over HTTP or with a Redis client.\n"
     "\n"
     "Start one, put a value and get it back:\n"
     "  dhtd --port 9876\n"
@@ -33,7 +34,13 @@ constexpr const char* kDescription =
     "\n"
     "Start a second one that shares the table, and ask who is a member:\n"
     "  dhtd --port 9877 --join localhost:9876\n"
-    "  curl http://localhost:9877/dht/peers\n";
+    "  curl http://localhost:9877/dht/peers\n"
+    "\n"
+    "Point a Redis client at --port of any node, as if the cluster were one Redis:\n"
+    "  redis-cli -p 9876 SET a-key 'a value' EX 60\n"
+    "Point a client of Redis Cluster at --redis-cluster-port. Values are byte strings only: there are no lists,\n"
+    "hashes, sets, streams or pub/sub. So caches, sessions, locks and rate limits work, but Celery, Sidekiq and\n"
+    "BullMQ do not.\n";
 
 constexpr const char* kFooter =
     "Every option can also be set by an environment variable, DHTD_ and its name in capitals\n"
@@ -135,6 +142,7 @@ class CommandLineParser {
 
  private:
   void add_identity();
+  void add_redis();
   void add_storage();
   void add_limits();
   void add_log();
@@ -150,6 +158,7 @@ class CommandLineParser {
   CLI::App app_{kDescription, "dhtd"};
   Options options_;
   std::string config_;
+  std::string redis_exec_;
   std::string sync_ = "always";
   std::string cache_ = "256M";
   double return_seconds_ = 20;
@@ -170,6 +179,7 @@ CommandLineParser::CommandLineParser() {
   app_.option_defaults()->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
   add("--config", config_, "FILE", "Read options from this file");
   add_identity();
+  add_redis();
   add_storage();
   add_limits();
   add_log();
@@ -216,6 +226,21 @@ void CommandLineParser::add_identity() {
       ->check(in_range(0u, dht::kMostThreads));
 }
 
+void CommandLineParser::add_redis() {
+  add("--redis-port", options_.redis_port, "PORT",
+      "A further port only for Redis clients, such as 6379. Unlike --port it\nalso takes clients that begin with a "
+      "typed line (default: none)")
+      ->check(in_range(0, 65535));
+  add("--redis-cluster-port", options_.redis_cluster_port, "PORT",
+      "A port for clients of Redis Cluster. Give every node one. Clients reach\nit at the host of --advertise "
+      "(default: none)")
+      ->check(in_range(0, 65535));
+  add("--redis-exec", redis_exec_, "MODE",
+      "What EXEC does with keys of several hash slots. by-slot: one transaction\nfor each slot. one-slot: refuse "
+      "(default: by-slot)")
+      ->check(CLI::IsMember({"by-slot", "one-slot"}).description(""));
+}
+
 void CommandLineParser::add_storage() {
   add("--data-dir", options_.data_dir, "DIR",
       "Keep the entries in this directory, which is created if it is missing.\nA restarted node continues with them "
@@ -238,7 +263,9 @@ void CommandLineParser::add_limits() {
       ->check(in_range(1, dht::kMaxKeyBytes));
   add("--max-value-bytes", options_.max_value_bytes, "BYTES", "Largest value (default: 1048576, most: 67108864)")
       ->check(in_range(1, dht::kMaxValueBytes));
-  add("--max-batch-bytes", max_batch_, "BYTES", "Largest body of POST /batch, K, M and G may follow (default: 128M)")
+  add("--max-batch-bytes", max_batch_, "BYTES",
+      "Largest body of POST /batch, and largest command, transaction or unread\npipeline of a Redis client. K, M and G "
+      "may follow (default: 128M)")
       ->check(check_byte_size);
   add("--max-memory", max_memory_, "BYTES",
       "Memory for entries on this node, K, M and G may follow (512M); past it\nputs are refused (507), and a tenth is "
@@ -254,7 +281,7 @@ void CommandLineParser::add_limits() {
       ->check(in_range(1, 10'000'000));
   add("--max-in-flight", options_.max_in_flight, "N", "Unanswered requests of one connection (default: 128)")
       ->check(in_range(1, 1'000'000));
-  add("--idle-timeout", idle_seconds_, "SECONDS", "Time until an idle connection is closed (default: 60)")
+  add("--idle-timeout", idle_seconds_, "SECONDS", "Time until an idle HTTP connection is closed (default: 60)")
       ->check(check_seconds);
   add("--header-timeout", header_seconds_, "SECONDS", "Time for the head of a request to arrive (default: 10)")
       ->check(check_seconds);
@@ -276,6 +303,13 @@ std::vector<std::string> CommandLineParser::check_together(const OptionSources& 
   };
   if (options_.expect != 0 && options_.join.empty()) {
     throw std::runtime_error(called("--expect") + " needs the option --join, the list of the nodes to expect");
+  }
+  std::map<std::uint16_t, std::string> ports{{options_.port, "--port"}};
+  for (const auto& [port, option] : {std::pair(options_.redis_port, "--redis-port"),
+                                     std::pair(options_.redis_cluster_port, "--redis-cluster-port")}) {
+    if (port.value_or(0) == 0 || ports.emplace(*port, option).second) continue;
+    throw std::runtime_error(
+        fmt::format("{} and {} are both {}; give each a port of its own", called(ports[*port]), called(option), *port));
   }
   if (parse_byte_size(max_memory_).value_or(0) != 0 && !options_.data_dir.empty()) {
     throw std::runtime_error(
@@ -305,6 +339,7 @@ Options CommandLineParser::collect() const {
     return std::chrono::milliseconds(static_cast<std::int64_t>(seconds * 1000));
   };
   Options options = options_;
+  options.is_exec_in_one_slot = redis_exec_ == "one-slot";
   options.sync_answers = sync_ != "none";
   options.cache_bytes = parse_byte_size(cache_).value_or(0);
   options.return_patience = milliseconds(return_seconds_);

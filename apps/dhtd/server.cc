@@ -10,11 +10,13 @@
 #include <fmt/format.h>
 #include <signal.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <dht/types.h>
 
 #include "data_dir.h"
 #include "http/http_protocol.h"
+#include "redis/redis_session.h"
 
 namespace dhtd {
 namespace {
@@ -30,6 +32,9 @@ http::Limits to_limits(const Options& options) {
 
 /// The destructor of Server waits at most this long until the last answers are sent.
 constexpr std::chrono::milliseconds kLastAnswers{1000};
+
+/// See ClusterView::table.
+constexpr std::chrono::milliseconds kClusterViewInterval{100};
 
 /// Two signals to stop within this time count as one.
 constexpr std::chrono::milliseconds kOneSignal{100};
@@ -49,7 +54,8 @@ DescriptorBudget descriptor_budget(const Options& options, const dht::LogSink& l
   getrlimit(RLIMIT_NOFILE, &limit);
   const DescriptorNeeds needs{.threads = thread_count(options),
                               .is_durable = !options.data_dir.empty(),
-                              .max_connections = options.max_connections};
+                              .max_connections = options.max_connections,
+                              .ports = 1U + options.redis_port.has_value() + options.redis_cluster_port.has_value()};
   const auto budget = divide_descriptors(limit.rlim_cur, needs);
   if (!budget) {
     throw std::runtime_error(fmt::format(
@@ -106,17 +112,19 @@ Server::Server(const Options& options, dht::LogSink log)
     signals_.add(signal);
   for (const auto& [signal, name] : kReloadSignals)
     signals_.add(signal);
-  listener::ListeningSockets bound = bind(options);
-  const auto port = bound.port;
+  std::vector<listener::ListenerPort> ports = open_ports(options);
+  const listener::ListeningSockets& bound = ports.front().sockets;
+  const std::uint16_t cluster_port = options.redis_cluster_port ? ports.back().sockets.port : 0;
   transport_ =
       dht::make_tcp_transport(loops(), {.max_queue_bytes = dht::queue_bytes_for(options.max_value_bytes), .log = log_});
   storage_ = options.data_dir.empty() ? dht::make_memory_storage() : open_data_dir(options, budget_.table_files, log_);
   node_ = std::make_unique<dht::Node>(
-      node_options(options, port),
+      node_options(options, bound.port, cluster_port),
       dht::NodeParts{.scheduler = &*scheduler_, .transport = transport_.get(), .storage = storage_.get()});
   admin_ = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound));
   table_ = std::make_unique<ClosableTable>(*node_, *admin_, state_);
   router_ = std::make_unique<HttpRouter>(*table_, *admin_, limits_, state_, allowed_hosts(options));
+  redis_.emplace(redis_parts(options, cluster_port));
   announce(options, bound);
 
   listener::ListenerOptions serve;
@@ -125,8 +133,6 @@ Server::Server(const Options& options, dht::LogSink log)
   serve.max_connections = budget_.clients;
   serve.spare_connections = budget_.spare;
   serve.log = log_;
-  std::vector<listener::ListenerPort> ports;
-  ports.push_back({std::move(bound), {[this] { return std::make_unique<http::HttpProtocol>(*router_, limits_); }}});
   listener_ = std::make_unique<listener::Listener>(loops(), std::move(ports), std::move(serve),
                                                    [this](asio::ip::tcp::socket socket, std::string_view leftover) {
                                                      transport_->adopt(std::move(socket), leftover);
@@ -153,7 +159,8 @@ Server::~Server() {
   for (auto& thread : threads_)
     thread.join();
   listener_->stop_taking_requests();
-  node_.reset();  // the node answers all unfinished requests
+  state_ = ServiceState::left;  // the table now refuses the further steps of unfinished commands
+  node_.reset();                // the node answers all unfinished requests
   transport_.reset();
   scheduler_.reset();  // destroys waiting tasks; their requests get a 503
   listener_->write_last_answers(kLastAnswers);
@@ -166,18 +173,64 @@ std::vector<asio::io_context*> Server::loops() {
   return loops;
 }
 
-listener::ListeningSockets Server::bind(const Options& options) {
-  listener::ListeningSockets bound = listener::bind_all(options.host, options.port, loops());
+/// The first port is the node's own. The port of cluster clients, if there is one, is the last.
+std::vector<listener::ListenerPort> Server::open_ports(const Options& options) {
+  const auto make_http = [this] { return std::make_unique<http::HttpProtocol>(*router_, limits_); };
+  const auto make_redis = [this](redis::View view) {
+    return [this, view] { return std::make_unique<redis::RedisProtocol>(*redis_, view); };
+  };
+  std::vector<listener::ListenerPort> ports;
+  ports.push_back({bind(options.host, options.port), {make_http, make_redis(redis::View::one_redis)}});
+  const auto add = [&](std::uint16_t port, redis::View view, std::string_view clients) {
+    ports.push_back({bind(options.host, port), {make_redis(view)}});
+    log_(dht::LogLevel::info, fmt::format("port {} is open for {}", ports.back().sockets.port, clients));
+  };
+  if (options.redis_port) add(*options.redis_port, redis::View::one_redis, "Redis clients");
+  if (options.redis_cluster_port) add(*options.redis_cluster_port, redis::View::cluster, "clients of Redis Cluster");
+  return ports;
+}
+
+redis::RedisParts Server::redis_parts(const Options& options, std::uint16_t cluster_port) {
+  return {.table = *table_,
+          .admin = *admin_,
+          .limits = limits_,
+          .is_exec_in_one_slot = options.is_exec_in_one_slot,
+          .cluster_port = cluster_port,
+          .now = [] { return dht::Instant{std::chrono::steady_clock::now().time_since_epoch()}; },
+          .wall_ms = [] { return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1); },
+          .process_facts =
+              [this, max_memory_bytes = options.max_memory_bytes] {
+                return redis::ProcessFacts{.version = DHTD_VERSION,
+                                           .process_id = static_cast<std::uint64_t>(getpid()),
+                                           .is_durable = storage_->is_durable(),
+                                           .memory_bytes = storage_->memory_bytes(),
+                                           .max_memory_bytes = max_memory_bytes,
+                                           .clients = listener_->clients(),
+                                           .max_clients = budget_.clients};
+              }};
+}
+
+void Server::refresh_cluster_view() {
+  redis_->cluster.table();
+  cluster_view_timer_.expires_after(kClusterViewInterval);
+  cluster_view_timer_.async_wait([this](std::error_code stopped) {
+    if (!stopped) refresh_cluster_view();
+  });
+}
+
+listener::ListeningSockets Server::bind(const std::string& host, std::uint16_t port) {
+  listener::ListeningSockets bound = listener::bind_all(host, port, loops());
   for (const std::string& warning : bound.warnings)
     log_(dht::LogLevel::warning, warning);
   return bound;
 }
 
-dht::NodeOptions Server::node_options(const Options& options, std::uint16_t port) {
+dht::NodeOptions Server::node_options(const Options& options, std::uint16_t port, std::uint16_t cluster_port) {
   dht::NodeOptions node;
   node.listen = to_string(dht::Address{bare_host(options.host), port});
   node.advertise = options.advertise.empty() ? node.listen : options.advertise;
   node.name = options.name.empty() ? node.advertise : options.name;
+  if (cluster_port != 0) node.metadata = redis::metadata_for(cluster_port);
   node.join = options.join;
   node.expect = options.expect;
   node.partitions = options.partitions;
@@ -211,6 +264,7 @@ int Server::run() {
     threads_.emplace_back([&loop] { loop.run(); });
   }
   listener_->start();
+  if (redis_->cluster_port != 0) refresh_cluster_view();
   await_signal();
   control_.run();
   return exit_code_;

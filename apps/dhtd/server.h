@@ -1,7 +1,7 @@
-// Server: the whole dhtd process: event loops, transport, storage, node and HTTP server.
+// Server: the whole dhtd process: event loops, transport, storage, node and listener.
 //
 // Each serving thread has an event loop. The node's scheduler runs on the first of these loops. The main thread's loop
-// only waits for signals and for `end`.
+// waits for signals and for `end`, and refreshes the view of Redis' cluster clients.
 //
 // Thread rule: used by the main thread.
 #pragma once
@@ -18,6 +18,7 @@
 #include <asio/io_context.hpp>
 #include <asio/post.hpp>
 #include <asio/signal_set.hpp>
+#include <asio/steady_timer.hpp>
 
 #include <dht/asio.h>
 #include <dht/node.h>
@@ -29,6 +30,7 @@
 #include "listener/listener.h"
 #include "node_cluster_admin.h"
 #include "options.h"
+#include "redis/service.h"
 #include "service_state.h"
 #include "stop_sequence.h"
 
@@ -56,8 +58,11 @@ class Server {
 
  private:
   std::vector<asio::io_context*> loops();
-  listener::ListeningSockets bind(const Options& options);
-  dht::NodeOptions node_options(const Options& options, std::uint16_t port);
+  std::vector<listener::ListenerPort> open_ports(const Options& options);
+  listener::ListeningSockets bind(const std::string& host, std::uint16_t port);
+  dht::NodeOptions node_options(const Options& options, std::uint16_t port, std::uint16_t cluster_port);
+  redis::RedisParts redis_parts(const Options& options, std::uint16_t cluster_port);
+  void refresh_cluster_view();
   void announce(const Options& options, const listener::ListeningSockets& bound) const;
   /// Makes `run` return. May be called from any thread.
   void end(int exit_code);
@@ -76,12 +81,14 @@ class Server {
   asio::io_context control_;  ///< the loop of the main thread
   std::list<asio::io_context> serving_;
   asio::signal_set signals_;
+  asio::steady_timer cluster_view_timer_{control_};
   std::unique_ptr<StopSequence> stop_sequence_;
   /// The scheduler runs on the first serving loop. So messages of other nodes that arrive on this loop need no other
   /// thread.
   std::optional<dht::AsioScheduler> scheduler_;
   std::unique_ptr<listener::Listener> listener_;
   std::unique_ptr<HttpRouter> router_;
+  std::optional<redis::RedisService> redis_;
   std::unique_ptr<ClosableTable> table_;
   std::unique_ptr<NodeClusterAdmin> admin_;
   std::unique_ptr<dht::TcpTransport> transport_;

@@ -17,7 +17,7 @@ RUN meson setup build --buildtype=release -Dunity=on -Dunity_size=40 -Dtests=fal
 FROM debian:bookworm-slim
 # curl is for the health check of compose.yaml.
 RUN apt-get update && \
-    apt-get install -y --no-install-recommends curl libfmt9 libjemalloc2 librocksdb7.8 libspdlog1.10 && \
+    apt-get install -y --no-install-recommends curl libfmt9 libjemalloc2 librocksdb7.8 libspdlog1.10 libssl3 && \
     rm -rf /var/lib/apt/lists/*
 COPY --from=build /src/build/apps/dhtd/dhtd /usr/local/bin/
 # A new volume at /data gets the owner of this directory.

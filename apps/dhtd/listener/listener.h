@@ -51,6 +51,7 @@ class Listener {
   /// `limit`.
   void write_last_answers(std::chrono::milliseconds limit);
   std::size_t connections() const noexcept { return service_.connections.taken(); }
+  std::size_t clients() const noexcept { return service_.clients.taken(); }
 
  private:
   SharedWorkerState service_;

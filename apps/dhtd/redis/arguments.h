@@ -1,0 +1,56 @@
+// Arguments: the words of a command, and the functions that interpret single words. The first word is the command's
+// name.
+//
+// Thread rule: plain values and pure functions.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <span>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dhtd::redis {
+
+using Arguments = std::span<const std::string_view>;
+
+/// A copy of arguments, for a command that needs them later. The views stay valid when the object moves.
+class OwnedArguments {
+ public:
+  explicit OwnedArguments(Arguments arguments);
+  OwnedArguments(OwnedArguments&&) noexcept = default;
+  OwnedArguments& operator=(OwnedArguments&&) noexcept = default;
+
+  Arguments get() const noexcept { return words_; }
+
+ private:
+  std::vector<char> bytes_;
+  std::vector<std::string_view> words_;
+};
+
+/// A command throws this error before it has changed or written anything. The text is the reply, and begins with a code
+/// such as ERR.
+struct CommandError : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+// Clients compare these texts, so they are the same as in Redis.
+inline constexpr const char* kSyntaxError = "ERR syntax error";
+inline constexpr const char* kNotAnInteger = "ERR value is not an integer or out of range";
+inline constexpr const char* kCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot";
+CommandError wrong_number_of_arguments(std::string_view command);
+
+constexpr char to_lower(char c) noexcept { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
+std::string to_lower(std::string_view text);
+/// True if `argument` is `word` in any letter case. `word` must be in lower case.
+inline bool is_word(std::string_view argument, std::string_view word) noexcept {
+  return std::ranges::equal(argument, word, [](char a, char b) { return to_lower(a) == b; });
+}
+/// Throws a CommandError with the text `error` if the argument is no decimal integer of 64 bits.
+std::int64_t to_integer(std::string_view argument, const char* error = kNotAnInteger);
+/// Returns the beginning of an argument, for an error text: at most 128 bytes, and nothing after a zero byte.
+std::string_view excerpt_of(std::string_view argument) noexcept;
+
+}  // namespace dhtd::redis

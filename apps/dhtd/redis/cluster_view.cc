@@ -1,0 +1,105 @@
+#include "redis/cluster_view.h"
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <string_view>
+#include <utility>
+
+#include <fmt/core.h>
+
+#include "base/assert.h"
+
+namespace dhtd::redis {
+namespace {
+
+constexpr std::string_view kPortLabel = "redis-cluster-port=";
+
+/// Returns zero if cluster clients cannot use this node.
+std::uint16_t cluster_port_of(const dht::NodeRecord& node) noexcept {
+  const bool serves = node.state == dht::NodeState::active || node.state == dht::NodeState::leaving;
+  const std::string& text = node.metadata;
+  std::uint16_t port = 0;
+  if (serves && text.starts_with(kPortLabel))
+    std::from_chars(text.data() + kPortLabel.size(), text.data() + text.size(), port);
+  return port;
+}
+
+bool has_other_owner(const dht::ClusterMap& map, dht::NodeId self) {
+  return std::ranges::any_of(
+      map.nodes, [self](const dht::NodeRecord& node) { return node.id != self && cluster_port_of(node) != 0; });
+}
+
+}  // namespace
+
+std::string metadata_for(std::uint16_t cluster_port) { return fmt::format("{}{}", kPortLabel, cluster_port); }
+
+std::string redis_id_of(dht::NodeId id) { return fmt::format("{:016x}{:024}", id.value, 0); }
+
+SlotTable::SlotTable(dht::ClusterMapPtr map, dht::NodeId self, std::uint16_t own_port, const SlotTable* before)
+    : map_(std::move(map)), shown_(map_) {
+  const bool stands_alone = before != nullptr && map_->nodes.size() == 1 && !map_->is_or_was(before->shown_->cluster);
+  if (stands_alone && has_other_owner(*before->shown_, self)) shown_ = before->shown_;
+  has_left_ = shown_ != map_ || (map_->find(self) == nullptr && has_other_owner(*map_, self));
+  assign_slots(self, own_port);
+  write_slots({slots_in_two_, RespVersion::two});
+  write_slots({slots_in_three_, RespVersion::three});
+  write_nodes();
+}
+
+void SlotTable::assign_slots(dht::NodeId self, std::uint16_t own_port) {
+  std::map<dht::NodeId, std::size_t> index_of;
+  for (const dht::NodeRecord& node : shown_->nodes) {
+    const bool is_self = node.id == self;
+    const std::uint16_t port = is_self ? own_port : cluster_port_of(node);
+    if (is_self ? has_left_ : port == 0) continue;
+    index_of[node.id] = owners_.size();
+    owners_.push_back({redis_id_of(node.id), node.address.host, port, node.address.port, is_self});
+  }
+  // For clients an empty host means the host that they have asked.
+  if (owners_.empty()) owners_.push_back({.id = redis_id_of(self), .port = own_port, .is_self = true});
+  const std::size_t stand_in = index_of.contains(self) ? index_of[self] : 0;
+  const std::uint32_t slots = dht::kHashSlots / shown_->settings.partitions;
+  std::uint32_t first = 0;
+  for (const dht::PartitionRecord& partition : shown_->partitions) {
+    const auto primary = index_of.find(partition.primary);
+    owner_of_partition_.push_back(primary == index_of.end() ? stand_in : primary->second);
+    std::vector<SlotOwner::Range>& ranges = owners_[owner_of_partition_.back()].ranges;
+    if (ranges.empty() || ranges.back().last + 1 != first) ranges.push_back({.first = first});
+    first += slots;
+    ranges.back().last = first - 1;
+  }
+  DHT_ASSERT(first == dht::kHashSlots);
+}
+
+void SlotTable::write_slots(ReplyWriter out) const {
+  std::vector<SlotOwner::Range> ranges;
+  for (const SlotOwner& owner : owners_)
+    ranges.insert(ranges.end(), owner.ranges.begin(), owner.ranges.end());
+  std::ranges::sort(ranges, {}, &SlotOwner::Range::first);
+  out.array(ranges.size());
+  for (const auto& [first, last] : ranges) {
+    const SlotOwner& owner = owner_of(first);
+    out.array(3).integer(first).integer(last).array(4).bulk(owner.host).integer(owner.port).bulk(owner.id).map(0);
+  }
+}
+
+void SlotTable::write_nodes() {
+  for (const SlotOwner& owner : owners_) {
+    nodes_ += fmt::format("{} {}:{}@{} {}master - 0 0 {} connected", owner.id, owner.host, owner.port, owner.peer_port,
+                          owner.is_self ? "myself," : "", shown_->revision);
+    for (const auto& [first, last] : owner.ranges)
+      nodes_ += first == last ? fmt::format(" {}", first) : fmt::format(" {}-{}", first, last);
+    nodes_ += '\n';
+  }
+}
+
+std::shared_ptr<const SlotTable> ClusterView::table() {
+  const std::lock_guard lock(mutex_);
+  dht::ClusterMapPtr map = admin_.map();
+  if (!table_ || table_->map() != map)
+    table_ = std::make_shared<const SlotTable>(std::move(map), admin_.id(), own_port_, table_.get());
+  return table_;
+}
+
+}  // namespace dhtd::redis

@@ -1,0 +1,89 @@
+#include "redis/command.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/integer_text.h"
+#include "base/transaction_run.h"
+#include "redis/error_texts.h"
+#include "redis/table_walk.h"
+
+namespace dhtd::redis {
+namespace {
+
+void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
+  if (!slots.is_several()) {
+    Translation translation = checked_translation(call);
+    const std::size_t steps = translation.steps.size();
+    if (!translation.decide && steps > 0 && steps <= dht::kMaxTransactionSteps) {
+      call.service.table.transact(translation.steps, {},
+                                  [replier = std::move(replier), reply = std::move(translation.reply)](
+                                      std::error_code error, const dht::TransactionResult& result) mutable {
+                                    if (error) return replier.send_raw(error_reply(error_text(error)));
+                                    replier.send([&](ReplyWriter& out) { reply(out, result.steps); });
+                                  });
+      return;
+    }
+  }
+  // A job needs the arguments after this call has returned.
+  OwnedArguments arguments(call.arguments);
+  Translation translation = checked_translation({call.command, arguments.get(), call.client, call.service, call.host});
+  run_key_job(call.service, call.host, std::move(translation), call.client.version,
+              [arguments = std::move(arguments), replier = std::move(replier)](JobResult result) mutable {
+                replier.send_raw(std::move(result).to_reply());
+              });
+}
+
+}  // namespace
+
+Arguments key_arguments(const Command& command, Arguments arguments) noexcept {
+  const KeyPositions& keys = command.keys;
+  if (keys.are_counted) {
+    const auto count = static_cast<std::size_t>(dht::base::parse_integer(arguments[2]).value_or(0));
+    return count <= arguments.size() - 3 ? arguments.subspan(3, count) : Arguments();
+  }
+  if (keys.first == 0) return {};
+  const std::size_t end = keys.last < 0 ? arguments.size() : static_cast<std::size_t>(keys.last) + 1;
+  return arguments.first(end).subspan(static_cast<std::size_t>(keys.first));
+}
+
+SlotUse slots_of(const Command& command, Arguments arguments) noexcept {
+  if (command.walk != nullptr) return SlotUse::several();
+  const Arguments keys = key_arguments(command, arguments);
+  const auto step = static_cast<std::size_t>(std::max(command.keys.step, 1));
+  SlotUse slots;
+  for (std::size_t i = 0; i < keys.size() && !slots.is_several(); i += step)
+    slots.add(SlotUse::of(keys[i]));
+  return slots;
+}
+
+void check_allowed(const CommandCall& call) {
+  if (call.command.access != Access::none && call.client.wants_other_database) {
+    throw CommandError(
+        "ERR DB index is out of range: the last SELECT has failed, because there is only database 0. The command was "
+        "not carried out. Send SELECT 0.");
+  }
+}
+
+Translation checked_translation(const CommandCall& call) {
+  Translation translation = call.command.translate(call);
+  const listener::ConnectionLimits& limits = call.service.limits;
+  for (const Step& step : translation.steps) {
+    const std::error_code error = dht::base::check_steps({&step, 1}, limits.max_key_bytes, limits.max_value_bytes);
+    if (error) throw CommandError(error_text(error));
+  }
+  return translation;
+}
+
+void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
+  const Command& command = call.command;
+  check_allowed(call);
+  if (command.run != nullptr && command.run(call, replier)) return;
+  if (command.translate != nullptr) return run_on_keys(call, slots, replier);
+  if (command.answer != nullptr) return replier.send([&](ReplyWriter& out) { command.answer(call, out); });
+  const std::shared_ptr<TableWalk> walk = command.walk(call);
+  walk->start(
+      [replier = std::move(replier)](JobResult result) mutable { replier.send_raw(std::move(result).to_reply()); });
+}
+
+}  // namespace dhtd::redis

@@ -1,0 +1,122 @@
+// Command: one row of the command table: a name, the positions of the keys, and the functions that carry it out.
+// CommandCall: one use of a command by a client.
+//
+// Thread rule: a Command is immutable. Its functions are called on the connection's thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "redis/arguments.h"
+#include "redis/key_job.h"
+#include "redis/reply_queue.h"
+#include "redis/service.h"
+#include "redis/slot_use.h"
+#include "redis/translation.h"
+
+namespace dhtd::redis {
+
+struct CommandCall;
+class TableWalk;
+
+/// How the cluster looks to a client. The port decides.
+enum class View : std::uint8_t { one_redis, cluster };
+constexpr std::string_view mode_of(View view) noexcept { return view == View::cluster ? "cluster" : "standalone"; }
+
+/// The indexes of the keys among the arguments, as COMMAND tells them. A `last` of -1 is the last argument.
+struct KeyPositions {
+  int first = 0;
+  int last = 0;
+  int step = 0;
+  bool are_counted = false;  ///< as in EVAL: the third word is the number of keys, and the keys follow
+};
+inline constexpr KeyPositions kOneKey{1, 1, 1};
+inline constexpr KeyPositions kOnlyKeys{1, -1, 1};
+
+/// What a command does with entries.
+enum class Access : std::uint8_t { none, reads, writes };
+
+struct Command {
+  std::string_view name;  ///< in lower case; a subcommand is named like "client|setname"
+  int arity = 0;          ///< the number of words, including the name; -N means at least N
+  Access access = Access::none;
+  KeyPositions keys{};
+
+  // A command has one of the next three functions. Each may throw CommandError.
+  Translation (*translate)(const CommandCall&) = nullptr;            ///< for a command on keys
+  void (*answer)(const CommandCall&, ReplyWriter&) = nullptr;        ///< for a command that needs no entry
+  std::shared_ptr<TableWalk> (*walk)(const CommandCall&) = nullptr;  ///< for a command on the whole table
+  /// A command's own way, which is tried first: it is faster, or needs the Replier. Returns false, and leaves the
+  /// Replier untouched, if one of the functions above must do the work. Never called for a queued command.
+  bool (*run)(const CommandCall&, Replier&) = nullptr;
+  SlotUse (*slots)(const CommandCall&) = nullptr;  ///< only if the slots do not follow from `keys`
+  bool is_never_queued = false;                    ///< true if the command runs at once between MULTI and EXEC, too
+
+  bool is_subcommand() const noexcept { return name.find('|') != std::string_view::npos; }
+  /// Empty unless this is a subcommand.
+  std::string_view parent_name() const noexcept { return name.substr(0, is_subcommand() ? name.find('|') : 0); }
+};
+
+/// The commands between MULTI and EXEC.
+struct QueuedCommands {
+  struct Item {
+    const Command* command = nullptr;
+    OwnedArguments arguments;
+  };
+  std::vector<Item> items{};
+  SlotUse slots{};
+  std::size_t bytes = 0;
+  bool has_error = false;  ///< a command was refused, so EXEC must fail
+};
+
+/// What a connection remembers between its commands.
+struct ClientState {
+  View view = View::one_redis;
+  std::uint64_t id = 0;
+  RespVersion version = RespVersion::two;
+  std::string name{};
+  /// True after a SELECT of another database than 0. Some clients ignore the error, and would write into database 0.
+  bool wants_other_database = false;
+  bool has_quit = false;
+  std::optional<QueuedCommands> queued{};
+  WatchedVersions watched{};
+  /// Set if a WATCH has failed. EXEC then fails with this text, because a client may ignore the reply to WATCH.
+  std::string watch_error{};
+
+  void end_transaction() noexcept {
+    queued.reset();
+    watched.clear();
+    watch_error.clear();
+  }
+};
+
+struct CommandCall {
+  const Command& command;
+  Arguments arguments;  ///< their number fits `command.arity`
+  ClientState& client;
+  RedisService& service;
+  listener::SessionHost& host;
+
+  std::string_view operator[](std::size_t index) const noexcept { return arguments[index]; }
+  std::size_t size() const noexcept { return arguments.size(); }
+  std::string_view key() const noexcept { return arguments[1]; }
+};
+
+/// Returns the arguments from the first key to the last. If `keys.step` is 2, every other one is a value.
+Arguments key_arguments(const Command& command, Arguments arguments) noexcept;
+SlotUse slots_of(const Command& command, Arguments arguments) noexcept;
+
+/// Throws CommandError if the client may not use this command now.
+void check_allowed(const CommandCall& call);
+/// Calls the command's `translate`. Throws CommandError if the table would refuse a step, so that a command on several
+/// slots is refused as a whole.
+Translation checked_translation(const CommandCall& call);
+/// Carries out a command that is not queued, and sends its reply. Throws CommandError before it uses the Replier.
+void run_command(const CommandCall& call, SlotUse slots, Replier& replier);
+
+}  // namespace dhtd::redis

@@ -1,0 +1,35 @@
+// The table of all commands. It serves both for finding a command and for the reply to COMMAND.
+//
+// Thread rule: immutable, usable from any thread.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "redis/command.h"
+
+namespace dhtd::redis {
+
+/// All commands and subcommands.
+std::span<const Command> all_commands();
+/// Returns the command with this name in any letter case, or null.
+const Command* command_named(std::string_view name);
+/// Returns the command or subcommand that the arguments call. Throws CommandError if there is none, or if the number of
+/// arguments is wrong.
+const Command& find_command(Arguments arguments);
+
+// The parts of the table. Each is in a file of the folder `commands`.
+std::span<const Command> cluster_commands();
+std::span<const Command> connection_commands();
+std::span<const Command> expiry_commands();
+std::span<const Command> introspection_commands();
+std::span<const Command> key_commands();
+std::span<const Command> keyspace_commands();
+std::span<const Command> multi_get_commands();
+std::span<const Command> number_commands();
+std::span<const Command> script_commands();
+std::span<const Command> server_commands();
+std::span<const Command> string_commands();
+std::span<const Command> transaction_commands();
+
+}  // namespace dhtd::redis

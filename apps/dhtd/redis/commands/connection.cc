@@ -1,0 +1,125 @@
+// The commands about the connection itself: HELLO, AUTH, SELECT, CLIENT and their relatives.
+
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include "redis/command_table.h"
+
+namespace dhtd::redis {
+namespace {
+
+constexpr std::size_t kLongestClientName = 1024;
+
+void ping(const CommandCall& call, ReplyWriter& out) {
+  if (call.size() > 2) throw wrong_number_of_arguments("ping");
+  call.size() == 2 ? out.bulk(call[1]) : out.status("PONG");
+}
+
+void echo(const CommandCall& call, ReplyWriter& out) { out.bulk(call[1]); }
+
+/// As in a Redis without passwords, the user "default" has any password.
+void authenticate(std::string_view user) {
+  if (user != "default") throw CommandError("WRONGPASS invalid username-password pair or user is disabled.");
+}
+
+void auth(const CommandCall& call, ReplyWriter& out) {
+  if (call.size() > 3) throw CommandError(kSyntaxError);
+  if (call.size() == 2) {
+    throw CommandError(
+        "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
+        "configuration is correct?");
+  }
+  authenticate(call[1]);
+  out.ok();
+}
+
+void set_client_name(ClientState& client, std::string_view name) {
+  if (!std::ranges::all_of(name, [](char c) { return c >= '!' && c <= '~'; })) {
+    throw CommandError("ERR Client names cannot contain spaces, newlines or special characters.");
+  }
+  if (name.size() > kLongestClientName) throw CommandError("ERR Client names cannot be longer than 1024 bytes.");
+  client.name = name;
+}
+
+void hello(const CommandCall& call, ReplyWriter& out) {
+  ClientState& client = call.client;
+  auto version = static_cast<std::int64_t>(client.version);
+  if (call.size() > 1) version = to_integer(call[1], "ERR Protocol version is not an integer or out of range");
+  if (version != 2 && version != 3) throw CommandError("NOPROTO unsupported protocol version");
+  for (std::size_t i = 2; i < call.size(); ++i) {
+    if (is_word(call[i], "auth") && i + 2 < call.size()) {
+      authenticate(call[i + 1]);
+      i += 2;
+    } else if (is_word(call[i], "setname") && i + 1 < call.size()) {
+      set_client_name(client, call[++i]);
+    } else {
+      throw CommandError("ERR Syntax error in HELLO option '" + std::string(excerpt_of(call[i])) + "'");
+    }
+  }
+  client.version = static_cast<RespVersion>(version);
+  out.set_version(client.version);
+  out.map(7);
+  out.bulk("server").bulk("redis");
+  out.bulk("version").bulk(kRedisVersion);
+  out.bulk("proto").integer(version);
+  out.bulk("id").integer(client.id);
+  out.bulk("mode").bulk(mode_of(client.view));
+  out.bulk("role").bulk("master");
+  out.bulk("modules").array(0);
+}
+
+void select_database(const CommandCall& call, ReplyWriter& out) {
+  call.client.wants_other_database = to_integer(call[1]) != 0;
+  call.client.wants_other_database ? out.error("ERR DB index is out of range") : out.ok();
+}
+
+void quit(const CommandCall& call, ReplyWriter& out) {
+  call.client.has_quit = true;
+  out.ok();
+}
+
+void reset(const CommandCall& call, ReplyWriter& out) {
+  call.client = {.view = call.client.view, .id = call.client.id};
+  out.status("RESET");
+}
+
+void client_id(const CommandCall& call, ReplyWriter& out) { out.integer(call.client.id); }
+
+void client_getname(const CommandCall& call, ReplyWriter& out) {
+  call.client.name.empty() ? out.null() : out.bulk(call.client.name);
+}
+
+void client_setname(const CommandCall& call, ReplyWriter& out) {
+  set_client_name(call.client, call[2]);
+  out.ok();
+}
+
+/// Libraries tell their name and version when they connect. No command shows these texts, so they are not kept.
+void client_setinfo(const CommandCall& call, ReplyWriter& out) {
+  if (!is_word(call[2], "lib-name") && !is_word(call[2], "lib-ver")) {
+    throw CommandError("ERR Unrecognized option '" + std::string(excerpt_of(call[2])) + "'");
+  }
+  out.ok();
+}
+
+constexpr Command kConnectionCommands[] = {
+    {.name = "auth", .arity = -2, .answer = auth},
+    {.name = "client", .arity = -2},
+    {.name = "client|getname", .arity = 2, .answer = client_getname},
+    {.name = "client|id", .arity = 2, .answer = client_id},
+    {.name = "client|setinfo", .arity = 4, .answer = client_setinfo},
+    {.name = "client|setname", .arity = 3, .answer = client_setname},
+    {.name = "echo", .arity = 2, .answer = echo},
+    {.name = "hello", .arity = -1, .answer = hello},
+    {.name = "ping", .arity = -1, .answer = ping},
+    {.name = "quit", .arity = -1, .answer = quit, .is_never_queued = true},
+    {.name = "reset", .arity = 1, .answer = reset, .is_never_queued = true},
+    {.name = "select", .arity = 2, .answer = select_database},
+};
+
+}  // namespace
+
+std::span<const Command> connection_commands() { return kConnectionCommands; }
+
+}  // namespace dhtd::redis

@@ -1,0 +1,93 @@
+// The commands that erase entries or describe them: DEL, EXISTS, TYPE and their relatives.
+
+#include "base/integer_text.h"
+#include "redis/command_table.h"
+
+namespace dhtd::redis {
+namespace {
+
+/// About the memory of an entry beside its key and value.
+constexpr std::size_t kEntryOverheadBytes = 40;
+/// Redis calls a value up to this size "embstr".
+constexpr std::size_t kLongestEmbeddedString = 44;
+
+/// Carries out `step` for each key, and answers how many keys existed.
+Translation for_each_key(const CommandCall& call, Step step) {
+  Translation translation{.reply = reply_existed_count};
+  for (const std::string_view key : call.arguments.subspan(1)) {
+    step.key = key;
+    translation.steps.push_back(step);
+  }
+  return translation;
+}
+
+Translation del(const CommandCall& call) { return for_each_key(call, Step::erase({})); }
+Translation exists(const CommandCall& call) { return for_each_key(call, look_at({})); }
+
+/// Only a read of its value protects an entry from eviction. The condition makes the primary read the value without
+/// sending it.
+Translation touch(const CommandCall& call) {
+  return for_each_key(call, only_if(dht::Precondition::equals(""), look_at({})));
+}
+
+Translation type(const CommandCall& call) {
+  return {{look_at(call.key())},
+          [](ReplyWriter& out, StepResults results) { out.status(results[0].existed ? "string" : "none"); }};
+}
+
+Translation memory_usage(const CommandCall& call) {
+  for (std::size_t i = 3; i < call.size(); i += 2) {
+    if (!is_word(call[i], "samples") || i + 1 == call.size() || to_integer(call[i + 1]) < 0)
+      throw CommandError(kSyntaxError);
+  }
+  return {{Step::read(call[2])}, [key_bytes = call[2].size()](ReplyWriter& out, StepResults results) {
+            results[0].existed ? out.integer(key_bytes + value_of(results[0]).size() + kEntryOverheadBytes)
+                               : out.null();
+          }};
+}
+
+/// Returns the encoding that Redis has after a SET of this value.
+std::string_view encoding_of(std::string_view value) noexcept {
+  if (dht::base::parse_integer(value)) return "int";
+  return value.size() <= kLongestEmbeddedString ? "embstr" : "raw";
+}
+
+Translation object_encoding(const CommandCall& call) {
+  return {{Step::read(call[2])}, [](ReplyWriter& out, StepResults results) {
+            results[0].existed ? out.bulk(encoding_of(value_of(results[0]))) : out.null();
+          }};
+}
+
+Translation object_refcount(const CommandCall& call) {
+  return {{look_at(call[2])},
+          [](ReplyWriter& out, StepResults results) { results[0].existed ? out.integer(1) : out.null(); }};
+}
+
+Translation object_use(const CommandCall& call) {
+  return {{look_at(call[2])}, [](ReplyWriter& out, StepResults results) {
+            results[0].existed ? out.error("ERR dhtd does not track when or how often a key is used") : out.null();
+          }};
+}
+
+constexpr KeyPositions kKeyOfSubcommand{2, 2, 1};
+
+constexpr Command kKeyCommands[] = {
+    {"del", -2, Access::writes, kOnlyKeys, del},
+    {"exists", -2, Access::reads, kOnlyKeys, exists},
+    {"memory", -2},
+    {"memory|usage", -3, Access::reads, kKeyOfSubcommand, memory_usage},
+    {"object", -2},
+    {"object|encoding", 3, Access::reads, kKeyOfSubcommand, object_encoding},
+    {"object|freq", 3, Access::reads, kKeyOfSubcommand, object_use},
+    {"object|idletime", 3, Access::reads, kKeyOfSubcommand, object_use},
+    {"object|refcount", 3, Access::reads, kKeyOfSubcommand, object_refcount},
+    {"touch", -2, Access::reads, kOnlyKeys, touch},
+    {"type", 2, Access::reads, kOneKey, type},
+    {"unlink", -2, Access::writes, kOnlyKeys, del},
+};
+
+}  // namespace
+
+std::span<const Command> key_commands() { return kKeyCommands; }
+
+}  // namespace dhtd::redis

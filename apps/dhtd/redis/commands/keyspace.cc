@@ -1,0 +1,190 @@
+// The commands on the whole table: SCAN, KEYS, DBSIZE, RANDOMKEY and FLUSHDB.
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <string>
+
+#include "redis/command_table.h"
+#include "redis/glob_pattern.h"
+#include "redis/table_walk.h"
+
+namespace dhtd::redis {
+namespace {
+
+/// Collects the keys that match a pattern. A reply begins with its number of elements, so it cannot be streamed.
+class KeySearch : public TableWalk {
+ protected:
+  KeySearch(const CommandCall& call, std::string_view pattern, dht::TableCursor from)
+      : TableWalk(call, from), pattern_(pattern) {}
+
+  dht::ListOptions options() const override {
+    return {.prefix = std::string_view(pattern_.prefix()).substr(0, service_.limits.max_key_bytes)};
+  }
+  void collect(const dht::TablePage& page) {
+    for (const dht::ListedEntry& listed : page.entries) {
+      if (!pattern_.matches(listed.key)) continue;
+      ReplyWriter(keys_, RespVersion::two).bulk(listed.key);
+      ++count_;
+    }
+  }
+  std::size_t collected_bytes() const noexcept { return keys_.size(); }
+  void finish_with_keys() {
+    reply().array(count_).raw(std::exchange(keys_, {}));
+    finish();
+  }
+
+ private:
+  const GlobPattern pattern_;
+  std::string keys_;
+  std::size_t count_ = 0;
+};
+
+class KeysWalk final : public KeySearch {
+ public:
+  explicit KeysWalk(const CommandCall& call) : KeySearch(call, call[1], 0) {}
+
+ private:
+  void take(dht::TablePage page) override {
+    collect(page);
+    if (collected_bytes() <= service_.limits.max_batch_bytes) return page.next == 0 ? finish_with_keys() : read_page();
+    reply().error("ERR too many keys match for one reply (option --max-batch-bytes). Use SCAN.");
+    finish();
+  }
+};
+
+struct ScanOptions {
+  dht::TableCursor from = 0;
+  std::string_view pattern = "*";
+  std::uint32_t count = 10;
+  bool wants_strings = true;
+};
+
+ScanOptions parse_scan_options(const CommandCall& call) {
+  ScanOptions options;
+  const std::string_view cursor = call[1];
+  const auto [end, error] = std::from_chars(cursor.data(), cursor.data() + cursor.size(), options.from);
+  if (error != std::errc() || end != cursor.data() + cursor.size()) throw CommandError("ERR invalid cursor");
+  for (std::size_t i = 2; i < call.size(); i += 2) {
+    if (i + 1 == call.size()) throw CommandError(kSyntaxError);
+    if (is_word(call[i], "match")) {
+      options.pattern = call[i + 1];
+    } else if (is_word(call[i], "type")) {
+      options.wants_strings = is_word(call[i + 1], "string");
+    } else if (is_word(call[i], "count") && to_integer(call[i + 1]) > 0) {
+      options.count = static_cast<std::uint32_t>(std::min<std::int64_t>(to_integer(call[i + 1]), UINT32_MAX));
+    } else {
+      throw CommandError(kSyntaxError);
+    }
+  }
+  return options;
+}
+
+class ScanWalk final : public KeySearch {
+ public:
+  explicit ScanWalk(const CommandCall& call) : ScanWalk(call, parse_scan_options(call)) {}
+
+ private:
+  /// Enough to pass 1024 nearly empty partitions. So a small table needs one SCAN, as in Redis.
+  static constexpr unsigned kMostPages = 12;
+
+  ScanWalk(const CommandCall& call, const ScanOptions& scan)
+      : KeySearch(call, scan.pattern, scan.from), missing_(scan.count), wants_strings_(scan.wants_strings) {}
+
+  dht::ListOptions options() const override {
+    dht::ListOptions wanted = KeySearch::options();
+    wanted.page_entries = missing_;
+    return wanted;
+  }
+  void take(dht::TablePage page) override {
+    if (!wants_strings_) page = {};
+    collect(page);
+    missing_ -= static_cast<std::uint32_t>(std::min<std::size_t>(missing_, page.entries.size()));
+    if (page.next != 0 && missing_ > 0 && ++pages_ < kMostPages) return read_page();
+    reply().array(2).bulk(std::to_string(page.next));
+    finish_with_keys();
+  }
+
+  std::uint32_t missing_;  ///< as in Redis, keys that do not match count, too
+  const bool wants_strings_;
+  unsigned pages_ = 0;
+};
+
+class CountWalk final : public TableWalk {
+ public:
+  explicit CountWalk(const CommandCall& call) : TableWalk(call) {}
+
+ private:
+  dht::ListOptions options() const override { return {.only_counts = true}; }
+  void take(dht::TablePage page) override {
+    count_ += page.count;
+    if (page.next != 0) return read_page();
+    reply().integer(count_);
+    finish();
+  }
+
+  std::uint64_t count_ = 0;
+};
+
+/// Each RANDOMKEY takes the next key of a listing, whose order is that of a hash.
+class RandomKeyWalk final : public TableWalk {
+ public:
+  explicit RandomKeyWalk(const CommandCall& call) : TableWalk(call, call.service.random_key_cursor) {}
+
+ private:
+  dht::ListOptions options() const override { return {.page_entries = 1}; }
+  void take(dht::TablePage page) override {
+    const bool has_seen_all = page.next == 0 && std::exchange(has_wrapped_, true);
+    if (page.entries.empty() && !has_seen_all) return read_page();
+    service_.random_key_cursor = page.next;
+    page.entries.empty() ? reply().null() : reply().bulk(page.entries.front().key);
+    finish();
+  }
+
+  bool has_wrapped_ = false;
+};
+
+class FlushWalk final : public TableWalk {
+ public:
+  explicit FlushWalk(const CommandCall& call) : TableWalk(call) {
+    const bool has_mode = call.size() == 2 && (is_word(call[1], "sync") || is_word(call[1], "async"));
+    if (call.size() > 1 && !has_mode) throw CommandError(kSyntaxError);
+  }
+
+ private:
+  void take(dht::TablePage page) override {
+    page_ = std::move(page);
+    Translation erases{.reply = reply_existed_count};
+    for (const dht::ListedEntry& listed : page_.entries)
+      erases.steps.push_back(Step::erase(listed.key));
+    run_key_job(service_, host_, std::move(erases), RespVersion::two,
+                [this, self = shared_from_this()](const JobResult& result) {
+                  if (result.has_written) note_written();
+                  if (!result.error && page_.next != 0) return read_page();
+                  reply().ok();
+                  finish(result.error);
+                });
+  }
+
+  dht::TablePage page_;
+};
+
+template <typename Walk>
+std::shared_ptr<TableWalk> make_walk(const CommandCall& call) {
+  return std::make_shared<Walk>(call);
+}
+
+constexpr Command kKeyspaceCommands[] = {
+    {.name = "dbsize", .arity = 1, .access = Access::reads, .walk = make_walk<CountWalk>},
+    {.name = "flushall", .arity = -1, .access = Access::writes, .walk = make_walk<FlushWalk>},
+    {.name = "flushdb", .arity = -1, .access = Access::writes, .walk = make_walk<FlushWalk>},
+    {.name = "keys", .arity = 2, .access = Access::reads, .walk = make_walk<KeysWalk>},
+    {.name = "randomkey", .arity = 1, .access = Access::reads, .walk = make_walk<RandomKeyWalk>},
+    {.name = "scan", .arity = -2, .access = Access::reads, .walk = make_walk<ScanWalk>},
+};
+
+}  // namespace
+
+std::span<const Command> keyspace_commands() { return kKeyspaceCommands; }
+
+}  // namespace dhtd::redis

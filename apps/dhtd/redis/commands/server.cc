@@ -1,0 +1,157 @@
+// The commands about this node: INFO, CONFIG GET, TIME and WAIT.
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/core.h>
+
+#include "redis/command_table.h"
+#include "redis/glob_pattern.h"
+
+namespace dhtd::redis {
+namespace {
+
+constexpr std::size_t kMostSettingPatterns = 256;
+
+std::string_view eviction_policy(const dht::ClusterMap& map) noexcept {
+  return map.settings.when_full == dht::WhenFull::evict ? "allkeys-lru" : "noeviction";
+}
+
+/// Writes the sections of INFO that the client has named.
+class InfoText {
+ public:
+  explicit InfoText(Arguments wanted) noexcept : wanted_(wanted) {}
+
+  void section(std::string_view title) {
+    is_wanted_ =
+        wanted_.empty() || std::ranges::any_of(wanted_, [name = to_lower(title)](std::string_view word) {
+          return is_word(word, name) || is_word(word, "all") || is_word(word, "everything") || is_word(word, "default");
+        });
+    if (is_wanted_) text_ += fmt::format("{}# {}\r\n", text_.empty() ? "" : "\r\n", title);
+  }
+  template <typename Value>
+  void field(std::string_view name, const Value& value) {
+    if (is_wanted_) text_ += fmt::format("{}:{}\r\n", name, value);
+  }
+  const std::string& text() const noexcept { return text_; }
+
+ private:
+  const Arguments wanted_;
+  bool is_wanted_ = false;
+  std::string text_;
+};
+
+/// The numbers of other members are from their last heartbeats. So INFO answers at once, even without a majority.
+std::uint64_t entries_in(const dht::NodeStatus& status, View view) noexcept {
+  std::uint64_t entries = 0;
+  for (const dht::MemberStatus& member : status.members) {
+    if (member.primary > 0 && (view == View::one_redis || member.id == status.id)) entries += member.entries;
+  }
+  return entries;
+}
+
+void info(const CommandCall& call, ReplyWriter& out) {
+  const RedisService& service = call.service;
+  const ProcessFacts process = service.process_facts();
+  const dht::NodeStatus status = service.admin.status();
+  const dht::Duration uptime = service.now() - service.started;
+  InfoText info(call.arguments.subspan(1));
+  info.section("Server");
+  info.field("redis_version", kRedisVersion);
+  info.field("dhtd_version", process.version);
+  info.field("redis_mode", mode_of(call.client.view));
+  info.field("arch_bits", sizeof(void*) * 8);
+  info.field("process_id", process.process_id);
+  info.field("run_id", redis_id_of(status.id));
+  info.field("tcp_port", status.address.port);
+  info.field("uptime_in_seconds", uptime / std::chrono::seconds(1));
+  info.field("uptime_in_days", uptime / std::chrono::days(1));
+  info.section("Clients");
+  info.field("connected_clients", process.clients);
+  info.field("maxclients", process.max_clients);
+  info.field("blocked_clients", 0);
+  info.section("Memory");
+  info.field("used_memory", process.memory_bytes);
+  info.field("used_memory_human", fmt::format("{:.2f}M", static_cast<double>(process.memory_bytes) / (1 << 20)));
+  info.field("maxmemory", process.max_memory_bytes);
+  info.field("maxmemory_policy", eviction_policy(*status.map));
+  info.section("Persistence");
+  info.field("loading", int{status.search.has_value()});  // clients wait until this is 0
+  info.field("rdb_bgsave_in_progress", 0);
+  info.field("aof_enabled", int{process.is_durable});
+  info.field("aof_rewrite_in_progress", 0);
+  info.section("Stats");
+  info.field("total_connections_received", service.connections.load());
+  info.field("total_commands_processed", service.commands.load());
+  info.field("unknown_scripts", service.unknown_scripts.load());
+  info.section("Replication");
+  info.field("role", "master");
+  info.field("connected_slaves", 0);
+  info.section("Cluster");
+  info.field("cluster_enabled", int{call.client.view == View::cluster});
+  info.section("Keyspace");
+  // Readers of this line need all three numbers. The entries with an end are not counted.
+  if (const std::uint64_t keys = entries_in(status, call.client.view))
+    info.field("db0", fmt::format("keys={},expires=0,avg_ttl=0", keys));
+  out.verbatim(info.text());
+}
+
+void config_get(const CommandCall& call, ReplyWriter& out) {
+  if (call.size() > kMostSettingPatterns) throw wrong_number_of_arguments(call.command.name);
+  const ProcessFacts process = call.service.process_facts();
+  std::vector<std::pair<std::string_view, std::string>> settings{
+      {"appendonly", process.is_durable ? "yes" : "no"},
+      {"cluster-enabled", call.client.view == View::cluster ? "yes" : "no"},
+      {"cluster-require-full-coverage", "no"},
+      {"databases", "1"},
+      {"maxclients", std::to_string(process.max_clients)},
+      {"maxmemory", std::to_string(process.max_memory_bytes)},
+      {"maxmemory-policy", std::string(eviction_policy(*call.service.admin.map()))},
+      {"proto-max-bulk-len", std::to_string(call.service.limits.max_value_bytes)},
+      {"save", ""},
+      {"timeout", "0"},
+  };
+  std::vector<GlobPattern> patterns;
+  for (const std::string_view word : call.arguments.subspan(2))
+    patterns.emplace_back(to_lower(word));
+  std::erase_if(settings, [&](const auto& setting) {
+    return std::ranges::none_of(patterns, [&](const GlobPattern& pattern) { return pattern.matches(setting.first); });
+  });
+  out.map(settings.size());
+  for (const auto& [name, value] : settings)
+    out.bulk(name).bulk(value);
+}
+
+void time_of_day(const CommandCall& call, ReplyWriter& out) {
+  const std::int64_t now_ms = call.service.wall_ms();
+  out.array(2).bulk(std::to_string(now_ms / 1000)).bulk(std::to_string(now_ms % 1000 * 1000));
+}
+
+/// Every answered write is on all backups already. So WAIT only tells the least number of backups of a partition.
+void wait_for_backups(const CommandCall& call, ReplyWriter& out) {
+  to_integer(call[1]);
+  if (to_integer(call[2], "ERR timeout is not an integer or out of range") < 0)
+    throw CommandError("ERR timeout is negative");
+  const dht::ClusterMapPtr map = call.service.admin.map();
+  std::size_t least = dht::kMostReplicas;
+  for (const dht::PartitionRecord& partition : map->partitions)
+    least = std::min(least, partition.backups.size());
+  out.integer(least);
+}
+
+constexpr Command kServerCommands[] = {
+    {.name = "config", .arity = -2},
+    {.name = "config|get", .arity = -3, .answer = config_get},
+    {.name = "info", .arity = -1, .answer = info},
+    {.name = "time", .arity = 1, .answer = time_of_day},
+    {.name = "wait", .arity = 3, .answer = wait_for_backups},
+};
+
+}  // namespace
+
+std::span<const Command> server_commands() { return kServerCommands; }
+
+}  // namespace dhtd::redis

@@ -1,0 +1,195 @@
+// The commands that read and write values: GET, SET and their relatives.
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "redis/command_table.h"
+#include "redis/error_texts.h"
+#include "redis/time_to_live.h"
+
+namespace dhtd::redis {
+namespace {
+
+using dht::Precondition;
+
+Translation with_old_value(Step step) {
+  step.returns = Step::Returns::value_before;
+  return {{step}, reply_value};
+}
+
+/// The options of SET and GETEX. An option may be repeated, but must not contradict an earlier one.
+struct SetOptions {
+  Precondition condition{};
+  bool returns_old_value = false;
+  bool has_end_flag = false;  ///< KEEPTTL in SET, PERSIST in GETEX
+  std::optional<TimeUnit> unit{};
+  std::string_view time{};
+};
+
+SetOptions parse_set_options(Arguments words, std::string_view end_flag) {
+  SetOptions options;
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    const std::optional<TimeUnit> unit = unit_of_option(words[i]);
+    if (unit && !options.has_end_flag && options.unit.value_or(*unit) == *unit && i + 1 < words.size()) {
+      options.unit = unit;
+      options.time = words[++i];
+    } else if (is_word(words[i], end_flag) && !options.unit) {
+      options.has_end_flag = true;
+    } else if (is_word(words[i], "nx") && options.condition != Precondition::present()) {
+      options.condition = Precondition::absent();
+    } else if (is_word(words[i], "xx") && options.condition != Precondition::absent()) {
+      options.condition = Precondition::present();
+    } else if (is_word(words[i], "get")) {
+      options.returns_old_value = true;
+    } else {
+      throw CommandError(kSyntaxError);
+    }
+  }
+  return options;
+}
+
+// Reading.
+
+Translation get(const CommandCall& call) { return {{Step::read(call.key())}, reply_value}; }
+
+bool run_get(const CommandCall& call, Replier& replier) {
+  call.service.table.get(call.key(), [replier = std::move(replier)](std::error_code error,
+                                                                    const std::optional<dht::Entry>& entry) mutable {
+    replier.send([&](ReplyWriter& out) { error ? out.error(error_text(error)) : out.value_or_null(entry); });
+  });
+  return true;
+}
+
+Translation getdel(const CommandCall& call) { return with_old_value(Step::erase(call.key())); }
+
+Translation getex(const CommandCall& call) {
+  const SetOptions options = parse_set_options(call.arguments.subspan(2), "persist");
+  if (options.returns_old_value || options.condition != Precondition()) throw CommandError(kSyntaxError);
+  if (!options.unit) return options.has_end_flag ? with_old_value(remove_end(call.key())) : get(call);
+  try {
+    return with_old_value(end_after(call.key(), positive_time_left(call, options.time, *options.unit)));
+  } catch (const CommandError& error) {
+    // Redis looks at the time only if the key exists.
+    return {{look_at(call.key())}, [text = std::string(error.what())](ReplyWriter& out, StepResults results) {
+              results[0].existed ? out.error(text) : out.null();
+            }};
+  }
+}
+
+/// A negative index counts from the end.
+std::string_view range_of(std::string_view value, std::int64_t first, std::int64_t last) noexcept {
+  if (first < 0 && last < first) return {};
+  const auto offset_of = [value](std::int64_t index) {
+    return static_cast<std::size_t>(index >= 0 ? index : std::max<std::int64_t>(index + std::ssize(value), 0));
+  };
+  const std::string_view front = value.substr(0, offset_of(last) + 1);
+  return front.substr(std::min(offset_of(first), front.size()));
+}
+
+Translation getrange(const CommandCall& call) {
+  return {{Step::read(call.key())},
+          [first = to_integer(call[2]), last = to_integer(call[3])](ReplyWriter& out, StepResults results) {
+            out.bulk(range_of(value_of(results[0]), first, last));
+          }};
+}
+
+Translation string_length(const CommandCall& call) {
+  return {{Step::read(call.key())},
+          [](ReplyWriter& out, StepResults results) { out.integer(value_of(results[0]).size()); }};
+}
+
+// Writing whole values.
+
+Translation set(const CommandCall& call) {
+  const SetOptions options = parse_set_options(call.arguments.subspan(3), "keepttl");
+  Step step = Step::put(call.key(), call[2], {}, options.has_end_flag ? dht::Ttl::keep() : dht::Ttl());
+  if (options.unit) {
+    step.ttl = positive_time_left(call, options.time, *options.unit);
+    if (step.ttl.time().count() == 0) step = Step::erase(call.key());
+  }
+  step = only_if(options.condition, step);
+  return options.returns_old_value ? with_old_value(step) : Translation{{step}, reply_ok};
+}
+
+bool run_plain_set(const CommandCall& call, Replier& replier) {
+  if (call.size() != 3) return false;
+  call.service.table.put(call.key(), call[2],
+                         [replier = std::move(replier)](std::error_code error, dht::WriteResult) mutable {
+                           replier.send([&](ReplyWriter& out) { error ? out.error(error_text(error)) : out.ok(); });
+                         });
+  return true;
+}
+
+template <const TimeUnit& kUnit>
+Translation setex(const CommandCall& call) {
+  return {{Step::put(call.key(), call[3], {}, positive_time_left(call, call[2], kUnit))}, reply_ok};
+}
+
+Translation getset(const CommandCall& call) { return with_old_value(Step::put(call.key(), call[2])); }
+
+Translation mset(const CommandCall& call) {
+  if (call.size() % 2 == 0) throw wrong_number_of_arguments(call.command.name);
+  Translation translation{.reply = reply_ok};
+  for (std::size_t i = 1; i < call.size(); i += 2)
+    translation.steps.push_back(Step::put(call[i], call[i + 1]));
+  return translation;
+}
+
+Translation msetnx(const CommandCall& call) {
+  std::vector<Step> puts = mset(call).steps;
+  if (slots_of(call.command, call.arguments).is_several()) throw CommandError(kCrossSlot);
+  return all_or_none(Precondition::absent(), std::move(puts), 1);
+}
+
+// Writing parts of values.
+
+/// Writes `bytes` at `offset`, or at the end of the value. Answers the new size.
+Translation overwrite(const CommandCall& call, std::optional<std::size_t> offset, std::string_view bytes) {
+  return {.steps = {Step::read(call.key())},
+          .decide = [key = call.key(), offset, bytes, most = call.service.limits.max_value_bytes](StepResults read) {
+            std::string value(value_of(read[0]));
+            const std::size_t at = offset.value_or(value.size());
+            if (at + bytes.size() > most)
+              throw CommandError("ERR string exceeds maximum allowed size (option --max-value-bytes)");
+            value.resize(std::max(value.size(), at + bytes.size()));
+            bytes.copy(value.data() + at, bytes.size());
+            ReplyFunction reply = integer_reply(std::ssize(value)).reply;
+            return replace_value(key, std::move(value), std::move(reply));
+          }};
+}
+
+Translation append(const CommandCall& call) { return overwrite(call, std::nullopt, call[2]); }
+
+Translation setrange(const CommandCall& call) {
+  const std::int64_t offset = to_integer(call[2]);
+  if (offset < 0) throw CommandError("ERR offset is out of range");
+  return call[3].empty() ? string_length(call) : overwrite(call, static_cast<std::size_t>(offset), call[3]);
+}
+
+constexpr KeyPositions kKeysAndValues{1, -1, 2};
+
+constexpr Command kStringCommands[] = {
+    {.name = "get", .arity = 2, .access = Access::reads, .keys = kOneKey, .translate = get, .run = run_get},
+    {.name = "set", .arity = -3, .access = Access::writes, .keys = kOneKey, .translate = set, .run = run_plain_set},
+    {"append", 3, Access::writes, kOneKey, append},
+    {"getdel", 2, Access::writes, kOneKey, getdel},
+    {"getex", -2, Access::writes, kOneKey, getex},
+    {"getrange", 4, Access::reads, kOneKey, getrange},
+    {"getset", 3, Access::writes, kOneKey, getset},
+    {"mset", -3, Access::writes, kKeysAndValues, mset},
+    {"msetnx", -3, Access::writes, kKeysAndValues, msetnx},
+    {"psetex", 4, Access::writes, kOneKey, setex<kMilliseconds>},
+    {"setex", 4, Access::writes, kOneKey, setex<kSeconds>},
+    {"setnx", 3, Access::writes, kOneKey, msetnx},
+    {"setrange", 4, Access::writes, kOneKey, setrange},
+    {"strlen", 2, Access::reads, kOneKey, string_length},
+};
+
+}  // namespace
+
+std::span<const Command> string_commands() { return kStringCommands; }
+
+}  // namespace dhtd::redis

@@ -1,0 +1,175 @@
+// MULTI, EXEC, DISCARD, WATCH and UNWATCH.
+//
+// EXEC runs slot by slot: the part of each hash slot is one transaction, the whole is not. Caches need this, because
+// they send MULTI over any keys. A client that uses WATCH relies on one transaction, so its keys must be in one slot.
+
+#include <deque>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "redis/command_table.h"
+#include "redis/error_texts.h"
+#include "redis/table_walk.h"
+
+namespace dhtd::redis {
+namespace {
+
+/// Carries out the queued commands. A command on the whole table runs after the commands before it have ended.
+class ExecRun : public std::enable_shared_from_this<ExecRun> {
+ public:
+  ExecRun(const CommandCall& call, Replier replier)
+      : service_(call.service), queued_(*std::move(call.client.queued)), replier_(std::move(replier)) {
+    add_stage().job.watched = std::move(call.client.watched);
+    call.client.end_transaction();
+    ReplyWriter(result_.replies, replier_.version()).array(queued_.items.size());
+    for (const QueuedCommands::Item& item : queued_.items) {
+      if (prepared_bytes_ <= service_.limits.max_batch_bytes)
+        prepare({*item.command, item.arguments.get(), call.client, service_, call.host});
+    }
+  }
+
+  void start() {
+    prepared_bytes_ > service_.limits.max_batch_bytes ? take({.error = dht::Errc::too_large}) : run_next_stage();
+  }
+
+ private:
+  /// Either commands on keys, or one command on the whole table.
+  struct Stage {
+    KeyJob job{};
+    std::shared_ptr<TableWalk> walk{};
+  };
+
+  Stage& add_stage() { return stages_.emplace_back(Stage{.job = {.version = replier_.version()}}); }
+  void add(Translation translation) {
+    Stage& stage = stages_.back().walk ? add_stage() : stages_.back();
+    stage.job.commands.push_back({.translation = std::move(translation)});
+  }
+
+  void prepare(const CommandCall& call) try {
+    check_allowed(call);
+    if (call.command.translate != nullptr) return add(checked_translation(call));
+    if (call.command.walk != nullptr) {
+      prepared_bytes_ += kWalkBytes;
+      return stages_.push_back({.walk = call.command.walk(call)});
+    }
+    std::string reply;
+    ReplyWriter out(reply, replier_.version());
+    call.command.answer(call, out);
+    prepared_bytes_ += reply.size();
+    add(fixed_reply(std::move(reply)));
+  } catch (const CommandError& error) {
+    add(fixed_reply(error_reply(error.what())));
+  }
+
+  void run_next_stage() {
+    Stage stage = std::move(stages_.front());
+    stages_.pop_front();
+    JobHandler handler = [self = shared_from_this()](const JobResult& result) { self->take(result); };
+    if (stage.walk) return stage.walk->start(std::move(handler));
+    run_key_job(service_, replier_.host(), std::move(stage.job), std::move(handler));
+  }
+
+  /// After a failure of the table the whole reply is one error, because many clients ignore errors inside the array.
+  void take(const JobResult& stage) {
+    if (stage.has_watched_key_changed) return replier_.send([](ReplyWriter& out) { out.null_array(); });
+    result_.has_written |= stage.has_written;
+    result_.replies += stage.replies;
+    result_.error = stage.error;
+    if (!stages_.empty() && result_.replies.size() > service_.limits.max_batch_bytes)
+      result_.error = dht::Errc::too_large;
+    if (!result_.error && !stages_.empty()) return run_next_stage();
+    replier_.send_raw(std::move(result_).to_reply());
+  }
+
+  /// About the memory of a walk with a pattern.
+  static constexpr std::size_t kWalkBytes = 10 * 1024;
+
+  RedisService& service_;
+  const QueuedCommands queued_;
+  Replier replier_;
+  std::deque<Stage> stages_;
+  std::size_t prepared_bytes_ = 0;
+  JobResult result_;
+};
+
+void multi(const CommandCall& call, ReplyWriter& out) {
+  if (call.client.queued) throw CommandError("ERR MULTI calls can not be nested");
+  call.client.queued = QueuedCommands{};
+  out.ok();
+}
+
+void discard(const CommandCall& call, ReplyWriter& out) {
+  if (!call.client.queued) throw CommandError("ERR DISCARD without MULTI");
+  call.client.end_transaction();
+  out.ok();
+}
+
+SlotUse slots_of_exec(const CommandCall& call) {
+  SlotUse slots = call.client.queued ? call.client.queued->slots : SlotUse();
+  for (const auto& [key, version] : call.client.watched)
+    slots.add(SlotUse::of(key));
+  return slots;
+}
+
+bool exec(const CommandCall& call, Replier& replier) {
+  const ClientState& client = call.client;
+  if (!client.queued) throw CommandError("ERR EXEC without MULTI");
+  if (client.queued->has_error) throw CommandError("EXECABORT Transaction discarded because of previous errors.");
+  if (!client.watch_error.empty()) throw CommandError(client.watch_error);
+  const bool needs_one_slot = call.service.is_exec_in_one_slot || !client.watched.empty();
+  if (needs_one_slot && slots_of_exec(call).is_several()) throw CommandError(kCrossSlot);
+  std::make_shared<ExecRun>(call, std::move(replier))->start();
+  return true;
+}
+
+/// WATCH runs alone, because its result changes what the next commands do.
+SlotUse slots_of_watch(const CommandCall&) { return SlotUse::several(); }
+
+bool watch(const CommandCall& call, Replier& replier) {
+  ClientState& client = call.client;
+  if (client.queued) throw CommandError("ERR WATCH inside MULTI is not allowed");
+  OwnedArguments keys(call.arguments.subspan(1));
+  if (client.watched.size() + keys.get().size() >= dht::kMaxTransactionSteps) {
+    client.watch_error = error_text(dht::Errc::too_large);
+    throw CommandError(client.watch_error);
+  }
+  std::vector<Step> steps;
+  for (const std::string_view key : keys.get())
+    steps.push_back(look_at(key));
+  call.service.table.transact(
+      steps, {},
+      listener::on_thread_of(call.host, [&client, keys = std::move(keys), replier = std::move(replier)](
+                                            std::error_code error, const dht::TransactionResult& result) mutable {
+        if (error) client.watch_error = error_text(error);
+        for (std::size_t i = 0; i < result.steps.size(); ++i)
+          client.watched.emplace(keys.get()[i], result.steps[i].version);
+        replier.send([&](ReplyWriter& out) { error ? out.error(client.watch_error) : out.ok(); });
+      }));
+  return true;
+}
+
+void unwatch(const CommandCall& call, ReplyWriter& out) {
+  call.client.end_transaction();
+  out.ok();
+}
+
+constexpr Command kTransactionCommands[] = {
+    {.name = "discard", .arity = 1, .answer = discard, .is_never_queued = true},
+    {.name = "exec", .arity = 1, .run = exec, .slots = slots_of_exec, .is_never_queued = true},
+    {.name = "multi", .arity = 1, .answer = multi, .is_never_queued = true},
+    {.name = "unwatch", .arity = 1, .answer = unwatch},
+    {.name = "watch",
+     .arity = -2,
+     .access = Access::reads,
+     .keys = kOnlyKeys,
+     .run = watch,
+     .slots = slots_of_watch,
+     .is_never_queued = true},
+};
+
+}  // namespace
+
+std::span<const Command> transaction_commands() { return kTransactionCommands; }
+
+}  // namespace dhtd::redis

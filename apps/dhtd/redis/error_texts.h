@@ -1,0 +1,16 @@
+// Converts errors of libdht into Redis' error replies. The first word tells a client library what to do. TRYAGAIN: the
+// command may be sent again. OUTCOMEUNKNOWN: no library knows this word, so no library repeats the write.
+//
+// Thread rule: pure functions.
+#pragma once
+
+#include <string>
+#include <system_error>
+
+namespace dhtd::redis {
+
+std::string error_text(std::error_code error);
+/// The same for a command on several hash slots, of which some may have been changed before the error.
+std::string error_text_after_changes(std::error_code error);
+
+}  // namespace dhtd::redis

@@ -1,0 +1,83 @@
+#include "redis/glob_pattern.h"
+
+#include <algorithm>
+
+#include "redis/arguments.h"
+
+namespace dhtd::redis {
+namespace {
+
+using ByteSet = std::bitset<256>;
+
+/// Longer than the longest key with every byte escaped.
+constexpr std::size_t kLongestPattern = 256 * 1024;
+constexpr const char* kPatternTooLong =
+    "ERR the pattern is too long: at most 255 characters may follow its first wildcard. Use a shorter pattern.";
+
+bool take_if(std::string_view& pattern, char wanted) noexcept {
+  if (!pattern.starts_with(wanted)) return false;
+  pattern.remove_prefix(1);
+  return true;
+}
+
+/// Takes one byte, which may be escaped.
+unsigned char take_literal(std::string_view& pattern) noexcept {
+  if (pattern.size() > 1) take_if(pattern, '\\');
+  const char literal = pattern.front();
+  pattern.remove_prefix(1);
+  return static_cast<unsigned char>(literal);
+}
+
+/// `pattern` begins after the `[`. As in Redis, the end of the pattern closes the set, and a range may be reversed.
+ByteSet take_set(std::string_view& pattern) noexcept {
+  const bool is_negated = take_if(pattern, '^');
+  ByteSet bytes;
+  while (!pattern.empty() && !take_if(pattern, ']')) {
+    if (pattern.size() < 3 || pattern[0] == '\\' || pattern[1] != '-') {
+      bytes[take_literal(pattern)] = true;
+      continue;
+    }
+    const auto [low, high] =
+        std::minmax({static_cast<unsigned char>(pattern[0]), static_cast<unsigned char>(pattern[2])});
+    bytes |= (~ByteSet() << low) & (~ByteSet() >> (255U - high));
+    pattern.remove_prefix(3);
+  }
+  return is_negated ? ~bytes : bytes;
+}
+
+ByteSet take_element(std::string_view& pattern) {
+  if (take_if(pattern, '?')) return ~ByteSet();
+  return take_if(pattern, '[') ? take_set(pattern) : ByteSet().set(take_literal(pattern));
+}
+
+}  // namespace
+
+GlobPattern::GlobPattern(std::string_view pattern) {
+  if (pattern.size() > kLongestPattern) throw CommandError(kPatternTooLong);
+  while (!pattern.empty() && pattern.front() != '*' && pattern.front() != '?' && pattern.front() != '[')
+    prefix_ += static_cast<char>(take_literal(pattern));
+  while (!pattern.empty()) {
+    if (take_if(pattern, '*')) {
+      staying_[elements_] = true;
+      continue;
+    }
+    if (elements_ == kMostElements) throw CommandError(kPatternTooLong);
+    const ByteSet bytes = take_element(pattern);
+    advancing_.resize(bytes.size());
+    for (std::size_t byte = 0; byte < bytes.size(); ++byte)
+      advancing_[byte][elements_] = bytes[byte];
+    ++elements_;
+  }
+}
+
+bool GlobPattern::matches(std::string_view text) const noexcept {
+  if (!text.starts_with(prefix_)) return false;
+  text.remove_prefix(prefix_.size());
+  if (elements_ == 0) return text.empty() || staying_[0];
+  States states = 1;
+  for (const char byte : text)
+    states = ((states & advancing_[static_cast<unsigned char>(byte)]) << 1) | (states & staying_);
+  return states[elements_];
+}
+
+}  // namespace dhtd::redis

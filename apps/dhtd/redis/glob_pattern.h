@@ -1,0 +1,39 @@
+// GlobPattern: a pattern of KEYS and SCAN, with `*`, `?`, `[a-z]`, `[^a]` and `\`.
+//
+// A match takes linear time, whatever the pattern is. It follows all ways through the pattern at once, with one bit for
+// each element. Source: Baeza-Yates and Gonnet, "A new approach to text searching" (shift-and).
+//
+// Thread rule: immutable, usable from any thread.
+#pragma once
+
+#include <bitset>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dhtd::redis {
+
+class GlobPattern {
+ public:
+  /// An element is a byte, `?` or `[...]`. The bytes before the first wildcard do not count.
+  static constexpr std::size_t kMostElements = 255;
+
+  /// Throws CommandError if the pattern has too many elements.
+  explicit GlobPattern(std::string_view pattern);
+
+  /// Every matching text begins with these bytes.
+  const std::string& prefix() const noexcept { return prefix_; }
+  bool matches(std::string_view text) const noexcept;
+
+ private:
+  /// Bit i: the first i elements have matched.
+  using States = std::bitset<kMostElements + 1>;
+
+  std::string prefix_;
+  std::size_t elements_ = 0;
+  std::vector<States> advancing_;  ///< for each byte, the states whose next element matches this byte
+  States staying_;                 ///< the states at a `*`
+};
+
+}  // namespace dhtd::redis

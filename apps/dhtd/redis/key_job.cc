@@ -1,0 +1,141 @@
+#include "redis/key_job.h"
+
+#include <chrono>
+#include <deque>
+#include <memory>
+#include <unordered_map>
+#include <utility>
+
+#include <dht/partitioner.h>
+
+#include "redis/error_texts.h"
+
+namespace dhtd::redis {
+namespace {
+
+/// A further transaction begins only while fewer steps are under way. So two transactions of a split slot never
+/// overlap.
+constexpr std::size_t kStepsUnderWay = 64;
+static_assert(kStepsUnderWay <= dht::kMaxTransactionSteps);
+/// How long a transaction is repeated while other clients change its entries.
+constexpr std::chrono::seconds kLongestContention{5};
+
+class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
+ public:
+  KeyJobRun(RedisService& service, listener::SessionHost& host, KeyJob job, JobHandler handler)
+      : service_(service), host_(host), job_(std::move(job)), handler_(std::move(handler)) {}
+
+  void start() {
+    sort_by_slot();
+    begin_transactions();
+    if (steps_under_way_ == 0) host_.post([self = shared_from_this()] { self->finish(); });
+  }
+
+ private:
+  void sort_by_slot() {
+    std::unordered_map<std::uint32_t, SlotTransaction*> by_slot;
+    for (TranslatedCommand& command : job_.commands) {
+      for (std::size_t i = 0; i < command.translation.steps.size(); ++i) {
+        SlotTransaction*& transaction = by_slot[dht::hash_slot(command.translation.steps[i].key)];
+        const bool is_full = transaction != nullptr && transaction->size() >= dht::kMaxTransactionSteps;
+        if (is_full && !job_.may_split_slots) {
+          result_.error = dht::Errc::too_large;
+          return;
+        }
+        if (transaction == nullptr || is_full) transaction = &transactions_.emplace_back(job_.watched);
+        transaction->add(command, i);
+      }
+    }
+    if (transactions_.empty() && !job_.watched.empty()) transactions_.emplace_back(job_.watched);
+  }
+
+  void begin_transactions() {
+    const dht::Instant give_up_at = service_.now() + kLongestContention;
+    while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepsUnderWay) {
+      steps_under_way_ += transactions_[next_].size();
+      send(transactions_[next_++], give_up_at);
+    }
+  }
+
+  void send(SlotTransaction& transaction, dht::Instant give_up_at) {
+    service_.table.transact(transaction.steps(), {},
+                            listener::on_thread_of(host_, [self = shared_from_this(), &transaction, give_up_at](
+                                                              std::error_code error, dht::TransactionResult result) {
+                              self->take(transaction, give_up_at, error, std::move(result));
+                            }));
+  }
+
+  void take(SlotTransaction& transaction, dht::Instant give_up_at, std::error_code error,
+            dht::TransactionResult result) {
+    std::size_t bytes = 0;
+    for (const dht::StepResult& step : result.steps)
+      bytes += step.value ? step.value->size() : 0;
+    switch (transaction.take(error, std::move(result))) {
+      case SlotTransaction::Progress::send_again:
+        if (!error || service_.now() < give_up_at) return send(transaction, give_up_at);
+        fail(dht::Errc::conflict);
+        break;
+      case SlotTransaction::Progress::done:
+        result_.has_written |= transaction.writes();
+        returned_bytes_ += bytes;
+        if (returned_bytes_ > service_.limits.max_batch_bytes) fail(dht::Errc::too_large);
+        break;
+      case SlotTransaction::Progress::watched_key_changed:
+        result_.has_watched_key_changed = true;
+        break;
+      case SlotTransaction::Progress::too_large:
+        fail(dht::Errc::too_large);
+        break;
+      case SlotTransaction::Progress::failed:
+        fail(error);
+        break;
+    }
+    steps_under_way_ -= transaction.size();
+    begin_transactions();
+    if (steps_under_way_ == 0) finish();
+  }
+
+  /// An unknown outcome replaces other errors, because it forbids the client to repeat the command.
+  void fail(std::error_code error) {
+    if (!result_.error || error == dht::Errc::outcome_unknown) result_.error = error;
+  }
+
+  void finish() {
+    if (!result_.error && !result_.has_watched_key_changed) {
+      ReplyWriter out(result_.replies, job_.version);
+      for (TranslatedCommand& command : job_.commands)
+        command.effective().reply(out, command.results);
+    }
+    handler_(std::move(result_));
+  }
+
+  RedisService& service_;
+  listener::SessionHost& host_;
+  KeyJob job_;
+  JobHandler handler_;
+  std::deque<SlotTransaction> transactions_;
+  std::size_t next_ = 0;  ///< index of the first transaction that has not begun
+  std::size_t steps_under_way_ = 0;
+  std::size_t returned_bytes_ = 0;
+  JobResult result_;
+};
+
+}  // namespace
+
+std::string JobResult::to_reply() && {
+  if (!error) return std::move(replies);
+  return error_reply(has_written ? error_text_after_changes(error) : error_text(error));
+}
+
+void run_key_job(RedisService& service, listener::SessionHost& host, KeyJob job, JobHandler handler) {
+  std::make_shared<KeyJobRun>(service, host, std::move(job), std::move(handler))->start();
+}
+
+void run_key_job(RedisService& service, listener::SessionHost& host, Translation command, RespVersion version,
+                 JobHandler handler) {
+  KeyJob job{.version = version, .may_split_slots = !command.decide};
+  job.commands.push_back({.translation = std::move(command)});
+  run_key_job(service, host, std::move(job), std::move(handler));
+}
+
+}  // namespace dhtd::redis

@@ -1,0 +1,44 @@
+// run_key_job: carries out commands whose keys may be in any hash slots. The part of each slot is one transaction, and
+// the parts run side by side. The job goes on if the client disconnects, so that no command is left half done.
+//
+// Thread rule: called on the connection's thread. The handler is called there, too, in a later task.
+#pragma once
+
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include <dht/function.h>
+
+#include "listener/protocol.h"
+#include "redis/service.h"
+#include "redis/slot_transaction.h"
+
+namespace dhtd::redis {
+
+struct KeyJob {
+  std::vector<TranslatedCommand> commands{};  ///< their arguments must be valid until the handler is called
+  RespVersion version = RespVersion::two;
+  WatchedVersions watched{};  ///< if not empty, these keys and the commands' keys must be in one slot
+  /// True: a slot with too many steps for one transaction gets several transactions. False: the job fails.
+  bool may_split_slots = false;
+};
+
+/// The result of commands that need several operations of the table.
+struct JobResult {
+  std::error_code error{};
+  bool has_written = false;  ///< true if entries may have changed, also if there is an error
+  bool has_watched_key_changed = false;
+  std::string replies{};  ///< without an error: one reply for each command
+
+  /// Returns the replies, or the reply that describes the error.
+  std::string to_reply() &&;
+};
+using JobHandler = dht::Function<void(JobResult)>;
+
+void run_key_job(RedisService& service, listener::SessionHost& host, KeyJob job, JobHandler handler);
+/// The same for one command.
+void run_key_job(RedisService& service, listener::SessionHost& host, Translation command, RespVersion version,
+                 JobHandler handler);
+
+}  // namespace dhtd::redis

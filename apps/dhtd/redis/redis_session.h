@@ -1,0 +1,94 @@
+// RedisSession: the Redis side of one connection, without the socket. RedisProtocol makes the sessions of one worker.
+//
+// Commands on different hash slots run side by side. Commands on the same slot run one after the other, because the
+// table may reorder operations that are under way together.
+//
+// Backpressure: no command begins while too many replies wait. Many clients send a whole pipeline before they read the
+// first reply. So the session then goes on reading, up to `max_batch_bytes`. It holds only bytes that the client has
+// sent, and never their much larger replies.
+//
+// Thread rule: used from the worker's thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "listener/protocol.h"
+#include "redis/command.h"
+#include "redis/command_reader.h"
+#include "redis/redirector.h"
+#include "redis/reply_queue.h"
+
+namespace dhtd::redis {
+
+class RedisSession;
+
+class RedisProtocol final : public listener::Protocol {
+ public:
+  /// `service` must outlive this object and its sessions.
+  RedisProtocol(RedisService& service, View view) noexcept : service_(service), view_(view) {}
+
+  bool recognizes(char first_byte) const noexcept override { return first_byte == '*'; }
+  std::unique_ptr<listener::ProtocolSession> open(listener::SessionHost& host) override;
+  void handle_batch() override;
+
+  /// Adds the parsed commands of `reader` to the batch. `handle_batch` then resumes `session`.
+  void add_to_batch(RedisSession& session, const CommandReader& reader);
+  /// Tells the table the keys of the parsed commands: see Table::expect.
+  void announce_keys(const CommandReader& reader);
+
+ private:
+  void announce_keys();
+
+  RedisService& service_;
+  const View view_;
+  std::vector<RedisSession*> batch_;
+  std::vector<std::string_view> keys_;
+};
+
+class RedisSession final : public listener::ProtocolSession {
+ public:
+  RedisSession(RedisProtocol& protocol, RedisService& service, View view, listener::SessionHost& host);
+
+  std::size_t take(std::string_view bytes) override;
+  bool wants_input() const noexcept override;
+  void resume() override;
+  std::string_view output() const noexcept override { return replies_.output().unsent(); }
+  void output_written(std::size_t bytes) override;
+
+  void end_of_input() override { has_input_ended_ = true; }
+  void time_out() override { refuse("ERR Protocol error: the rest of the command did not arrive in time"); }
+  void finish() override { has_input_ended_ = true; }
+  void stop_taking_requests() override { is_closing_ = true; }
+  void on_closed() override { replies_.break_off(); }
+  listener::SessionEnd end() const noexcept override;
+
+  listener::Phase phase() const noexcept override;
+  std::uint64_t progress() const noexcept override;
+  /// Redis closes no idle connection, so its clients do not expect that.
+  bool may_stay_idle() const noexcept override { return true; }
+
+ private:
+  bool read_commands();
+  bool begin(Arguments arguments);
+  void refuse_command(Arguments arguments, std::string_view error);
+  void queue(const Command& command, Arguments arguments, SlotUse slots);
+  void reply_with(std::string_view reply);
+  void refuse(std::string_view error);
+
+  RedisProtocol& protocol_;
+  RedisService& service_;
+  listener::SessionHost& host_;
+  CommandReader reader_;
+  ReplyQueue replies_;
+  ClientState client_;
+  Redirector redirector_;
+  std::uint64_t begun_commands_ = 0;
+  bool has_input_ended_ = false;  ///< the complete commands in `reader_` are the last ones
+  bool is_closing_ = false;       ///< no further command begins
+};
+
+}  // namespace dhtd::redis

@@ -1,0 +1,123 @@
+// ReplyQueue: the commands of one connection that are under way. They may end in any order, and the queue puts their
+// replies into the output in the order of the commands. A Replier gives one of these replies.
+//
+// Thread rule: used from the connection's thread. Only `Replier::send` may be called from any thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include <dht/function.h>
+
+#include "base/ring_queue.h"
+#include "listener/answer_size.h"
+#include "listener/connection_limits.h"
+#include "listener/output_buffer.h"
+#include "listener/protocol.h"
+#include "redis/reply_writer.h"
+#include "redis/slot_use.h"
+
+namespace dhtd::redis {
+
+class ReplyQueue {
+ public:
+  /// The number of a command in its connection.
+  using Ticket = std::uint64_t;
+
+  ReplyQueue(listener::SessionHost& host, const listener::ConnectionLimits& limits) noexcept
+      : host_(host), limits_(limits), expected_reply_(limits.max_value_bytes) {}
+
+  listener::SessionHost& host() const noexcept { return host_; }
+  listener::OutputBuffer& output() noexcept { return output_; }
+  const listener::OutputBuffer& output() const noexcept { return output_; }
+  bool empty() const noexcept { return pending_.empty(); }
+  /// True if too many bytes wait for the client.
+  bool is_output_full() const noexcept { return output_.unsent().size() >= limits_.max_output_bytes; }
+  /// True if the limits allow one more command.
+  bool has_room() const noexcept;
+  /// True if a command on `slots` must wait for a command that is under way.
+  bool has_conflict(SlotUse slots) const noexcept;
+
+  Ticket add(SlotUse slots);
+  /// Ends a command. `write` appends the reply, or its last part, to a std::string.
+  template <typename Write>
+  void end(Ticket ticket, Write write) {
+    if (is_broken_) return;
+    std::string& bytes = bytes_for(ticket);
+    const std::size_t before = bytes.size();
+    write(bytes);
+    note_end(ticket, bytes.size() - before);
+  }
+  /// Adds a part of a long reply. `continue_long_reply` calls `next_part` when the client has read most of this part.
+  void add_part(Ticket ticket, std::string_view bytes, dht::Function<void()> next_part);
+  void continue_long_reply();
+
+  /// Drops all commands and all later replies. The connection must end, because the client would miss replies.
+  void break_off();
+  bool is_broken() const noexcept { return is_broken_; }
+
+ private:
+  struct PendingReply {
+    SlotUse slots{};
+    bool is_complete = false;
+    std::string bytes{};  ///< empty for the oldest command, which writes directly into the output
+    dht::Function<void()> next_part{};
+  };
+
+  std::string& bytes_for(Ticket ticket) noexcept {
+    return ticket == oldest_ ? output_.text() : pending_[ticket - oldest_].bytes;
+  }
+  void note_end(Ticket ticket, std::size_t bytes);
+
+  listener::SessionHost& host_;
+  const listener::ConnectionLimits& limits_;
+  listener::OutputBuffer output_;
+  dht::base::RingQueue<PendingReply> pending_;  ///< pending_[i] has the ticket oldest_ + i
+  Ticket oldest_ = 0;
+  std::size_t pending_bytes_ = 0;
+  listener::AnswerSizeEstimate expected_reply_;
+  bool is_broken_ = false;
+};
+
+/// Gives the reply to one command, exactly once. Keeps the connection's objects alive until then.
+class Replier {
+ public:
+  Replier(ReplyQueue& queue, ReplyQueue::Ticket ticket, RespVersion version)
+      : queue_(queue.host().shared_from_this(), &queue), ticket_(ticket), version_(version) {}
+  Replier(Replier&&) noexcept = default;
+
+  RespVersion version() const noexcept { return version_; }
+  listener::SessionHost& host() const noexcept { return queue_->host(); }
+
+  /// Calls `write` with a ReplyWriter, before this function returns.
+  template <typename Write>
+  void send(Write write) {
+    const auto append = [&](std::string& bytes) {
+      ReplyWriter writer(bytes, version_);
+      write(writer);
+    };
+    if (host().runs_here()) return queue_->end(ticket_, append);
+    std::string reply;
+    append(reply);
+    post(std::move(reply));
+  }
+  void send_raw(std::string_view reply);
+  /// See ReplyQueue::add_part.
+  void send_part(std::string_view bytes, dht::Function<void()> next_part) {
+    queue_->add_part(ticket_, bytes, std::move(next_part));
+  }
+  /// Ends the connection. Call this if a long reply cannot be completed.
+  void break_off() { queue_->break_off(); }
+
+ private:
+  void post(std::string reply);
+
+  std::shared_ptr<ReplyQueue> queue_;
+  ReplyQueue::Ticket ticket_;
+  RespVersion version_;
+};
+
+}  // namespace dhtd::redis

@@ -1,0 +1,18 @@
+// The digests by which Lua scripts are recognized.
+//
+// Thread rule: pure functions.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace dhtd::redis {
+
+/// Returns 40 hexadecimal digits in lower case.
+std::string sha1_of(std::string_view text);
+
+/// Returns a script's *normal form*. Two scripts have the same normal form if they differ only in comments, blanks,
+/// semicolons, the kind of quotes, the letter case of commands and the names of their variables.
+std::string normal_form_of(std::string_view script);
+
+}  // namespace dhtd::redis

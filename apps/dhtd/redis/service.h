@@ -1,0 +1,62 @@
+// RedisService: everything that the Redis connections of one node share.
+//
+// Thread rule: all members may be used from any thread.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include <dht/scheduler.h>
+#include <dht/table.h>
+
+#include "cluster_admin.h"
+#include "listener/connection_limits.h"
+#include "redis/cluster_view.h"
+#include "redis/script_cache.h"
+
+namespace dhtd::redis {
+
+/// Clients choose their features by this version. The tests compare dhtd's replies with this Redis.
+inline constexpr std::string_view kRedisVersion = "7.0.15";
+
+/// The facts about the process that INFO and CONFIG GET tell.
+struct ProcessFacts {
+  std::string version{};
+  std::uint64_t process_id = 0;
+  bool is_durable = false;
+  std::uint64_t memory_bytes = 0;  ///< of the entries and their index
+  std::uint64_t max_memory_bytes = 0;
+  std::size_t clients = 0;
+  std::size_t max_clients = 0;
+};
+
+/// The referenced objects must outlive the service.
+struct RedisParts {
+  dht::Table& table;
+  const ClusterAdmin& admin;
+  const listener::ConnectionLimits& limits;
+  const bool is_exec_in_one_slot = false;  ///< true: EXEC refuses keys of several hash slots
+  const std::uint16_t cluster_port = 0;    ///< zero if the node has no cluster view
+  const std::function<dht::Instant()> now;
+  const std::function<std::int64_t()> wall_ms;  ///< since 1970
+  const std::function<ProcessFacts()> process_facts;
+};
+
+struct RedisService : RedisParts {
+  explicit RedisService(const RedisParts& parts) : RedisParts(parts) {}
+
+  const dht::Instant started = now();
+  ClusterView cluster{admin, cluster_port};
+  ScriptCache scripts{};
+  std::atomic<dht::TableCursor> random_key_cursor = 0;  ///< where the next RANDOMKEY looks
+
+  // Counted since the start.
+  std::atomic<std::uint64_t> connections = 0;
+  std::atomic<std::uint64_t> commands = 0;
+  std::atomic<std::uint64_t> unknown_scripts = 0;
+};
+
+}  // namespace dhtd::redis

@@ -1,0 +1,145 @@
+#include "redis/slot_transaction.h"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "base/transaction_run.h"
+#include "redis/arguments.h"
+#include "redis/error_texts.h"
+
+namespace dhtd::redis {
+namespace {
+
+Step require_version(std::string_view key, dht::Version version) {
+  return {.key = key, .condition = version == 0 ? dht::Precondition::absent() : dht::Precondition::matches(version)};
+}
+
+/// Copies of entries, on which steps do the same as at the primary.
+class EntryCopies {
+ public:
+  void add(std::string_view key, dht::StepResult read) {
+    if (!read.value) return;
+    const std::uint64_t end_ms = read.ttl ? kNowMs + static_cast<std::uint64_t>(read.ttl->count()) : 0;
+    entries_[key] = {.value = *std::move(read.value), .version = read.version, .expires_at_ms = end_ms};
+  }
+
+  /// Throws CommandError, and changes nothing, if a step fails.
+  std::vector<dht::StepResult> run(std::span<const Step> steps) {
+    if (steps.empty()) return {};
+    dht::base::TransactionRun transaction(steps);
+    for (std::size_t i = 0; i < transaction.keys().size(); ++i)
+      transaction.set_entry(i, entries_[transaction.keys()[i].key]);
+    // No command looks at versions, so any version will do.
+    if (const auto error = transaction.run(kNowMs, [] { return dht::Version{1}; }))
+      throw CommandError(error_text(error));
+    for (auto& state : transaction.keys())
+      entries_[state.key] = std::move(state.entry);
+    return std::move(transaction.result().steps);
+  }
+
+ private:
+  /// Only the time left matters, so the copies' time stands still. It is not zero, because an end of zero means no end.
+  static constexpr std::uint64_t kNowMs = 1;
+
+  std::map<std::string_view, std::optional<dht::StoredEntry>> entries_;
+};
+
+/// Runs a command on the copies. Returns the translation that replaces the command's own, if there is one.
+std::optional<Translation> try_command(Translation& translation, std::span<const Step> steps, EntryCopies& copies) try {
+  const std::vector<dht::StepResult> results = copies.run(steps);
+  if (!translation.decide) return std::nullopt;
+  Translation decided = translation.decide(results);
+  copies.run(decided.steps);
+  return decided;
+} catch (const CommandError& error) {
+  // A command with steps in other slots keeps its translation. The primary then finds the same error.
+  if (steps.size() != translation.steps.size()) return std::nullopt;
+  return fixed_reply(error_reply(error.what()));
+}
+
+}  // namespace
+
+void SlotTransaction::add(TranslatedCommand& command, std::size_t step) {
+  added_.push_back({&command, step});
+  if (command.translation.decide) is_reading_ = true;
+}
+
+std::span<const Step> SlotTransaction::steps() {
+  if (steps_.empty()) is_reading_ ? prepare_reads() : prepare_writes({}, added_);
+  return steps_;
+}
+
+SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::TransactionResult result) {
+  const bool has_changed = error == dht::Errc::precondition_failed;
+  if (has_changed && result.failed_step.value_or(0) < watched_.size()) return Progress::watched_key_changed;
+  if (has_changed || error == dht::Errc::not_an_integer || error == dht::Errc::out_of_range) {
+    prepare_reads();
+    return Progress::send_again;
+  }
+  if (error) return Progress::failed;
+  if (is_reading_) return decide(std::move(result.steps));
+  std::size_t next = steps_.size() - sent_.size();
+  for (const auto& [command, index] : sent_) {
+    command->results.resize(command->effective().steps.size());
+    command->results[index] = std::move(result.steps[next++]);
+  }
+  return Progress::done;
+}
+
+bool SlotTransaction::writes() const noexcept {
+  return std::ranges::any_of(steps_, [](const Step& step) { return step.action != Step::Action::read; });
+}
+
+void SlotTransaction::prepare_reads() {
+  is_reading_ = true;
+  steps_.clear();
+  std::set<std::string_view> keys;
+  for (const auto& [command, index] : added_) {
+    const std::string_view key = command->translation.steps[index].key;
+    if (keys.insert(key).second) steps_.push_back(Step::read(key));
+  }
+}
+
+SlotTransaction::Progress SlotTransaction::decide(std::vector<dht::StepResult> read) {
+  EntryCopies copies;
+  std::vector<Step> guards;
+  for (std::size_t i = 0; i < read.size(); ++i) {
+    guards.push_back(require_version(steps_[i].key, read[i].version));
+    copies.add(steps_[i].key, std::move(read[i]));
+  }
+  std::vector<CommandStep> chosen;
+  std::size_t computed_bytes = 0;
+  for (auto next = added_.begin(); next != added_.end();) {
+    const auto first = next;
+    TranslatedCommand& command = *first->command;
+    std::vector<Step> own_steps;
+    for (; next != added_.end() && next->command == &command; ++next)
+      own_steps.push_back(command.translation.steps[next->index]);
+    command.decided = try_command(command.translation, own_steps, copies);
+    if (!command.decided) {
+      chosen.insert(chosen.end(), first, next);
+      continue;
+    }
+    if (command.decided->value) computed_bytes += command.decided->value->size();
+    if (computed_bytes > dht::kMaxTransactionBytes) return Progress::too_large;
+    for (std::size_t i = 0; i < command.decided->steps.size(); ++i)
+      chosen.push_back({&command, i});
+  }
+  prepare_writes(guards, std::move(chosen));
+  return Progress::send_again;
+}
+
+void SlotTransaction::prepare_writes(std::span<const Step> guards, std::vector<CommandStep> steps) {
+  is_reading_ = false;
+  sent_ = std::move(steps);
+  steps_.clear();
+  for (const auto& [key, version] : watched_)
+    steps_.push_back(require_version(key, version));
+  steps_.insert(steps_.end(), guards.begin(), guards.end());
+  for (const auto& [command, index] : sent_)
+    steps_.push_back(command->effective().steps[index]);
+}
+
+}  // namespace dhtd::redis

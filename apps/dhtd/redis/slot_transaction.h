@@ -1,0 +1,70 @@
+// SlotTransaction: carries out the steps that some commands have in one hash slot, at one moment. Pure logic: the owner
+// sends `steps()` to the table, and passes the answer to `take`, until the transaction has ended.
+//
+// Usually the commands' steps are sent as they are. In two cases the entries are read first: a command must compute
+// (`Translation::decide`), or an addition has failed, which in Redis does not stop the other commands. The commands
+// then run on copies of the entries. The resulting steps are sent with the condition that the entries are unchanged.
+//
+// Thread rule: use an object from one thread at a time.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include "redis/translation.h"
+
+namespace dhtd::redis {
+
+/// The keys of WATCH, each with its version at that time. Zero means that the key was absent.
+using WatchedVersions = std::map<std::string, dht::Version, std::less<>>;
+
+/// A command with the results of its steps.
+struct TranslatedCommand {
+  Translation translation{};
+  std::optional<Translation> decided{};  ///< replaces `translation` after the entries were read
+  std::vector<dht::StepResult> results{};
+
+  Translation& effective() noexcept { return decided ? *decided : translation; }
+};
+
+class SlotTransaction {
+ public:
+  enum class Progress { send_again, done, watched_key_changed, too_large, failed };
+
+  /// `watched` and the added commands must outlive this object, and must not move.
+  explicit SlotTransaction(const WatchedVersions& watched) noexcept : watched_(watched) {}
+  /// Adds step number `step` of the command's translation. Add the commands in their order.
+  void add(TranslatedCommand& command, std::size_t step);
+  std::size_t size() const noexcept { return added_.size() + watched_.size(); }
+
+  /// The steps to send next.
+  std::span<const Step> steps();
+  /// After `done` the commands have their results. After `failed`, `error` is the outcome of the transaction.
+  Progress take(std::error_code error, dht::TransactionResult result);
+  /// True if one of the steps that were sent last changes an entry.
+  bool writes() const noexcept;
+
+ private:
+  struct CommandStep {
+    TranslatedCommand* command = nullptr;
+    std::size_t index = 0;
+  };
+
+  void prepare_reads();
+  Progress decide(std::vector<dht::StepResult> read);
+  void prepare_writes(std::span<const Step> guards, std::vector<CommandStep> steps);
+
+  const WatchedVersions& watched_;
+  std::vector<CommandStep> added_;
+  bool is_reading_ = false;
+  std::vector<Step> steps_;  ///< unless reading: the conditions of WATCH, those of the reads, and the steps of `sent_`
+  std::vector<CommandStep> sent_;
+};
+
+}  // namespace dhtd::redis

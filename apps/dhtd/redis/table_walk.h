@@ -1,0 +1,56 @@
+// TableWalk: a command that reads the table page by page. A cluster client asks every node and adds the replies up, so
+// in its view the pages have only this node's partitions.
+//
+// Implementations: in commands/keyspace.cc.
+//
+// Thread rule: used from the connection's thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include "redis/command.h"
+
+namespace dhtd::redis {
+
+class TableWalk : public std::enable_shared_from_this<TableWalk> {
+ public:
+  virtual ~TableWalk() = default;
+
+  /// Calls `handler` in a later task.
+  void start(JobHandler handler) {
+    handler_ = std::move(handler);
+    read_page();
+  }
+
+ protected:
+  explicit TableWalk(const CommandCall& call, dht::TableCursor from = 0)
+      : service_(call.service),
+        host_(call.host),
+        view_(call.client.view),
+        version_(call.client.version),
+        cursor_(from) {}
+
+  /// The options for the next page.
+  virtual dht::ListOptions options() const { return {}; }
+  /// Must call `read_page` or `finish`, now or later.
+  virtual void take(dht::TablePage page) = 0;
+
+  void read_page();
+  void finish(std::error_code error = {});
+  ReplyWriter reply() noexcept { return {result_.replies, version_}; }
+  void note_written() noexcept { result_.has_written = true; }
+
+  RedisService& service_;
+  listener::SessionHost& host_;
+
+ private:
+  const View view_;
+  const RespVersion version_;
+  dht::TableCursor cursor_;
+  JobResult result_;
+  JobHandler handler_;
+};
+
+}  // namespace dhtd::redis

@@ -1,0 +1,52 @@
+#include "redis/translation.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace dhtd::redis {
+
+Translation fixed_reply(std::string reply) {
+  return {.reply = [reply = std::move(reply)](ReplyWriter& out, StepResults) { out.raw(reply); }};
+}
+
+Translation integer_reply(std::int64_t number) {
+  return {.reply = [number](ReplyWriter& out, StepResults) { out.integer(number); }};
+}
+
+Translation all_or_none(const dht::Precondition& condition, std::vector<Step> steps, std::int64_t success) {
+  const auto reply = [success](ReplyWriter& out, StepResults results) {
+    out.integer(results[0].is_done ? success : 0);
+  };
+  if (steps.size() == 1) return {{only_if(condition, steps.front())}, reply};
+  Translation translation;
+  for (const Step& step : steps)
+    translation.steps.push_back(only_if(condition, look_at(step.key)));
+  translation.decide = [steps = std::move(steps), reply](StepResults read) {
+    return std::ranges::all_of(read, &dht::StepResult::is_done) ? Translation{steps, reply} : integer_reply(0);
+  };
+  return translation;
+}
+
+Translation replace_value(std::string_view key, std::string value, ReplyFunction reply) {
+  Translation translation{.reply = std::move(reply), .value = std::make_unique<const std::string>(std::move(value))};
+  translation.steps = {Step::put(key, *translation.value, {}, dht::Ttl::keep())};
+  return translation;
+}
+
+void reply_ok(ReplyWriter& out, StepResults results) { results.front().is_done ? out.ok() : out.null(); }
+
+void reply_value(ReplyWriter& out, StepResults results) { out.value_or_null(results.front().value); }
+
+void reply_sum(ReplyWriter& out, StepResults results) {
+  results.front().is_done ? out.raw(":").raw(results.front().value->view()).raw("\r\n") : out.null();
+}
+
+void reply_done_count(ReplyWriter& out, StepResults results) {
+  out.integer(std::ranges::count(results, true, &dht::StepResult::is_done));
+}
+
+void reply_existed_count(ReplyWriter& out, StepResults results) {
+  out.integer(std::ranges::count(results, true, &dht::StepResult::existed));
+}
+
+}  // namespace dhtd::redis

@@ -1,0 +1,71 @@
+// Translation: a command on keys, in the terms of the table: the steps of a transaction, and a function that makes the
+// reply of their results.
+//
+// Thread rule: plain values.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <dht/function.h>
+#include <dht/transaction.h>
+
+#include "redis/reply_writer.h"
+
+namespace dhtd::redis {
+
+using Step = dht::TransactionStep;
+using StepResults = std::span<const dht::StepResult>;
+using ReplyFunction = dht::Function<void(ReplyWriter&, StepResults)>;
+
+struct Translation {
+  /// The views refer to the command's arguments or to `value`. A step with a condition must skip, and not fail.
+  std::vector<Step> steps{};
+  /// Gets one result for each step. Must not refer to the command's arguments, which may be gone by then.
+  ReplyFunction reply{};
+  /// Replaces `reply` if steps alone cannot express the command, as for APPEND. `steps` then only read, in one hash
+  /// slot. `decide` gets their results, and returns the steps that write. These steps take effect only if the entries
+  /// are unchanged. Otherwise `decide` is called again. It may refer to the arguments, and may throw CommandError.
+  dht::Function<Translation(StepResults)> decide{};
+  std::unique_ptr<const std::string> value{};  ///< a value that `decide` has computed
+};
+
+// Translations without steps.
+Translation fixed_reply(std::string reply);
+Translation integer_reply(std::int64_t number);
+
+/// Carries out all steps if `condition` holds for each key, and answers `success`. Otherwise answers 0.
+Translation all_or_none(const dht::Precondition& condition, std::vector<Step> steps, std::int64_t success);
+/// Stores a computed value. The entry keeps its end.
+Translation replace_value(std::string_view key, std::string value, ReplyFunction reply);
+
+/// Returns an empty text for an absent key.
+inline std::string_view value_of(const dht::StepResult& result) noexcept {
+  return result.value ? result.value->view() : "";
+}
+/// A step that finds out whether the key exists and when its entry ends, without reading the value.
+inline Step look_at(std::string_view key) { return {.key = key}; }
+/// Returns a step that is skipped unless `condition` holds.
+inline Step only_if(const dht::Precondition& condition, Step step) {
+  step.condition = condition;
+  step.skips = true;
+  return step;
+}
+
+// The usual reply functions.
+
+/// OK, or null if the first step was skipped.
+void reply_ok(ReplyWriter& out, StepResults results);
+/// The value of the first step.
+void reply_value(ReplyWriter& out, StepResults results);
+/// The sum of the first step, which adds. Null if this step was skipped.
+void reply_sum(ReplyWriter& out, StepResults results);
+/// The number of steps that were not skipped.
+void reply_done_count(ReplyWriter& out, StepResults results);
+/// The number of steps whose key existed.
+void reply_existed_count(ReplyWriter& out, StepResults results);
+
+}  // namespace dhtd::redis
