@@ -19,10 +19,14 @@ if get_option('apps')
       'support/socket.cc',
       'support/storm.cc',
       'support/storm_client.cc',
+      'support/storm_counters.cc',
       'support/storm_exchange.cc',
       'support/storm_faults.cc',
+      'support/storm_locks.cc',
       'support/storm_network.cc',
+      'support/storm_sessions.cc',
       'support/storm_verdict.cc',
+      'support/storm_workload.cc',
       'support/test_node.cc',
       'support/whole_cluster.cc',
       'support/writers.cc',
@@ -36,7 +40,8 @@ if get_option('apps')
   integration_names = ['one_node', 'http_input', 'join', 'leave', 'churn', 'refused_join', 'peer_input', 'stop', 'crash',
                        'failover', 'recovery', 'storm', 'large_value', 'log']
   # These tests need a dhtd that is built with RocksDB.
-  durable_names = dht_rocksdb_dep.found() ? ['descriptors', 'disk_trouble', 'durable', 'full_disk', 'kill_all', 'maintenance', 'rolling'] : []
+  durable_names = dht_rocksdb_dep.found() ? ['descriptors', 'disk_trouble', 'durable', 'durable_storm', 'full_disk',
+                                             'kill_all', 'maintenance', 'rolling'] : []
   # A sanitizer must be the first library that a process loads, and so must the shim of power_cut: they exclude each
   # other.
   if dht_rocksdb_dep.found() and get_option('b_sanitize') == 'none'

@@ -33,12 +33,17 @@ class ServingNodes {
   /// Calls `use(index, endpoint)` with a random node in service. The node stays in service during the call.
   template <typename Use>
   void with_some_node(std::mt19937_64& random, Use&& use) {
-    for (;;) {
-      Serving& node = *nodes_[random() % nodes_.size()];
-      const std::shared_lock lock(node.mutex, std::try_to_lock);
-      if (!lock.owns_lock() || !node.serving) continue;
-      return use(node.index, node.endpoint);
-    }
+    for (;;)
+      if (with_node(random() % nodes_.size(), use)) return;
+  }
+  /// The same with this node. Returns false without a call if the node is not in service.
+  template <typename Use>
+  bool with_node(std::size_t index, Use&& use) {
+    Serving& node = *nodes_[index];
+    const std::shared_lock lock(node.mutex, std::try_to_lock);
+    if (!lock.owns_lock() || !node.serving) return false;
+    use(node.index, node.endpoint);
+    return true;
   }
 
  private:

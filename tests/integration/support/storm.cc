@@ -1,6 +1,7 @@
 #include "support/storm.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -13,7 +14,9 @@
 #include <unistd.h>
 
 #include "support/interrupt.h"
-#include "support/storm_faults.h"
+#include "support/storm_counters.h"
+#include "support/storm_locks.h"
+#include "support/storm_sessions.h"
 
 namespace dht::integration {
 namespace {
@@ -22,16 +25,27 @@ constexpr std::chrono::milliseconds kImpatient{400};
 constexpr std::chrono::milliseconds kPatient{8000};  ///< more than the 5 s that the server gives a request
 constexpr std::chrono::milliseconds kLongestCalm{1000};
 constexpr std::size_t kShown = 10;
+constexpr std::size_t kClientsPerWorkload = 3;
 
 using Clients = std::vector<std::unique_ptr<StormClient>>;
+using Workloads = std::array<StormWorkload*, 3>;
 
-Clients start_clients(const StormSettings& settings, const StormClock& clock, HotKeys& keys, ServingNodes& nodes) {
+Clients start_clients(const StormSettings& settings, const StormClock& clock, HotKeys& keys, const Workloads& workloads,
+                      ServingNodes& nodes) {
   Clients clients;
-  for (std::size_t i = 0; i < settings.clients; ++i) {
-    const StormClientSetup setup{
-        .number = i, .seed = settings.seed * 1000 + i, .patience = i % 2 == 0 ? kImpatient : kPatient, .clock = clock};
-    clients.push_back(std::make_unique<StormClient>(setup, keys, nodes));
-  }
+  const auto start = [&](std::size_t count, StormWorkload* workload) {
+    for (std::size_t i = 0; i < count; ++i) {
+      const StormClientSetup setup{.number = clients.size(),
+                                   .seed = settings.seed * 1000 + clients.size(),
+                                   .patience = i % 2 == 0 ? kImpatient : kPatient,
+                                   .clock = clock,
+                                   .workload = workload};
+      clients.push_back(std::make_unique<StormClient>(setup, keys, nodes));
+    }
+  };
+  start(settings.clients, nullptr);
+  for (StormWorkload* workload : workloads)
+    start(kClientsPerWorkload, workload);
   return clients;
 }
 
@@ -39,7 +53,7 @@ Clients start_clients(const StormSettings& settings, const StormClock& clock, Ho
 void rage(StormFaults& faults, const StormSettings& settings, const StormClock& clock, StormReport& report) {
   std::mt19937_64 random(settings.seed);
   const Instant end{settings.duration};
-  while (clock.now() < end) {
+  while (clock.now() < end || faults.has_first_faults_left()) {
     let_pass(std::chrono::milliseconds(random() % static_cast<std::uint64_t>(kLongestCalm.count())));
     std::string trouble = faults.next();
     if (!trouble.empty()) return report.troubles.push_back(std::move(trouble));
@@ -53,6 +67,20 @@ void collect(StormClient& client, StormJudge& judge, StormReport& report) {
   for (const auto& [kind, outcomes] : client.tally())
     for (const auto& [outcome, count] : outcomes)
       report.tally[kind][outcome] += count;
+}
+
+/// On a slow machine the clients may need more time than the faults took.
+void await_required_events(const Workloads& workloads) {
+  eventually([&] {
+    throw_if_interrupted();
+    return std::ranges::all_of(workloads, &StormWorkload::has_required_events);
+  });
+}
+
+void collect(const StormWorkload& workload, StormReport& report) {
+  WorkloadFindings findings = workload.findings();
+  report.workloads.events.merge(findings.events);
+  std::ranges::move(findings.violations, std::back_inserter(report.workloads.violations));
 }
 
 void print_some(std::string_view what, const std::vector<std::string>& lines) {
@@ -76,7 +104,8 @@ std::string file_away(const std::string& explanation) {
 }  // namespace
 
 bool StormReport::is_good() const {
-  return troubles.empty() && verdict.lost.empty() && verdict.wrong.empty() && verdict.violated.empty();
+  return troubles.empty() && verdict.lost.empty() && verdict.wrong.empty() && verdict.violated.empty() &&
+         workloads.violations.empty();
 }
 
 StormReport run_storm(const StormSettings& settings) {
@@ -85,18 +114,23 @@ StormReport run_storm(const StormSettings& settings) {
   StormNetwork network(settings.nodes);
   report.could_cut = network.can_cut();
   if (!report.could_cut) fmt::print("no right to make network namespaces: over loopback, and no links are cut\n");
-  WholeCluster cluster(settings.nodes, settings.replicas, network);
+  WholeCluster cluster(settings.nodes, settings.replicas, network, settings.has_disks);
   if (!cluster.await_whole()) {
     report.troubles.push_back("the cluster does not become whole at the start:\n" + cluster.describe());
     return report;
   }
   const StormClock clock{SteadyClock::now()};
-  fmt::print("{} the storm begins (0 s of the histories): {} nodes, {} copies, seed {}\n", time_of_day(),
-             settings.nodes, settings.replicas, settings.seed);
+  fmt::print("{} the storm begins (0 s of the histories): {} nodes {}, {} copies, seed {}\n", time_of_day(),
+             settings.nodes, settings.has_disks ? "with disks" : "in memory", settings.replicas, settings.seed);
   HotKeys keys;
-  Clients clients = start_clients(settings, clock, keys, cluster.serving());
-  StormFaults faults(cluster, settings.seed);
+  StormCounters counters;
+  StormLocks locks;
+  StormSessions sessions;
+  const Workloads workloads{&counters, &locks, &sessions};
+  Clients clients = start_clients(settings, clock, keys, workloads, cluster.serving());
+  StormFaults faults(cluster, settings.seed, settings.first_faults);
   rage(faults, settings, clock, report);
+  if (report.troubles.empty()) await_required_events(workloads);
   report.seconds = seconds_since(clock.start);
   report.faults = faults.counts();
   report.forgotten = faults.forgotten();
@@ -104,10 +138,15 @@ StormReport run_storm(const StormSettings& settings) {
   StormJudge judge(cluster, clock);
   for (const auto& client : clients)
     collect(*client, judge, report);
-  if (cluster.await_whole())
+  if (cluster.await_whole()) {
     judge.read_all();
-  else
+    for (StormWorkload* workload : workloads)
+      workload->finish(cluster, clock);
+  } else {
     report.troubles.push_back("at the end the cluster is not whole, and was not read:\n" + cluster.describe());
+  }
+  for (const StormWorkload* workload : workloads)
+    collect(*workload, report);
   report.verdict = judge.judge();
   return report;
 }
@@ -129,6 +168,10 @@ void print(const StormReport& report) {
              verdict.longest, verdict.ledger_keys);
   fmt::print("judged: {} operations, {} of them of unknown outcome; undecided histories: {}\n", verdict.operations,
              verdict.unknown, verdict.undecided);
+  fmt::print("counters, locks and sessions:\n");
+  for (const auto& [event, count] : report.workloads.events)
+    fmt::print("  {:<40} {}\n", event, count);
+  print_some("wrong in counters, locks and sessions", report.workloads.violations);
   print_some("keys lost", verdict.lost);
   print_some("wrong at the end", verdict.wrong);
   print_some("troubles meanwhile", report.troubles);

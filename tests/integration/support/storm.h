@@ -1,5 +1,6 @@
 // run_storm: runs a cluster of real processes under load and injects one fault after the other. The clients record
 // every answer. At the end the answers are checked: they must be linearizable, and no entry may be lost.
+// Further clients use and check counters, locks and sessions (see StormWorkload).
 //
 // Thread rule: the main thread.
 #pragma once
@@ -11,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "support/storm_faults.h"
 #include "support/storm_verdict.h"
 
 namespace dht::integration {
@@ -20,7 +22,10 @@ struct StormSettings {
   std::size_t replicas = 2;
   std::uint64_t seed = 1;
   std::size_t nodes = 5;
-  std::size_t clients = 8;
+  std::size_t clients = 8;  ///< of hot keys and ledger keys
+  bool has_disks = false;
+  /// The storm begins with these faults. They all happen, even if they take longer than `duration`.
+  std::vector<StormFaults::Kind> first_faults = {};
 };
 
 struct StormReport {
@@ -32,6 +37,7 @@ struct StormReport {
   double slowest_healing = 0;
   std::vector<std::string> troubles = {};  ///< found during the storm: wrong answers, faults that did not heal
   StormVerdict verdict = {};
+  WorkloadFindings workloads = {};
 
   bool is_good() const;
 };

@@ -40,11 +40,11 @@ void StormClient::stop() {
 
 void StormClient::run() {
   while (!stopping_) {
-    bool has_worked = false;
-    nodes_.with_some_node(random_,
-                          [&](std::size_t node, const Endpoint& endpoint) { has_worked = work_at(node, endpoint); });
+    bool is_skipped = false;
+    nodes_.with_node(random_() % nodes_.size(),
+                     [&](std::size_t node, const Endpoint& endpoint) { is_skipped = !work_at(node, endpoint); });
     // Limits the load, so that the nodes and the checker do not need the whole machine.
-    if (has_worked) std::this_thread::sleep_for(std::chrono::microseconds(random_() % kLongestRestUs));
+    if (!is_skipped) std::this_thread::sleep_for(std::chrono::microseconds(random_() % kLongestRestUs));
   }
 }
 
@@ -55,7 +55,9 @@ bool StormClient::work_at(std::size_t node, const Endpoint& endpoint) {
   at_ = node;
   connections_.try_emplace(node, endpoint, setup_.patience);
   const std::uint64_t choice = random_() % 100;
-  if (choice < 6)
+  if (setup_.workload != nullptr)
+    step_workload();
+  else if (choice < 6)
     write_ledger();
   else if (choice < 12 && !ledger_.empty())
     read_ledger();
@@ -79,6 +81,12 @@ Operation StormClient::draw_operation(const std::string& key) {
   else if (seen != seen_.end())
     operation.precondition = Precondition::matches(seen->second);
   return operation;
+}
+
+void StormClient::step_workload() {
+  const Instant invoked = setup_.clock.now();
+  const WorkloadRequest request = setup_.workload->step({connections_.at(at_), setup_.clock, random_});
+  note_result(request.kind, request.key, invoked, request.result);
 }
 
 void StormClient::use_hot_key() {
@@ -118,26 +126,31 @@ void StormClient::read_ledger() {
   if (get.outcome != Outcome::done) return;
   const bool may_be_there = line.outcome != Outcome::not_applied;
   const bool may_be_absent = line.outcome != Outcome::done;
-  if (!get.entry && !may_be_absent) complain(line.key, get, "was acknowledged or seen, and is absent");
-  if (get.entry && !may_be_there) complain(line.key, get, "was refused, and is there");
+  if (!get.entry && !may_be_absent) complain(line.key, get.invoked, "was acknowledged or seen, and is absent");
+  if (get.entry && !may_be_there) complain(line.key, get.invoked, "was refused, and is there");
   if (!get.entry) return;
-  if (get.entry->value.view() != ledger_value(line.key)) complain(line.key, get, "has a value that nobody put");
-  if (line.put.version != 0 && get.entry->version != line.put.version) complain(line.key, get, "has another version");
+  if (get.entry->value.view() != ledger_value(line.key)) complain(line.key, get.invoked, "has a value that nobody put");
+  if (line.put.version != 0 && get.entry->version != line.put.version)
+    complain(line.key, get.invoked, "has another version");
   line.put.version = get.entry->version;
   line.outcome = Outcome::done;
 }
 
 Exchange StormClient::carry_out(const char* kind, const std::string& key, Operation& operation) {
   Exchange result = exchange(connections_.at(at_), key, setup_.clock, operation);
-  ++tally_[kind][std::string(result.outcome)];
-  if (!result.trouble.empty()) complain(key, operation, result.trouble);
-  if (result.has_lost_connection()) avoided_until_[at_] = SteadyClock::now() + kAvoided;
+  note_result(kind, key, operation.invoked, result);
   return result;
 }
 
-void StormClient::complain(const std::string& key, const Operation& operation, const std::string& what) {
-  troubles_.push_back(fmt::format("{} s, client {} at n{}: {} {}", testing::in_seconds(operation.invoked),
-                                  setup_.number, at_, key, what.substr(0, 300)));
+void StormClient::note_result(const char* kind, const std::string& key, Instant invoked, const Exchange& result) {
+  ++tally_[kind][std::string(result.outcome)];
+  if (!result.trouble.empty()) complain(key, invoked, result.trouble);
+  if (result.has_lost_connection()) avoided_until_[at_] = SteadyClock::now() + kAvoided;
+}
+
+void StormClient::complain(const std::string& key, Instant invoked, const std::string& what) {
+  troubles_.push_back(fmt::format("{} s, client {} at n{}: {} {}", testing::in_seconds(invoked), setup_.number, at_,
+                                  key, what.substr(0, 300)));
 }
 
 }  // namespace dht::integration

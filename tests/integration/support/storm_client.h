@@ -2,6 +2,7 @@
 // - Hot keys: all clients write, read and erase them, with and without conditions. Each is replaced by a new key after
 //   a number of operations, so that its history stays short enough to be checked.
 // - Ledger keys: only this client uses them. It writes each one once, and later only reads it.
+// A client with a StormWorkload sends the requests of this workload instead.
 //
 // Thread rule: constructed, stopped and asked by one thread; it works in one of its own. `HotKeys` may be used by any.
 #pragma once
@@ -21,6 +22,7 @@
 
 #include "support/checked_client.h"
 #include "support/storm_exchange.h"
+#include "support/storm_workload.h"
 
 namespace dht::integration {
 
@@ -49,6 +51,7 @@ struct StormClientSetup {
   std::uint64_t seed = 0;
   std::chrono::milliseconds patience{};  ///< how long to wait for an answer
   StormClock clock;
+  StormWorkload* workload = nullptr;  ///< outlives the client
 };
 
 class StormClient {
@@ -71,12 +74,14 @@ class StormClient {
   void run();
   /// Does one operation through the node. Returns false if it skipped the node.
   bool work_at(std::size_t node, const Endpoint& endpoint);
+  void step_workload();
   void use_hot_key();
   void write_ledger();
   void read_ledger();
   testing::Operation draw_operation(const std::string& key);
   Exchange carry_out(const char* kind, const std::string& key, testing::Operation& operation);
-  void complain(const std::string& key, const testing::Operation& operation, const std::string& what);
+  void note_result(const char* kind, const std::string& key, Instant invoked, const Exchange& result);
+  void complain(const std::string& key, Instant invoked, const std::string& what);
 
   const StormClientSetup setup_;
   HotKeys& keys_;

@@ -29,10 +29,15 @@ Headers headers_for(const Precondition& condition) {
   return {{"If-Match", fmt::format("\"{}\"", condition.version)}};
 }
 
+std::string query_for(Ttl ttl) {
+  if (ttl == Ttl{}) return {};
+  return fmt::format("?ttl={:.3f}", std::chrono::duration<double>(ttl.time()).count());
+}
+
 Response ask(HttpClient& http, std::string_view key, const Operation& operation) {
   if (operation.kind == Kind::get) return http.get(db(key));
   const Headers headers = headers_for(operation.precondition);
-  if (operation.kind == Kind::put) return http.put(db(key), operation.value, headers);
+  if (operation.kind == Kind::put) return http.put(db(key) + query_for(operation.ttl), operation.value, headers);
   return http.del(db(key), headers);
 }
 
@@ -67,6 +72,25 @@ Exchange take(const Response& response, Operation& operation) {
   return {"unlawful", fmt::format("answered with {} {}", response.status, response.body)};
 }
 
+template <typename Send>
+Exchange send_and_record(HttpClient& http, const StormClock& clock, Operation& operation, Send send) {
+  // The result if the connection breaks before there is an answer.
+  operation.outcome = operation.kind == Kind::get ? Outcome::not_applied : Outcome::unknown;
+  operation.returned = Operation::kNever;
+  operation.invoked = clock.now();
+  try {
+    const Response response = send();
+    operation.returned = clock.now();
+    return take(response, operation);
+  } catch (const std::system_error& error) {
+    http.disconnect();
+    return {error.code() == std::errc::timed_out ? "timed out" : "broken"};
+  } catch (const std::exception& error) {
+    http.disconnect();
+    return {"unlawful", error.what()};
+  }
+}
+
 }  // namespace
 
 Version version_of(const Response& response) {
@@ -88,21 +112,16 @@ std::string take_answer_to_get(const Response& response, Operation& operation) {
 }
 
 Exchange exchange(HttpClient& http, std::string_view key, const StormClock& clock, Operation& operation) {
-  // The result if the connection breaks before there is an answer.
-  operation.outcome = operation.kind == Kind::get ? Outcome::not_applied : Outcome::unknown;
-  operation.returned = Operation::kNever;
-  operation.invoked = clock.now();
-  try {
-    const Response response = ask(http, key, operation);
-    operation.returned = clock.now();
-    return take(response, operation);
-  } catch (const std::system_error& error) {
-    http.disconnect();
-    return {error.code() == std::errc::timed_out ? "timed out" : "broken"};
-  } catch (const std::exception& error) {
-    http.disconnect();
-    return {"unlawful", error.what()};
-  }
+  return send_and_record(http, clock, operation, [&] { return ask(http, key, operation); });
+}
+
+Exchange exchange_increment(HttpClient& http, std::string_view key, const StormClock& clock, Operation& operation) {
+  operation.kind = Kind::put;
+  return send_and_record(http, clock, operation, [&] {
+    Response response = http.post(db(key) + "?add=1");
+    operation.value = response.body;
+    return response;
+  });
 }
 
 }  // namespace dht::integration

@@ -26,9 +26,13 @@ struct Exchange {
   bool has_lost_connection() const { return outcome == "timed out" || outcome == "broken"; }
 };
 
-/// Sends `operation` (its kind, value and precondition) for this key, and fills in its other fields except `by`. A read
-/// that fails for any reason is recorded as "not applied", since it tells nothing.
+/// Sends `operation` (its kind, value, ttl and precondition) for this key, and fills in its other fields except `by`. A
+/// read that fails for any reason is recorded as "not applied", since it tells nothing.
 Exchange exchange(HttpClient& http, std::string_view key, const StormClock& clock, testing::Operation& operation);
+
+/// Adds 1 to a counter, and records this in `operation` as a put of the returned sum.
+Exchange exchange_increment(HttpClient& http, std::string_view key, const StormClock& clock,
+                            testing::Operation& operation);
 
 /// Records the answer to a GET in `operation`. Returns what is wrong with the answer; empty if nothing is.
 std::string take_answer_to_get(const Response& response, testing::Operation& operation);

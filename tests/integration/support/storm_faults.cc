@@ -27,17 +27,29 @@ std::string time_of_day() {
   return fmt::format("{:02}:{:02}:{:02}.{:03}Z", utc.tm_hour, utc.tm_min, utc.tm_sec, ms % 1000);
 }
 
-StormFaults::StormFaults(WholeCluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {}
+StormFaults::StormFaults(WholeCluster& cluster, std::uint64_t seed, const std::vector<Kind>& first)
+    : cluster_(cluster), random_(seed), first_(first.rbegin(), first.rend()) {
+  const std::vector<Kind> possible = possible_kinds();
+  std::erase_if(first_, [&](Kind kind) { return std::ranges::count(possible, kind) == 0; });
+}
+
+std::vector<StormFaults::Kind> StormFaults::possible_kinds() const {
+  std::vector<Kind> kinds{Kind::crash, Kind::crash_of_leader, Kind::short_pause, Kind::long_pause, Kind::leave};
+  if (cluster_.network().can_cut())
+    for (const Kind kind : {Kind::cut_one_way, Kind::cut_both_ways, Kind::isolation})
+      kinds.push_back(kind);
+  if (cluster_.has_disks()) kinds.push_back(Kind::crash_of_all);
+  return kinds;
+}
 
 StormFaults::Kind StormFaults::draw() {
   if (to_come_.empty()) {
-    to_come_ = {Kind::crash, Kind::crash_of_leader, Kind::short_pause, Kind::long_pause, Kind::leave};
-    if (cluster_.network().can_cut())
-      to_come_.insert(to_come_.end(), {Kind::cut_one_way, Kind::cut_both_ways, Kind::isolation});
+    to_come_ = possible_kinds();
     std::ranges::shuffle(to_come_, random_);
   }
-  const Kind kind = to_come_.back();
-  to_come_.pop_back();
+  const Kind kind = first_.empty() ? to_come_.back() : first_.back();
+  if (!first_.empty()) first_.pop_back();
+  std::erase(to_come_, kind);
   return kind;
 }
 
@@ -61,11 +73,12 @@ std::string StormFaults::next() {
   return fmt::format("{} the cluster does not become whole again:\n{}", time_of_day(), cluster_.describe());
 }
 
-/// A join ends in a settled cluster. After a pause or a cut, a lease may still end and lost messages are sent again
-/// only after a while, so the cluster must be calm for longer.
+/// A join or a restart ends in a settled cluster. After a pause or a cut, a lease may still end and lost messages are
+/// sent again only after a while, so the cluster must be calm for longer.
 SteadyClock::duration StormFaults::calm_after(Kind kind) {
-  const bool has_joined = kind == Kind::crash || kind == Kind::crash_of_leader || kind == Kind::leave;
-  return has_joined ? 300ms : 1500ms;
+  const bool is_settled =
+      kind == Kind::crash || kind == Kind::crash_of_leader || kind == Kind::crash_of_all || kind == Kind::leave;
+  return is_settled ? 300ms : 1500ms;
 }
 
 void StormFaults::carry_out(Kind kind) {
@@ -74,6 +87,8 @@ void StormFaults::carry_out(Kind kind) {
       return crash(draw_node());
     case Kind::crash_of_leader:
       return crash(leader_);
+    case Kind::crash_of_all:
+      return crash_all();
     case Kind::short_pause:
       return pause(draw_node(), draw_seconds(0.1, 0.9));
     case Kind::long_pause:
@@ -97,7 +112,15 @@ void StormFaults::crash(std::size_t victim) {
   cluster_.crash(victim);
   let_pass(to_duration(seconds));
   cluster_.restart(victim);
-  cluster_.join(victim, draw_other(victim));
+  if (!cluster_.has_disks()) cluster_.join(victim, draw_other(victim));
+}
+
+void StormFaults::crash_all() {
+  const std::size_t first = draw_node();
+  note("crash of all", fmt::format("started again at once, {} first", who(first)));
+  cluster_.crash_all();
+  for (std::size_t i = 0; i < cluster_.size(); ++i)
+    cluster_.restart((first + i) % cluster_.size());
 }
 
 void StormFaults::pause(std::size_t victim, double seconds) {

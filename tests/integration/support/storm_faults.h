@@ -16,23 +16,10 @@ namespace dht::integration {
 
 class StormFaults {
  public:
-  /// `cluster` outlives it.
-  StormFaults(WholeCluster& cluster, std::uint64_t seed);
-
-  /// Injects one fault and waits until the cluster is whole again. Each kind comes once before any comes again. Returns
-  /// an empty string, or a description of the cluster if it does not become whole.
-  std::string next();
-  const std::map<std::string, std::size_t>& counts() const { return counts_; }
-  /// The number of members that were forgotten: crashed processes that were still listed as down when all nodes were
-  /// back.
-  std::size_t forgotten() const { return forgotten_; }
-  /// The longest time from the end of a fault until the cluster was whole, in seconds.
-  double slowest_healing() const { return slowest_healing_; }
-
- private:
   enum class Kind : std::uint8_t {
     crash,
     crash_of_leader,
+    crash_of_all,  ///< only with disks
     short_pause,
     long_pause,
     leave,
@@ -41,11 +28,28 @@ class StormFaults {
     isolation,
   };
 
+  /// `cluster` outlives it. The faults in `first` come first, except those that are not possible in this cluster.
+  StormFaults(WholeCluster& cluster, std::uint64_t seed, const std::vector<Kind>& first);
+
+  /// Injects one fault and waits until the cluster is whole again. Each kind comes once before any comes again. Returns
+  /// an empty string, or a description of the cluster if it does not become whole.
+  std::string next();
+  bool has_first_faults_left() const { return !first_.empty(); }
+  const std::map<std::string, std::size_t>& counts() const { return counts_; }
+  /// The number of members that were forgotten: crashed processes that were still listed as down when all nodes were
+  /// back.
+  std::size_t forgotten() const { return forgotten_; }
+  /// The longest time from the end of a fault until the cluster was whole, in seconds.
+  double slowest_healing() const { return slowest_healing_; }
+
+ private:
+  std::vector<Kind> possible_kinds() const;
   Kind draw();
   void carry_out(Kind kind);
   /// How long the cluster map must not change before this kind of fault is known to be over.
   static SteadyClock::duration calm_after(Kind kind);
   void crash(std::size_t victim);
+  void crash_all();
   void pause(std::size_t victim, double seconds);
   void leave(std::size_t victim);
   void cut(bool both_ways);
@@ -59,6 +63,7 @@ class StormFaults {
 
   WholeCluster& cluster_;
   std::mt19937_64 random_;
+  std::vector<Kind> first_;  ///< the next fault is at the back
   std::vector<Kind> to_come_;
   std::size_t leader_ = 0;  ///< the leader before the present fault
   std::map<std::string, std::size_t> counts_;

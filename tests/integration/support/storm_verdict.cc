@@ -107,12 +107,13 @@ void StormJudge::read_ledger(std::size_t node) {
   }
 }
 
-/// Checks that each key in the table is listed by exactly one node.
+/// Checks that each hot key and ledger key in the table is listed by exactly one node.
 void StormJudge::compare_listings() {
   std::set<std::string> listed;
   for (std::size_t i = 0; i < cluster_.size(); ++i) {
     TestNode& node = cluster_[i];
     for (std::string& key : node.keys()) {
+      if (key.starts_with(kWorkloadPrefix)) continue;
       if (!found_.contains(key))
         verdict_.wrong.push_back(fmt::format("{} lists {}, which is absent", node.name(), key));
       if (!listed.insert(key).second)

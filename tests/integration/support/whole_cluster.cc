@@ -1,6 +1,7 @@
 #include "support/whole_cluster.h"
 
 #include <algorithm>
+#include <csignal>
 #include <exception>
 #include <stdexcept>
 #include <string_view>
@@ -41,10 +42,14 @@ std::string describe(const ClusterView& view) {
   return text;
 }
 
-WholeCluster::WholeCluster(std::size_t nodes, std::size_t replicas, StormNetwork& network) : network_(network) {
+WholeCluster::WholeCluster(std::size_t nodes, std::size_t replicas, StormNetwork& network, bool has_disks)
+    : network_(network) {
+  if (has_disks) folder_.emplace();
   std::vector<Endpoint> endpoints;
   for (std::size_t i = 0; i < nodes; ++i) {
     NodeSetup setup{.name = fmt::format("n{}", i), .arguments = {"--replicas", std::to_string(replicas)}};
+    if (has_disks)
+      setup.arguments.insert(setup.arguments.end(), {"--data-dir", (folder_->path() / setup.name).string()});
     if (network.can_cut()) {
       setup.port = kPortInNamespace;
       setup.launcher = network.launcher(i);
@@ -86,6 +91,21 @@ std::size_t WholeCluster::leader() {
 void WholeCluster::crash(std::size_t node) {
   nodes_[node].crash();
   serving_->suspend(node);
+}
+
+void WholeCluster::crash_all() {
+  for (TestNode& node : nodes_)
+    node.process().signal(SIGKILL);
+  // Out of service before the processes have ended: each refused connection counts as an unknown outcome.
+  for (std::size_t node = 0; node < nodes_.size(); ++node)
+    serving_->suspend(node);
+  for (TestNode& node : nodes_)
+    node.crash();
+}
+
+void WholeCluster::restart(std::size_t node) {
+  nodes_[node].restart();
+  if (has_disks()) serving_->resume(node);
 }
 
 void WholeCluster::leave(std::size_t node) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "../../temp_directory.h"
 #include "support/checked_client.h"
 #include "support/storm_network.h"
 #include "support/test_node.h"
@@ -29,10 +30,11 @@ std::string describe(const ClusterView& view);
 class WholeCluster {
  public:
   /// Starts nodes n0, n1... as members of one cluster: in `network` if that can cut links, otherwise over loopback.
-  /// `network` must outlive this object.
-  WholeCluster(std::size_t nodes, std::size_t replicas, StormNetwork& network);
+  /// `network` must outlive this object. With `has_disks` each node has a data directory.
+  WholeCluster(std::size_t nodes, std::size_t replicas, StormNetwork& network, bool has_disks = false);
 
   std::size_t size() const { return nodes_.size(); }
+  bool has_disks() const { return folder_.has_value(); }
   Nodes& nodes() { return nodes_; }
   /// The node, with a new HTTP connection: nodes close idle ones.
   TestNode& operator[](std::size_t node);
@@ -43,8 +45,11 @@ class WholeCluster {
 
   /// Kills the node; from then on it is out of service.
   void crash(std::size_t node);
-  /// Starts the node again under the same name. It does not join.
-  void restart(std::size_t node) { nodes_[node].restart(); }
+  /// Kills all nodes at the same moment.
+  void crash_all();
+  /// Starts the node again under the same name. A node with a disk is still a member, and is in service at once. A node
+  /// without a disk must join.
+  void restart(std::size_t node);
   void leave(std::size_t node);
   /// Joins the node to the cluster of `member` and puts it in service again. Throws std::runtime_error if that takes
   /// too long.
@@ -65,6 +70,7 @@ class WholeCluster {
   std::optional<std::uint64_t> whole_revision();
 
   StormNetwork& network_;
+  std::optional<testing::TempDirectory> folder_;  ///< holds the data directories; outlives the nodes
   Nodes nodes_;
   std::optional<ServingNodes> serving_;
 };
