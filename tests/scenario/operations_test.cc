@@ -293,3 +293,20 @@ TEST_CASE("every member knows the metadata of each node, also if a restart chang
   cluster.restart(1);
   CHECK(cluster.run_until([&] { return metadata_of(1) == "second"; }, 30s));
 }
+
+TEST_CASE("a kept copy that ends while its node joins again does not end the cluster's entry") {
+  Cluster cluster({.nodes = 2, .node = {.partitions = 16}, .network = {.latency_min = 50ms, .latency_max = 50ms}});
+  cluster.run_for(5s);
+  const auto ignore = [](std::error_code, dht::WriteResult) {};
+  for (int i = 0; i < 200; ++i)
+    cluster.table(0).put("session" + std::to_string(i), "x", {.ttl = 104s + i * 20ms}, ignore);
+  const dht::Instant written = cluster.timeline().now();
+  REQUIRE_FALSE(cluster.leave_and_wait(1));
+  cluster.scheduler(1).set_drift(50'000);  // so the copies end five seconds before the cluster's entries
+  cluster.run_for(written + 100s - cluster.timeline().now());
+  cluster.table(1).put("brought", "x");
+  REQUIRE_FALSE(cluster.join_and_wait(1, 0));
+  const std::size_t kept = listed(cluster.table(0), "session", 100'000).size();
+  REQUIRE(cluster.timeline().now() < written + 104s);
+  CHECK(kept == 200);
+}

@@ -315,6 +315,9 @@ class Replica {
   void note_written(std::string_view key, Version version_before, ReplicaActions& effects) const {
     if (notes_written_keys_) effects.written_keys.push_back({std::string(key), version_before});
   }
+  void note_ended(std::string_view key, const StoredEntry& entry, ReplicaActions& effects) const {
+    if (notes_written_keys_) effects.written_keys.push_back({std::string(key), entry.version, entry.copy_of});
+  }
   /// Answers the reads that wait for one of these changes.
   void wake_readers(std::span<const StorageChange> changes, ReplicaActions& effects);
   void start_mark(MarkJob job, ReplicaActions& effects);

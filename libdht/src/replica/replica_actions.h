@@ -66,6 +66,7 @@ struct ReplicaActions {
   struct WrittenKey {
     std::string key{};
     Version version_before = 0;  ///< zero if there was no entry
+    ClusterId ended_copy_of{};   ///< if the entry has expired or was evicted: its `copy_of`
   };
   struct ChunkRequest {
     NodeId learner{};

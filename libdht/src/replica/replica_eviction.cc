@@ -36,7 +36,7 @@ void Replica::erase_unread(const StorageScanResult& scanned, ReplicaActions& eff
   std::vector<StorageChange> erases;
   for (const ScannedEntry& unread : scanned.chunk.entries) {
     erases.push_back({.kind = StorageChange::Kind::erase, .key = unread.key});
-    note_written(unread.key, unread.entry.version, effects);
+    note_ended(unread.key, unread.entry, effects);
   }
   if (erases.empty()) return;
   clock_.next();  // a later put must be newer than the erases

@@ -60,7 +60,7 @@ std::optional<TransactionOutcome> Replica::end_entries(TransactionJob& job, Tran
   for (base::TransactionRun::KeyState& state : job.run.keys()) {
     if (!state.entry || !may_end(*state.entry, job.time.cluster)) continue;
     erases.push_back({.kind = StorageChange::Kind::erase, .key = state.key});
-    note_written(state.key, state.version_before, effects);
+    note_ended(state.key, *state.entry, effects);
     state.entry.reset();
     state.version_before = 0;
   }

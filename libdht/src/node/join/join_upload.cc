@@ -143,8 +143,10 @@ void JoinUpload::finish(StatusHandler done) {
 void JoinUpload::begin_round() {
   const ClusterSession::WrittenKeys keys = own_.take_written_keys();
   reads_under_way_ += keys.size();
-  for (const auto& [key, before] : keys)
-    read_written(key, before);
+  for (const auto& [key, written] : keys) {
+    // The end of a mere copy must not erase the target's entry: the target ends it by its own time and grace.
+    read_written(key, target_.map()->is_or_was(written.ended_copy_of) ? 0 : written.version_before);
+  }
 }
 
 void JoinUpload::read_written(const std::string& key, Version before) {

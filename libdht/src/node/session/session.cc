@@ -103,8 +103,8 @@ void ClusterSession::conclude_step(PartitionSlot& slot, replica::ReplicaActions&
   }
   if (!effects.written_keys.empty()) {
     std::lock_guard lock(mutex_);
-    for (auto& [key, version_before] : std::exchange(effects.written_keys, {}))
-      written_keys_.try_emplace(std::move(key), version_before);
+    for (const auto& written : std::exchange(effects.written_keys, {}))
+      written_keys_.try_emplace(written.key, written);
   }
   if (!effects.chunk_asks.empty()) queue_chunks(std::exchange(effects.chunk_asks, {}));
   if (!effects.pieces.empty()) watch_followers();

@@ -208,8 +208,8 @@ class ClusterSession final : public replica::ReplicaRunner {
   Version last_version(PartitionId partition) const;
   /// Reads one key, even while the session is paused. This node must be the key's primary.
   void peek(std::string_view key, Function<void(std::error_code, std::optional<StoredEntry>)> handler);
-  /// The keys that clients have written, each with its version before the first write, or 0 if the key was new.
-  using WrittenKeys = std::map<std::string, Version>;
+  /// The keys that clients have written, each with the first of these writes.
+  using WrittenKeys = std::map<std::string, replica::ReplicaActions::WrittenKey>;
   void note_written_keys(bool note);
   /// Returns the written keys that were noted since the last call.
   WrittenKeys take_written_keys();
