@@ -310,3 +310,15 @@ TEST_CASE("a kept copy that ends while its node joins again does not end the clu
   REQUIRE(cluster.timeline().now() < written + 104s);
   CHECK(kept == 200);
 }
+
+TEST_CASE("an entry of a joining node does not end early, although the leader's time reaches the node late") {
+  Cluster cluster({.nodes = 1, .node = {.partitions = 1}, .network = {.latency_min = 50ms, .latency_max = 50ms}});
+  const std::size_t added = cluster.add_node();
+  const dht::Instant end = cluster.timeline().now() + 30s;
+  cluster.table(added).put("lock", "x", {.ttl = 30s});
+  REQUIRE_FALSE(cluster.join_and_wait(added, 0));
+  cluster.run_for(end - 5ms - cluster.timeline().now());
+  CHECK(cluster.table(0).get("lock"));
+  cluster.run_for(1s);
+  CHECK_FALSE(cluster.table(0).get("lock"));
+}

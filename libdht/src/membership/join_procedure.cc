@@ -154,6 +154,7 @@ void JoinProcedure::ask_to_join(const ClusterMap& target, bool is_trial, Functio
   call.from = member_.map()->cluster;
   call.requested = member_.options().requested;
   call.is_trial = is_trial;
+  asked_to_join_ = member_.scheduler().now();
   // The call names the leader and its cluster. So no other node at that address can take this node into another
   // cluster.
   member_.calls().call(member_.peer_of(target, target.leader), std::move(call), member_.options().step_timeout,
@@ -169,7 +170,7 @@ void JoinProcedure::on_registered(const wire::Answer& answer) {
     return end({answer.error.value_or(Errc::not_applied), fmt::format("{}. {}", answer.message, kept())});
   }
   member_.set_target(answer.map);
-  member_.note_time(answer.map->cluster, answer, member_.scheduler().now());
+  member_.note_time(answer.map->cluster, answer, asked_to_join_);
   member_.note_leader_heard(answer.map->cluster);
   if (member_.map()->nodes.size() > 1) return step_back();
   copy(answer.drop_copies);

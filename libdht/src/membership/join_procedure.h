@@ -75,6 +75,7 @@ class JoinProcedure {
   JoinGoal goal_ = JoinGoal::one_peer;
   StatusHandler done_;
   Instant began_{};
+  Instant asked_to_join_{};
   bool has_moved_ = false;  ///< this join has already moved the node into a peer's cluster
   bool has_left_ = false;   ///< this join has already made the node leave its former cluster
   int hello_rounds_ = 0;

@@ -127,7 +127,9 @@ void LocalMember::note_time(ClusterId cluster, const wire::Answer& answer, Insta
   const std::chrono::nanoseconds told(static_cast<std::int64_t>(answer.cluster_time_ns));
   const Instant now = scheduler_.now();
   if (target_ && cluster == target_->cluster) {
-    target_time_ahead_ = told - clock_.at(now);
+    // The leader has read its time between `asked` and `now`. Begin with the estimate by which no entry ends early.
+    const Duration most = told - clock_.at(asked);
+    target_time_ahead_ = std::clamp(target_time_ahead_.value_or(most), told - clock_.at(now), most);
   } else if (cluster == map()->cluster && map()->leader != id()) {
     clock_.on_told(told, asked, now);
   }
@@ -146,7 +148,7 @@ Instant LocalMember::leader_heard(ClusterId cluster) const {
 void LocalMember::become(const ClusterMapPtr& map) {
   if (target_ && target_->is_or_was(map->cluster)) {
     const Instant now = scheduler_.now();
-    clock_.set(now, clock_.at(now) + target_time_ahead_);
+    clock_.set(now, clock_.at(now) + target_time_ahead_.value_or(Duration{0}));
   }
   heard_.clear();
   note_leader_heard(map->cluster);

@@ -102,7 +102,10 @@ class LocalMember {
 
   /// The newest known map of the cluster that this node is joining, or null.
   const ClusterMapPtr& target() const noexcept { return target_; }
-  void set_target(ClusterMapPtr map) { target_ = std::move(map); }
+  void set_target(ClusterMapPtr map) {
+    if (!target_) target_time_ahead_.reset();
+    target_ = std::move(map);
+  }
 
   MembershipView view() const;
   void set_view(MembershipView view);
@@ -114,7 +117,7 @@ class LocalMember {
   void note_time(ClusterId cluster, const wire::Answer& answer, Instant asked);
   /// How far the time of the cluster that this node is joining is ahead of the time of its own cluster.
   std::chrono::milliseconds target_time_ahead() const noexcept {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(target_time_ahead_);
+    return std::chrono::ceil<std::chrono::milliseconds>(target_time_ahead_.value_or(Duration{0}));
   }
   /// Stores the cluster's time, for the case that all members are restarted.
   void keep_time();
@@ -177,7 +180,7 @@ class LocalMember {
   bool expects_removal_ = false;
   ClusterMapPtr target_;
   lease::ClusterClock clock_;
-  Duration target_time_ahead_{0};
+  std::optional<Duration> target_time_ahead_;
   std::map<ClusterId, Instant> heard_;
   struct MovedAddress {
     Address address{};

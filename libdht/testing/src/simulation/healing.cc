@@ -136,6 +136,7 @@ void Healing::end_clients() {
 void Healing::await_ends() {
   // The clock of a member is at most a twentieth slow. A grace lasts for two leases.
   Duration patience = kLongestTtl + kLongestTtl / 20 + *setting_.node.lease * 2 + kEndsLate;
+  patience += setting_.node.join_step_timeout;  // a joining node's entries end later by the time of one call
   if (lifecycle_.has_lost_time()) patience += kWallClocksApart;
   const Instant limit = world_.timeline().now() + patience;
   auto left = entry_that_ends(world_, storage_watch_);
