@@ -465,4 +465,20 @@ TEST_CASE("a node that restarts at another address is the same member") {
   CHECK(found(cluster, 2, 60, "a") == 60);
 }
 
+TEST_CASE("after a short cut a backup keeps the partitions that were not written meanwhile") {
+  Cluster cluster(durable(3));
+  put_all(cluster, 0, 200, "a");
+  REQUIRE(cluster.node(0).map()->leader == cluster.node(0).id());
+  const Revision before = cluster.node(0).map()->revision;
+  cluster.network().cut(cluster.address(1), cluster.address(2));
+  for (int i = 0; cluster.node(0).map()->revision == before; ++i)
+    cluster.table(0).put("key" + std::to_string(i), "b");
+  cluster.network().heal();
+  cluster.run_for(30s);
+  REQUIRE(is_whole(cluster));
+  const Revision healed = cluster.node(0).map()->revision;
+  put_all(cluster, 0, 200, "c");
+  CHECK(cluster.node(0).map()->revision == healed);
+}
+
 }  // namespace dht::testing

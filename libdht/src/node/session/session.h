@@ -339,6 +339,10 @@ class ClusterSession final : public replica::ReplicaRunner {
   void on_piece(const LinkInfo& from, std::string_view payload);
   bool may_learn(const PartitionSlot& slot, const wire::StreamId& stream) const;
   void on_ack(const Peer& peer, std::string_view payload);
+  template <typename Step>
+  void for_each_primary(Step step);
+  /// If `backup` was out of reach, tells all primaries that it answers again.
+  void end_absence_of(NodeId backup);
   /// Tells all replicas that their streams to `follower` are broken, because the connection has ended.
   void lose_streams(NodeId follower);
 
@@ -424,6 +428,7 @@ class ClusterSession final : public replica::ReplicaRunner {
   std::atomic<bool> has_parked_requests_ = false;  ///< true if peers' requests may be parked
   std::atomic<bool> awaits_followers_ = false;     ///< true if a primary may wait for a follower
   std::atomic<bool> has_out_of_reach_ = false;     ///< true if `out_of_reach_` is not empty
+  std::atomic<bool> has_absent_backups_ = false;   ///< true if `absent_backups_` is not empty
   std::atomic<ScanId> last_scan_ = 0;
 
   mutable std::mutex map_mutex_;
@@ -434,6 +439,7 @@ class ClusterSession final : public replica::ReplicaRunner {
   std::deque<replica::ReplicaActions::ChunkRequest> chunk_asks_;
   std::set<PartitionId> partitions_to_begin_empty_;  ///< wait until their old data is dropped
   std::set<NodeId> out_of_reach_;                    ///< a send to them failed; cleared by `retry_postponed`
+  std::set<NodeId> absent_backups_;                  ///< durable backups that `check_streams` found out of reach
   WrittenKeys written_keys_;
   std::set<ClusterId> copies_of_;
   std::set<Peer> former_members_;               ///< removed from the map; disconnected after their last operation

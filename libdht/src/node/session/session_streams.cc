@@ -51,6 +51,33 @@ bool ClusterSession::may_learn(const PartitionSlot& slot, const wire::StreamId& 
   });
 }
 
+template <typename Step>
+void ClusterSession::for_each_primary(Step step) {
+  for (PartitionId partition = 0; partition < partitions_; ++partition) {
+    replica::ReplicaActions effects;
+    {
+      PartitionSlot& slot = this->slot(partition);
+      std::lock_guard lock(slot.mutex);
+      if (!slot.replica || slot.replica->role() != replica::Replica::Role::primary) continue;
+      step(*slot.replica, effects);
+      if (slot.replica->awaits_followers()) watch_followers();
+      conclude_step(slot, effects);
+    }
+    answer(effects);
+  }
+}
+
+/// Without this, each idle partition would drop the backup at its next write.
+void ClusterSession::end_absence_of(NodeId backup) {
+  {
+    std::lock_guard lock(mutex_);
+    if (absent_backups_.erase(backup) == 0) return;
+    has_absent_backups_ = !absent_backups_.empty();
+  }
+  for_each_primary(
+      [backup](replica::Replica& replica, replica::ReplicaActions& effects) { replica.on_backup_up(backup, effects); });
+}
+
 void ClusterSession::on_ack(const Peer& peer, std::string_view payload) {
   const auto ack = wire::decode_stream_ack(payload);
   if (!ack || ack->stream.partition >= partitions_) return;
@@ -63,6 +90,7 @@ void ClusterSession::on_ack(const Peer& peer, std::string_view payload) {
     conclude_step(slot, effects);
   }
   finish(ack->stream.partition, effects);
+  if (has_absent_backups_) end_absence_of(peer.node);
 }
 
 void ClusterSession::queue_chunks(const std::vector<replica::ReplicaActions::ChunkRequest>& asks) {
@@ -107,30 +135,20 @@ void ClusterSession::check_streams(Instant now) {
   const Duration patience = std::chrono::milliseconds(this->map()->settings.lease_ms) / 2;
   std::set<NodeId> missing;
   const ClusterMapPtr map = this->map();
-  const auto each_primary = [this](auto step) {
-    for (PartitionId partition = 0; partition < partitions_; ++partition) {
-      replica::ReplicaActions effects;
-      {
-        PartitionSlot& slot = this->slot(partition);
-        std::lock_guard lock(slot.mutex);
-        if (!slot.replica || slot.replica->role() != replica::Replica::Role::primary) continue;
-        step(*slot.replica, effects);
-        if (slot.replica->awaits_followers()) awaits_followers_ = true;
-        conclude_step(slot, effects);
-      }
-      answer(effects);
-    }
-  };
-  each_primary([&](replica::Replica& replica, replica::ReplicaActions& effects) {
+  for_each_primary([&](replica::Replica& replica, replica::ReplicaActions& effects) {
     for (const NodeId backup : replica.check_followers(now, patience, effects))
       missing.insert(backup);
   });
   if (missing.empty()) return;
   // All streams to a backup share one connection: tell every primary on this node that the backup is out of reach.
-  each_primary([&](replica::Replica& replica, replica::ReplicaActions& effects) {
+  for_each_primary([&](replica::Replica& replica, replica::ReplicaActions& effects) {
     for (const NodeId backup : missing)
       replica.on_backup_down(backup, map->is_durable(backup), effects);
   });
+  std::lock_guard lock(mutex_);
+  absent_backups_.merge(missing);
+  std::erase_if(absent_backups_, [&map](NodeId backup) { return !map->is_durable(backup); });
+  has_absent_backups_ = !absent_backups_.empty();
 }
 
 }  // namespace dht::node
