@@ -1,7 +1,6 @@
 // Node::Impl: the node's status, and listings of keys.
 
 #include <algorithm>
-#include <unordered_map>
 #include <utility>
 
 #include <dht/error.h>
@@ -90,9 +89,12 @@ NodeStatus Node::Impl::status() const {
   const ClusterMap& map = *status.map;
   const bool is_informed = membership_->may_serve(parts_.scheduler->now());
 
-  std::unordered_map<NodeId, std::size_t> index;
+  // The members have the order of the map's nodes.
+  const auto member_of = [&](NodeId node) -> MemberStatus& {
+    return status.members[static_cast<std::size_t>(map.find(node) - map.nodes.data())];
+  };
+  status.members.reserve(map.nodes.size());
   for (const NodeRecord& node : map.nodes) {
-    index[node.id] = status.members.size();
     MemberStatus& member = status.members.emplace_back();
     member.id = node.id;
     member.name = node.name;
@@ -110,28 +112,27 @@ NodeStatus Node::Impl::status() const {
     member.bytes = seen->statistics.bytes;
   }
   // For this node itself, show the current numbers, not the numbers of its last report.
-  if (const auto self_at = index.find(id_); self_at != index.end()) {
+  if (map.find(id_) != nullptr) {
     const StorageStatistics own = session->statistics();
-    status.members[self_at->second].entries = own.entries;
-    status.members[self_at->second].bytes = own.bytes;
+    member_of(id_).entries = own.entries;
+    member_of(id_).bytes = own.bytes;
   }
-  const auto lives = [&](NodeId node) {
-    const MemberStatus& member = status.members[index.at(node)];
-    return member.lease && member.state != NodeState::down;
-  };
+  const auto lives = [](const MemberStatus& member) { return member.lease && member.state != NodeState::down; };
   const auto can_hold = static_cast<std::size_t>(
       std::count_if(status.members.begin(), status.members.end(),
                     [](const MemberStatus& member) { return member.state == NodeState::active && member.lease; }));
   const std::size_t wanted = std::min<std::size_t>(map.settings.replicas, std::max<std::size_t>(can_hold, 1));
   for (const PartitionRecord& partition : map.partitions) {
-    MemberStatus& primary = status.members[index.at(partition.primary)];
+    MemberStatus& primary = member_of(partition.primary);
     ++primary.primary;
-    for (const NodeId backup : partition.backups)
-      ++status.members[index.at(backup)].backup;
-    const bool served = lives(partition.primary);
+    std::size_t backups = 0;
+    for (const NodeId id : partition.backups) {
+      MemberStatus& backup = member_of(id);
+      ++backup.backup;
+      if (lives(backup)) ++backups;
+    }
+    const bool served = lives(primary);
     if (!served) ++status.unserved;
-    const auto backups =
-        static_cast<std::size_t>(std::count_if(partition.backups.begin(), partition.backups.end(), lives));
     if (served && backups == 0) ++primary.only_copy;
     const bool is_short = backups + 1 < wanted;
     if (served && is_short) ++status.under_replicated;

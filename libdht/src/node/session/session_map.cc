@@ -292,6 +292,7 @@ StorageStatistics ClusterSession::statistics() const {
 std::vector<PartitionId> ClusterSession::serving() const {
   const Instant now = parts_.scheduler->now();
   std::vector<PartitionId> served;
+  served.reserve(partitions_);
   for (PartitionId partition = 0; partition < partitions_; ++partition) {
     const PartitionSlot& slot = slots_[partition];
     std::lock_guard lock(slot.mutex);
