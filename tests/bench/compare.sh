@@ -2,10 +2,11 @@
 # Compares dhtd with a minimal HTTP server (compare/ruler.cc), nginx, Redis and etcd on this machine: processor time per
 # request, memory, how long requests take at a steady rate, and what growth and moves cost.
 #
-#   sh tests/bench/compare.sh [--brief] [--pairs N] [--plot FILE.svg] [PART...]
+#   sh tests/bench/compare.sh [--brief] [--pairs N] [--plot FILE.svg] [--dhtd FILE] [PART...]
 #
-# Parts: single forwarded copies connections threads idle start durable disk peers large cluster tail move growth.
-# Without PART all of them run, which takes more than half an hour.
+# Parts: single forwarded copies connections threads idle start durable disk peers large cluster tail move growth
+# redis redis-cluster ends. Without PART all of them run, which takes more than half an hour.
+# --dhtd names a dhtd that is built already, by an absolute path or one from the root of the repository.
 #
 # The script installs missing packages and makes a release build. It needs two cores, one for the servers and one for
 # the load, and a machine that does little else. Runs of dhtd and of the other server alternate. Each figure is the
@@ -18,5 +19,9 @@ cd "$root"
 install_packages $packages_to_build $packages_to_test $packages_to_compare
 build=build/release
 [ -f $build/build.ninja ] || meson setup $build --buildtype=release -Dtests=true >/dev/null
-ninja -C $build apps/dhtd/dhtd tests/bench/bench_ruler tests/bench/bench_mixed_load >/dev/null
+case " $*" in
+  *" --dhtd"*) ;;
+  *) ninja -C $build apps/dhtd/dhtd >/dev/null ;;
+esac
+ninja -C $build tests/bench/bench_ruler tests/bench/bench_mixed_load >/dev/null
 exec python3 tests/bench/compare/compare.py $build "$@"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares dhtd with other servers and prints the cost of each and the ratio. See compare.sh.
 
-   compare.py BUILD [--brief] [--pairs N] [--plot FILE.svg] [PART...]
+   compare.py BUILD [--brief] [--pairs N] [--plot FILE.svg] [--dhtd FILE] [PART...]
 """
 import argparse
 import signal
@@ -10,10 +10,12 @@ import sys
 import tempfile
 
 import durable
+import ends
 import load
 import moves
 import one_node
 import peers
+import redis_protocol
 from mixed import MixedLoad, percentile
 from programs import Programs
 from servers import Failed
@@ -31,6 +33,8 @@ class Bench:
         self.sizes = (1, 2, 4) if brief else (1, 2, 4, 8, 16)
         self.seconds = 1 if brief else 2
         self.tail_seconds = 2 if brief else 10
+        self.ending_seconds = 0.5 if brief else 10
+        self.redis_requests = 1_000 if brief else 80_000
         self.pairs = 1 if brief else 7
         self.quiet_seconds = 1 if brief else 10
         self.connections = 100 if brief else 10_000
@@ -74,8 +78,8 @@ def to_reach(goal):
     return f"  (to reach: {goal})" if goal else ""
 
 
-PARTS = {name[5:]: part for module in (one_node, durable, peers, moves) for name, part in vars(module).items()
-         if name.startswith("part_")}
+PARTS = {name[5:].replace("_", "-"): part for module in (one_node, durable, peers, moves, redis_protocol, ends)
+         for name, part in vars(module).items() if name.startswith("part_")}
 
 
 def plot(rows, path):
@@ -100,12 +104,13 @@ def main():
     parser.add_argument("--brief", action="store_true", help="only show that everything runs")
     parser.add_argument("--pairs", type=int, metavar="N", help="of runs, ours and theirs, that a ratio is the median of")
     parser.add_argument("--plot", metavar="FILE.svg")
+    parser.add_argument("--dhtd", metavar="FILE", help="measure this program instead of the dhtd in BUILD")
     parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
     options = parser.parse_intermixed_args()
     unknown = [part for part in options.parts if part not in PARTS]
     if unknown:
         parser.error(f"'{unknown[0]}' is no part; there are: {', '.join(PARTS)}")
-    bench = Bench(Programs(options.build), options.brief)
+    bench = Bench(Programs(options.build, options.dhtd), options.brief)
     if options.pairs:
         bench.pairs = options.pairs
     for name in options.parts or PARTS:

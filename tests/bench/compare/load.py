@@ -54,10 +54,15 @@ def output_of(command):
 def redis_benchmark(server, command, together, keys, seconds):
     """Like wrk(), for a Redis server, with Redis' own load generator."""
     count = seconds * (60_000 if together == 1 else 400_000)
+    return redis_requests(server, server.port, command, together, count, keys)
+
+
+def redis_requests(server, port, command, together, count, keys, cluster=False):
+    """Like redis_benchmark(), for `count` requests. In a cluster, `keys` is the number of keys of each primary."""
     before = server.cpu_seconds()
-    result = subprocess.run(["taskset", "-c", LOAD_CORE, "redis-benchmark", "-p", str(server.port), "-t", command, "-c",
-                             "64", "-n", str(count), "-r", str(keys), "-d", str(VALUE_BYTES), "-P", str(together), "-q"],
-                            capture_output=True, text=True)
+    result = subprocess.run(["taskset", "-c", LOAD_CORE, "redis-benchmark", "-p", str(port), "-t", command, "-c", "64",
+                             "-n", str(count), "-r", str(keys), "-d", str(VALUE_BYTES), "-P", str(together), "-q",
+                             *(["--cluster"] if cluster else [])], capture_output=True, text=True)
     if result.returncode != 0:
         raise Failed(f"redis-benchmark failed: {result.stderr}")
     return (server.cpu_seconds() - before) / count * 1e6

@@ -6,22 +6,30 @@ import subprocess
 import tempfile
 import time
 
-from servers import SERVER_CORE, Failed, Server, eventually, http
+from servers import SERVER_CORE, Failed, Server, answers, eventually, http
+
+REDIS_PORT_OFFSET = 500
 
 
 class Nodes(Server):
-    """A cluster of dhtd nodes, measured as one server."""
+    """A cluster of dhtd nodes, measured as one server. `redis_option` names the option that opens `redis_port`."""
 
-    def __init__(self, program, copies, threads, first_port, cores):
+    def __init__(self, program, copies, threads, first_port, cores, redis_option=None):
         super().__init__(cores)
         self.first_port = first_port
+        self.redis_option = redis_option
+        self.redis_port = first_port + REDIS_PORT_OFFSET
         self.command = [program, "--host", "127.0.0.1", "--threads", str(threads), "--replicas", str(copies)]
 
     def start(self):
         """Starts one more node, which does not join yet."""
         number = len(self.ports)
         port = self.first_port + number
-        self.run(*self.command, "--port", str(port), "--name", f"n{number}", port=port)
+        redis_port = self.redis_port + number
+        redis = [self.redis_option, str(redis_port)] if self.redis_option else []
+        self.run(*self.command, *redis, "--port", str(port), "--name", f"n{number}", port=port)
+        if redis:
+            eventually(lambda: answers(redis_port), f"a listener on port {redis_port}")
 
     def join_newest(self):
         """Seconds until the newest node is a member and nothing moves any more."""
@@ -39,9 +47,9 @@ class Nodes(Server):
 
 
 class Programs:
-    def __init__(self, build):
+    def __init__(self, build, dhtd=None):
         self.build = build
-        self.dhtd = f"{build}/apps/dhtd/dhtd"
+        self.dhtd = dhtd or f"{build}/apps/dhtd/dhtd"
         self.ruler_program = f"{build}/tests/bench/bench_ruler"
         self.mixed_load = f"{build}/tests/bench/bench_mixed_load"
 
@@ -50,9 +58,9 @@ class Programs:
         yield from self._serve(18080, [self.ruler_program, "18080", *how])
 
     @contextlib.contextmanager
-    def nodes(self, count, copies=1, threads=1, first_port=19000, cores=SERVER_CORE):
+    def nodes(self, count, copies=1, threads=1, first_port=19000, cores=SERVER_CORE, redis_option=None):
         """A cluster of dhtd; clients use the port of its first node."""
-        with contextlib.closing(Nodes(self.dhtd, copies, threads, first_port, cores)) as nodes:
+        with contextlib.closing(Nodes(self.dhtd, copies, threads, first_port, cores, redis_option)) as nodes:
             for number in range(count):
                 nodes.start()
                 if number > 0:
@@ -73,7 +81,7 @@ class Programs:
                 port = 16379 + number
                 server.run("redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--appendonly",
                            "no", "--dir", folder, "--cluster-enabled", "yes", "--cluster-config-file", f"{port}.conf",
-                           port=port)
+                           "--repl-diskless-sync-delay", "0", port=port)
             redis_cli("--cluster", "create", *(f"127.0.0.1:{port}" for port in server.ports), "--cluster-replicas", "1",
                       "--cluster-yes")
             eventually(lambda: all("cluster_state:ok" in redis_cli("-p", str(port), "cluster", "info")
