@@ -1,0 +1,61 @@
+"""Reads commands.txt. The head of that file describes the format."""
+import dataclasses
+import re
+
+_WORD = re.compile(r'"((?:\\.|[^"\\])*)"(?:\*(\d+))?|(\S+)')
+_CHOICE = re.compile(r"<([^<>]*)>")
+
+
+@dataclasses.dataclass(frozen=True)
+class Step:
+    """A command, the connection that sends it, and the marker that says how the answers are compared."""
+    text: str
+    words: list
+    connection: int
+    marker: str
+    beginning: bytes
+
+
+@dataclasses.dataclass(frozen=True)
+class Case:
+    """Steps that belong together. Only the first difference is reported, because the others may follow from it."""
+    origin: str
+    steps: list
+
+
+def parse_case(origin, text):
+    return Case(origin, [_parse_step(step.strip()) for step in text.split(";") if step.strip()])
+
+
+def read_sections(path):
+    """A list of cases for each section."""
+    sections, choices = [], {}
+    for number, line in enumerate(path.read_text(encoding="ascii").splitlines(), 1):
+        if line.startswith("=="):
+            sections.append([])
+        elif definition := re.fullmatch(r"<([\w-]+)> = (.*)", line):
+            choices[definition[1]] = definition[2]
+        elif line and not line.startswith("#"):
+            sections[-1] += [parse_case(f"{path.name}:{number}", text) for text in _expand(line, choices)]
+    return sections
+
+
+def _expand(line, choices):
+    choice = _CHOICE.search(line)
+    if not choice:
+        return [line]
+    alternatives = choice[1] if "|" in choice[1] else choices[choice[1]]
+    return [text for alternative in alternatives.split("|")
+            for text in _expand(line[:choice.start()] + alternative + line[choice.end():], choices)]
+
+
+def _parse_step(text):
+    command, _, comparison = text.partition(" ~")
+    marker, _, beginning = comparison.partition(" ")
+    words = [_unescape(quoted or bare) * int(times or 1)
+             for quoted, times, bare in _WORD.findall(command.removeprefix("2:"))]
+    return Step(command, words, int(command.startswith("2:")), marker or "equal", _unescape(beginning))
+
+
+def _unescape(text):
+    return text.encode().decode("unicode_escape").encode("latin-1")

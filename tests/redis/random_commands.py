@@ -1,0 +1,55 @@
+"""Random commands over few keys, alone and inside MULTI, in the notation of commands.txt."""
+import random
+import re
+
+from command_table import parse_case
+
+_KEYS = ["{a}1", "{a}2", "b", "c"]
+_WORDS = {
+    "key": _KEYS,
+    "tagged": _KEYS[:2],
+    "value": ["0", "1", "7", "-3", "42", "1.5", "007", "text", '""', r"\x00\r\n", "9223372036854775806"],
+    "amount": ["0", "1", "-1", "5", "-20", "9223372036854775807", "x"],
+    "fraction": ["0.5", "-0.25", "2", "1e2"],
+    "index": ["0", "1", "3", "9", "-1", "-2"],
+    "exists": ["", "", "NX", "XX"],
+    "get": ["", "GET"],
+    "only": ["", "NX", "XX", "GT", "LT", "XX LT"],
+}
+_COMMANDS = """GET key; GET key; SET key value; SET key value exists get; SET key value get EX seconds exists;
+    SET key value exists KEEPTTL get; SET key value PX millis; SETNX key value; SETEX key seconds value;
+    PSETEX key millis value; GETSET key value; GETDEL key; GETEX key; GETEX key EX seconds; GETEX key PERSIST;
+    MGET key key key; MSET key value key value; MSETNX tagged value tagged value; DEL key; DEL key key; UNLINK key;
+    EXISTS key key key; TOUCH key key; TYPE key; STRLEN key; INCR key; DECR key; INCRBY key amount; DECRBY key amount;
+    INCRBYFLOAT key fraction; APPEND key value; GETRANGE key index index; SETRANGE key index value;
+    EXPIRE key seconds only; PEXPIRE key millis only; EXPIRE key -1 only; PERSIST key; TTL key ~near; PTTL key ~near;
+    ECHO value""".split(";")
+
+
+def random_cases(seed, count):
+    chance = random.Random(seed)
+    return [parse_case(f"seed {seed}, case {number}", "; ".join(_commands(chance))) for number in range(count)]
+
+
+def _commands(chance):
+    # No ttl occurs twice: GT and LT would then depend on the milliseconds between two commands.
+    ttls = chance.sample(range(1000, 100_000, 1000), 90)
+
+    def fill(match):
+        if match[0] in _WORDS:
+            return chance.choice(_WORDS[match[0]])
+        return str(ttls.pop() * {"seconds": 1, "millis": 1000}[match[0]])
+
+    def command():
+        return re.sub(r"(?<= )[a-z]+", fill, chance.choice(_COMMANDS))
+
+    yield "DEL " + " ".join(_KEYS)
+    for _ in range(15):
+        if chance.random() < 0.8:
+            yield command()
+        else:
+            queued = [command() for _ in range(chance.randint(1, 6))]
+            execute = "EXEC ~near" if any("~near" in text for text in queued) else "EXEC"
+            yield from ["MULTI", *queued, execute if chance.random() < 0.9 else "DISCARD"]
+    yield "MGET " + " ".join(_KEYS)
+    yield from (f"TTL {key} ~near" for key in _KEYS)
