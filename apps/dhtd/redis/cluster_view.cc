@@ -42,6 +42,7 @@ SlotTable::SlotTable(dht::ClusterMapPtr map, dht::NodeId self, std::uint16_t own
   if (stands_alone && has_other_owner(*before->shown_, self)) shown_ = before->shown_;
   has_left_ = shown_ != map_ || (map_->find(self) == nullptr && has_other_owner(*map_, self));
   assign_slots(self, own_port);
+  find_sample_keys();
   write_slots({slots_in_two_, RespVersion::two});
   write_slots({slots_in_three_, RespVersion::three});
   write_nodes();
@@ -70,6 +71,15 @@ void SlotTable::assign_slots(dht::NodeId self, std::uint16_t own_port) {
     ranges.back().last = first - 1;
   }
   DHT_ASSERT(first == dht::kHashSlots);
+}
+
+/// The loop ends, because the keys of two bytes have all 65536 values of the hash function.
+void SlotTable::find_sample_keys() {
+  auto missing = std::ranges::count_if(owners_, [](const SlotOwner& owner) { return !owner.ranges.empty(); });
+  for (unsigned number = 0; missing > 0; ++number) {
+    const std::string key{static_cast<char>(number >> 8), static_cast<char>(number)};
+    if (std::exchange(owners_[index_of_owner(dht::hash_slot(key))].sample_key, key).empty()) --missing;
+  }
 }
 
 void SlotTable::write_slots(ReplyWriter out) const {

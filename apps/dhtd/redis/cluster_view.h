@@ -41,6 +41,7 @@ struct SlotOwner {
   std::uint16_t peer_port = 0;
   bool is_self = false;
   std::vector<Range> ranges{};
+  std::string sample_key{};  ///< a key in one of these ranges
 };
 
 class SlotTable {
@@ -52,16 +53,18 @@ class SlotTable {
   /// True if the table shows a cluster that this node has left.
   bool has_left() const noexcept { return has_left_; }
   std::span<const SlotOwner> owners() const noexcept { return owners_; }
-  const SlotOwner& owner_of(std::uint32_t slot) const noexcept {
-    return owners_[owner_of_partition_[slot * owner_of_partition_.size() / dht::kHashSlots]];
-  }
+  const SlotOwner& owner_of(std::uint32_t slot) const noexcept { return owners_[index_of_owner(slot)]; }
   const std::string& slots_reply(RespVersion version) const noexcept {
     return version == RespVersion::two ? slots_in_two_ : slots_in_three_;
   }
   const std::string& nodes_text() const noexcept { return nodes_; }
 
  private:
+  std::size_t index_of_owner(std::uint32_t slot) const noexcept {
+    return owner_of_partition_[slot * owner_of_partition_.size() / dht::kHashSlots];
+  }
   void assign_slots(dht::NodeId self, std::uint16_t own_port);
+  void find_sample_keys();
   void write_slots(ReplyWriter out) const;
   void write_nodes();
 

@@ -16,7 +16,7 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
     Translation translation = checked_translation(call);
     const std::size_t steps = translation.steps.size();
     if (!translation.decide && steps > 0 && steps <= dht::kMaxTransactionSteps) {
-      call.service.table.transact(translation.steps, {},
+      call.service.table.transact(translation.steps, {kDeadline},
                                   [replier = std::move(replier), reply = std::move(translation.reply)](
                                       std::error_code error, const dht::TransactionResult& result) mutable {
                                     if (error) return replier.send_raw(error_reply(error_text(error)));

@@ -56,6 +56,7 @@ struct Command {
   bool (*run)(const CommandCall&, Replier&) = nullptr;
   SlotUse (*slots)(const CommandCall&) = nullptr;  ///< only if the slots do not follow from `keys`
   bool is_never_queued = false;                    ///< true if the command runs at once between MULTI and EXEC, too
+  bool names_owners = false;  ///< true if the reply tells which node has which slots: see Redirector
 
   bool is_subcommand() const noexcept { return name.find('|') != std::string_view::npos; }
   /// Empty unless this is a subcommand.

@@ -17,8 +17,6 @@ namespace {
 /// overlap.
 constexpr std::size_t kStepsUnderWay = 64;
 static_assert(kStepsUnderWay <= dht::kMaxTransactionSteps);
-/// How long a transaction is repeated while other clients change its entries.
-constexpr std::chrono::seconds kLongestContention{5};
 
 class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
  public:
@@ -50,7 +48,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   }
 
   void begin_transactions() {
-    const dht::Instant give_up_at = service_.now() + kLongestContention;
+    const dht::Instant give_up_at = service_.now() + kDeadline;
     while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepsUnderWay) {
       steps_under_way_ += transactions_[next_].size();
       send(transactions_[next_++], give_up_at);
@@ -58,7 +56,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   }
 
   void send(SlotTransaction& transaction, dht::Instant give_up_at) {
-    service_.table.transact(transaction.steps(), {},
+    service_.table.transact(transaction.steps(), {kDeadline},
                             listener::on_thread_of(host_, [self = shared_from_this(), &transaction, give_up_at](
                                                               std::error_code error, dht::TransactionResult result) {
                               self->take(transaction, give_up_at, error, std::move(result));

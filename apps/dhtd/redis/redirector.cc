@@ -2,37 +2,72 @@
 
 #include <chrono>
 #include <string>
+#include <utility>
+
+#include "redis/error_texts.h"
 
 namespace dhtd::redis {
 namespace {
 
 constexpr std::chrono::seconds kBetweenHints{1};
-/// Commands that arrive within this time after a hint may have been sent before the client saw the hint.
-constexpr std::chrono::milliseconds kHintUnderWay{50};
+/// Longer than the usual round trip to a client or to another node.
+constexpr std::chrono::milliseconds kRoundTrip{50};
 
 }  // namespace
 
-void Redirector::check(const CommandCall& call, SlotUse slots, bool is_last) {
-  const std::optional<std::uint32_t> slot = slots.only_slot();
-  if (!slot && !slots.is_several()) return;
+bool Redirector::admit(const CommandCall& call, SlotUse slots, bool is_last) {
+  if (probe_ && !probe_->outcome) return false;
+  const std::optional<Probe> probe = std::exchange(probe_, std::nullopt);
+  if (std::exchange(was_last_, is_last) && is_hint_under_way_)
+    is_hint_under_way_ = call.service.now() - last_hint_->given < kRoundTrip;
   call.service.cluster.update(table_);
-  if (!table_->has_left()) {
-    // A client cannot take a transaction along to another connection.
-    if (!slot || call.client.queued || !call.client.watched.empty() || table_->owner_of(*slot).is_self) return;
-    if (!is_hint_due(*slot, is_last, call.service.now())) return;
+  const std::optional<std::uint32_t> slot = slots.only_slot();
+  if (table_->has_left()) {
+    if (!slot && !slots.is_several()) return true;
+    const Arguments keys = key_arguments(call.command, call.arguments);
+    throw moved(slot.value_or(keys.empty() ? 0 : dht::hash_slot(keys.front())));
   }
-  const Arguments keys = key_arguments(call.command, call.arguments);
-  const std::uint32_t named = slot.value_or(keys.empty() ? 0 : dht::hash_slot(keys.front()));
-  const SlotOwner& owner = table_->owner_of(named);
-  throw CommandError("MOVED " + std::to_string(named) + ' ' + owner.host + ':' + std::to_string(owner.port));
+  if (call.command.names_owners && !probe) {
+    begin_probe(call, table_->owners());
+    return false;
+  }
+  // A client cannot take a transaction along to another connection.
+  if (!slot || call.client.queued || !call.client.watched.empty() || table_->owner_of(*slot).is_self) return true;
+  return admit_on_foreign_slot(call, *slot, is_last, probe);
 }
 
-bool Redirector::is_hint_due(std::uint32_t slot, bool is_last, dht::Instant now) noexcept {
-  if (last_hint_ && now - *last_hint_ < kBetweenHints) return slot == hinted_slot_ && now - *last_hint_ < kHintUnderWay;
-  if (!is_last) return false;
-  last_hint_ = now;
-  hinted_slot_ = slot;
+bool Redirector::admit_on_foreign_slot(const CommandCall& call, std::uint32_t slot, bool is_last,
+                                       const std::optional<Probe>& probe) {
+  if (is_hint_under_way_ && slot == last_hint_->slot) throw moved(slot);
+  const dht::Instant now = call.service.now();
+  if (!probe) {
+    if (!is_last || (last_hint_ && now - last_hint_->given < kBetweenHints)) return true;
+    begin_probe(call, {&table_->owner_of(slot), 1});
+    return false;
+  }
+  last_hint_ = {now, slot};
+  // The probe has used up the command's deadline.
+  if (*probe->outcome == dht::Errc::not_applied) throw CommandError(error_text(*probe->outcome));
+  // After a slow probe the slot may have another owner, which was not probed.
+  is_hint_under_way_ = !*probe->outcome && now - probe->begun < kRoundTrip;
+  if (is_hint_under_way_) throw moved(slot);
   return true;
+}
+
+/// The reads refer to `table_`, which does not change until the probe has its outcome.
+void Redirector::begin_probe(const CommandCall& call, std::span<const SlotOwner> owners) {
+  probe_ = {.begun = call.service.now()};
+  Translation reads{.reply = reply_existed_count};
+  for (const SlotOwner& owner : owners) {
+    if (!owner.is_self && !owner.ranges.empty()) reads.steps.push_back(look_at(owner.sample_key));
+  }
+  run_key_job(call.service, call.host, std::move(reads), RespVersion::two,
+              [this](const JobResult& result) { probe_->outcome = result.error; });
+}
+
+CommandError Redirector::moved(std::uint32_t slot) const {
+  const SlotOwner& owner = table_->owner_of(slot);
+  return CommandError("MOVED " + std::to_string(slot) + ' ' + owner.host + ':' + std::to_string(owner.port));
 }
 
 }  // namespace dhtd::redis

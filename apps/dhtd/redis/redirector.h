@@ -1,6 +1,10 @@
 // Redirector: decides when a cluster client gets MOVED. Every node can pass every command on, so MOVED is only a hint
 // that the client's table of slots is old. A connection gets one hint a second at most.
 //
+// The map names a crashed primary for a lease or two, and most clients give up earlier. So a *probe* comes before each
+// hint and each table of slots: a read of one key at each primary concerned. During a failover the probe waits for the
+// new primary, like any read.
+//
 // The client sends a redirected command again, later. Its next commands on the same slot must not take effect before.
 // So the hint goes only to the last command that has arrived. Commands on this slot that arrive just after the hint are
 // redirected, too: the client may have sent them before it saw the hint.
@@ -11,6 +15,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <system_error>
+#include <vector>
 
 #include "redis/command.h"
 
@@ -18,15 +24,31 @@ namespace dhtd::redis {
 
 class Redirector {
  public:
-  /// Throws a CommandError with MOVED if the client shall ask another node. `is_last`: no input follows this command.
-  void check(const CommandCall& call, SlotUse slots, bool is_last);
+  /// Returns false if the command must wait for a probe. The host then resumes the session, which must call this
+  /// function again for the same command. Throws a CommandError, usually MOVED, if the command must not run. `is_last`:
+  /// no input follows this command.
+  bool admit(const CommandCall& call, SlotUse slots, bool is_last);
 
  private:
-  bool is_hint_due(std::uint32_t slot, bool is_last, dht::Instant now) noexcept;
+  struct Probe {
+    dht::Instant begun{};
+    std::optional<std::error_code> outcome{};
+  };
+  struct Hint {
+    dht::Instant given{};
+    std::uint32_t slot = 0;
+  };
+
+  bool admit_on_foreign_slot(const CommandCall& call, std::uint32_t slot, bool is_last,
+                             const std::optional<Probe>& probe);
+  void begin_probe(const CommandCall& call, std::span<const SlotOwner> owners);
+  CommandError moved(std::uint32_t slot) const;
 
   std::shared_ptr<const SlotTable> table_;
-  std::optional<dht::Instant> last_hint_;
-  std::uint32_t hinted_slot_ = 0;
+  std::optional<Probe> probe_;
+  std::optional<Hint> last_hint_;
+  bool is_hint_under_way_ = false;  ///< the client may have sent the present command before it saw the last hint
+  bool was_last_ = true;            ///< no input followed the previous command
 };
 
 }  // namespace dhtd::redis

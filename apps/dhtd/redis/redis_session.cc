@@ -1,6 +1,8 @@
 #include "redis/redis_session.h"
 
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "redis/command_table.h"
 
@@ -104,7 +106,7 @@ bool RedisSession::read_commands() {
   return false;
 }
 
-/// Returns false if the command must wait for an earlier one.
+/// Returns false if the command must wait: for an earlier command, or for a probe.
 bool RedisSession::begin(Arguments arguments) {
   const Command* command = nullptr;
   try {
@@ -120,13 +122,14 @@ bool RedisSession::begin(Arguments arguments) {
     return true;
   }
   if (replies_.has_conflict(slots)) return false;
-  Replier replier(replies_, replies_.add(slots), client_.version);
+  std::optional<Replier> replier;
   try {
-    if (client_.view == View::cluster) redirector_.check(call, slots, reader_.is_at_last_command());
-    run_command(call, slots, replier);
+    if (client_.view == View::cluster && !redirector_.admit(call, slots, reader_.is_at_last_command())) return false;
+    run_command(call, slots, replier.emplace(replies_, replies_.add(slots), client_.version));
   } catch (const CommandError& error) {
     if (client_.queued && command->name == "exec") client_.end_transaction();
-    replier.send_raw(error_reply(error.what()));
+    const std::string reply = error_reply(error.what());
+    replier ? replier->send_raw(reply) : reply_with(reply);
   }
   return true;
 }

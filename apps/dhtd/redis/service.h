@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -21,6 +22,9 @@ namespace dhtd::redis {
 
 /// Clients choose their features by this version. The tests compare dhtd's replies with this Redis.
 inline constexpr std::string_view kRedisVersion = "7.0.15";
+
+/// How long an operation may wait for a primary. Some clients send a command again if they have no reply after 5 s.
+inline constexpr std::chrono::milliseconds kDeadline{4000};
 
 /// The facts about the process that INFO and CONFIG GET tell.
 struct ProcessFacts {

@@ -4,6 +4,7 @@ namespace dhtd::redis {
 
 void TableWalk::read_page() {
   dht::ListOptions wanted = options();
+  wanted.deadline = kDeadline;
   wanted.with_values = false;
   wanted.only_own = view_ == View::cluster;
   service_.table.list(

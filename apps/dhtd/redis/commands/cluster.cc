@@ -67,22 +67,23 @@ void cluster_myid(const CommandCall& call, ReplyWriter& out) {
   out.bulk(redis_id_of(call.service.admin.id()));
 }
 
-/// READONLY and READWRITE change nothing: the primary answers every read.
-void choose_readers(const CommandCall& call, ReplyWriter& out) {
+/// ASKING, READONLY and READWRITE change nothing: every node takes every command, and the primary carries it out.
+void accept_routing_mode(const CommandCall& call, ReplyWriter& out) {
   require_cluster_view(call);
   out.ok();
 }
 
 constexpr Command kClusterCommands[] = {
+    {.name = "asking", .arity = 1, .answer = accept_routing_mode},
     {.name = "cluster", .arity = -2},
     {.name = "cluster|info", .arity = 2, .answer = cluster_info},
     {.name = "cluster|keyslot", .arity = 3, .answer = cluster_keyslot},
     {.name = "cluster|myid", .arity = 2, .answer = cluster_myid},
-    {.name = "cluster|nodes", .arity = 2, .answer = cluster_nodes},
-    {.name = "cluster|shards", .arity = 2, .answer = cluster_shards},
-    {.name = "cluster|slots", .arity = 2, .answer = cluster_slots},
-    {.name = "readonly", .arity = 1, .answer = choose_readers},
-    {.name = "readwrite", .arity = 1, .answer = choose_readers},
+    {.name = "cluster|nodes", .arity = 2, .answer = cluster_nodes, .names_owners = true},
+    {.name = "cluster|shards", .arity = 2, .answer = cluster_shards, .names_owners = true},
+    {.name = "cluster|slots", .arity = 2, .answer = cluster_slots, .names_owners = true},
+    {.name = "readonly", .arity = 1, .answer = accept_routing_mode},
+    {.name = "readwrite", .arity = 1, .answer = accept_routing_mode},
 };
 
 }  // namespace

@@ -28,7 +28,7 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
         std::clamp<std::size_t>(limits.max_expected_bytes / value_size_.bytes(), 1, limits.max_in_flight);
     const Arguments left = keys_.get().subspan(next_);
     service_.table.multi_get(
-        left.first(std::min(most, left.size())), {},
+        left.first(std::min(most, left.size())), {kDeadline},
         listener::on_thread_of(
             replier_.host(),
             [self = shared_from_this()](std::error_code error, const std::vector<std::optional<dht::Entry>>& entries) {
@@ -84,7 +84,7 @@ bool run_mget(const CommandCall& call, Replier& replier) {
     return true;
   }
   call.service.table.transact(
-      mget(call).steps, {},
+      mget(call).steps, {kDeadline},
       [&service = call.service, keys = std::move(keys), replier = std::move(replier)](
           std::error_code error, const dht::TransactionResult& result) mutable {
         if (!error) return replier.send([&](ReplyWriter& out) { reply_values(out, result.steps); });

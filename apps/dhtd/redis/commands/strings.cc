@@ -56,10 +56,11 @@ SetOptions parse_set_options(Arguments words, std::string_view end_flag) {
 Translation get(const CommandCall& call) { return {{Step::read(call.key())}, reply_value}; }
 
 bool run_get(const CommandCall& call, Replier& replier) {
-  call.service.table.get(call.key(), [replier = std::move(replier)](std::error_code error,
-                                                                    const std::optional<dht::Entry>& entry) mutable {
-    replier.send([&](ReplyWriter& out) { error ? out.error(error_text(error)) : out.value_or_null(entry); });
-  });
+  call.service.table.get(
+      call.key(), {kDeadline},
+      [replier = std::move(replier)](std::error_code error, const std::optional<dht::Entry>& entry) mutable {
+        replier.send([&](ReplyWriter& out) { error ? out.error(error_text(error)) : out.value_or_null(entry); });
+      });
   return true;
 }
 
@@ -116,7 +117,7 @@ Translation set(const CommandCall& call) {
 
 bool run_plain_set(const CommandCall& call, Replier& replier) {
   if (call.size() != 3) return false;
-  call.service.table.put(call.key(), call[2],
+  call.service.table.put(call.key(), call[2], {kDeadline},
                          [replier = std::move(replier)](std::error_code error, dht::WriteResult) mutable {
                            replier.send([&](ReplyWriter& out) { error ? out.error(error_text(error)) : out.ok(); });
                          });

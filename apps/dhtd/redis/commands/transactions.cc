@@ -70,7 +70,6 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     run_key_job(service_, replier_.host(), std::move(stage.job), std::move(handler));
   }
 
-  /// After a failure of the table the whole reply is one error, because many clients ignore errors inside the array.
   void take(const JobResult& stage) {
     if (stage.has_watched_key_changed) return replier_.send([](ReplyWriter& out) { out.null_array(); });
     result_.has_written |= stage.has_written;
@@ -78,8 +77,17 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     result_.error = stage.error;
     if (!stages_.empty() && result_.replies.size() > service_.limits.max_batch_bytes)
       result_.error = dht::Errc::too_large;
-    if (!result_.error && !stages_.empty()) return run_next_stage();
-    replier_.send_raw(std::move(result_).to_reply());
+    if (result_.error) return fail(std::move(result_).to_reply());
+    stages_.empty() ? replier_.send_raw(result_.replies) : run_next_stage();
+  }
+
+  /// Gives each command the error of the whole. After a single error, phpredis would wait for more replies.
+  void fail(std::string_view error) {
+    replier_.send([&](ReplyWriter& out) {
+      queued_.items.empty() ? out.raw(error) : out.array(queued_.items.size());
+      for (std::size_t i = 0; i < queued_.items.size(); ++i)
+        out.raw(error);
+    });
   }
 
   /// About the memory of a walk with a pattern.
@@ -138,7 +146,7 @@ bool watch(const CommandCall& call, Replier& replier) {
   for (const std::string_view key : keys.get())
     steps.push_back(look_at(key));
   call.service.table.transact(
-      steps, {},
+      steps, {kDeadline},
       listener::on_thread_of(call.host, [&client, keys = std::move(keys), replier = std::move(replier)](
                                             std::error_code error, const dht::TransactionResult& result) mutable {
         if (error) client.watch_error = error_text(error);
