@@ -107,11 +107,18 @@ class Node(Server):
         return self.get("/readyz") is not None
 
     def is_safe_with(self, nodes):
-        """True if exactly `nodes` are the members, no partition moves, and every entry has all its copies."""
+        """True if exactly `nodes` are the living members, no partition moves, and every entry has all its copies.
+
+        /dht/safe-to-stop does not tell this: it refuses on a single node, and as long as a killed member is listed.
+        """
         status = self.status()
-        states = {member["name"]: member["state"] for member in status.get("members", [])}
-        return (states == {node.name: "active" for node in nodes} and not status["operations"]
-                and status["partitions"]["moving"] == 0 and self.get("/dht/safe-to-stop") is not None)
+        if not status.get("ready") or status["operations"]:
+            return False
+        states = {member["name"]: member["state"] for member in status["members"] if member["state"] != "down"}
+        partitions = status["partitions"]
+        has_copies = partitions["under_replicated"] == 0 or len(nodes) < status["replicas"]
+        return (states == {node.name: "active" for node in nodes} and has_copies
+                and partitions["moving"] == partitions["unserved"] == 0)
 
 
 class Servers:
