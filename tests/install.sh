@@ -9,6 +9,7 @@ packages_for_clang='clang libclang-rt-14-dev llvm'
 packages_to_format='clang-format'
 packages_to_load='wrk'
 packages_to_deploy='curl docker-compose haproxy iproute2 python3-yaml systemd'
+packages_for_redis='redis-server redis-tools python3-redis python3-django-redis python3-flask-caching ruby ruby-redis php-cli php-redis gcc libc6-dev libhiredis-dev'
 packages_to_compare='wrk nginx-light redis-server redis-tools etcd-server gnuplot-nox'
 
 # The packages of the list that are not installed.

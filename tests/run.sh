@@ -10,6 +10,7 @@
 #   fuzz        each fuzz target for some seconds, with clang
 #   bench       the benchmarks that take longer than the tests may, once
 #   deploy      checks the recipes in examples/deploy, and restarts nodes behind HAProxy; uses the release build
+#   redis       compares answers with redis-server, and runs real Redis clients; uses the release build
 #   quickstart  runs apps/quickstart.sh twice, then stops its nodes
 #   all         everything above
 #   planted     looks for each planted bug with the simulators, for up to 20,000 seeds; takes some minutes
@@ -163,6 +164,12 @@ step_deploy() {
   count 'deploy' $?
 }
 
+step_redis() {
+  [ -x build/release/apps/dhtd/dhtd ] || step_release
+  sh tests/redis/check.sh </dev/null
+  count 'redis' $?
+}
+
 step_quickstart() {
   sh apps/quickstart.sh </dev/null
   count 'quickstart' $?
@@ -180,13 +187,13 @@ step_planted() {
 }
 
 [ $# -gt 0 ] || set -- release
-[ "$*" != all ] || set -- format release deploy quickstart bench asan tsan fuzz
+[ "$*" != all ] || set -- format release deploy redis quickstart bench asan tsan fuzz
 for step in "$@"; do
   case $step in
-    format | release | asan | tsan | fuzz | bench | deploy | quickstart | planted) ;;
+    format | release | asan | tsan | fuzz | bench | deploy | redis | quickstart | planted) ;;
     *)
       echo "tests/run.sh: '$step' is not a step." \
-        'Steps: format release asan tsan fuzz bench deploy quickstart all planted' >&2
+        'Steps: format release asan tsan fuzz bench deploy redis quickstart all planted' >&2
       exit 2
       ;;
   esac

@@ -1,0 +1,73 @@
+"""The programs in clients/, each of which uses one client library.
+
+A program gets a port as its first argument. It reads one request a line, and answers `ok RESULT` or `error TEXT`.
+Every program knows the request `check`, which tries the features of its library once. The other requests are those of
+the program's workloads, see workloads.py. To add a client, write such a program and list it in PROGRAMS.
+
+To change an npm package, edit clients/package.json and run there:
+    npm install --package-lock-only --omit-lockfile-registry-resolved
+"""
+import dataclasses
+import os
+import pathlib
+import subprocess
+import sys
+
+from workloads import Batches, Benchmark, Counters, Locks, Values
+
+SOURCES = pathlib.Path(__file__).resolve().parent / "clients"
+BUILT = SOURCES.parents[2] / "build" / "redis"
+INTERPRETERS = {".py": [sys.executable, "-B"], ".js": ["node"], ".rb": ["ruby"], ".php": ["php"]}
+
+
+@dataclasses.dataclass
+class Program:
+    name: str
+    command: str
+    workloads: tuple
+    port: str = "port"  # the attribute of the node
+    # Matches the error that the library shows for a write with an unknown outcome.
+    unknown_outcome: str = "OUTCOMEUNKNOWN"
+    # True if the library hides an unknown outcome and writes again, so that the write may be carried out twice.
+    repeats_writes: bool = False
+    # True if the error `unknown_outcome` is also possible for a read.
+    reads_may_fail: bool = False
+
+    def start(self, node):
+        file, *arguments = self.command.split()
+        source = SOURCES / file
+        command = [BUILT / source.stem] if source.suffix == ".c" else [*INTERPRETERS[source.suffix], source]
+        # nice: many interpreters that start together must not cost a node its lease.
+        return subprocess.Popen(["nice", *command, str(getattr(node, self.port)), *arguments], text=True,
+                                stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                env={**os.environ, "NODE_PATH": str(BUILT / "node_modules")})
+
+
+PROGRAMS = [
+    Program("redis-cli", "use_redis_cli.py", (Values, Counters)),
+    # redis-cli repeats nothing, so a command fails if it was redirected to the node that is being killed.
+    Program("redis-cli-cluster", "use_redis_cli.py -c", (Values, Counters), "cluster_port", reads_may_fail=True,
+            unknown_outcome="OUTCOMEUNKNOWN|Connection re(set|fused)|Server closed the connection"),
+    Program("redis-benchmark", "use_redis_benchmark.py", (Benchmark,), "redis_port"),
+    Program("redis-py", "use_redis_py.py", (Values, Batches, Counters, Locks)),
+    Program("redis-py-cluster", "use_redis_py.py cluster", (Values, Batches, Counters, Locks), "cluster_port",
+            repeats_writes=True),
+    # After any error of its script, `incr` of django-redis reads the counter and writes the sum.
+    Program("django-redis", "use_django_redis.py", (Values, Batches, Counters, Locks), repeats_writes=True),
+    Program("flask-caching", "use_flask_caching.py", (Values, Batches, Counters)),
+    Program("ruby-redis", "use_ruby_redis.rb", (Values, Batches, Counters)),
+    Program("php-redis", "use_php_redis.php", (Values, Batches, Counters)),
+    # PHP does not show the server's error. Reading a session writes its lock.
+    Program("php-sessions", "use_php_sessions.php", (Values,), reads_may_fail=True,
+            unknown_outcome="Failed to write session data|Failed to release session lock"),
+    Program("hiredis", "use_hiredis.c", (Values, Counters)),
+    Program("node-redis", "use_node_redis.js", (Values, Batches, Counters)),
+    Program("ioredis", "use_ioredis.js", (Values, Batches, Counters)),
+    Program("ioredis-cluster", "use_ioredis.js cluster", (Values, Batches, Counters), "cluster_port",
+            repeats_writes=True),
+    Program("connect-redis", "use_connect_redis.js", (Values,)),
+    Program("rate-limit-redis", "use_rate_limit_redis.js", (Counters,)),
+    Program("redlock-4", "use_redlock.js 4", (Locks,)),
+    Program("redlock-5", "use_redlock.js 5", (Locks,)),
+    Program("keyv", "use_keyv.js", (Values, Batches)),
+]
