@@ -38,7 +38,7 @@ class Program:
         source = SOURCES / file
         command = [BUILT / source.stem] if source.suffix == ".c" else [*INTERPRETERS[source.suffix], source]
         # nice: many interpreters that start together must not cost a node its lease.
-        return subprocess.Popen(["nice", *command, str(getattr(node, self.port)), *arguments], text=True,
+        return subprocess.Popen(["nice", "-n5", *command, str(getattr(node, self.port)), *arguments], text=True,
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                 env={**os.environ, "NODE_PATH": str(BUILT / "node_modules")})
 
@@ -57,9 +57,9 @@ PROGRAMS = [
     Program("flask-caching", "use_flask_caching.py", (Values, Batches, Counters)),
     Program("ruby-redis", "use_ruby_redis.rb", (Values, Batches, Counters)),
     Program("php-redis", "use_php_redis.php", (Values, Batches, Counters)),
-    # PHP does not show the server's error. Reading a session writes its lock.
+    # PHP does not always show the server's error. Reading a session writes its lock.
     Program("php-sessions", "use_php_sessions.php", (Values,), reads_may_fail=True,
-            unknown_outcome="Failed to write session data|Failed to release session lock"),
+            unknown_outcome="OUTCOMEUNKNOWN|Failed to write session data|Failed to release session lock"),
     Program("hiredis", "use_hiredis.c", (Values, Counters)),
     Program("node-redis", "use_node_redis.js", (Values, Batches, Counters)),
     Program("ioredis", "use_ioredis.js", (Values, Batches, Counters)),

@@ -38,6 +38,8 @@ class Client(threading.Thread):
         super().__init__(name=program.name, daemon=True)
         self.steps = 0
         self.has_excuse = False  # true while one unknown outcome is acceptable
+        self.write_gate = threading.Lock()  # the client begins no write while another thread holds the gate
+        self.is_at_gate = False
         self._program = program
         self._process = program.start(node)
         self._is_ending = False
@@ -67,6 +69,9 @@ class Client(threading.Thread):
         return self._request(" ".join(words), may_fail=self._program.reads_may_fail)
 
     def write(self, *words):
+        self.is_at_gate = True
+        with self.write_gate:
+            self.is_at_gate = False
         return self._request(" ".join(words), may_fail=True)
 
     def excuse_repetition(self):
@@ -98,6 +103,20 @@ def wait_for_progress(servers, clients):
         servers.wait_for(f"{client.name} makes progress", lambda: client.steps >= goal or not client.is_alive())
 
 
+def kill_during_writes(servers, clients, node):
+    """Pauses the node, lets each client begin a write, and kills the node. So many writes are under way."""
+    for client in clients:
+        client.write_gate.acquire()
+    servers.wait_for("all clients are about to write",
+                     lambda: all(client.is_at_gate or not client.is_alive() for client in clients))
+    node.process.send_signal(signal.SIGSTOP)
+    for client in clients:
+        client.has_excuse = True
+        client.write_gate.release()
+    time.sleep(2 * PAUSE)
+    node.kill()
+
+
 def change_members(servers, clients, killed, leaving, staying):
     log("a node joins")
     joined = servers.start_node(join=staying)
@@ -110,12 +129,7 @@ def change_members(servers, clients, killed, leaving, staying):
     wait_for_progress(servers, clients)
 
     log("a node is killed")
-    for client in clients:
-        client.has_excuse = True
-    # Requests gather at the paused node, so that many are under way at the kill.
-    killed.process.send_signal(signal.SIGSTOP)
-    time.sleep(4 * PAUSE)
-    killed.kill()
+    kill_during_writes(servers, clients, killed)
     servers.wait_until_safe([staying, joined])
     wait_for_progress(servers, clients)
 

@@ -3,7 +3,9 @@ const { deepEqual } = require('node:assert/strict');
 const Redis = require('ioredis');
 const { serve, url } = require('./serve');
 
-const client = process.argv.includes('cluster') ? new Redis.Cluster([url]) : new Redis(url);
+// The cluster client tries 16 times. The default delay of 100 ms leaves no reserve for a slow failover.
+const isCluster = process.argv.includes('cluster');
+const client = isCluster ? new Redis.Cluster([url], { retryDelayOnFailover: 500 }) : new Redis(url);
 
 // Waits for all commands, also if one fails, so that no command is under way during the next request.
 async function all(commands) {
@@ -15,7 +17,7 @@ async function check() {
   const key = `io:${process.argv[2]}`;
   deepEqual(await client.pipeline().set(key, 1).incr(key).exec(), [[null, 'OK'], [null, 2]]);
   deepEqual(await client.multi().incr(key).expire(key, 3600).exec(), [[null, 3], [null, 1]]);
-  const nodes = client.isCluster ? client.nodes('master') : [client];
+  const nodes = isCluster ? client.nodes('master') : [client];
   deepEqual((await all(nodes.map((node) => node.keys(`${key}*`)))).flat(), [key]);
 }
 

@@ -1,6 +1,7 @@
 """redis-py with pipelines, transactions and locks. With the argument `cluster`: its cluster client."""
 import logging
 import sys
+import time
 
 import redis
 
@@ -10,11 +11,29 @@ IS_CLUSTER = "cluster" in sys.argv
 if IS_CLUSTER:
     # The client logs a stack trace for each redirection.
     logging.getLogger("redis.cluster").disabled = True
-    client = redis.RedisCluster("127.0.0.1", PORT, decode_responses=True)
+    # With dynamic startup nodes, redis-py 4.3 fails with "cannot pickle" when the primary of slot 0 is gone.
+    # An attempt takes 1 s. The default of 3 attempts is too few for the long lease of this test.
+    client = redis.RedisCluster("127.0.0.1", PORT, decode_responses=True, dynamic_startup_nodes=False,
+                                cluster_error_retry_attempts=10)
 else:
     client = redis.Redis("127.0.0.1", PORT, decode_responses=True, client_name="test")
 
 
+def follows_cluster(run_pipeline):
+    """A cluster pipeline of redis-py 4.3 neither tries again nor reloads the slots if it cannot connect to a node."""
+
+    def run(*arguments):
+        while True:
+            try:
+                return run_pipeline(*arguments)
+            except redis.ConnectionError:
+                time.sleep(0.25)
+                client.nodes_manager.initialize()
+
+    return run if IS_CLUSTER else run_pipeline
+
+
+@follows_cluster
 def set_many(value, *keys):
     pipeline = client.pipeline()
     for key in keys:
@@ -22,6 +41,7 @@ def set_many(value, *keys):
     expect(pipeline.execute(), [True] * len(keys))
 
 
+@follows_cluster
 def get_many(*keys):
     pipeline = client.pipeline(transaction=False)
     for key in keys:
