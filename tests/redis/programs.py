@@ -57,9 +57,8 @@ PROGRAMS = [
     Program("flask-caching", "use_flask_caching.py", (Values, Batches, Counters)),
     Program("ruby-redis", "use_ruby_redis.rb", (Values, Batches, Counters)),
     Program("php-redis", "use_php_redis.php", (Values, Batches, Counters)),
-    # PHP does not always show the server's error. Reading a session writes its lock.
-    Program("php-sessions", "use_php_sessions.php", (Values,), reads_may_fail=True,
-            unknown_outcome="OUTCOMEUNKNOWN|Failed to write session data|Failed to release session lock"),
+    # Reading a session writes its lock.
+    Program("php-sessions", "use_php_sessions.php", (Values,), reads_may_fail=True),
     Program("hiredis", "use_hiredis.c", (Values, Counters)),
     Program("node-redis", "use_node_redis.js", (Values, Batches, Counters)),
     Program("ioredis", "use_ioredis.js", (Values, Batches, Counters)),

@@ -12,10 +12,15 @@ ini_set('redis.session.lock_wait_time', '50000');
 
 function in_session($id, $action) {
   session_id($id);
-  expect(session_start(), true);
-  $result = $action();
-  session_write_close();
-  return $result;
+  try {
+    expect(session_start(), true);
+    $result = $action();
+    session_write_close();
+    return $result;
+  } finally {
+    // After an exception the session is still open.
+    session_abort();
+  }
 }
 
 function check() {
