@@ -37,8 +37,7 @@ if get_option('fuzz')
   test('fuzz_wire', fuzz_wire, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
 
   if get_option('apps')
-    fuzz_http = executable('fuzz_http',
-      dhtd_http_sources,
+    fuzzed_table_lib = static_library('fuzzed_table',
       files(
         '../../libdht/src/base/assert.cc',
         '../../libdht/src/base/error.cc',
@@ -55,12 +54,15 @@ if get_option('fuzz')
         '../../libdht/testing/src/fake_table.cc',
         '../../libdht/testing/src/time/manual_scheduler.cc',
         '../../libdht/testing/src/time/timeline.cc',
-        'http_fuzz.cc',
       ),
-      cpp_args: fuzz_flags, link_args: fuzz_flags,
-      include_directories: [dhtd_include, dht_include, dht_src, dht_testing_include,
-                            include_directories('../unit/dhtd')],
-      dependencies: [llhttp_dep, json_dep, fmt_dep, asio_dep])
-    test('fuzz_http', fuzz_http, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
+      cpp_args: fuzz_flags, include_directories: [dht_include, dht_src, dht_testing_include], dependencies: fmt_dep)
+    foreach name, sources : {'http': dhtd_http_sources, 'redis': dhtd_redis_sources}
+      fuzzer = executable('fuzz_' + name, sources, name + '_fuzz.cc',
+        cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: fuzzed_table_lib,
+        include_directories: [dhtd_include, dht_include, dht_src, dht_testing_include,
+                              include_directories('../unit/dhtd', '../unit/redis')],
+        dependencies: [llhttp_dep, json_dep, crypto_dep, fmt_dep, threads_dep])
+      test('fuzz_' + name, fuzzer, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
+    endforeach
   endif
 endif

@@ -38,7 +38,7 @@ if get_option('apps')
 
   # One program for all tests, so that several of its files are compiled together. Each file is a Meson test.
   integration_names = ['one_node', 'http_input', 'join', 'leave', 'churn', 'refused_join', 'peer_input', 'stop', 'crash',
-                       'failover', 'recovery', 'storm', 'large_value', 'log']
+                       'failover', 'recovery', 'storm', 'large_value', 'log', 'redis']
   # These tests need a dhtd that is built with RocksDB.
   durable_names = dht_rocksdb_dep.found() ? ['descriptors', 'disk_trouble', 'durable', 'durable_storm', 'full_disk',
                                              'kill_all', 'maintenance', 'rolling'] : []

@@ -15,4 +15,5 @@ if not many_threads_only
   subdir('leader')
   subdir('membership')
   subdir('replica')
+  subdir('redis')
 endif

@@ -1,6 +1,6 @@
 // RedisService: everything that the Redis connections of one node share.
 //
-// Thread rule: all members may be used from any thread.
+// Thread rule: all members may be used from any thread. The parts do not change while clients are served.
 #pragma once
 
 #include <atomic>
@@ -42,11 +42,11 @@ struct RedisParts {
   dht::Table& table;
   const ClusterAdmin& admin;
   const listener::ConnectionLimits& limits;
-  const bool is_exec_in_one_slot = false;  ///< true: EXEC refuses keys of several hash slots
-  const std::uint16_t cluster_port = 0;    ///< zero if the node has no cluster view
-  const std::function<dht::Instant()> now;
-  const std::function<std::int64_t()> wall_ms;  ///< since 1970
-  const std::function<ProcessFacts()> process_facts;
+  bool is_exec_in_one_slot = false;  ///< true: EXEC refuses keys of several hash slots
+  std::uint16_t cluster_port = 0;    ///< zero if the node has no cluster view
+  std::function<dht::Instant()> now;
+  std::function<std::int64_t()> wall_ms;  ///< since 1970
+  std::function<ProcessFacts()> process_facts;
 };
 
 struct RedisService : RedisParts {

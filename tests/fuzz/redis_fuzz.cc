@@ -1,0 +1,65 @@
+// Fuzzes the Redis path: reader, session and commands, over a table in memory. The first byte of the input chooses the
+// view, and how the rest is split into reads. The code must not crash, and the replies must not depend on that split.
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <string>
+#include <string_view>
+
+#include <dht/testing/fake_table.h>
+
+#include "redis/command_table.h"
+#include "support/redis_wire.h"
+
+namespace {
+
+using namespace dhtd;
+
+/// Replaces each byte from 128 on by the name of a command, so that the fuzzer need not find the names.
+std::string with_command_names(std::string_view input) {
+  const auto commands = redis::all_commands();
+  std::string text;
+  for (const char c : input) {
+    const std::size_t index = static_cast<unsigned char>(c) - std::size_t{128};
+    if (index >= commands.size()) {
+      text += c;
+      continue;
+    }
+    std::string name(commands[index].name);
+    std::ranges::replace(name, '|', ' ');
+    text += '\n' + name + ' ';
+  }
+  return text;
+}
+
+std::string replies_to(std::string_view input, std::size_t read_size, redis::View view) {
+  // The limits are small, so that the fuzzer reaches them.
+  testing::ServiceOver<dht::testing::FakeTable> server{.limits = {.max_key_bytes = 32,
+                                                                  .max_value_bytes = 64,
+                                                                  .max_batch_bytes = 16'384,
+                                                                  .max_in_flight = 4,
+                                                                  .max_output_bytes = 64}};
+  testing::RedisWire wire(server.service, view);
+  std::string replies;
+  for (std::size_t at = 0; at < input.size(); at += read_size) {
+    wire.send(input.substr(at, read_size));
+    replies += wire.receive();
+  }
+  wire.session().end_of_input();
+  replies += wire.receive();
+  if (wire.session().end() == listener::SessionEnd::none) std::abort();  // a command has no reply
+  return replies;
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  if (size < 2) return 0;
+  const std::string input = with_command_names({reinterpret_cast<const char*>(data) + 1, size - 1});
+  const redis::View view = data[0] < 224 ? redis::View::one_redis : redis::View::cluster;
+  const std::string split = replies_to(input, 1 + data[0] % 32u, view);
+  const std::string whole = replies_to(input, input.size(), view);
+  // INFO counts the commands of a read only after the last of them.
+  if (split != whole && whole.find("total_commands_processed") == std::string::npos) std::abort();
+  return 0;
+}

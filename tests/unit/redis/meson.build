@@ -1,0 +1,11 @@
+# unit tests of apps/dhtd/redis
+if not get_option('apps')
+  subdir_done()
+endif
+
+unit_redis = executable('unit_redis',
+  files('cluster_view_test.cc', 'glob_pattern_test.cc', 'script_test.cc', 'session_test.cc', 'transaction_test.cc'),
+  include_directories: [dhtd_include, dht_include, dht_src, dht_testing_include, include_directories('../dhtd')],
+  link_with: dhtd_redis_lib,
+  dependencies: [doctest_main_dep, dht_testing_dep, fmt_dep], override_options: in_units)
+test('unit_redis', unit_redis, suite: 'unit')

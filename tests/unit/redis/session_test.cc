@@ -1,0 +1,116 @@
+// RedisSession: input in any parts, the order of commands and replies, and clients that misbehave. tests/redis compares
+// the replies themselves with those of Redis.
+#include <doctest/doctest.h>
+
+#include <dht/testing/fake_table.h>
+
+#include "support/held_table.h"
+#include "support/redis_wire.h"
+
+namespace dhtd::testing {
+namespace {
+
+using dht::testing::FakeTable;
+using listener::SessionEnd;
+
+TEST_CASE("a pipeline has the same replies wherever it is cut") {
+  const std::string pipeline = resp_command({"SET", "a", "1\r\n$2"}) + "*0\r\n\r\nECHO \"x\\ty\"\r\n" +
+                               resp_command({"MULTI"}) + resp_command({"APPEND", "a", ""}) +
+                               resp_command({"MGET", "a", "b"}) + resp_command({"EXEC"}) + "*1\r\n:";
+  const std::string replies =
+      "+OK\r\n$3\r\nx\ty\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:5\r\n*2\r\n$5\r\n1\r\n$2\r\n$-1\r\n-ERR Protocol "
+      "error: expected '$', got ':'\r\n";
+  for (std::size_t cut = 0; cut < pipeline.size(); ++cut) {
+    for (const std::size_t part : {std::size_t{1}, pipeline.size()}) {
+      CAPTURE(cut);
+      ServiceOver<FakeTable> server;
+      server.wire.send(pipeline.substr(0, cut));
+      for (std::size_t at = cut; at < pipeline.size(); at += part)
+        server.wire.send(pipeline.substr(at, part));
+      CHECK(server.wire.receive() == replies);
+      CHECK(server.wire.session().end() == SessionEnd::linger);
+    }
+  }
+}
+
+TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "an array that is announced and never sent ends by the time-out") {
+  wire.send("*1000000\r\n$3\r\nDEL\r\n");
+  CHECK(wire.receive().empty());
+  CHECK(wire.session().phase() == listener::Phase::body);
+  wire.session().time_out();
+  CHECK(wire.receive().starts_with("-ERR Protocol error"));
+  CHECK(wire.session().end() == SessionEnd::linger);
+}
+
+TEST_CASE_FIXTURE(ServiceOver<FakeTable>,
+                  "at the end of the input complete commands run, and an incomplete one does not") {
+  wire.send("MSET a 1 b 2\nINCR a\nINCR b");
+  wire.session().end_of_input();
+  CHECK(wire.receive() == "+OK\r\n:2\r\n");
+  CHECK(wire.session().end() == SessionEnd::linger);
+  CHECK(table.get("b")->value == "2");
+}
+
+TEST_CASE_FIXTURE(ServiceOver<HeldTable>,
+                  "commands on other slots run side by side, and their replies keep the order") {
+  CHECK(wire.ask("GET a\nGET b\nPING").empty());
+  table.answer(1, "2");
+  CHECK(wire.receive().empty());
+  table.answer(0, "1");
+  CHECK(wire.receive() == "$1\r\n1\r\n$1\r\n2\r\n+PONG\r\n");
+}
+
+TEST_CASE_FIXTURE(ServiceOver<HeldTable>, "a command waits for earlier commands on its slot") {
+  wire.ask("SET {a}1 x\nGET {a}2\nDEL b c");
+  CHECK(table.gets.empty());
+  table.writes.at(0).handler({}, {});
+  wire.run();
+  CHECK(table.transactions.empty());
+  table.answer(0, "1");
+  wire.run();
+  CHECK(table.transactions.size() == 2);
+}
+
+TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "replies that are never read are not made") {
+  const std::string value(100'000, 'x');
+  table.put("a", value);
+  limits.max_batch_bytes = 1000;
+  wire.send(repeated("GET a\n", 100));
+  CHECK(wire.session().wants_input());  // the client may send all before it reads
+  wire.send(repeated("GET a\n", 100));
+  CHECK_FALSE(wire.session().wants_input());
+  CHECK(wire.session().output().size() < limits.max_output_bytes + value.size());
+  CHECK(wire.receive().size() == 200 * (value.size() + 11));
+}
+
+TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "a long reply to MGET is made while the client reads") {
+  const std::string value(100'000, 'x');
+  table.put("a", value);
+  limits.max_expected_bytes = 200'000;
+  wire.send("MGET" + repeated(" a b", 100) + "\nPING\n");
+  CHECK(wire.session().output().size() < 1'000'000);
+  SUBCASE("to its end") {
+    CHECK((wire.receive() == "*200\r\n" + repeated("$100000\r\n" + value + "\r\n$-1\r\n", 100) + "+PONG\r\n"));
+  }
+  SUBCASE("or until a failure ends the connection") {
+    table.fail_next(dht::Errc::not_applied);
+    CHECK(wire.receive().size() < 1'000'000);
+    CHECK(wire.session().end() == SessionEnd::close);
+  }
+}
+
+TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "the first word of an error says whether the command may be repeated") {
+  for (const char* command : {"SET a 1", "INCR a", "EXPIRE a 1"}) {
+    table.fail_next(dht::Errc::not_applied);
+    CHECK(wire.ask(command).starts_with("-TRYAGAIN "));
+    table.fail_next(dht::Errc::out_of_memory);
+    CHECK(wire.ask(command).starts_with("-OOM "));
+    table.apply_and_fail_next(dht::Errc::outcome_unknown);
+    CHECK(wire.ask(command).starts_with("-OUTCOMEUNKNOWN "));
+  }
+  CHECK(table.get("a")->value == "2");
+  CHECK(wire.session().end() == SessionEnd::none);
+}
+
+}  // namespace
+}  // namespace dhtd::testing

@@ -1,0 +1,55 @@
+// ServedCluster: three nodes on virtual time, with a RedisService on node 1. Node i has the cluster port 7000 + i.
+//
+// Thread rule: one thread.
+#pragma once
+
+#include <chrono>
+#include <string>
+
+#include <dht/testing/cluster.h>
+
+#include "node_cluster_admin.h"
+#include "support/redis_wire.h"
+
+namespace dhtd::testing {
+
+struct ServedCluster {
+  /// Sends inline commands, and lets time pass until all are answered.
+  std::string ask(RedisWire& wire, std::string_view lines) {
+    std::string replies = wire.ask(lines);
+    cluster.run_until(
+        [&] {
+          replies += wire.receive();
+          return wire.session().phase() == listener::Phase::idle;
+        },
+        std::chrono::seconds(60));
+    return replies;
+  }
+  /// Returns a key whose primary is `node`. Each `stem` gives another key.
+  std::string key_at(std::size_t node, std::string stem = "k") {
+    const dht::ClusterMapPtr map = admin.map();
+    while (map->partitions[dht::HashSlotPartitioner().partition_of(stem, map->settings.partitions)].primary !=
+           cluster.node(node).id())
+      stem += 'x';
+    return stem;
+  }
+  redis::RedisParts parts() {
+    redis::RedisParts made = still_parts(cluster.node(1), admin, limits);
+    made.cluster_port = 7001;
+    made.now = [this] { return cluster.timeline().now(); };
+    return made;
+  }
+
+  dht::testing::Cluster cluster{
+      {.node = {.partitions = 16}, .on_new_process = [](const dht::testing::NewProcess& process) {
+         process.options.metadata = redis::metadata_for(static_cast<std::uint16_t>(7000 + process.node));
+         return nullptr;
+       }}};
+  NodeClusterAdmin admin{cluster.node(1), ""};
+  listener::ConnectionLimits limits;
+  redis::RedisService service{parts()};
+  RedisWire plain{service};
+  RedisWire routed{service, redis::View::cluster};
+};
+
+}  // namespace dhtd::testing
