@@ -102,15 +102,20 @@ build_and_test() {
   run_tests "$dir" "--no-rebuild $test_options"
 }
 
-# test_chosen DIRECTORY "TEST OPTIONS" SETUP-OPTION...: builds no more than the chosen tests need.
+# test_chosen NAME "TEST OPTIONS": sets up build/NAME, and builds no more than the chosen tests need.
 test_chosen() {
-  dir=$1 test_options=$2
-  shift 2
-  if set_up "$dir" "$@"; then
-    run_tests "$dir" "$test_options"
+  if "set_up_$1"; then
+    run_tests "build/$1" "$2"
   else
-    count "setup of $dir" 1
+    count "setup of build/$1" 1
   fi
+}
+
+# build_ahead NAME "TEST OPTIONS": builds the same in the background, with the lowest priority. Tests of real processes
+# mostly wait, so this uses idle time. The step itself reports errors, because it builds what is missing.
+build_ahead() {
+  # shellcheck disable=SC2086
+  { "set_up_$1" && chrt --idle 0 meson test -C "build/$1" --wrapper true $2; } >/dev/null 2>&1 </dev/null &
 }
 
 step_format() {
@@ -128,26 +133,36 @@ step_release() {
 # compiles each file by itself, and so finds missing includes.
 under_sanitizers='-Dwerror=true --buildtype=plain -Doptimization=1 -Dunity=on -Dunity_size=40 -Dexamples=false -Dbench=disabled'
 
-# test_with_clang "TEST OPTIONS": builds and tests with clang and sanitizers. The release build uses g++, so both
-# compilers see every file. Planted bugs and checks of the sources are left to the release build.
+# Builds with clang. The release build uses g++, so both compilers see every file. Planted bugs and checks of the sources
+# are left to the release build.
 #
 # -g1: a sanitizer's report needs no more than line numbers. -O1: as the sanitizer's manual recommends.
 # -fno-sanitize=vptr: this check opens pipes, and so reports false errors in the test that runs out of file descriptors.
-test_with_clang() {
-  needs "$packages_to_build $packages_to_test $packages_for_clang" || return
+set_up_asan() {
   # shellcheck disable=SC2086
-  test_chosen build/asan "$1" $under_sanitizers --native-file tests/clang.ini -Dcpp_args='-g1 -fno-sanitize=vptr' \
+  set_up build/asan $under_sanitizers --native-file tests/clang.ini -Dcpp_args='-g1 -fno-sanitize=vptr' \
     -Db_sanitize=address,undefined -Db_lundef=false -Dfuzz=true
 }
 
-step_asan() { test_with_clang '--timeout-multiplier=4 --no-suite fuzz'; }
-step_fuzz() { test_with_clang '--suite fuzz'; }
+set_up_tsan() {
+  # shellcheck disable=SC2086
+  set_up build/tsan $under_sanitizers -Dcpp_args=-g1 -Db_sanitize=thread
+}
+
+needs_clang() { needs "$packages_to_build $packages_to_test $packages_for_clang"; }
+
+step_asan() {
+  wait
+  [ -z "$builds_ahead" ] || build_ahead tsan '--suite threads'
+  needs_clang && test_chosen asan '--timeout-multiplier=4 --no-suite fuzz'
+}
+
+step_fuzz() { needs_clang && test_chosen asan '--suite fuzz'; }
 
 # Runs only the programs with several threads: there are no data races in the others.
 step_tsan() {
-  needs "$packages_to_build $packages_to_test" || return
-  # shellcheck disable=SC2086
-  test_chosen build/tsan '--timeout-multiplier=4 --suite threads' $under_sanitizers -Dcpp_args=-g1 -Db_sanitize=thread
+  wait
+  needs "$packages_to_build $packages_to_test" && test_chosen tsan '--timeout-multiplier=4 --suite threads'
 }
 
 step_bench() {
@@ -187,7 +202,12 @@ step_planted() {
 }
 
 [ $# -gt 0 ] || set -- release
-[ "$*" != all ] || set -- format release deploy redis quickstart bench asan tsan fuzz
+builds_ahead=
+if [ "$*" = all ]; then
+  set -- format release deploy redis quickstart bench asan tsan fuzz
+  builds_ahead=yes
+  needs_clang && build_ahead asan ''
+fi
 for step in "$@"; do
   case $step in
     format | release | asan | tsan | fuzz | bench | deploy | redis | quickstart | planted) ;;
