@@ -45,7 +45,8 @@ if benchmark_dep.found()
     bench_mixed_load = executable('bench_mixed_load', 'compare/mixed_load/mixed_load.cc', 'compare/mixed_load/speech.cc')
     python = find_program('python3', required: false)
     if python.found()
-      brief_parts = ['single', 'forwarded', 'copies', 'connections', 'threads', 'idle', 'start', 'tail', 'move', 'growth']
+      brief_parts = ['single', 'forwarded', 'copies', 'connections', 'threads', 'idle', 'start', 'tail', 'move', 'growth',
+                     'redis', 'redis-cluster', 'ends']
       if dht_rocksdb_dep.found()
         brief_parts += 'disk'
       endif
