@@ -15,6 +15,8 @@ if cpp.get_id() == 'gcc' and cpp.version().version_compare('<13') and get_option
   add_project_arguments('-Wno-restrict', language: 'cpp')  # wrong about "literal" + string: GCC bug 105651
 endif
 if cpp.get_id() == 'gcc'
+  # Libraries are position-independent. Without this option g++ inlines none of their functions that have a public name.
+  add_project_arguments('-fno-semantic-interposition', language: 'cpp')
   # It takes files that are compiled together for headers; no header of ours has an anonymous namespace.
   add_project_arguments('-Wno-subobject-linkage', language: 'cpp')
 endif

@@ -13,12 +13,6 @@ constexpr std::size_t kLongestLine = 64 * 1024;
 /// An idle connection keeps at most this much memory for input.
 constexpr std::size_t kKeptInput = 64 * 1024;
 
-/// Returns the number in a line such as "$12\r".
-std::optional<std::int64_t> length_in(std::string_view line) noexcept {
-  if (line.size() < 3 || line.back() != '\r') return std::nullopt;
-  return dht::base::parse_integer(line.substr(1, line.size() - 2));
-}
-
 }  // namespace
 
 void CommandReader::parse(std::size_t most) {
@@ -63,23 +57,39 @@ void CommandReader::end_command() {
   if (commands_.empty()) begin_ = at_;
 }
 
+/// Reads a line such as "$12\r\n". Returns nullopt if the line is incomplete or too long.
+inline std::optional<CommandReader::LengthLine> CommandReader::read_length(std::string_view if_too_long) {
+  // Nearly all lines have a few digits. The zero byte after the input ends this loop.
+  const char* const digits = input_.c_str() + at_ + 1;
+  std::size_t count = 0;
+  std::int64_t length = 0;
+  for (; count < 9 && digits[count] >= '0' && digits[count] <= '9'; ++count)
+    length = length * 10 + (digits[count] - '0');
+  if (count > 0 && digits[0] != '0' && digits[count] == '\r' && digits[count + 1] == '\n')
+    return LengthLine{length, count + 3};
+
+  const auto line = next_line(if_too_long);
+  if (!line) return std::nullopt;
+  const auto number =
+      line->ends_with('\r') ? dht::base::parse_integer(line->substr(1, line->size() - 2)) : std::nullopt;
+  return LengthLine{number.value_or(INT64_MAX), line->size() + 1};
+}
+
 bool CommandReader::parse_array_head() {
-  const auto line = next_line("too big mbulk count string");
+  const auto line = read_length("too big mbulk count string");
   if (!line) return false;
-  const auto count = length_in(*line);
-  if (!count || *count > static_cast<std::int64_t>(kMostArguments)) return fail("invalid multibulk length");
-  missing_words_ = *count > 0 ? static_cast<std::size_t>(*count) : 0;
-  at_ += line->size() + 1;
+  if (line->length > static_cast<std::int64_t>(kMostArguments)) return fail("invalid multibulk length");
+  missing_words_ = line->length > 0 ? static_cast<std::size_t>(line->length) : 0;
+  at_ += line->bytes;
   return true;
 }
 
 bool CommandReader::parse_bulk_string() {
   if (input_[at_] != '$') return fail(std::string("expected '$', got '") + input_[at_] + '\'');
-  const auto line = next_line("too big bulk count string");
+  const auto line = read_length("too big bulk count string");
   if (!line) return false;
-  const auto length = length_in(*line);
-  if (!length || *length < 0) return fail("invalid bulk length");
-  const Word word{at_ + line->size() + 1, static_cast<std::size_t>(*length)};
+  if (line->length < 0) return fail("invalid bulk length");
+  const Word word{at_ + line->bytes, static_cast<std::size_t>(line->length)};
   const std::size_t end = word.begin + word.size + 2;
   if (end - command_begin_ > max_command_bytes_) return fail("invalid bulk length");
   if (end > input_.size()) return false;

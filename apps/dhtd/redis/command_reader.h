@@ -53,8 +53,13 @@ class CommandReader {
     std::size_t words = 0;
     std::size_t input_end = 0;
   };
+  struct LengthLine {
+    std::int64_t length = 0;  ///< above every limit if the line has no number
+    std::size_t bytes = 0;
+  };
 
   void drop_commands();
+  std::optional<LengthLine> read_length(std::string_view if_too_long);
   // Each of these functions returns false if its input is incomplete or malformed.
   bool parse_array_head();
   bool parse_bulk_string();

@@ -4,8 +4,9 @@
 #include <cctype>
 #include <iterator>
 #include <string>
-#include <unordered_map>
 #include <vector>
+
+#include "base/assert.h"
 
 namespace dhtd::redis {
 namespace {
@@ -14,23 +15,37 @@ constexpr std::size_t kLongestName = 32;
 
 struct IndexedCommand {
   const Command* command = nullptr;
+  bool is_subcommand = false;
   bool has_subcommands = false;
 };
 
+/// A hash table with linear probing. Every command needs a look-up, and std::unordered_map would need a copy of the
+/// name in lower case.
+using CommandIndex = std::array<IndexedCommand, 512>;
+
+/// Returns the place of the command, or the free place where it belongs.
+std::size_t place_of(std::string_view name, const CommandIndex& index) noexcept {
+  std::size_t hash = 0;
+  for (const char c : name)
+    hash = hash * 31 + static_cast<unsigned char>(to_lower(c));
+  for (;; ++hash) {
+    const Command* command = index[hash % index.size()].command;
+    if (command == nullptr || is_word(name, command->name)) return hash % index.size();
+  }
+}
+
 IndexedCommand look_up(std::string_view name) {
-  static const auto index = [] {
-    std::unordered_map<std::string_view, IndexedCommand> by_name;
+  static const CommandIndex index = [] {
+    CommandIndex made{};
+    DHT_ASSERT(all_commands().size() < made.size());
+    for (const Command& command : all_commands())
+      made[place_of(command.name, made)] = {&command, command.is_subcommand()};
     for (const Command& command : all_commands()) {
-      by_name[command.name].command = &command;
-      if (command.is_subcommand()) by_name[command.parent_name()].has_subcommands = true;
+      if (command.is_subcommand()) made[place_of(command.parent_name(), made)].has_subcommands = true;
     }
-    return by_name;
+    return made;
   }();
-  if (name.size() > kLongestName) return {};
-  std::array<char, kLongestName> lower;
-  std::ranges::transform(name, lower.begin(), [](char c) { return to_lower(c); });
-  const auto found = index.find({lower.data(), name.size()});
-  return found == index.end() ? IndexedCommand() : found->second;
+  return index[place_of(name.substr(0, kLongestName), index)];
 }
 
 /// Clients that probe for a feature rely on this text.
@@ -71,7 +86,7 @@ const Command* command_named(std::string_view name) { return look_up(name).comma
 
 const Command& find_command(Arguments arguments) {
   const IndexedCommand found = look_up(arguments[0]);
-  if (found.command == nullptr || found.command->is_subcommand()) throw unknown_command(arguments);
+  if (found.command == nullptr || found.is_subcommand) throw unknown_command(arguments);
   const Command& command =
       found.has_subcommands && arguments.size() > 1 ? find_subcommand(*found.command, arguments[1]) : *found.command;
   const bool fits =

@@ -262,9 +262,14 @@ ScanCursor Index::scan_leaf(const Leaf& leaf, unsigned level, ScanCursor from, F
   const std::span<const LeafSlot> slots = leaf.slots();
   const std::uint16_t first_tag = tag_of(from, level);
   std::size_t index = leaf.lower_bound(first_tag);
+  // The records lie anywhere in memory, so load some of them ahead.
+  constexpr std::size_t kAhead = 8;
+  for (const LeafSlot slot : slots.subspan(index, std::min(kAhead, slots.size() - index)))
+    __builtin_prefetch(slot.record());
   while (index < slots.size()) {
     const std::uint16_t tag = slots[index].tag();
     for (; index < slots.size() && slots[index].tag() == tag; ++index) {
+      if (index + kAhead < slots.size()) __builtin_prefetch(slots[index + kAhead].record());
       const Record& record = *slots[index].record();
       // Skip records before `from`, which can lie between two positions with the same tag.
       if (tag == first_tag && position_of(record) < from) continue;

@@ -1,5 +1,6 @@
 #include "storage/memory_partition.h"
 
+#include <algorithm>
 #include <new>
 #include <string>
 #include <utility>
@@ -79,13 +80,13 @@ std::optional<StorageWriteResult> MemoryPartition::apply(std::span<const Storage
     if (const std::error_code error = check(change)) return StorageWriteResult{error};
   }
   const MemoryMeter counted(*this);
-  if (changes.size() == 1) {
-    const StorageChange& change = changes.front();
-    if (change.kind == StorageChange::Kind::put) {
-      put(change);
-    } else {
+  const auto is_erase = [](const StorageChange& change) { return change.kind == StorageChange::Kind::erase; };
+  if (std::ranges::all_of(changes, is_erase)) {
+    // An erase cannot fail, so nothing must be taken back.
+    for (const StorageChange& change : changes)
       erase(change);
-    }
+  } else if (changes.size() == 1) {
+    put(changes.front());
   } else {
     Batch batch(index_, expiring_, statistics_, changes.size());
     for (const StorageChange& change : changes)
