@@ -64,7 +64,6 @@ dhtd_http_lib = static_library('dhtd_http', dhtd_http_sources,
 
 dhtd_redis_sources = files(
   'redis/arguments.cc',
-  'redis/cluster_view.cc',
   'redis/command.cc',
   'redis/command_reader.cc',
   'redis/command_table.cc',
@@ -90,6 +89,7 @@ dhtd_redis_sources = files(
   'redis/reply_queue.cc',
   'redis/reply_writer.cc',
   'redis/script_text.cc',
+  'redis/slot_map.cc',
   'redis/slot_transaction.cc',
   'redis/table_walk.cc',
   'redis/time_to_live.cc',

@@ -339,7 +339,7 @@ Options CommandLineParser::collect() const {
     return std::chrono::milliseconds(static_cast<std::int64_t>(seconds * 1000));
   };
   Options options = options_;
-  options.is_exec_in_one_slot = redis_exec_ == "one-slot";
+  options.exec_needs_one_slot = redis_exec_ == "one-slot";
   options.sync_answers = sync_ != "none";
   options.cache_bytes = parse_byte_size(cache_).value_or(0);
   options.return_patience = milliseconds(return_seconds_);

@@ -29,7 +29,7 @@ struct Options {
   std::string allowed_hosts;  ///< host names that clients may use besides those in the options above
   std::optional<std::uint16_t> redis_port;
   std::optional<std::uint16_t> redis_cluster_port;
-  bool is_exec_in_one_slot = false;
+  bool exec_needs_one_slot = false;
   std::optional<std::uint32_t> partitions;
   std::optional<std::uint32_t> replicas;
   std::optional<std::uint32_t> lease_ms;

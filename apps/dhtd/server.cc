@@ -33,7 +33,7 @@ http::Limits to_limits(const Options& options) {
 /// The destructor of Server waits at most this long until the last answers are sent.
 constexpr std::chrono::milliseconds kLastAnswers{1000};
 
-/// See ClusterView::table.
+/// See SlotMapCache::current.
 constexpr std::chrono::milliseconds kClusterViewInterval{100};
 
 /// Two signals to stop within this time count as one.
@@ -194,7 +194,7 @@ redis::RedisParts Server::redis_parts(const Options& options, std::uint16_t clus
   return {.table = *table_,
           .admin = *admin_,
           .limits = limits_,
-          .is_exec_in_one_slot = options.is_exec_in_one_slot,
+          .exec_needs_one_slot = options.exec_needs_one_slot,
           .cluster_port = cluster_port,
           .now = [] { return dht::Instant{std::chrono::steady_clock::now().time_since_epoch()}; },
           .wall_ms = [] { return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1); },
@@ -211,7 +211,7 @@ redis::RedisParts Server::redis_parts(const Options& options, std::uint16_t clus
 }
 
 void Server::refresh_cluster_view() {
-  redis_->cluster.table();
+  redis_->cluster.current();
   cluster_view_timer_.expires_after(kClusterViewInterval);
   cluster_view_timer_.async_wait([this](std::error_code stopped) {
     if (!stopped) refresh_cluster_view();

@@ -23,7 +23,7 @@ enum class Phase : std::uint8_t { idle, head, body, answering, writing };
 /// What becomes of a connection once its output is written.
 enum class SessionEnd : std::uint8_t {
   none,       ///< the connection goes on
-  linger,     ///< it ends in order, although the client may still send: see Connection
+  linger,     ///< it is shut down gracefully, although the client may still send: see Connection
   close,      ///< it is closed at once
   hand_over,  ///< its socket goes to the `UpgradeHandler`
 };
@@ -44,7 +44,7 @@ class SessionHost : public std::enable_shared_from_this<SessionHost> {
     post([] {});
   }
 
-  /// Counts the connection as a client's until its end. Returns false if there are too many clients.
+  /// Counts this connection as a client until it closes. Returns false if there are too many clients.
   virtual bool admit_client() = 0;
   virtual bool is_client() const noexcept = 0;
   virtual bool is_over_loopback() const = 0;
@@ -103,7 +103,7 @@ class Protocol {
  public:
   virtual ~Protocol() = default;
 
-  /// True if a connection that begins with this byte speaks this protocol, and not the port's first protocol.
+  /// True if a connection that begins with this byte speaks this protocol, and not the port's default one.
   virtual bool recognizes(char /*first_byte*/) const noexcept { return false; }
   virtual std::unique_ptr<ProtocolSession> open(SessionHost& host) = 0;
   /// Carries out the requests that the sessions have taken since the last call.

@@ -38,7 +38,7 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
 
 Arguments key_arguments(const Command& command, Arguments arguments) noexcept {
   const KeyPositions& keys = command.keys;
-  if (keys.are_counted) {
+  if (keys.has_key_count) {
     const auto count = static_cast<std::size_t>(dht::base::parse_integer(arguments[2]).value_or(0));
     return count <= arguments.size() - 3 ? arguments.subspan(3, count) : Arguments();
   }

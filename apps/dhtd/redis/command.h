@@ -33,7 +33,7 @@ struct KeyPositions {
   int first = 0;
   int last = 0;
   int step = 0;
-  bool are_counted = false;  ///< as in EVAL: the third word is the number of keys, and the keys follow
+  bool has_key_count = false;  ///< as in EVAL: the third word is the number of keys, and the keys follow
 };
 inline constexpr KeyPositions kOneKey{1, 1, 1};
 inline constexpr KeyPositions kOnlyKeys{1, -1, 1};
@@ -47,16 +47,16 @@ struct Command {
   Access access = Access::none;
   KeyPositions keys{};
 
-  // A command has one of the next three functions. Each may throw CommandError.
+  // A command has at most one of the next three functions. Each may throw CommandError.
   Translation (*translate)(const CommandCall&) = nullptr;            ///< for a command on keys
   void (*answer)(const CommandCall&, ReplyWriter&) = nullptr;        ///< for a command that needs no entry
   std::shared_ptr<TableWalk> (*walk)(const CommandCall&) = nullptr;  ///< for a command on the whole table
-  /// A command's own way, which is tried first: it is faster, or needs the Replier. Returns false, and leaves the
+  /// Optional, and tried first: a fast path, or a command that needs the Replier itself. Returns false, and leaves the
   /// Replier untouched, if one of the functions above must do the work. Never called for a queued command.
   bool (*run)(const CommandCall&, Replier&) = nullptr;
   SlotUse (*slots)(const CommandCall&) = nullptr;  ///< only if the slots do not follow from `keys`
   bool is_never_queued = false;                    ///< true if the command runs at once between MULTI and EXEC, too
-  bool names_owners = false;  ///< true if the reply tells which node has which slots: see Redirector
+  bool lists_slot_owners = false;  ///< true if the reply tells which node has which slots: see Redirector
 
   bool is_subcommand() const noexcept { return name.find('|') != std::string_view::npos; }
   /// Empty unless this is a subcommand.
@@ -117,7 +117,7 @@ void check_allowed(const CommandCall& call);
 /// Calls the command's `translate`. Throws CommandError if the table would refuse a step, so that a command on several
 /// slots is refused as a whole.
 Translation checked_translation(const CommandCall& call);
-/// Carries out a command that is not queued, and sends its reply. Throws CommandError before it uses the Replier.
+/// Carries out a command that is not queued, and sends its reply. After a CommandError the Replier is unused.
 void run_command(const CommandCall& call, SlotUse slots, Replier& replier);
 
 }  // namespace dhtd::redis

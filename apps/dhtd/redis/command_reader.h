@@ -60,7 +60,7 @@ class CommandReader {
 
   void drop_commands();
   std::optional<LengthLine> read_length(std::string_view if_too_long);
-  // Each of these functions returns false if its input is incomplete or malformed.
+  // Each of the next three functions returns false if its input is incomplete or malformed.
   bool parse_array_head();
   bool parse_bulk_string();
   bool parse_inline();

@@ -10,7 +10,7 @@
 namespace dhtd::redis {
 
 std::string error_text(std::error_code error);
-/// The same for a command on several hash slots, of which some may have been changed before the error.
+/// Like `error_text`, for a command that may have changed some hash slots before the error.
 std::string error_text_after_changes(std::error_code error);
 
 }  // namespace dhtd::redis

@@ -13,10 +13,10 @@
 namespace dhtd::redis {
 namespace {
 
-/// A further transaction begins only while fewer steps are under way. So two transactions of a split slot never
-/// overlap.
-constexpr std::size_t kStepsUnderWay = 64;
-static_assert(kStepsUnderWay <= dht::kMaxTransactionSteps);
+/// A further transaction begins only while fewer steps than this are under way. So two transactions of a split slot
+/// never overlap.
+constexpr std::size_t kStepWindow = 64;
+static_assert(kStepWindow <= dht::kMaxTransactionSteps);
 
 class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
  public:
@@ -24,13 +24,13 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
       : service_(service), host_(host), job_(std::move(job)), handler_(std::move(handler)) {}
 
   void start() {
-    sort_by_slot();
+    group_by_slot();
     begin_transactions();
     if (steps_under_way_ == 0) host_.post([self = shared_from_this()] { self->finish(); });
   }
 
  private:
-  void sort_by_slot() {
+  void group_by_slot() {
     std::unordered_map<std::uint32_t, SlotTransaction*> by_slot;
     for (TranslatedCommand& command : job_.commands) {
       for (std::size_t i = 0; i < command.translation.steps.size(); ++i) {
@@ -49,7 +49,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
 
   void begin_transactions() {
     const dht::Instant give_up_at = service_.now() + kDeadline;
-    while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepsUnderWay) {
+    while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepWindow) {
       steps_under_way_ += transactions_[next_].size();
       send(transactions_[next_++], give_up_at);
     }

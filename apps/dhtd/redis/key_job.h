@@ -27,7 +27,7 @@ struct KeyJob {
 /// The result of commands that need several operations of the table.
 struct JobResult {
   std::error_code error{};
-  bool has_written = false;  ///< true if entries may have changed, also if there is an error
+  bool has_written = false;  ///< true if a transaction with a writing step has succeeded, even if another one failed
   bool has_watched_key_changed = false;
   std::string replies{};  ///< without an error: one reply for each command
 

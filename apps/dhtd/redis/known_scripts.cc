@@ -19,11 +19,11 @@ constexpr std::size_t kLongestScript = 16 * 1024;
 // Locks. The first value is the holder's secret, and the second one is a time in milliseconds.
 
 Step if_held(const ScriptCall& script, const Step& step) {
-  return only_if(Precondition::equals(script.values[0]), step);
+  return skip_unless(Precondition::equals(script.values[0]), step);
 }
 
 Step put_lock(const ScriptCall& script, std::string_view key) {
-  return Step::put(key, script.values[0], {}, positive_time_left(script.call, script.values[1], kMilliseconds));
+  return Step::put(key, script.values[0], {}, time_left_of_positive(script.call, script.values[1], kMilliseconds));
 }
 
 Translation release_lock(const ScriptCall& script) {
@@ -43,7 +43,7 @@ Translation renew_lock(const ScriptCall& script) {
 
 Translation renew_or_take_lock(const ScriptCall& script) {
   Translation translation = renew_lock(script);
-  translation.steps.push_back(only_if(Precondition::absent(), put_lock(script, script.key())));
+  translation.steps.push_back(skip_unless(Precondition::absent(), put_lock(script, script.key())));
   return translation;
 }
 
@@ -89,17 +89,17 @@ Translation count_in_window(std::string_view key, std::int64_t amount, std::chro
 }
 
 Translation count_hit(const ScriptCall& script) {
-  return count_in_window(script.key(), 1, positive_time_left(script.call, script.values[0], kMilliseconds));
+  return count_in_window(script.key(), 1, time_left_of_positive(script.call, script.values[0], kMilliseconds));
 }
 
-Translation count_hit_and_renew(const ScriptCall& script) {
-  return count_in_window(script.key(), 1, positive_time_left(script.call, script.values[1], kMilliseconds),
+Translation count_hit_maybe_renew(const ScriptCall& script) {
+  return count_in_window(script.key(), 1, time_left_of_positive(script.call, script.values[1], kMilliseconds),
                          script.values[0] == "1");
 }
 
 Translation count_points(const ScriptCall& script) {
   return count_in_window(script.key(), to_integer(script.values[0]),
-                         positive_time_left(script.call, script.values[1], kSeconds));
+                         time_left_of_positive(script.call, script.values[1], kSeconds));
 }
 
 Translation read_hits(const ScriptCall& script) {
@@ -110,15 +110,15 @@ Translation read_hits(const ScriptCall& script) {
 
 Translation add_with_end(const ScriptCall& script) {
   return {{Step::add(script.key(), to_integer(script.values[1]),
-                     positive_time_left(script.call, script.values[0], kSeconds))},
+                     time_left_of_positive(script.call, script.values[0], kSeconds))},
           reply_sum};
 }
 
 // Caches.
 
 Translation put_if_absent(const ScriptCall& script) {
-  const auto time = positive_time_left(script.call, script.values[1], kSeconds);
-  return {{only_if(Precondition::absent(), Step::put(script.key(), script.values[0], {}, time))}, reply_ok};
+  const auto time = time_left_of_positive(script.call, script.values[1], kSeconds);
+  return {{skip_unless(Precondition::absent(), Step::put(script.key(), script.values[0], {}, time))}, reply_ok};
 }
 
 Translation add_value(const ScriptCall& script) {
@@ -126,7 +126,7 @@ Translation add_value(const ScriptCall& script) {
 }
 
 Translation add_value_if_present(const ScriptCall& script) {
-  return {{only_if(Precondition::present(), add_value(script).steps.front())}, reply_sum};
+  return {{skip_unless(Precondition::present(), add_value(script).steps.front())}, reply_sum};
 }
 
 constexpr KnownScript kKnownScripts[] = {
@@ -154,8 +154,8 @@ constexpr KnownScript kKnownScripts[] = {
     {"e4612211c9f8f51c257e26e056b0a654b3187242", "f01624e92f9890f81314b486b0f1147a5302be9f", 1, release_locks},
     {"aed6f382e410db8ba7926d4e5e9aab410bf2a78a", "5a068f5fb4a70ae2c7be49e26d89179f0975c9d4", 2, renew_locks},
     // rate-limit-redis 3 to 6
-    {"3f424a504987d231baa2e19159bb5def8ad32f87", "64bfe68fcafdeb1e29941dc6fde321a354199f8d", 2, count_hit_and_renew},
-    {"81dbecea94d2d10514719b20ed51faf711529d9d", "dbbd6e133296016c475530c3c427347480395715", 2, count_hit_and_renew},
+    {"3f424a504987d231baa2e19159bb5def8ad32f87", "64bfe68fcafdeb1e29941dc6fde321a354199f8d", 2, count_hit_maybe_renew},
+    {"81dbecea94d2d10514719b20ed51faf711529d9d", "dbbd6e133296016c475530c3c427347480395715", 2, count_hit_maybe_renew},
     {"895b92e1712734e1b464999be23953485475357b", "75c3687ad5ee4169061360841397cb1f32177c19", 1, count_hit},
     {"6aeb97ed6086dcdeafdc6fda3999a0d0e38ec96a", "e30b0e9d8a699192438ffd895ebd11270e2e46e8", 0, read_hits},
     // rate-limiter-flexible
@@ -176,7 +176,7 @@ const KnownScript* find_known(std::string_view KnownScript::*digest, std::string
 
 const KnownScript* script_with_sha1(std::string_view sha1) noexcept { return find_known(&KnownScript::sha1, sha1); }
 
-const KnownScript* script_like(std::string_view text) {
+const KnownScript* script_with_normal_form_of(std::string_view text) {
   return text.size() > kLongestScript ? nullptr : find_known(&KnownScript::normal_sha1, sha1_of(normal_form_of(text)));
 }
 

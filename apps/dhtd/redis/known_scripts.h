@@ -28,6 +28,6 @@ struct KnownScript {
 
 // Each function returns null if no such script is known.
 const KnownScript* script_with_sha1(std::string_view sha1) noexcept;
-const KnownScript* script_like(std::string_view text);
+const KnownScript* script_with_normal_form_of(std::string_view text);
 
 }  // namespace dhtd::redis

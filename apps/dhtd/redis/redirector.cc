@@ -20,19 +20,19 @@ bool Redirector::admit(const CommandCall& call, SlotUse slots, bool is_last) {
   const std::optional<Probe> probe = std::exchange(probe_, std::nullopt);
   if (std::exchange(was_last_, is_last) && is_hint_under_way_)
     is_hint_under_way_ = call.service.now() - last_hint_->given < kRoundTrip;
-  call.service.cluster.update(table_);
+  call.service.cluster.update(slot_map_);
   const std::optional<std::uint32_t> slot = slots.only_slot();
-  if (table_->has_left()) {
+  if (slot_map_->has_left()) {
     if (!slot && !slots.is_several()) return true;
     const Arguments keys = key_arguments(call.command, call.arguments);
     throw moved(slot.value_or(keys.empty() ? 0 : dht::hash_slot(keys.front())));
   }
-  if (call.command.names_owners && !probe) {
-    begin_probe(call, table_->owners());
+  if (call.command.lists_slot_owners && !probe) {
+    begin_probe(call, slot_map_->owners());
     return false;
   }
   // A client cannot take a transaction along to another connection.
-  if (!slot || call.client.queued || !call.client.watched.empty() || table_->owner_of(*slot).is_self) return true;
+  if (!slot || call.client.queued || !call.client.watched.empty() || slot_map_->owner_of(*slot).is_self) return true;
   return admit_on_foreign_slot(call, *slot, is_last, probe);
 }
 
@@ -42,7 +42,7 @@ bool Redirector::admit_on_foreign_slot(const CommandCall& call, std::uint32_t sl
   const dht::Instant now = call.service.now();
   if (!probe) {
     if (!is_last || (last_hint_ && now - last_hint_->given < kBetweenHints)) return true;
-    begin_probe(call, {&table_->owner_of(slot), 1});
+    begin_probe(call, {&slot_map_->owner_of(slot), 1});
     return false;
   }
   last_hint_ = {now, slot};
@@ -54,19 +54,19 @@ bool Redirector::admit_on_foreign_slot(const CommandCall& call, std::uint32_t sl
   return true;
 }
 
-/// The reads refer to `table_`, which does not change until the probe has its outcome.
+/// The reads refer to `slot_map_`, which does not change until the probe has its outcome.
 void Redirector::begin_probe(const CommandCall& call, std::span<const SlotOwner> owners) {
   probe_ = {.begun = call.service.now()};
   Translation reads{.reply = reply_existed_count};
   for (const SlotOwner& owner : owners) {
-    if (!owner.is_self && !owner.ranges.empty()) reads.steps.push_back(look_at(owner.sample_key));
+    if (!owner.is_self && !owner.ranges.empty()) reads.steps.push_back(read_without_value(owner.sample_key));
   }
   run_key_job(call.service, call.host, std::move(reads), RespVersion::two,
               [this](const JobResult& result) { probe_->outcome = result.error; });
 }
 
 CommandError Redirector::moved(std::uint32_t slot) const {
-  const SlotOwner& owner = table_->owner_of(slot);
+  const SlotOwner& owner = slot_map_->owner_of(slot);
   return CommandError("MOVED " + std::to_string(slot) + ' ' + owner.host + ':' + std::to_string(owner.port));
 }
 

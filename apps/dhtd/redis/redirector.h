@@ -1,11 +1,11 @@
 // Redirector: decides when a cluster client gets MOVED. Every node can pass every command on, so MOVED is only a hint
 // that the client's table of slots is old. A connection gets one hint a second at most.
 //
-// The map names a crashed primary for a lease or two, and most clients give up earlier. So a *probe* comes before each
-// hint and each table of slots: a read of one key at each primary concerned. During a failover the probe waits for the
-// new primary, like any read.
+// The cluster map still names a crashed primary for one or two leases, and most clients stop retrying earlier. So a
+// *probe* comes before each hint and each table of slots: a read of one key at each primary concerned. During a
+// failover the probe waits for the new primary, like any read.
 //
-// The client sends a redirected command again, later. Its next commands on the same slot must not take effect before.
+// The client sends a redirected command again, later. Its next commands on the same slot must not run first.
 // So the hint goes only to the last command that has arrived. Commands on this slot that arrive just after the hint are
 // redirected, too: the client may have sent them before it saw the hint.
 //
@@ -44,7 +44,7 @@ class Redirector {
   void begin_probe(const CommandCall& call, std::span<const SlotOwner> owners);
   CommandError moved(std::uint32_t slot) const;
 
-  std::shared_ptr<const SlotTable> table_;
+  std::shared_ptr<const SlotMap> slot_map_;
   std::optional<Probe> probe_;
   std::optional<Hint> last_hint_;
   bool is_hint_under_way_ = false;  ///< the client may have sent the present command before it saw the last hint

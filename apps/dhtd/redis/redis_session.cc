@@ -56,7 +56,7 @@ RedisSession::RedisSession(RedisProtocol& protocol, RedisService& service, View 
       client_{.view = view, .id = ++service.connections} {}
 
 std::size_t RedisSession::take(std::string_view bytes) {
-  if (!host_.admit_client()) refuse("ERR max number of clients reached");
+  if (!host_.admit_client()) close_with_error("ERR max number of clients reached");
   if (is_closing_) return bytes.size();
   reader_.append(bytes);
   if (!reader_.has_command()) {
@@ -100,7 +100,7 @@ bool RedisSession::read_commands() {
   }
   if (!reader_.failure().empty()) {
     host_.log_refusal(reader_.failure().substr(0, reader_.failure().find(", got")));  // no client's byte in the log
-    refuse("ERR Protocol error: " + reader_.failure());
+    close_with_error("ERR Protocol error: " + reader_.failure());
   }
   if (has_input_ended_) is_closing_ = true;
   return false;
@@ -167,11 +167,11 @@ void RedisSession::queue(const Command& command, Arguments arguments, SlotUse sl
 }
 
 void RedisSession::reply_with(std::string_view reply) {
-  replies_.end(replies_.add({}), [reply](std::string& bytes) { bytes.append(reply); });
+  replies_.complete(replies_.add({}), [reply](std::string& bytes) { bytes.append(reply); });
 }
 
 /// Answers with an error, and ends the connection.
-void RedisSession::refuse(std::string_view error) {
+void RedisSession::close_with_error(std::string_view error) {
   if (!std::exchange(is_closing_, true)) reply_with(error_reply(error));
 }
 

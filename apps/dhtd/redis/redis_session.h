@@ -4,8 +4,8 @@
 // table may reorder operations that are under way together.
 //
 // Backpressure: no command begins while too many replies wait. Many clients send a whole pipeline before they read the
-// first reply. So the session then goes on reading, up to `max_batch_bytes`. It holds only bytes that the client has
-// sent, and never their much larger replies.
+// first reply. So the session goes on reading while its output is full, up to `max_batch_bytes`. The session buffers
+// these commands without running them, because their replies may be much larger.
 //
 // Thread rule: used from the worker's thread.
 #pragma once
@@ -60,7 +60,7 @@ class RedisSession final : public listener::ProtocolSession {
   void output_written(std::size_t bytes) override;
 
   void end_of_input() override { has_input_ended_ = true; }
-  void time_out() override { refuse("ERR Protocol error: the rest of the command did not arrive in time"); }
+  void time_out() override { close_with_error("ERR Protocol error: the rest of the command did not arrive in time"); }
   void finish() override { has_input_ended_ = true; }
   void stop_taking_requests() override { is_closing_ = true; }
   void on_closed() override { replies_.break_off(); }
@@ -77,7 +77,7 @@ class RedisSession final : public listener::ProtocolSession {
   void refuse_command(Arguments arguments, std::string_view error);
   void queue(const Command& command, Arguments arguments, SlotUse slots);
   void reply_with(std::string_view reply);
-  void refuse(std::string_view error);
+  void close_with_error(std::string_view error);
 
   RedisProtocol& protocol_;
   RedisService& service_;

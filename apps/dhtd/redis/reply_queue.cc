@@ -16,17 +16,17 @@ bool ReplyQueue::has_conflict(SlotUse slots) const noexcept {
   return false;
 }
 
-ReplyQueue::Ticket ReplyQueue::add(SlotUse slots) {
+ReplyQueue::CommandNumber ReplyQueue::add(SlotUse slots) {
   pending_.push_back({.slots = slots});
   return oldest_ + pending_.size() - 1;
 }
 
-void ReplyQueue::note_end(Ticket ticket, std::size_t bytes) {
-  PendingReply& reply = pending_[ticket - oldest_];
+void ReplyQueue::note_complete(CommandNumber number, std::size_t bytes) {
+  PendingReply& reply = pending_[number - oldest_];
   DHT_ASSERT(!reply.is_complete);
   reply.is_complete = true;
   expected_reply_.add_answer(bytes);
-  if (ticket != oldest_) pending_bytes_ += bytes;
+  if (number != oldest_) pending_bytes_ += bytes;
   while (pending_.front().is_complete) {
     pending_.pop_front();
     ++oldest_;
@@ -38,11 +38,11 @@ void ReplyQueue::note_end(Ticket ticket, std::size_t bytes) {
   host_.wake();
 }
 
-void ReplyQueue::add_part(Ticket ticket, std::string_view bytes, dht::Function<void()> next_part) {
+void ReplyQueue::add_part(CommandNumber number, std::string_view bytes, dht::Function<void()> next_part) {
   if (is_broken_) return;
-  bytes_for(ticket).append(bytes);
-  if (ticket != oldest_) pending_bytes_ += bytes.size();
-  pending_[ticket - oldest_].next_part = std::move(next_part);
+  bytes_for(number).append(bytes);
+  if (number != oldest_) pending_bytes_ += bytes.size();
+  pending_[number - oldest_].next_part = std::move(next_part);
   host_.wake();
 }
 
@@ -62,8 +62,8 @@ void Replier::send_raw(std::string_view reply) {
 }
 
 void Replier::post(std::string reply) {
-  host().post([queue = queue_.get(), ticket = ticket_, reply = std::move(reply)] {
-    queue->end(ticket, [&](std::string& bytes) { bytes.append(reply); });
+  host().post([queue = queue_.get(), number = number_, reply = std::move(reply)] {
+    queue->complete(number, [&](std::string& bytes) { bytes.append(reply); });
   });
 }
 

@@ -1,7 +1,7 @@
 // ReplyQueue: the commands of one connection that are under way. They may end in any order, and the queue puts their
 // replies into the output in the order of the commands. A Replier gives one of these replies.
 //
-// Thread rule: used from the connection's thread. Only `Replier::send` may be called from any thread.
+// Thread rule: used from the connection's thread. Any thread may call `Replier::send` and `send_raw`.
 #pragma once
 
 #include <cstddef>
@@ -25,7 +25,7 @@ namespace dhtd::redis {
 class ReplyQueue {
  public:
   /// The number of a command in its connection.
-  using Ticket = std::uint64_t;
+  using CommandNumber = std::uint64_t;
 
   ReplyQueue(listener::SessionHost& host, const listener::ConnectionLimits& limits) noexcept
       : host_(host), limits_(limits), expected_reply_(limits.max_value_bytes) {}
@@ -41,18 +41,19 @@ class ReplyQueue {
   /// True if a command on `slots` must wait for a command that is under way.
   bool has_conflict(SlotUse slots) const noexcept;
 
-  Ticket add(SlotUse slots);
+  CommandNumber add(SlotUse slots);
   /// Ends a command. `write` appends the reply, or its last part, to a std::string.
   template <typename Write>
-  void end(Ticket ticket, Write write) {
+  void complete(CommandNumber number, Write write) {
     if (is_broken_) return;
-    std::string& bytes = bytes_for(ticket);
+    std::string& bytes = bytes_for(number);
     const std::size_t before = bytes.size();
     write(bytes);
-    note_end(ticket, bytes.size() - before);
+    note_complete(number, bytes.size() - before);
   }
-  /// Adds a part of a long reply. `continue_long_reply` calls `next_part` when the client has read most of this part.
-  void add_part(Ticket ticket, std::string_view bytes, dht::Function<void()> next_part);
+  /// Adds a part of a long reply. `continue_long_reply` calls `next_part` when all earlier replies are complete and the
+  /// output is not full.
+  void add_part(CommandNumber number, std::string_view bytes, dht::Function<void()> next_part);
   void continue_long_reply();
 
   /// Drops all commands and all later replies. The connection must end, because the client would miss replies.
@@ -67,16 +68,16 @@ class ReplyQueue {
     dht::Function<void()> next_part{};
   };
 
-  std::string& bytes_for(Ticket ticket) noexcept {
-    return ticket == oldest_ ? output_.text() : pending_[ticket - oldest_].bytes;
+  std::string& bytes_for(CommandNumber number) noexcept {
+    return number == oldest_ ? output_.text() : pending_[number - oldest_].bytes;
   }
-  void note_end(Ticket ticket, std::size_t bytes);
+  void note_complete(CommandNumber number, std::size_t bytes);
 
   listener::SessionHost& host_;
   const listener::ConnectionLimits& limits_;
   listener::OutputBuffer output_;
-  dht::base::RingQueue<PendingReply> pending_;  ///< pending_[i] has the ticket oldest_ + i
-  Ticket oldest_ = 0;
+  dht::base::RingQueue<PendingReply> pending_;  ///< pending_[i] has the number oldest_ + i
+  CommandNumber oldest_ = 0;
   std::size_t pending_bytes_ = 0;
   listener::AnswerSizeEstimate expected_reply_;
   bool is_broken_ = false;
@@ -85,8 +86,8 @@ class ReplyQueue {
 /// Gives the reply to one command, exactly once. Keeps the connection's objects alive until then.
 class Replier {
  public:
-  Replier(ReplyQueue& queue, ReplyQueue::Ticket ticket, RespVersion version)
-      : queue_(queue.host().shared_from_this(), &queue), ticket_(ticket), version_(version) {}
+  Replier(ReplyQueue& queue, ReplyQueue::CommandNumber number, RespVersion version)
+      : queue_(queue.host().shared_from_this(), &queue), number_(number), version_(version) {}
   Replier(Replier&&) noexcept = default;
 
   RespVersion version() const noexcept { return version_; }
@@ -99,7 +100,7 @@ class Replier {
       ReplyWriter writer(bytes, version_);
       write(writer);
     };
-    if (host().runs_here()) return queue_->end(ticket_, append);
+    if (host().runs_here()) return queue_->complete(number_, append);
     std::string reply;
     append(reply);
     post(std::move(reply));
@@ -107,7 +108,7 @@ class Replier {
   void send_raw(std::string_view reply);
   /// See ReplyQueue::add_part.
   void send_part(std::string_view bytes, dht::Function<void()> next_part) {
-    queue_->add_part(ticket_, bytes, std::move(next_part));
+    queue_->add_part(number_, bytes, std::move(next_part));
   }
   /// Ends the connection. Call this if a long reply cannot be completed.
   void break_off() { queue_->break_off(); }
@@ -116,7 +117,7 @@ class Replier {
   void post(std::string reply);
 
   std::shared_ptr<ReplyQueue> queue_;
-  ReplyQueue::Ticket ticket_;
+  ReplyQueue::CommandNumber number_;
   RespVersion version_;
 };
 

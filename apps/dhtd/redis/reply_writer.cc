@@ -9,7 +9,7 @@ ReplyWriter& ReplyWriter::bulk(std::string_view bytes) { return head('$', bytes.
 
 ReplyWriter& ReplyWriter::verbatim(std::string_view text) {
   constexpr std::string_view kFormat = "txt:";
-  return is_three() ? head('=', kFormat.size() + text.size()).raw(kFormat).raw(text).raw("\r\n") : bulk(text);
+  return is_resp3() ? head('=', kFormat.size() + text.size()).raw(kFormat).raw(text).raw("\r\n") : bulk(text);
 }
 
 ReplyWriter& ReplyWriter::signed_head(char type, std::int64_t number) {

@@ -33,13 +33,13 @@ class ReplyWriter {
   }
   /// Lines for people, which redis-cli prints without quotes.
   ReplyWriter& verbatim(std::string_view text);
-  ReplyWriter& null() { return raw(is_three() ? "_\r\n" : "$-1\r\n"); }
-  ReplyWriter& null_array() { return raw(is_three() ? "_\r\n" : "*-1\r\n"); }
+  ReplyWriter& null() { return raw(is_resp3() ? "_\r\n" : "$-1\r\n"); }
+  ReplyWriter& null_array() { return raw(is_resp3() ? "_\r\n" : "*-1\r\n"); }
 
   // Each of these functions writes only the head. The elements must follow.
   ReplyWriter& array(std::size_t elements) { return head('*', elements); }
-  ReplyWriter& set(std::size_t elements) { return head(is_three() ? '~' : '*', elements); }
-  ReplyWriter& map(std::size_t pairs) { return is_three() ? head('%', pairs) : array(2 * pairs); }
+  ReplyWriter& set(std::size_t elements) { return head(is_resp3() ? '~' : '*', elements); }
+  ReplyWriter& map(std::size_t pairs) { return is_resp3() ? head('%', pairs) : array(2 * pairs); }
 
   /// Appends bytes that are in the form of a reply already.
   ReplyWriter& raw(std::string_view bytes) {
@@ -48,7 +48,7 @@ class ReplyWriter {
   }
 
  private:
-  bool is_three() const noexcept { return version_ == RespVersion::three; }
+  bool is_resp3() const noexcept { return version_ == RespVersion::three; }
   ReplyWriter& head(char type, std::integral auto number) {
     return signed_head(type, static_cast<std::int64_t>(number));
   }

@@ -1,4 +1,4 @@
-// ScriptCache: remembers which known script a text was, so that EVALSHA finds it by the SHA1 of this text.
+// ScriptCache: maps the SHA1 of a client's script text to the matching KnownScript, for EVALSHA.
 //
 // Thread rule: all methods may be called from any thread.
 #pragma once
@@ -14,7 +14,7 @@ struct KnownScript;
 
 class ScriptCache {
  public:
-  /// A full cache begins anew. Clients then get NOSCRIPT, and send their texts again.
+  /// A full cache is cleared first. Clients then get NOSCRIPT, and send their texts again.
   void add(const std::string& sha1, const KnownScript& script) {
     const std::lock_guard lock(mutex_);
     if (scripts_.size() == kMostScripts) scripts_.clear();

@@ -12,7 +12,7 @@ namespace dhtd::redis {
 std::string sha1_of(std::string_view text);
 
 /// Returns a script's *normal form*. Two scripts have the same normal form if they differ only in comments, blanks,
-/// semicolons, the kind of quotes, the letter case of commands and the names of their variables.
+/// semicolons, the kind of quotes, the letter case of quoted text and the names of local variables.
 std::string normal_form_of(std::string_view script);
 
 }  // namespace dhtd::redis

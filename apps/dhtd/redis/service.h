@@ -15,8 +15,8 @@
 
 #include "cluster_admin.h"
 #include "listener/connection_limits.h"
-#include "redis/cluster_view.h"
 #include "redis/script_cache.h"
+#include "redis/slot_map.h"
 
 namespace dhtd::redis {
 
@@ -42,7 +42,7 @@ struct RedisParts {
   dht::Table& table;
   const ClusterAdmin& admin;
   const listener::ConnectionLimits& limits;
-  bool is_exec_in_one_slot = false;  ///< true: EXEC refuses keys of several hash slots
+  bool exec_needs_one_slot = false;  ///< true: EXEC refuses keys of several hash slots
   std::uint16_t cluster_port = 0;    ///< zero if the node has no cluster view
   std::function<dht::Instant()> now;
   std::function<std::int64_t()> wall_ms;  ///< since 1970
@@ -53,7 +53,7 @@ struct RedisService : RedisParts {
   explicit RedisService(const RedisParts& parts) : RedisParts(parts) {}
 
   const dht::Instant started = now();
-  ClusterView cluster{admin, cluster_port};
+  SlotMapCache cluster{admin, cluster_port};
   ScriptCache scripts{};
   std::atomic<dht::TableCursor> random_key_cursor = 0;  ///< where the next RANDOMKEY looks
 

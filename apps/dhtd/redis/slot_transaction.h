@@ -47,7 +47,7 @@ class SlotTransaction {
   std::span<const Step> steps();
   /// After `done` the commands have their results. After `failed`, `error` is the outcome of the transaction.
   Progress take(std::error_code error, dht::TransactionResult result);
-  /// True if one of the steps that were sent last changes an entry.
+  /// True if one of the steps that were sent last is not a read. A skipped step counts, too.
   bool writes() const noexcept;
 
  private:
@@ -63,7 +63,7 @@ class SlotTransaction {
   const WatchedVersions& watched_;
   std::vector<CommandStep> added_;
   bool is_reading_ = false;
-  std::vector<Step> steps_;  ///< unless reading: the conditions of WATCH, those of the reads, and the steps of `sent_`
+  std::vector<Step> steps_;  ///< the reads; or version checks of watched and read keys, then the steps of `sent_`
   std::vector<CommandStep> sent_;
 };
 

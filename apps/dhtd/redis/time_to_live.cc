@@ -30,13 +30,13 @@ std::chrono::milliseconds time_left(const CommandCall& call, std::string_view ar
   return std::min(std::chrono::milliseconds(std::max(end_ms, now_ms) - now_ms), dht::Ttl::kLongest);
 }
 
-std::chrono::milliseconds positive_time_left(const CommandCall& call, std::string_view argument, TimeUnit unit) {
+std::chrono::milliseconds time_left_of_positive(const CommandCall& call, std::string_view argument, TimeUnit unit) {
   if (to_integer(argument) <= 0) throw invalid_time(call);
   return time_left(call, argument, unit);
 }
 
 Step end_after(std::string_view key, std::chrono::milliseconds time) {
-  return time.count() > 0 ? Step::expire(key, time) : only_if(dht::Precondition::present(), Step::erase(key));
+  return time.count() > 0 ? Step::expire(key, time) : skip_unless(dht::Precondition::present(), Step::erase(key));
 }
 
 Step remove_end(std::string_view key) {

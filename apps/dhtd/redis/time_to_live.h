@@ -1,6 +1,6 @@
-// Converts the times in commands into times to live. This node's wall clock converts a time of day.
+// Converts the times in commands into times to live. A Unix time is compared with this node's wall clock.
 //
-// Thread rule: pure functions.
+// Thread rule: the functions keep no state.
 #pragma once
 
 #include <chrono>
@@ -29,8 +29,8 @@ std::optional<TimeUnit> unit_of_option(std::string_view option) noexcept;
 /// Returns the time that is left: from zero, if the time is over, to `Ttl::kLongest`. Throws CommandError if the
 /// argument is no integer or is too large.
 std::chrono::milliseconds time_left(const CommandCall& call, std::string_view argument, TimeUnit unit);
-/// The same, but the argument must be above zero, as in SET.
-std::chrono::milliseconds positive_time_left(const CommandCall& call, std::string_view argument, TimeUnit unit);
+/// The same, but the argument must be above zero, as in SET. A Unix time in the past still gives zero.
+std::chrono::milliseconds time_left_of_positive(const CommandCall& call, std::string_view argument, TimeUnit unit);
 
 /// Returns the step that ends an entry after `time`, or at once if `time` is zero. It is skipped if the key is absent.
 Step end_after(std::string_view key, std::chrono::milliseconds time);

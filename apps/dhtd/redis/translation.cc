@@ -17,10 +17,10 @@ Translation all_or_none(const dht::Precondition& condition, std::vector<Step> st
   const auto reply = [success](ReplyWriter& out, StepResults results) {
     out.integer(results[0].is_done ? success : 0);
   };
-  if (steps.size() == 1) return {{only_if(condition, steps.front())}, reply};
+  if (steps.size() == 1) return {{skip_unless(condition, steps.front())}, reply};
   Translation translation;
   for (const Step& step : steps)
-    translation.steps.push_back(only_if(condition, look_at(step.key)));
+    translation.steps.push_back(skip_unless(condition, read_without_value(step.key)));
   translation.decide = [steps = std::move(steps), reply](StepResults read) {
     return std::ranges::all_of(read, &dht::StepResult::is_done) ? Translation{steps, reply} : integer_reply(0);
   };

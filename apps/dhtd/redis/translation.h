@@ -1,5 +1,5 @@
 // Translation: a command on keys, in the terms of the table: the steps of a transaction, and a function that makes the
-// reply of their results.
+// reply from their results.
 //
 // Thread rule: plain values.
 #pragma once
@@ -22,7 +22,7 @@ using StepResults = std::span<const dht::StepResult>;
 using ReplyFunction = dht::Function<void(ReplyWriter&, StepResults)>;
 
 struct Translation {
-  /// The views refer to the command's arguments or to `value`. A step with a condition must skip, and not fail.
+  /// The views refer to the command's arguments or to `value`. A step with a condition must set `skips`.
   std::vector<Step> steps{};
   /// Gets one result for each step. Must not refer to the command's arguments, which may be gone by then.
   ReplyFunction reply{};
@@ -47,9 +47,9 @@ inline std::string_view value_of(const dht::StepResult& result) noexcept {
   return result.value ? result.value->view() : "";
 }
 /// A step that finds out whether the key exists and when its entry ends, without reading the value.
-inline Step look_at(std::string_view key) { return {.key = key}; }
+inline Step read_without_value(std::string_view key) { return {.key = key}; }
 /// Returns a step that is skipped unless `condition` holds.
-inline Step only_if(const dht::Precondition& condition, Step step) {
+inline Step skip_unless(const dht::Precondition& condition, Step step) {
   step.condition = condition;
   step.skips = true;
   return step;
@@ -61,7 +61,7 @@ inline Step only_if(const dht::Precondition& condition, Step step) {
 void reply_ok(ReplyWriter& out, StepResults results);
 /// The value of the first step.
 void reply_value(ReplyWriter& out, StepResults results);
-/// The sum of the first step, which adds. Null if this step was skipped.
+/// The sum that the first step, an `add`, has computed. Null if this step was skipped.
 void reply_sum(ReplyWriter& out, StepResults results);
 /// The number of steps that were not skipped.
 void reply_done_count(ReplyWriter& out, StepResults results);

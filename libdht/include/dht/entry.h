@@ -118,7 +118,7 @@ struct Precondition {
   };
   Kind kind = Kind::none;
   Version version = 0;
-  std::string_view value{};  ///< valid only during the call that takes the condition
+  std::string_view value{};  ///< needs to be valid only during the call that takes the condition
 
   static Precondition absent() { return {.kind = Kind::absent}; }
   static Precondition present() { return {.kind = Kind::present}; }

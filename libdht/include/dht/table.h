@@ -2,13 +2,13 @@
 //
 // Implementations: `Node` (dht/node.h), a member of a cluster; `testing::FakeTable`, a map in memory.
 //
-// Every operation has three forms: with a handler; blocking, which throws or sets an error_code; and with an Asio
+// Most operations have three forms: with a handler; blocking, which throws or sets an error_code; and with an Asio
 // completion token, for co_await and futures (`async_get` and others in dht/asio.h).
 //
 // Errors: not_applied, outcome_unknown (writes only), precondition_failed, too_large, overloaded, cancelled, stopped,
-// invalid_argument, out_of_memory (puts only), would_deadlock (blocking calls only), no_cluster, unchanged (waiting
-// reads only); different_slots, not_an_integer and out_of_range (transactions only). For each error, `Errc` tells
-// whether the write was done.
+// invalid_argument, out_of_memory (puts and transactions), would_deadlock (blocking calls only), no_cluster, unchanged
+// (waiting reads only); different_slots, not_an_integer and out_of_range (transactions and `increment`). For each
+// error, `Errc` tells whether the write was done.
 //
 // Thread rule: all methods may be called from any thread. Each handler is called exactly once, on any thread, and never
 // under a lock. It may be called before the method that took it returns. Do not block in a handler, and do not destroy
@@ -76,8 +76,9 @@ struct ListOptions {
   std::chrono::milliseconds deadline{5000};  ///< for each page
 };
 
-/// The place where a listing goes on. Zero is the beginning of the table and, in a page, its end. At most 53 bits. In
-/// another cluster a cursor means the beginning, because the order of the entries differs there.
+/// The place where a listing goes on. Zero begins a listing. In `TablePage::next`, zero means that the listing is
+/// complete. A cursor has at most 53 bits. In another cluster a cursor means the beginning, because the order of the
+/// entries differs there.
 using TableCursor = std::uint64_t;
 
 struct ListedEntry {
@@ -138,7 +139,7 @@ class Table {
   OperationId wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time, GetHandler handler) {
     return do_get(key, {.deadline = time, .changed_from = known}, std::move(handler));
   }
-  /// Reads several keys at the same time, each at a moment of its own. The result has one item for each key. `transact`
+  /// Reads several keys in parallel, but not as one snapshot. The result has one item for each key. `transact`
   /// reads keys of one hash slot at one moment. Cannot be cancelled.
   void multi_get(std::span<const std::string_view> keys, const ReadOptions& options, MultiGetHandler handler);
   /// Inserts or overwrites the entry, if the precondition holds.

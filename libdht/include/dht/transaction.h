@@ -30,7 +30,7 @@ inline constexpr std::size_t kMaxTransactionSteps = 1024;
 /// the steps read, for the values in the result, and for the changed entries. Above it the error is Errc::too_large.
 inline constexpr std::size_t kMaxTransactionBytes = kMaxKeyBytes + kMaxValueBytes;
 
-/// The views are valid only during the call that takes the step.
+/// The views need to be valid only during the call that takes the step.
 struct TransactionStep {
   enum class Action : std::uint8_t {
     read,   ///< changes nothing
@@ -41,7 +41,8 @@ struct TransactionStep {
     add,
     expire,  ///< sets or removes the end of the entry, as `ttl` says; the entry gets a new version
   };
-  /// For `expire`: the step is skipped unless this holds.
+  /// For `expire`: the step is skipped unless this holds. `later` and `earlier` compare the new end with the present
+  /// end. An entry without an end counts as ending last.
   enum class OnlyIf : std::uint8_t { always, has_no_ttl, has_ttl, later, earlier };
   enum class Returns : std::uint8_t { nothing, value_before, value_after };
 
@@ -55,7 +56,7 @@ struct TransactionStep {
   bool skips = false;
   Ttl ttl{};
   OnlyIf only_if = OnlyIf::always;
-  Returns returns = Returns::nothing;  ///< the value that the step's result has
+  Returns returns = Returns::nothing;  ///< which value goes into `StepResult::value`
 
   static TransactionStep read(std::string_view key, const Precondition& condition = {}) {
     return {.action = Action::read, .key = key, .condition = condition, .returns = Returns::value_after};
@@ -114,7 +115,7 @@ struct StepResult {
 struct TransactionResult {
   /// One result for each step. Empty if the transaction failed.
   std::vector<StepResult> steps{};
-  /// The index of the step that made the transaction fail: its condition did not hold, or its sum is impossible.
+  /// The index of the step that made the transaction fail: by its condition, by a failed `add`, or by its size.
   std::optional<std::size_t> failed_step{};
 
   bool operator==(const TransactionResult&) const = default;

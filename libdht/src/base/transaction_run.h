@@ -1,5 +1,5 @@
 // TransactionRun: carries out the steps of a transaction on copies of its entries. The caller reads the entries, calls
-// `run`, and stores the changes. So a node and a fake table do the same.
+// `run`, and stores the changes. Nodes and the fake table share this class, so they behave alike.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -19,8 +19,8 @@
 
 namespace dht::base {
 
-/// Returns the time left until `expires_at_ms`, never below zero; nullopt if that is zero, since the entry does not
-/// end.
+/// Returns the time left until `expires_at_ms`, never below zero. Returns nullopt if `expires_at_ms` is zero, which
+/// means that the entry does not end.
 std::optional<std::chrono::milliseconds> ttl_at(std::uint64_t now_ms, std::uint64_t expires_at_ms) noexcept;
 /// Returns when an entry ends that is written at `now_ms`. `before_ms` is the end of the entry that it replaces.
 std::uint64_t expiry_after(const Ttl& ttl, std::uint64_t now_ms, std::uint64_t before_ms) noexcept;
@@ -45,7 +45,7 @@ class TransactionRun {
     bool is_changed = false;
   };
 
-  /// The steps and their bytes must stay valid until `own_bytes`.
+  /// The steps and their bytes must outlive this object, or stay valid until `own_bytes` is called.
   explicit TransactionRun(std::span<const TransactionStep> steps);
   TransactionRun(TransactionRun&&) noexcept = default;
   TransactionRun& operator=(TransactionRun&&) noexcept = default;
@@ -64,10 +64,10 @@ class TransactionRun {
   bool has_read_too_much() const noexcept { return read_bytes_ > kMaxTransactionBytes; }
 
   /// Carries out all steps at the cluster time `now_ms`. `next_version` gives the version of each change. After an
-  /// error nothing may be stored, and `result()` names the step that failed.
+  /// error nothing may be stored, and `result()` names the step that failed, if any step ran.
   std::error_code run(std::uint64_t now_ms, Function<Version()> next_version);
   TransactionResult& result() noexcept { return result_; }
-  /// The changes to store: one for each changed key. They are part of this object.
+  /// The changes to store: one for each changed key. The span and its views refer to this object and the steps.
   std::span<const StorageChange> changes();
 
  private:

@@ -1,8 +1,8 @@
 // Replica as primary: transactions, expiry and waiting reads.
 //
-// A transaction first ends those of its entries that have expired, as a change of its own, and then looks at its
-// conditions. This change stays when a condition fails, and the answer waits for it, because the answer may say that a
-// key is absent. The time is read once for the whole transaction.
+// A transaction first erases its expired entries, in a separate change, and then checks its conditions. The erases stay
+// even if a condition fails. The answer waits for the erases, because the answer may say that a key is absent. The time
+// is read once for the whole transaction.
 #include <algorithm>
 #include <utility>
 #include <vector>
@@ -143,14 +143,14 @@ bool Replica::end_expired(const OperationTime& time, std::size_t most, ReplicaAc
   const std::uint64_t now_ms = time.cluster.now_ms;
   waiting_reads_.end_reads(now_ms, [&](std::string_view key, WaitingReads::WaitingRead ended) {
     ReplicaActions::Read answer{std::move(ended.handler), {.error = Errc::unchanged}};
-    // The entry may be what it is because of a pending write, which could still be lost.
+    // The answer may depend on a pending write, which could still be lost.
     if (const Seq seen = pending_.last_of(key); seen != 0) return pending_.hold(seen, std::move(answer));
     effects.reads.push_back(std::move(answer));
   });
-  // If operations wait for the storage, try again later: they would wait for this one, too.
+  // If operations wait for the storage, try again later: a scan for expired entries would delay them further.
   if (!is_serving() || !turns_.is_idle()) return false;
   note_lease(time.cluster);
-  // During the grace most expired entries must stay. Only end the entries that reads wait for, if that is allowed.
+  // During the grace most expired entries must stay. Check only the keys of waiting reads; `may_end` decides.
   if (grace_left(time.cluster.at) > Duration{0}) {
     end_keys(waiting_reads_.keys(SIZE_MAX), time, effects);
     return false;
@@ -173,7 +173,7 @@ bool Replica::end_expired(const OperationTime& time, std::size_t most, ReplicaAc
   return false;
 }
 
-/// Ends those of the entries that have expired, by a transaction that reads them.
+/// Erases the expired entries among `keys`. A transaction that only reads the keys does this: see `end_entries`.
 void Replica::end_keys(std::vector<std::string> keys, const OperationTime& time, ReplicaActions& effects) {
   if (keys.empty() || !is_serving()) return;
   std::vector<TransactionStep> steps;
@@ -191,7 +191,7 @@ void Replica::wake_readers(std::span<const StorageChange> changes, ReplicaAction
     const bool is_put = change.kind == StorageChange::Kind::put;
     for (WaitingReads::WaitingRead& read : waiting_reads_.take(change.key)) {
       if (read.known == (is_put ? change.version : 0)) {
-        waiting_reads_.add(change.key, std::move(read));  // only the mark of the entry has changed
+        waiting_reads_.add(change.key, std::move(read));  // the version is the same; only `copy_of` has changed
         continue;
       }
       ReadOutcome outcome;

@@ -51,7 +51,7 @@ TEST_CASE_FIXTURE(ServedCluster, "no reply names a primary that has just crashed
 
 TEST_CASE_FIXTURE(ServedCluster, "a node that has left sends cluster clients back, until it joins again") {
   const std::string key = key_at(1);
-  service.cluster.table();
+  service.cluster.current();
   REQUIRE_FALSE(cluster.leave_and_wait(1));
   for (const std::string& command : {"INCR " + key, "INCR " + key, std::string("MSET a 1 b 1")})
     CHECK(ask(routed, command).starts_with("-MOVED "));

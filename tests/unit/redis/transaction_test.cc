@@ -33,7 +33,7 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "EXEC changes nothing") {
     CHECK(wire.ask("EXEC").starts_with("-TRYAGAIN "));
   }
   SUBCASE("with several slots, if the operator wants one") {
-    service.is_exec_in_one_slot = true;
+    service.exec_needs_one_slot = true;
     wire.ask("MULTI\nINCR a\nINCR b");
     CHECK(wire.ask("EXEC").starts_with("-CROSSSLOT "));
   }

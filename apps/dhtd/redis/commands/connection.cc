@@ -18,7 +18,7 @@ void ping(const CommandCall& call, ReplyWriter& out) {
 
 void echo(const CommandCall& call, ReplyWriter& out) { out.bulk(call[1]); }
 
-/// As in a Redis without passwords, the user "default" has any password.
+/// As in a Redis without passwords, every password is accepted for the user "default".
 void authenticate(std::string_view user) {
   if (user != "default") throw CommandError("WRONGPASS invalid username-password pair or user is disabled.");
 }

@@ -51,13 +51,13 @@ Translation expire_in(const CommandCall& call, TimeUnit unit) {
   Step step = end_after(call.key(), time);
   // A step has only one condition on the end, and an erase has none.
   if ((options.needs_end && options.must_be_earlier) || (time.count() == 0 && call.size() > 3)) {
-    return {.steps = {look_at(call.key())}, .decide = [options, time, step](StepResults read) {
+    return {.steps = {read_without_value(call.key())}, .decide = [options, time, step](StepResults read) {
               return options.allow(read[0].ttl, time) ? Translation{{step}, reply_done_count} : integer_reply(0);
             }};
   }
   if (options.needs_no_end) step.only_if = Step::OnlyIf::has_no_ttl;
   if (options.needs_end) step.only_if = Step::OnlyIf::has_ttl;
-  if (options.must_be_later) step.only_if = Step::OnlyIf::later;  // includes XX: no end is later than never
+  if (options.must_be_later) step.only_if = Step::OnlyIf::later;  // implies XX: skips an entry without an end
   if (options.must_be_earlier) step.only_if = Step::OnlyIf::earlier;
   return {{step}, reply_done_count};
 }
@@ -69,7 +69,7 @@ Translation expire(const CommandCall& call) {
 
 template <const TimeUnit& kUnit>
 Translation ttl(const CommandCall& call) {
-  return {{look_at(call.key())}, [&service = call.service](ReplyWriter& out, StepResults results) {
+  return {{read_without_value(call.key())}, [&service = call.service](ReplyWriter& out, StepResults results) {
             const std::int64_t left_ms = pttl_of(results[0]);
             const std::int64_t origin_ms = kUnit.is_since_1970 ? service.wall_ms() : 0;
             out.integer(left_ms < 0 ? left_ms : (origin_ms + left_ms + kUnit.ms / 2) / kUnit.ms);

@@ -22,16 +22,16 @@ Translation for_each_key(const CommandCall& call, Step step) {
 }
 
 Translation del(const CommandCall& call) { return for_each_key(call, Step::erase({})); }
-Translation exists(const CommandCall& call) { return for_each_key(call, look_at({})); }
+Translation exists(const CommandCall& call) { return for_each_key(call, read_without_value({})); }
 
 /// Only a read of its value protects an entry from eviction. The condition makes the primary read the value without
 /// sending it.
 Translation touch(const CommandCall& call) {
-  return for_each_key(call, only_if(dht::Precondition::equals(""), look_at({})));
+  return for_each_key(call, skip_unless(dht::Precondition::equals(""), read_without_value({})));
 }
 
 Translation type(const CommandCall& call) {
-  return {{look_at(call.key())},
+  return {{read_without_value(call.key())},
           [](ReplyWriter& out, StepResults results) { out.status(results[0].existed ? "string" : "none"); }};
 }
 
@@ -59,12 +59,12 @@ Translation object_encoding(const CommandCall& call) {
 }
 
 Translation object_refcount(const CommandCall& call) {
-  return {{look_at(call[2])},
+  return {{read_without_value(call[2])},
           [](ReplyWriter& out, StepResults results) { results[0].existed ? out.integer(1) : out.null(); }};
 }
 
 Translation object_use(const CommandCall& call) {
-  return {{look_at(call[2])}, [](ReplyWriter& out, StepResults results) {
+  return {{read_without_value(call[2])}, [](ReplyWriter& out, StepResults results) {
             results[0].existed ? out.error("ERR dhtd does not track when or how often a key is used") : out.null();
           }};
 }

@@ -85,7 +85,7 @@ class ScanWalk final : public KeySearch {
   explicit ScanWalk(const CommandCall& call) : ScanWalk(call, parse_scan_options(call)) {}
 
  private:
-  /// Enough to pass 1024 nearly empty partitions. So a small table needs one SCAN, as in Redis.
+  /// Enough to read 1024 nearly empty partitions. So a small table needs one SCAN, as in Redis.
   static constexpr unsigned kMostPages = 12;
 
   ScanWalk(const CommandCall& call, const ScanOptions& scan)
@@ -105,7 +105,7 @@ class ScanWalk final : public KeySearch {
     finish_with_keys();
   }
 
-  std::uint32_t missing_;  ///< as in Redis, keys that do not match count, too
+  std::uint32_t missing_;  ///< the rest of COUNT; each listed key reduces it, even if the pattern rejects the key
   const bool wants_strings_;
   unsigned pages_ = 0;
 };

@@ -50,7 +50,7 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
     replier_.send_part(std::exchange(unsent_, {}), [self = shared_from_this()] { self->read_group(); });
   }
 
-  /// Clients would take an error inside the array for a value. So a reply that has begun ends with the connection.
+  /// Clients would take an error inside the array for a value. So close the connection if the reply has begun.
   void fail(std::error_code error) {
     has_begun_ ? replier_.break_off() : replier_.send_raw(error_reply(error_text(error)));
   }

@@ -36,10 +36,11 @@ long double to_float(std::string_view argument) {
   char* end = nullptr;
   errno = 0;
   const long double number = std::strtold(text.c_str(), &end);
-  const bool is_whole = !text.empty() && text.size() < kLongestFloat &&
-                        std::isspace(static_cast<unsigned char>(text[0])) == 0 && end == text.c_str() + text.size();
+  const bool is_fully_parsed = !text.empty() && text.size() < kLongestFloat &&
+                               std::isspace(static_cast<unsigned char>(text[0])) == 0 &&
+                               end == text.c_str() + text.size();
   const bool is_out_of_range = errno == ERANGE && (std::isinf(number) || number == 0);
-  if (!is_whole || is_out_of_range || std::isnan(number)) throw CommandError("ERR value is not a valid float");
+  if (!is_fully_parsed || is_out_of_range || std::isnan(number)) throw CommandError("ERR value is not a valid float");
   return number;
 }
 

@@ -18,7 +18,7 @@ const KnownScript* find_script(RedisService& service, const std::string& sha1) {
 const KnownScript& load_script(RedisService& service, std::string_view text) {
   const std::string sha1 = sha1_of(text);
   if (const KnownScript* script = find_script(service, sha1)) return *script;
-  if (const KnownScript* script = script_like(text)) {
+  if (const KnownScript* script = script_with_normal_form_of(text)) {
     service.scripts.add(sha1, *script);
     return *script;
   }
@@ -75,8 +75,8 @@ void script_flush(const CommandCall& call, ReplyWriter& out) {
 }
 
 constexpr Command kScriptCommands[] = {
-    {"eval", -3, Access::writes, {.are_counted = true}, eval},
-    {"evalsha", -3, Access::writes, {.are_counted = true}, evalsha},
+    {"eval", -3, Access::writes, {.has_key_count = true}, eval},
+    {"evalsha", -3, Access::writes, {.has_key_count = true}, evalsha},
     {.name = "script", .arity = -2},
     {.name = "script|exists", .arity = -3, .answer = script_exists},
     {.name = "script|flush", .arity = -2, .answer = script_flush},

@@ -44,7 +44,7 @@ class InfoText {
   std::string text_;
 };
 
-/// The numbers of other members are from their last heartbeats. So INFO answers at once, even without a majority.
+/// Other members' counts are from their last heartbeats. So INFO answers at once, even without a majority.
 std::uint64_t entries_in(const dht::NodeStatus& status, View view) noexcept {
   std::uint64_t entries = 0;
   for (const dht::MemberStatus& member : status.members) {
@@ -93,7 +93,7 @@ void info(const CommandCall& call, ReplyWriter& out) {
   info.section("Cluster");
   info.field("cluster_enabled", int{call.client.view == View::cluster});
   info.section("Keyspace");
-  // Readers of this line need all three numbers. The entries with an end are not counted.
+  // Clients need all three fields. `keys` counts all entries; `expires` and `avg_ttl` are always 0.
   if (const std::uint64_t keys = entries_in(status, call.client.view))
     info.field("db0", fmt::format("keys={},expires=0,avg_ttl=0", keys));
   out.verbatim(info.text());

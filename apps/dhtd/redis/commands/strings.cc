@@ -71,10 +71,11 @@ Translation getex(const CommandCall& call) {
   if (options.returns_old_value || options.condition != Precondition()) throw CommandError(kSyntaxError);
   if (!options.unit) return options.has_end_flag ? with_old_value(remove_end(call.key())) : get(call);
   try {
-    return with_old_value(end_after(call.key(), positive_time_left(call, options.time, *options.unit)));
+    return with_old_value(end_after(call.key(), time_left_of_positive(call, options.time, *options.unit)));
   } catch (const CommandError& error) {
     // Redis looks at the time only if the key exists.
-    return {{look_at(call.key())}, [text = std::string(error.what())](ReplyWriter& out, StepResults results) {
+    return {{read_without_value(call.key())},
+            [text = std::string(error.what())](ReplyWriter& out, StepResults results) {
               results[0].existed ? out.error(text) : out.null();
             }};
   }
@@ -108,10 +109,10 @@ Translation set(const CommandCall& call) {
   const SetOptions options = parse_set_options(call.arguments.subspan(3), "keepttl");
   Step step = Step::put(call.key(), call[2], {}, options.has_end_flag ? dht::Ttl::keep() : dht::Ttl());
   if (options.unit) {
-    step.ttl = positive_time_left(call, options.time, *options.unit);
+    step.ttl = time_left_of_positive(call, options.time, *options.unit);
     if (step.ttl.time().count() == 0) step = Step::erase(call.key());
   }
-  step = only_if(options.condition, step);
+  step = skip_unless(options.condition, step);
   return options.returns_old_value ? with_old_value(step) : Translation{{step}, reply_ok};
 }
 
@@ -126,7 +127,7 @@ bool run_plain_set(const CommandCall& call, Replier& replier) {
 
 template <const TimeUnit& kUnit>
 Translation setex(const CommandCall& call) {
-  return {{Step::put(call.key(), call[3], {}, positive_time_left(call, call[2], kUnit))}, reply_ok};
+  return {{Step::put(call.key(), call[3], {}, time_left_of_positive(call, call[2], kUnit))}, reply_ok};
 }
 
 Translation getset(const CommandCall& call) { return with_old_value(Step::put(call.key(), call[2])); }

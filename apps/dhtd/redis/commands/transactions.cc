@@ -81,7 +81,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     stages_.empty() ? replier_.send_raw(result_.replies) : run_next_stage();
   }
 
-  /// Gives each command the error of the whole. After a single error, phpredis would wait for more replies.
+  /// Repeats EXEC's error for each queued command, because phpredis waits for one reply per command.
   void fail(std::string_view error) {
     replier_.send([&](ReplyWriter& out) {
       queued_.items.empty() ? out.raw(error) : out.array(queued_.items.size());
@@ -125,7 +125,7 @@ bool exec(const CommandCall& call, Replier& replier) {
   if (!client.queued) throw CommandError("ERR EXEC without MULTI");
   if (client.queued->has_error) throw CommandError("EXECABORT Transaction discarded because of previous errors.");
   if (!client.watch_error.empty()) throw CommandError(client.watch_error);
-  const bool needs_one_slot = call.service.is_exec_in_one_slot || !client.watched.empty();
+  const bool needs_one_slot = call.service.exec_needs_one_slot || !client.watched.empty();
   if (needs_one_slot && slots_of_exec(call).is_several()) throw CommandError(kCrossSlot);
   std::make_shared<ExecRun>(call, std::move(replier))->start();
   return true;
@@ -144,7 +144,7 @@ bool watch(const CommandCall& call, Replier& replier) {
   }
   std::vector<Step> steps;
   for (const std::string_view key : keys.get())
-    steps.push_back(look_at(key));
+    steps.push_back(read_without_value(key));
   call.service.table.transact(
       steps, {kDeadline},
       listener::on_thread_of(call.host, [&client, keys = std::move(keys), replier = std::move(replier)](

@@ -1,4 +1,4 @@
-// ClusterSession: passes over the entries of a partition, to list them and to end those that have expired.
+// ClusterSession: lists the entries of a partition, and erases expired entries.
 
 #include <algorithm>
 #include <chrono>
@@ -16,16 +16,16 @@ namespace {
 constexpr std::size_t kMostEndedTogether = 64;
 /// How long the strand may end entries before it does other work.
 constexpr Duration kLongestSweep = std::chrono::milliseconds(1);
-/// The time between two looks at the reads that wait: whether their time is over, or their entries have ended.
-constexpr std::uint64_t kReadsLookedAfterMs = 100;
-constexpr Duration kNothingDue = std::chrono::seconds(1);
+/// The interval at which waiting reads are checked for a passed deadline or an expired entry.
+constexpr std::uint64_t kWaitingReadCheckMs = 100;
+constexpr Duration kLongestSweepInterval = std::chrono::seconds(1);
 
-/// The least size of a scan for a prefix, since most entries may have other keys.
+/// The least size of a scan for a prefix, since most entries may lack the prefix.
 constexpr std::size_t kPrefixScanBytes = 16 * 1024;
 /// A guess at the size of an entry, so that a page of a few entries needs only a short scan.
 constexpr std::size_t kUsualEntryBytes = 256;
 
-/// Takes whole groups from the chunk until the page is full. A group has the entries whose positions have the same
+/// Takes whole groups from the chunk until the page is full. A group has the entries whose ScanCursors have the same
 /// first bits, because a TableCursor has only these bits. So the last group of an unfinished scan is left out.
 wire::PartitionPage page_of(ScanChunk chunk, const wire::ListRequest& request, std::uint64_t now_ms) {
   wire::PartitionPage page{.next = chunk.next == kScanEnd ? kScanEnd : first_in_group(chunk.next)};
@@ -56,7 +56,7 @@ wire::PartitionPage page_of(ScanChunk chunk, const wire::ListRequest& request, s
 void ClusterSession::list_in(PartitionSlot& slot, const wire::ListRequest& request, Instant now, PageHandler handler,
                              replica::ReplicaActions& effects) {
   if (request.only_counts && request.prefix.empty() && request.from == 0) {
-    // The statistics include pending writes. A scan waits for these writes, so an empty scan delivers the number.
+    // The statistics include pending writes. So answer after an empty scan, which waits for these writes.
     StorageScanHandler on_scanned = [count = slot.replica->statistics().entries,
                                      handler = std::move(handler)](const StorageScanResult& scanned) mutable {
       handler(scanned.error ? Errc::not_applied : std::error_code(), {.count = count});
@@ -104,11 +104,12 @@ Duration ClusterSession::end_expired(Instant now) {
   const std::uint64_t now_ms = parts_.membership->cluster_time(now).now_ms;
   const auto time_until = [now_ms](std::uint64_t next_ms) -> Duration {
     if (next_ms <= now_ms) return Duration{0};
-    return std::min<Duration>(std::chrono::milliseconds(std::min<std::uint64_t>(next_ms - now_ms, 1000)), kNothingDue);
+    return std::min<Duration>(std::chrono::milliseconds(std::min<std::uint64_t>(next_ms - now_ms, 1000)),
+                              kLongestSweepInterval);
   };
   if (const Duration quiet = time_until(next_expiry_ms_); quiet > Duration{0}) return quiet;
   has_waiting_reads_ = false;
-  // A step that makes something due earlier sets this to zero again (conclude_step).
+  // `conclude_step` resets `next_expiry_ms_` to zero if an entry or a waiting read becomes due earlier.
   next_expiry_ms_ = PartitionStorage::kNeverExpires;
   std::uint64_t next_ms = PartitionStorage::kNeverExpires;
   for (PartitionId count = 0; count < partitions_; ++count) {
@@ -120,8 +121,8 @@ Duration ClusterSession::end_expired(Instant now) {
     next_ms = 0;
     break;
   }
-  std::uint64_t written = PartitionStorage::kNeverExpires;
-  next_expiry_ms_.compare_exchange_strong(written, next_ms);
+  std::uint64_t expected = PartitionStorage::kNeverExpires;
+  next_expiry_ms_.compare_exchange_strong(expected, next_ms);
   return time_until(next_ms);
 }
 
@@ -140,7 +141,7 @@ bool ClusterSession::end_expired_in(PartitionSlot& slot, Instant now, std::uint6
     next_ms = std::min(next_ms, slot.replica->next_expiry_ms(time.cluster));
     if (slot.replica->has_waiting_reads()) {
       has_waiting_reads_ = true;
-      next_ms = std::min(next_ms, now_ms + kReadsLookedAfterMs);
+      next_ms = std::min(next_ms, now_ms + kWaitingReadCheckMs);
     }
   }
   answer(effects);

@@ -1,9 +1,9 @@
-// ClusterSession: eviction. In a cluster with WhenFull::evict each full member reports which part of its entries must
-// be checked. Each primary checks this part of the entries that the member has a copy of, and evicts what nobody has
-// read since the last check (CLOCK). So an entry stays equally long at every primary if nobody reads it.
+// ClusterSession: eviction. In a cluster with WhenFull::evict each full member reports what fraction of its entries
+// must be checked. Each primary checks this fraction of the entries that the member has a copy of, and evicts what
+// nobody has read since the last check (CLOCK). So an entry stays equally long at every primary if nobody reads it.
 //
-// One hand passes all partitions of this node's primaries. No partition owes a number of bytes, because one partition
-// may have only entries that are in use.
+// One CLOCK hand moves through all partitions of which this node is the primary. There is no quota of bytes to free per
+// partition, because a partition may have only entries that are in use.
 
 #include <algorithm>
 #include <chrono>
@@ -19,14 +19,14 @@ namespace {
 constexpr std::size_t kCheckedTogether = 16 * 1024;
 /// How long the strand may evict before it does other work.
 constexpr Duration kLongestEviction = std::chrono::milliseconds(5);
-/// While half of the reserve is in use, a run may check this part of the entries in addition. Not more, or entries that
-/// are in use would be checked again before their next read.
+/// While over half of the memory reserve is in use, `evict` may check this extra fraction of the entries. With a larger
+/// fraction, entries that are in use would be checked again before their next read.
 constexpr double kUrgentPart = 1.0 / 16;
 
 }  // namespace
 
-/// The part is checked within half a lease and not at once. Other members learn up to half a lease later that there is
-/// room again. If they checked the whole part in each interval until then, they would empty the table.
+/// Spreads the checks of the reported fraction over half a lease. Other members learn up to half a lease later that
+/// there is room again. If they checked the whole fraction in each interval until then, they would empty the table.
 bool ClusterSession::evict(Instant now) {
   const std::vector<MemoryLimit::MemberPart> members = parts_.memory->parts_of_members();
   const double own_part = parts_.memory->part_to_check();
@@ -39,7 +39,7 @@ bool ClusterSession::evict(Instant now) {
   const Duration half_lease = std::chrono::milliseconds(map->settings.lease_ms) / 2;
   const Duration elapsed = std::min(now - last_eviction_.value_or(now), half_lease);
   last_eviction_ = now;
-  // An erase frees memory at every member that has a copy, so the largest part counts.
+  // An erase frees memory at every member that has a copy, so the largest fraction counts.
   const auto part_of = [&](PartitionId partition) {
     const PartitionRecord& record = map->partitions[partition];
     if (record.primary != parts_.self) return 0.0;
@@ -75,8 +75,8 @@ bool ClusterSession::evict(Instant now) {
     next_to_evict_ = (next_to_evict_ + 1) % partitions_;
     ++passed;
   }
-  // Drop what was not checked in time: the next call measures the memory again. Also drop what was checked too much
-  // because it was urgent.
+  // Do not carry unchecked bytes over: the next call measures the memory again. Of the bytes that were checked in
+  // excess, at most kCheckedTogether count for the next call.
   bytes_to_check_ = std::clamp(bytes_to_check_, -static_cast<double>(kCheckedTogether), 0.0);
   return true;
 }

@@ -1,13 +1,13 @@
-// SlotTable: a cluster map as a client of Redis Cluster sees it. ClusterView keeps the newest SlotTable.
+// SlotMap: a cluster map as a client of Redis Cluster sees it. SlotMapCache keeps the newest SlotMap.
 //
-// Only primaries are shown: here each node is primary and backup at once, but clients give a node one role for good.
-// Every slot has an owner that can be reached. If the primary is down or has no cluster port, another node stands in,
+// Only primaries are shown: here each node is primary and backup at once, but clients expect one fixed role.
+// Every slot has an owner. If the primary is down or has no cluster port, another node stands in,
 // and passes the commands on.
 //
-// A node that has left its cluster has a table of its own. Cluster clients must not use this table, since they mean the
-// cluster. So the node goes on showing its former cluster, without itself, until it has other members again.
+// A node that has left its cluster holds entries of its own. Cluster clients want the cluster's entries instead. So the
+// node goes on showing its former cluster, without itself, until it has other members again.
 //
-// Thread rule: a SlotTable is immutable. All methods may be called from any thread.
+// Thread rule: a SlotMap is immutable. All methods may be called from any thread.
 #pragma once
 
 #include <cstddef>
@@ -44,18 +44,18 @@ struct SlotOwner {
   std::string sample_key{};  ///< a key in one of these ranges
 };
 
-class SlotTable {
+class SlotMap {
  public:
-  /// `map` is the map of the node `self`. `before` is the former table, or null.
-  SlotTable(dht::ClusterMapPtr map, dht::NodeId self, std::uint16_t own_port, const SlotTable* before);
+  /// `map` is the map of the node `self`. `before` is the previous SlotMap, or null.
+  SlotMap(dht::ClusterMapPtr map, dht::NodeId self, std::uint16_t own_port, const SlotMap* before);
 
   const dht::ClusterMapPtr& map() const noexcept { return map_; }
-  /// True if the table shows a cluster that this node has left.
+  /// True if this SlotMap shows a cluster that this node has left.
   bool has_left() const noexcept { return has_left_; }
   std::span<const SlotOwner> owners() const noexcept { return owners_; }
   const SlotOwner& owner_of(std::uint32_t slot) const noexcept { return owners_[index_of_owner(slot)]; }
   const std::string& slots_reply(RespVersion version) const noexcept {
-    return version == RespVersion::two ? slots_in_two_ : slots_in_three_;
+    return version == RespVersion::two ? resp2_slots_ : resp3_slots_;
   }
   const std::string& nodes_text() const noexcept { return nodes_; }
 
@@ -73,29 +73,29 @@ class SlotTable {
   bool has_left_ = false;
   std::vector<SlotOwner> owners_;
   std::vector<std::size_t> owner_of_partition_;
-  std::string slots_in_two_;
-  std::string slots_in_three_;
+  std::string resp2_slots_;
+  std::string resp3_slots_;
   std::string nodes_;
 };
 
-class ClusterView {
+class SlotMapCache {
  public:
   /// `admin` must outlive this object. `own_port` is this node's port for cluster clients.
-  ClusterView(const ClusterAdmin& admin, std::uint16_t own_port) noexcept : admin_(admin), own_port_(own_port) {}
+  SlotMapCache(const ClusterAdmin& admin, std::uint16_t own_port) noexcept : admin_(admin), own_port_(own_port) {}
 
-  /// Returns the table of the node's present map. Call this regularly, so that the view knows the cluster before the
-  /// node leaves it.
-  std::shared_ptr<const SlotTable> table();
+  /// Returns the SlotMap of the node's present map. Call this regularly, so that the view knows the cluster before
+  /// the node leaves it.
+  std::shared_ptr<const SlotMap> current();
   /// Replaces `known` if it is null or old.
-  void update(std::shared_ptr<const SlotTable>& known) {
-    if (!known || known->map() != admin_.map()) known = table();
+  void update(std::shared_ptr<const SlotMap>& known) {
+    if (!known || known->map() != admin_.map()) known = current();
   }
 
  private:
   const ClusterAdmin& admin_;
   const std::uint16_t own_port_;
   std::mutex mutex_;
-  std::shared_ptr<const SlotTable> table_;
+  std::shared_ptr<const SlotMap> slot_map_;
 };
 
 }  // namespace dhtd::redis

@@ -1,4 +1,4 @@
-#include "redis/cluster_view.h"
+#include "redis/slot_map.h"
 
 #include <algorithm>
 #include <charconv>
@@ -36,19 +36,19 @@ std::string metadata_for(std::uint16_t cluster_port) { return fmt::format("{}{}"
 
 std::string redis_id_of(dht::NodeId id) { return fmt::format("{:016x}{:024}", id.value, 0); }
 
-SlotTable::SlotTable(dht::ClusterMapPtr map, dht::NodeId self, std::uint16_t own_port, const SlotTable* before)
+SlotMap::SlotMap(dht::ClusterMapPtr map, dht::NodeId self, std::uint16_t own_port, const SlotMap* before)
     : map_(std::move(map)), shown_(map_) {
   const bool stands_alone = before != nullptr && map_->nodes.size() == 1 && !map_->is_or_was(before->shown_->cluster);
   if (stands_alone && has_other_owner(*before->shown_, self)) shown_ = before->shown_;
   has_left_ = shown_ != map_ || (map_->find(self) == nullptr && has_other_owner(*map_, self));
   assign_slots(self, own_port);
   find_sample_keys();
-  write_slots({slots_in_two_, RespVersion::two});
-  write_slots({slots_in_three_, RespVersion::three});
+  write_slots({resp2_slots_, RespVersion::two});
+  write_slots({resp3_slots_, RespVersion::three});
   write_nodes();
 }
 
-void SlotTable::assign_slots(dht::NodeId self, std::uint16_t own_port) {
+void SlotMap::assign_slots(dht::NodeId self, std::uint16_t own_port) {
   std::map<dht::NodeId, std::size_t> index_of;
   for (const dht::NodeRecord& node : shown_->nodes) {
     const bool is_self = node.id == self;
@@ -57,7 +57,7 @@ void SlotTable::assign_slots(dht::NodeId self, std::uint16_t own_port) {
     index_of[node.id] = owners_.size();
     owners_.push_back({redis_id_of(node.id), node.address.host, port, node.address.port, is_self});
   }
-  // For clients an empty host means the host that they have asked.
+  // A client reads an empty host as the host that it is connected to.
   if (owners_.empty()) owners_.push_back({.id = redis_id_of(self), .port = own_port, .is_self = true});
   const std::size_t stand_in = index_of.contains(self) ? index_of[self] : 0;
   const std::uint32_t slots = dht::kHashSlots / shown_->settings.partitions;
@@ -74,7 +74,7 @@ void SlotTable::assign_slots(dht::NodeId self, std::uint16_t own_port) {
 }
 
 /// The loop ends, because the keys of two bytes have all 65536 values of the hash function.
-void SlotTable::find_sample_keys() {
+void SlotMap::find_sample_keys() {
   auto missing = std::ranges::count_if(owners_, [](const SlotOwner& owner) { return !owner.ranges.empty(); });
   for (unsigned number = 0; missing > 0; ++number) {
     const std::string key{static_cast<char>(number >> 8), static_cast<char>(number)};
@@ -82,7 +82,7 @@ void SlotTable::find_sample_keys() {
   }
 }
 
-void SlotTable::write_slots(ReplyWriter out) const {
+void SlotMap::write_slots(ReplyWriter out) const {
   std::vector<SlotOwner::Range> ranges;
   for (const SlotOwner& owner : owners_)
     ranges.insert(ranges.end(), owner.ranges.begin(), owner.ranges.end());
@@ -94,7 +94,7 @@ void SlotTable::write_slots(ReplyWriter out) const {
   }
 }
 
-void SlotTable::write_nodes() {
+void SlotMap::write_nodes() {
   for (const SlotOwner& owner : owners_) {
     nodes_ += fmt::format("{} {}:{}@{} {}master - 0 0 {} connected", owner.id, owner.host, owner.port, owner.peer_port,
                           owner.is_self ? "myself," : "", shown_->revision);
@@ -104,12 +104,12 @@ void SlotTable::write_nodes() {
   }
 }
 
-std::shared_ptr<const SlotTable> ClusterView::table() {
+std::shared_ptr<const SlotMap> SlotMapCache::current() {
   const std::lock_guard lock(mutex_);
   dht::ClusterMapPtr map = admin_.map();
-  if (!table_ || table_->map() != map)
-    table_ = std::make_shared<const SlotTable>(std::move(map), admin_.id(), own_port_, table_.get());
-  return table_;
+  if (!slot_map_ || slot_map_->map() != map)
+    slot_map_ = std::make_shared<const SlotMap>(std::move(map), admin_.id(), own_port_, slot_map_.get());
+  return slot_map_;
 }
 
 }  // namespace dhtd::redis
