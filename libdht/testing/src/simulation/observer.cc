@@ -51,10 +51,11 @@ std::string describe(const ClusterMap& map, const PartitionRecord& record) {
 
 }  // namespace
 
-Observer::Observer(World& world, const StorageWatch& storage_watch, Findings& findings, const Trace& trace,
-                   std::uint64_t seed)
+Observer::Observer(World& world, const StorageWatch& storage_watch, const Setting& setting, Findings& findings,
+                   const Trace& trace, std::uint64_t seed)
     : world_(world),
       storage_watch_(storage_watch),
+      checks_grace_(setting.storage_delay_max == Duration{0}),
       findings_(findings),
       trace_(trace),
       dice_(seed),
@@ -103,7 +104,7 @@ void Observer::look() {
     if (!is_at_home && world_.standing(place) == Standing::member) cast_out.push_back(place);
     if (!is_at_home && status.map->nodes.size() > 1) hosts.push_back(place);
     look_at(place, status.id, status.map);
-    look_at_lock(place, status);
+    if (checks_grace_) look_at_lock(place, status);
     if (is_at_home && (status.ready || !status.serving.empty())) holders.push_back({world_.name(place), status.id});
     claims.push_back({world_.name(place), status.map->table(), std::move(status.serving)});
     const bool leads = is_at_home && status.map->leader == status.id;

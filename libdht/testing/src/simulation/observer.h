@@ -24,7 +24,8 @@ namespace dht::testing::simulation {
 
 class Observer {
  public:
-  Observer(World& world, const StorageWatch& storage_watch, Findings& findings, const Trace& trace, std::uint64_t seed);
+  Observer(World& world, const StorageWatch& storage_watch, const Setting& setting, Findings& findings,
+           const Trace& trace, std::uint64_t seed);
 
   void start();
   /// `listener` gets each map of the home cluster that is newer than all before.
@@ -45,6 +46,8 @@ class Observer {
 
   World& world_;
   const StorageWatch& storage_watch_;
+  /// False if the storages complete later. An operation may then end an entry by a time from before the grace.
+  const bool checks_grace_;
   Findings& findings_;
   const Trace& trace_;
   Dice dice_;

@@ -51,7 +51,7 @@ class Run {
         workload_(recorder_, losses_, setting, dice.roll()),
         lifecycle_(recorder_, workload_, storage_watch_, trace_, setting, dice.roll()),
         operator_(recorder_, lifecycle_, losses_, trace_, *setting.node.lease, dice.roll()),
-        observer_(world_, storage_watch_, findings_, trace_, dice.roll()),
+        observer_(world_, storage_watch_, setting, findings_, trace_, dice.roll()),
         faults_(world_, findings_, lifecycle_, operator_, observer_.crash_limits(), setting, trace_, dice.roll()),
         recovery_(world_, findings_, lifecycle_, operator_, trace_, dice.roll()),
         healing_(recorder_, workload_, lifecycle_, operator_, storage_watch_, setting, trace_, dice.roll()) {}
