@@ -44,6 +44,10 @@ TEST_CASE("pipelines of Redis clients keep their order through nodes with severa
   for (Socket& client : clients)
     CHECK(all_replies(client) == expected);
   CHECK(nodes[0].get("3-7") == "2x");
+
+  // This client disconnects without reading.
+  connect_redis(nodes[0]).send("INCR n\nINCR n\nINCR n\nINCR n\nINCR n\nINCR n\nINCR n\nINCR n\n");
+  CHECK(eventually([&] { return nodes[1].get("n") == "8"; }));
 }
 
 TEST_CASE("a Redis client may send a long pipeline before it reads, and holds up nobody") {

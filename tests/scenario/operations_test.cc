@@ -211,7 +211,7 @@ TEST_CASE("a small transaction that would read, return or change too many bytes 
   dht::Table& table = cluster.table(0);
   const std::string large(dht::kDefaultMaxValueBytes, 'x');
   std::vector<std::string> keys;
-  for (int i = 0; i < 66; ++i)
+  for (int i = 0; i < 12; ++i)
     table.put(keys.emplace_back("{a}" + std::to_string(i)), large);
   std::vector reads{TransactionStep::put("{a}new", "1")};
   std::vector returns = reads;
@@ -248,6 +248,7 @@ TEST_CASE("a page has no more entries than wanted, and ends in time although no 
   const dht::TablePage none = cluster.table(0).list(0, {.prefix = "other", .page_bytes = 1});
   CHECK(none.entries.empty());
   CHECK(none.next != 0);
+  CHECK_THROWS_AS(cluster.table(0).list(none.next / 10), std::system_error);
 }
 
 TEST_CASE("a listing misses no entry if its node joins another cluster between two pages") {

@@ -12,6 +12,7 @@
 
 #include <dht/partitioner.h>
 
+#include "base/transaction_run.h"
 #include "handlers/batch_answer.h"
 #include "handlers/batch_line.h"
 #include "handlers/batch_source.h"
@@ -35,6 +36,7 @@ struct AtomicBatch {
 
 void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, std::string_view body, http::Responder responder) {
   auto batch = std::make_unique<AtomicBatch>(AtomicBatch{.lines = {}, .responder = std::move(responder)});
+  dht::base::TransactionSize size;
   for (skip_blank_lines(body); !body.empty(); skip_blank_lines(body)) {
     if (batch->lines.size() == dht::kMaxTransactionSteps) {
       return batch->responder.fail(
@@ -47,6 +49,8 @@ void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, std::string_
     if (!error.empty()) {
       return batch->fail({400, "bad_request", "Nothing was changed: " + error}, batch->lines.size() - 1);
     }
+    size.add(batch->lines.back().step());
+    if (size.is_too_large()) return batch->responder.fail(describe_table_error(dht::Errc::too_large, admin));
   }
   if (batch->lines.empty()) return batch->responder.send({200, http::ContentType::json_lines, 0, {}, {}});
   std::vector<dht::TransactionStep> steps;

@@ -28,7 +28,7 @@ constexpr std::size_t kMostGroupBytes = 1024u * 1024;
 /// much.
 void reset(std::string& text) noexcept {
   constexpr std::size_t kKeptCapacity = 4096;
-  if (text.capacity() > kKeptCapacity) text = {};
+  if (text.capacity() > kKeptCapacity) std::string().swap(text);
   text.clear();
 }
 

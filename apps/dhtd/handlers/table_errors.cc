@@ -40,7 +40,8 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   }
   if (error == dht::Errc::too_large)
     return {413, "too_large",
-            "The key or the value is over its limit (options --max-key-bytes and --max-value-bytes)."};
+            "The key or the value is over its limit (options --max-key-bytes and --max-value-bytes), or an atomic "
+            "batch reads or writes more than 8 MiB; nothing was changed."};
   if (error == dht::Errc::not_an_integer) {
     return {409, "not_an_integer",
             "Nothing was changed: the value is not a decimal integer of 64 bits, so nothing can be added to it. Put an "
@@ -54,7 +55,9 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
             "Nothing was changed: the keys are in different hash slots. Give all keys of a transaction the same tag in "
             "braces, such as {cart7}items and {cart7}total."};
   }
-  if (error == dht::Errc::invalid_argument) return {400, "invalid_argument", "The request is not valid."};
+  if (error == dht::Errc::invalid_argument)
+    return {400, "invalid_argument",
+            "The request is not valid, for example because a key is empty; nothing was changed."};
   return {500, "internal", "The request failed: " + error.message() + "."};
 }
 

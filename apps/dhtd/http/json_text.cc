@@ -55,7 +55,7 @@ void append_escaped(std::string& out, char c) {
   } else if (c == '\n') {
     out.append("\\n");
   } else {
-    fmt::format_to(std::back_inserter(out), "\\u{:04x}", static_cast<unsigned>(c));
+    out.append({'\\', 'u', '0', '0', "01"[c / 16], "0123456789abcdef"[c % 16]});
   }
 }
 

@@ -196,7 +196,7 @@ void HttpSession::release_ready() {
     if (front.source != nullptr) {
       source_ = std::move(front.source);
       source_ticket_ = front.tag;
-      front.bytes = {};
+      std::string().swap(front.bytes);
       return;
     }
     waiting_.pop_front();

@@ -193,12 +193,13 @@ bool Connection::flush() {
   bool yields = false;
   while (!awaiting_writable_ && !yields && !session_->output().empty()) {
     const auto output = session_->output();
-    const std::size_t bytes = socket_.write_some(output, error);
+    std::size_t bytes = socket_.write_some(output, error);
     if (error == asio::error::would_block) {
       await_writable();
       break;
     }
-    if (error) break;
+    if (error && !session_->goes_on_without_client()) break;
+    if (std::exchange(error, {})) bytes = output.size();  // nobody reads this output
     session_->output_written(bytes);
     yields = bytes == output.size() && !session_->output().empty();
   }

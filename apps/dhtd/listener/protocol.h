@@ -87,6 +87,8 @@ class ProtocolSession {
   virtual void stop_taking_requests() = 0;
   /// The socket is closed.
   virtual void on_closed() = 0;
+  /// True if the requests that have arrived shall be carried out although the connection has broken.
+  virtual bool goes_on_without_client() const noexcept { return false; }
   virtual SessionEnd end() const noexcept = 0;
   /// True if a normal end of the connection would make an incomplete answer look complete.
   virtual bool looks_complete_if_closed() const noexcept { return false; }

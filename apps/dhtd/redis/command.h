@@ -72,7 +72,9 @@ struct QueuedCommands {
   std::vector<Item> items{};
   SlotUse slots{};
   std::size_t bytes = 0;
-  bool has_error = false;  ///< a command was refused, so EXEC must fail
+  std::size_t keys = 0;
+  std::size_t without_keys = 0;  ///< the number of commands that have no keys
+  bool has_error = false;        ///< a command was refused, so EXEC must fail
 };
 
 /// What a connection remembers between its commands.

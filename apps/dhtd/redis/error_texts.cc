@@ -19,8 +19,8 @@ std::string cause_of(std::error_code error) {
     return "a member has a full disk, or is at its limit of memory (option --max-memory).";
   if (error == Errc::invalid_argument) return "a key must not be empty.";
   if (error == Errc::too_large) {
-    return "it is over a limit. Keys, values and replies have the options --max-key-bytes, --max-value-bytes and "
-           "--max-batch-bytes. A transaction has at most 1024 steps and 64 MiB in one hash slot.";
+    return "it is over a limit. By default a value has at most 1 MiB (option --max-value-bytes), a key 64 KiB, and a "
+           "reply 128 MiB. A transaction has at most 1024 steps and 8 MiB in one hash slot.";
   }
   return error.message() + ".";
 }
@@ -41,7 +41,7 @@ std::string error_text(std::error_code error) {
 
 std::string error_text_after_changes(std::error_code error) {
   if (error == Errc::outcome_unknown) return error_text(error);
-  return "OUTCOMEUNKNOWN the write was done for some hash slots only, so read the keys. The rest failed: " +
+  return "OUTCOMEUNKNOWN the write was done at least in part, so read the keys. Then the command failed: " +
          cause_of(error);
 }
 

@@ -1,6 +1,6 @@
 #include "redis/key_job.h"
 
-#include <chrono>
+#include <algorithm>
 #include <deque>
 #include <memory>
 #include <unordered_map>
@@ -18,35 +18,35 @@ namespace {
 constexpr std::size_t kStepWindow = 64;
 static_assert(kStepWindow <= dht::kMaxTransactionSteps);
 
+std::deque<SlotTransaction> group_by_slot(KeyJob& job) {
+  std::deque<SlotTransaction> transactions;
+  std::unordered_map<std::uint32_t, SlotTransaction*> by_slot;
+  for (TranslatedCommand& command : job.commands) {
+    for (std::size_t i = 0; i < command.translation.steps.size(); ++i) {
+      SlotTransaction*& transaction = by_slot[dht::hash_slot(command.translation.steps[i].key)];
+      if (transaction == nullptr || (job.may_split_slots && transaction->size() == dht::kMaxTransactionSteps)) {
+        transaction = &transactions.emplace_back(job.watched);
+      }
+      transaction->add(command, i);
+    }
+  }
+  if (transactions.empty() && !job.watched.empty()) transactions.emplace_back(job.watched);
+  return transactions;
+}
+
 class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
  public:
   KeyJobRun(RedisService& service, listener::SessionHost& host, KeyJob job, JobHandler handler)
       : service_(service), host_(host), job_(std::move(job)), handler_(std::move(handler)) {}
 
   void start() {
-    group_by_slot();
+    transactions_ = group_by_slot(job_);
+    if (std::ranges::any_of(transactions_, &SlotTransaction::is_too_large)) fail(dht::Errc::too_large);
     begin_transactions();
     if (steps_under_way_ == 0) host_.post([self = shared_from_this()] { self->finish(); });
   }
 
  private:
-  void group_by_slot() {
-    std::unordered_map<std::uint32_t, SlotTransaction*> by_slot;
-    for (TranslatedCommand& command : job_.commands) {
-      for (std::size_t i = 0; i < command.translation.steps.size(); ++i) {
-        SlotTransaction*& transaction = by_slot[dht::hash_slot(command.translation.steps[i].key)];
-        const bool is_full = transaction != nullptr && transaction->size() >= dht::kMaxTransactionSteps;
-        if (is_full && !job_.may_split_slots) {
-          result_.error = dht::Errc::too_large;
-          return;
-        }
-        if (transaction == nullptr || is_full) transaction = &transactions_.emplace_back(job_.watched);
-        transaction->add(command, i);
-      }
-    }
-    if (transactions_.empty() && !job_.watched.empty()) transactions_.emplace_back(job_.watched);
-  }
-
   void begin_transactions() {
     const dht::Instant give_up_at = service_.now() + kDeadline;
     while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepWindow) {
@@ -119,6 +119,8 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
 };
 
 }  // namespace
+
+bool KeyJob::is_too_large() { return std::ranges::any_of(group_by_slot(*this), &SlotTransaction::is_too_large); }
 
 std::string JobResult::to_reply() && {
   if (!error) return std::move(replies);

@@ -22,6 +22,9 @@ struct KeyJob {
   WatchedVersions watched{};  ///< if not empty, these keys and the commands' keys must be in one slot
   /// True: a slot with too many steps for one transaction gets several transactions. False: the job fails.
   bool may_split_slots = false;
+
+  /// True if `run_key_job` would refuse the job as a whole.
+  bool is_too_large();
 };
 
 /// The result of commands that need several operations of the table.

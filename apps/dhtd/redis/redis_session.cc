@@ -17,6 +17,10 @@ constexpr std::uint64_t kCommandsInARow = 512;
 constexpr std::size_t kProgressBytes = 1024;
 /// About the memory that EXEC needs for each queued word, beside the word's own bytes.
 constexpr std::size_t kQueuedWordOverhead = 128;
+/// EXEC answers all commands without keys in one step, and INFO or COMMAND take long.
+constexpr std::size_t kMostQueuedWithoutKeys = 1024;
+/// The most input that is still carried out after its client has gone.
+constexpr std::size_t kMostOrphanedBytes = 1024 * 1024;
 
 }  // namespace
 
@@ -122,10 +126,11 @@ bool RedisSession::begin(Arguments arguments) {
     return true;
   }
   if (replies_.has_conflict(slots)) return false;
+  const std::size_t keys = client_.queued ? client_.queued->keys : key_arguments(*command, arguments).size();
   std::optional<Replier> replier;
   try {
     if (client_.view == View::cluster && !redirector_.admit(call, slots, reader_.is_at_last_command())) return false;
-    run_command(call, slots, replier.emplace(replies_, replies_.add(slots), client_.version));
+    run_command(call, slots, replier.emplace(replies_, replies_.add(slots, keys), client_.version));
   } catch (const CommandError& error) {
     if (client_.queued && command->name == "exec") client_.end_transaction();
     const std::string reply = error_reply(error.what());
@@ -160,6 +165,12 @@ void RedisSession::queue(const Command& command, Arguments arguments, SlotUse sl
                             "ERR the transaction is too large (option --max-batch-bytes), so EXEC will change nothing. "
                             "Send fewer commands after MULTI.");
     }
+    if (command.translate == nullptr && ++queued.without_keys > kMostQueuedWithoutKeys) {
+      return refuse_command(arguments,
+                            "ERR a transaction has at most 1024 commands without keys, so EXEC will change nothing. "
+                            "Send them outside of MULTI.");
+    }
+    queued.keys += key_arguments(command, arguments).size();
     queued.items.push_back({&command, OwnedArguments(arguments)});
     queued.slots.add(slots);
   }
@@ -167,7 +178,7 @@ void RedisSession::queue(const Command& command, Arguments arguments, SlotUse sl
 }
 
 void RedisSession::reply_with(std::string_view reply) {
-  replies_.complete(replies_.add({}), [reply](std::string& bytes) { bytes.append(reply); });
+  replies_.complete(replies_.add({}, 0), [reply](std::string& bytes) { bytes.append(reply); });
 }
 
 /// Answers with an error, and ends the connection.
@@ -179,6 +190,11 @@ void RedisSession::output_written(std::size_t bytes) {
   const bool had_room = replies_.has_room();
   replies_.output().drop_sent(bytes);
   if (!had_room) host_.resume_later();
+}
+
+/// Some clients send their writes and disconnect without reading the replies.
+bool RedisSession::goes_on_without_client() const noexcept {
+  return reader_.has_command() && !replies_.is_output_full() && reader_.waiting_bytes() <= kMostOrphanedBytes;
 }
 
 listener::SessionEnd RedisSession::end() const noexcept {

@@ -64,6 +64,7 @@ class RedisSession final : public listener::ProtocolSession {
   void finish() override { has_input_ended_ = true; }
   void stop_taking_requests() override { is_closing_ = true; }
   void on_closed() override { replies_.break_off(); }
+  bool goes_on_without_client() const noexcept override;
   listener::SessionEnd end() const noexcept override;
 
   listener::Phase phase() const noexcept override;

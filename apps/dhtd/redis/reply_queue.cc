@@ -1,12 +1,14 @@
 #include "redis/reply_queue.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 
 namespace dhtd::redis {
 
 bool ReplyQueue::has_room() const noexcept {
   return !is_broken_ &&
-         limits_.allow_request(pending_.size(), output_.unsent().size() + pending_bytes_, expected_reply_.bytes());
+         limits_.allow_request(pending_weight_, output_.unsent().size() + pending_bytes_, expected_reply_.bytes());
 }
 
 bool ReplyQueue::has_conflict(SlotUse slots) const noexcept {
@@ -16,8 +18,9 @@ bool ReplyQueue::has_conflict(SlotUse slots) const noexcept {
   return false;
 }
 
-ReplyQueue::CommandNumber ReplyQueue::add(SlotUse slots) {
-  pending_.push_back({.slots = slots});
+ReplyQueue::CommandNumber ReplyQueue::add(SlotUse slots, std::size_t keys) {
+  pending_.push_back({.slots = slots, .weight = std::max<std::size_t>(keys, 1)});
+  pending_weight_ += pending_.back().weight;
   return oldest_ + pending_.size() - 1;
 }
 
@@ -28,6 +31,7 @@ void ReplyQueue::note_complete(CommandNumber number, std::size_t bytes) {
   expected_reply_.add_answer(bytes);
   if (number != oldest_) pending_bytes_ += bytes;
   while (pending_.front().is_complete) {
+    pending_weight_ -= pending_.front().weight;
     pending_.pop_front();
     ++oldest_;
     if (pending_.empty()) break;

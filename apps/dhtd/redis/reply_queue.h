@@ -41,7 +41,8 @@ class ReplyQueue {
   /// True if a command on `slots` must wait for a command that is under way.
   bool has_conflict(SlotUse slots) const noexcept;
 
-  CommandNumber add(SlotUse slots);
+  /// For the limits a command counts once for each of its `keys`, because each key may have a large value.
+  CommandNumber add(SlotUse slots, std::size_t keys);
   /// Ends a command. `write` appends the reply, or its last part, to a std::string.
   template <typename Write>
   void complete(CommandNumber number, Write write) {
@@ -63,6 +64,7 @@ class ReplyQueue {
  private:
   struct PendingReply {
     SlotUse slots{};
+    std::size_t weight = 1;
     bool is_complete = false;
     std::string bytes{};  ///< empty for the oldest command, which writes directly into the output
     dht::Function<void()> next_part{};
@@ -78,6 +80,7 @@ class ReplyQueue {
   listener::OutputBuffer output_;
   dht::base::RingQueue<PendingReply> pending_;  ///< pending_[i] has the number oldest_ + i
   CommandNumber oldest_ = 0;
+  std::size_t pending_weight_ = 0;
   std::size_t pending_bytes_ = 0;
   listener::AnswerSizeEstimate expected_reply_;
   bool is_broken_ = false;

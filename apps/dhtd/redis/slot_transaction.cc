@@ -84,6 +84,7 @@ SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::Tran
   for (const auto& [command, index] : sent_) {
     command->results.resize(command->effective().steps.size());
     command->results[index] = std::move(result.steps[next++]);
+    command->effective().value.reset();  // a job may compute a large value in each of many slots
   }
   return Progress::done;
 }
@@ -92,14 +93,25 @@ bool SlotTransaction::writes() const noexcept {
   return std::ranges::any_of(steps_, [](const Step& step) { return step.action != Step::Action::read; });
 }
 
+std::set<std::string_view> SlotTransaction::keys() const {
+  std::set<std::string_view> all;
+  for (const auto& [command, index] : added_)
+    all.insert(command->translation.steps[index].key);
+  return all;
+}
+
+bool SlotTransaction::is_too_large() const {
+  dht::base::TransactionSize bytes;
+  for (const auto& [command, index] : added_)
+    bytes.add(command->translation.steps[index]);
+  return bytes.is_too_large() || size() + (is_reading_ ? keys().size() : 0) > dht::kMaxTransactionSteps;
+}
+
 void SlotTransaction::prepare_reads() {
   is_reading_ = true;
   steps_.clear();
-  std::set<std::string_view> keys;
-  for (const auto& [command, index] : added_) {
-    const std::string_view key = command->translation.steps[index].key;
-    if (keys.insert(key).second) steps_.push_back(Step::read(key));
-  }
+  for (const std::string_view key : keys())
+    steps_.push_back(Step::read(key));
 }
 
 SlotTransaction::Progress SlotTransaction::decide(std::vector<dht::StepResult> read) {
@@ -110,7 +122,7 @@ SlotTransaction::Progress SlotTransaction::decide(std::vector<dht::StepResult> r
     copies.add(steps_[i].key, std::move(read[i]));
   }
   std::vector<CommandStep> chosen;
-  std::size_t computed_bytes = 0;
+  dht::base::TransactionSize computed;
   for (auto next = added_.begin(); next != added_.end();) {
     const auto first = next;
     TranslatedCommand& command = *first->command;
@@ -122,8 +134,8 @@ SlotTransaction::Progress SlotTransaction::decide(std::vector<dht::StepResult> r
       chosen.insert(chosen.end(), first, next);
       continue;
     }
-    if (command.decided->value) computed_bytes += command.decided->value->size();
-    if (computed_bytes > dht::kMaxTransactionBytes) return Progress::too_large;
+    if (command.decided->value) computed.add(command.decided->value->size());
+    if (computed.is_too_large()) return Progress::too_large;
     for (std::size_t i = 0; i < command.decided->steps.size(); ++i)
       chosen.push_back({&command, i});
   }

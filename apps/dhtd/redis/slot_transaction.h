@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <system_error>
@@ -42,6 +43,8 @@ class SlotTransaction {
   /// Adds step number `step` of the command's translation. Add the commands in their order.
   void add(TranslatedCommand& command, std::size_t step);
   std::size_t size() const noexcept { return added_.size() + watched_.size(); }
+  /// True if it is certain before the first send that the table would refuse the steps.
+  bool is_too_large() const;
 
   /// The steps to send next.
   std::span<const Step> steps();
@@ -56,6 +59,7 @@ class SlotTransaction {
     std::size_t index = 0;
   };
 
+  std::set<std::string_view> keys() const;
   void prepare_reads();
   Progress decide(std::vector<dht::StepResult> read);
   void prepare_writes(std::span<const Step> guards, std::vector<CommandStep> steps);

@@ -26,9 +26,10 @@ namespace dht {
 
 /// The largest number of steps in a transaction.
 inline constexpr std::size_t kMaxTransactionSteps = 1024;
-/// The limit for the bytes of keys and values in a transaction. It holds separately for the steps, for the values that
-/// the steps read, for the values in the result, and for the changed entries. Above it the error is Errc::too_large.
-inline constexpr std::size_t kMaxTransactionBytes = kMaxKeyBytes + kMaxValueBytes;
+/// The most bytes of keys and values in a transaction, not counting its largest entry. The limit holds separately for
+/// the steps, for the values that they read, for the values in the result, and for the changed entries. Above it the
+/// error is Errc::too_large.
+inline constexpr std::size_t kMaxTransactionBytes = 8 * 1024 * 1024;
 
 /// The views need to be valid only during the call that takes the step.
 struct TransactionStep {

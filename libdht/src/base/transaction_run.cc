@@ -51,14 +51,14 @@ std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t 
                             std::size_t max_value_bytes) noexcept {
   if (steps.empty()) return Errc::invalid_argument;
   if (steps.size() > kMaxTransactionSteps) return Errc::too_large;
-  std::size_t bytes = 0;
+  TransactionSize size;
   for (const TransactionStep& step : steps) {
     if (const std::error_code error = check_key(step.key, max_key_bytes)) return error;
     if (!step.ttl.is_valid()) return Errc::invalid_argument;
-    if (step.value.size() > max_value_bytes) return Errc::too_large;
-    bytes += step.key.size() + step.value.size() + step.condition.value.size();
+    if (step.value.size() > max_value_bytes || step.condition.value.size() > kMaxValueBytes) return Errc::too_large;
+    size.add(step);
   }
-  return bytes > kMaxTransactionBytes ? Errc::too_large : std::error_code();
+  return size.is_too_large() ? Errc::too_large : std::error_code();
 }
 
 std::optional<std::chrono::milliseconds> ttl_at(std::uint64_t now_ms, std::uint64_t expires_at_ms) noexcept {
@@ -106,27 +106,28 @@ void TransactionRun::set_entry(std::size_t index, std::optional<StoredEntry> ent
   state.entry = std::move(entry);
   if (!state.entry) return;
   state.version_before = state.entry->version;
-  if (state.needs_value) read_bytes_ += state.entry->value.size();
+  if (state.needs_value) read_.add(state.entry->value.size());
 }
 
 std::error_code TransactionRun::run(std::uint64_t now_ms, Function<Version()> next_version) {
   if (has_read_too_much()) return Errc::too_large;
   result_.steps.resize(steps_.size());
   // The result travels in one message, and so do the changes.
-  std::size_t returned_bytes = 0;
-  std::size_t changed_bytes = 0;
+  TransactionSize returned;
   for (std::size_t i = 0; i < steps_.size(); ++i) {
-    KeyState& state = state_of_step(i);
-    changed_bytes -= size_of_change(state);
-    std::error_code error = run_step(steps_[i], state, result_.steps[i], now_ms, next_version);
-    changed_bytes += size_of_change(state);
-    if (result_.steps[i].value) returned_bytes += result_.steps[i].value->size();
-    if (std::max(returned_bytes, changed_bytes) > kMaxTransactionBytes) error = Errc::too_large;
+    std::error_code error = run_step(steps_[i], state_of_step(i), result_.steps[i], now_ms, next_version);
+    if (result_.steps[i].value) returned.add(result_.steps[i].value->size());
+    if (returned.is_too_large()) error = Errc::too_large;
     if (!error) continue;
     result_ = {.failed_step = i};
     return error;
   }
-  return {};
+  TransactionSize changed;
+  for (const KeyState& state : keys())
+    changed.add(size_of_change(state));
+  if (!changed.is_too_large()) return {};
+  result_ = {};
+  return Errc::too_large;
 }
 
 std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& state, StepResult& result,

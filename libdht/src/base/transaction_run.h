@@ -4,6 +4,7 @@
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -34,6 +35,24 @@ inline std::error_code check_key(std::string_view key, std::size_t max_key_bytes
 std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,
                             std::size_t max_value_bytes) noexcept;
 
+/// Adds up the sizes of entries, and compares them with kMaxTransactionBytes.
+class TransactionSize {
+ public:
+  void add(std::size_t bytes) noexcept {
+    others_ += std::min(bytes, largest_);
+    largest_ = std::max(bytes, largest_);
+  }
+  void add(const TransactionStep& step) noexcept {
+    add(step.key.size() + step.value.size());
+    add(step.condition.value.size());
+  }
+  bool is_too_large() const noexcept { return others_ > kMaxTransactionBytes; }
+
+ private:
+  std::size_t largest_ = 0;
+  std::size_t others_ = 0;
+};
+
 class TransactionRun {
  public:
   /// The entry of one key.
@@ -61,7 +80,7 @@ class TransactionRun {
   /// Takes the present entry of `keys()[index]`. Call this for each key before `run`.
   void set_entry(std::size_t index, std::optional<StoredEntry> entry) noexcept;
   /// True if the values that were read exceed kMaxTransactionBytes. `run` then fails, so read no further entries.
-  bool has_read_too_much() const noexcept { return read_bytes_ > kMaxTransactionBytes; }
+  bool has_read_too_much() const noexcept { return read_.is_too_large(); }
 
   /// Carries out all steps at the cluster time `now_ms`. `next_version` gives the version of each change. After an
   /// error nothing may be stored, and `result()` names the step that failed, if any step ran.
@@ -84,7 +103,7 @@ class TransactionRun {
   std::vector<std::uint32_t> key_of_step_;  ///< empty if there is one step
   StorageChange only_change_;
   std::vector<StorageChange> changes_;
-  std::size_t read_bytes_ = 0;
+  TransactionSize read_;
   TransactionResult result_;
 };
 

@@ -15,7 +15,7 @@ namespace dht {
 namespace {
 
 constexpr unsigned kPartitionBits = 14;
-constexpr unsigned kClusterBits = 12;
+constexpr unsigned kClusterBits = 12;  ///< the first of them is always set, so that a small number is no cursor
 static_assert(kClusterBits + kPartitionBits + node::kCursorPositionBits == 53, "a double has 53 bits for an integer");
 /// A page ends after this many requests to partitions, even if it is not full. So a page does not take long if the
 /// table is small, or if few keys have the prefix.
@@ -30,7 +30,9 @@ struct ListPlace {
 };
 
 /// A few bits that tell two clusters apart. Their entries have different positions.
-std::uint64_t mark_of(const ClusterMap& map) noexcept { return map.table().value >> (64 - kClusterBits); }
+std::uint64_t mark_of(const ClusterMap& map) noexcept {
+  return (map.table().value | std::uint64_t{1} << 63) >> (64 - kClusterBits);
+}
 
 TableCursor encode_cursor(const ClusterMap& map, const ListPlace& place) noexcept {
   return (((mark_of(map) << kPartitionBits) | place.partition) << node::kCursorPositionBits) |
@@ -39,7 +41,7 @@ TableCursor encode_cursor(const ClusterMap& map, const ListPlace& place) noexcep
 
 /// Returns nullopt if no listing has given this cursor. A cursor of another cluster means the beginning.
 std::optional<ListPlace> decode_cursor(const ClusterMap& map, TableCursor cursor) noexcept {
-  if (cursor >> 53 != 0) return std::nullopt;
+  if (cursor != 0 && cursor >> 52 != 1) return std::nullopt;
   if (cursor == 0 || cursor >> (kPartitionBits + node::kCursorPositionBits) != mark_of(map)) return ListPlace{};
   const ListPlace place{
       .partition = static_cast<PartitionId>(cursor >> node::kCursorPositionBits) & ((1U << kPartitionBits) - 1),

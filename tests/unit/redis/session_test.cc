@@ -71,6 +71,12 @@ TEST_CASE_FIXTURE(ServiceOver<HeldTable>, "a command waits for earlier commands 
   CHECK(table.transactions.size() == 2);
 }
 
+TEST_CASE_FIXTURE(ServiceOver<HeldTable>, "each key of a command counts as a request under way") {
+  wire.ask(repeated("PING\n", 100) + "MGET" + repeated(" a", limits.max_in_flight) + "\nGET b");
+  CHECK(table.transactions.size() == 1);
+  CHECK(table.gets.empty());
+}
+
 TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "replies that are never read are not made") {
   const std::string value(100'000, 'x');
   table.put("a", value);

@@ -41,6 +41,18 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "EXEC changes nothing") {
     wire.ask("MULTI\nINCR b" + repeated("\nINCR a", 1025));
     CHECK(wire.ask("EXEC").starts_with("*1026\r\n-ERR "));
   }
+  SUBCASE("with too many steps after a command on the whole table") {
+    wire.ask("MULTI\nINCR b\nDBSIZE" + repeated("\nAPPEND a x", 1024));
+    CHECK(wire.ask("EXEC").starts_with("*1026\r\n-ERR "));
+  }
+  SUBCASE("with too many bytes in one slot") {
+    wire.ask("MULTI\nINCR b\n" + repeated(resp_command({"SET", "a", std::string(1'000'000, 'x')}), 10));
+    CHECK(wire.ask("EXEC").starts_with("*11\r\n-ERR "));
+  }
+  SUBCASE("with too many commands without keys") {
+    wire.ask("MULTI\nINCR b" + repeated("\nINFO", 1025));
+    CHECK(wire.ask("EXEC").starts_with("-EXECABORT "));
+  }
   SUBCASE("with too many bytes") {
     limits.max_batch_bytes = 1000;
     wire.ask("MULTI" + repeated("\nINCR a", 10));

@@ -3,6 +3,7 @@
 // EXEC runs slot by slot: the part of each hash slot is one transaction, the whole is not. Caches need this, because
 // they send MULTI over any keys. A client that uses WATCH relies on one transaction, so its keys must be in one slot.
 
+#include <algorithm>
 #include <deque>
 #include <memory>
 #include <string>
@@ -30,7 +31,11 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   }
 
   void start() {
-    prepared_bytes_ > service_.limits.max_batch_bytes ? take({.error = dht::Errc::too_large}) : run_next_stage();
+    // The first stage checks itself. The others must be checked before the first one writes.
+    const bool is_too_large =
+        prepared_bytes_ > service_.limits.max_batch_bytes ||
+        std::any_of(stages_.begin() + 1, stages_.end(), [](Stage& stage) { return stage.job.is_too_large(); });
+    is_too_large ? take({.error = dht::Errc::too_large}) : run_next_stage();
   }
 
  private:
@@ -49,10 +54,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   void prepare(const CommandCall& call) try {
     check_allowed(call);
     if (call.command.translate != nullptr) return add(checked_translation(call));
-    if (call.command.walk != nullptr) {
-      prepared_bytes_ += kWalkBytes;
-      return stages_.push_back({.walk = call.command.walk(call)});
-    }
+    if (call.command.walk != nullptr) return stages_.push_back({.walk = call.command.walk(call)});
     std::string reply;
     ReplyWriter out(reply, replier_.version());
     call.command.answer(call, out);
@@ -89,9 +91,6 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
         out.raw(error);
     });
   }
-
-  /// About the memory of a walk with a pattern.
-  static constexpr std::size_t kWalkBytes = 10 * 1024;
 
   RedisService& service_;
   const QueuedCommands queued_;
