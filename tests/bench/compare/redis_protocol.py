@@ -15,6 +15,9 @@ def part_redis(bench):
             for command, together, goal in (("GET", 1, 0.9), ("GET", 16, 0.9), ("SET", 1, 0.8), ("SET", 16, 0.6)):
                 bench.compare(f"{command}, {together} at a time", lambda: ours(command, together),
                               "Redis", lambda: theirs(command, together), f"<= {goal}")
+            with bench.programs.ruler("redis") as ruler:
+                least = filled(bench, ruler, ruler.port)
+                bench.compare("the ruler's SET, 1 at a time", lambda: least("SET", 1), "Redis", lambda: theirs("SET", 1))
         with bench.programs.nodes(1, threads=2, first_port=19100, cores=BOTH_CORES, redis_option="--redis-port") as two:
             threaded = filled(bench, two, two.redis_port)
             for command in ("GET", "SET"):

@@ -5,6 +5,7 @@
 //   ruler PORT              listens on 127.0.0.1 and answers each request with 100 bytes
 //   ruler PORT discard      reads requests with a body of any size and answers when the body is complete
 //   ruler PORT close        answers one request of each connection and closes it
+//   ruler PORT redis        answers each command of redis-benchmark with OK
 //
 // Used by compare.py.
 #include <algorithm>
@@ -61,8 +62,11 @@ class Ruler {
   Ruler(std::uint16_t port, std::string_view how)
       : discards_(how == "discard"),
         closes_(how == "close"),
-        one_(std::string("HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\n") +
-             (closes_ ? "Connection: close\r\n" : "") + "Content-Length: 100\r\n\r\n" + std::string(100, 'x')),
+        request_mark_(how == "redis" ? "ET\r\n" : "\r\n\r\n"),
+        one_(how == "redis" ? "+OK\r\n"
+                            : std::string("HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\n") +
+                                  (closes_ ? "Connection: close\r\n" : "") + "Content-Length: 100\r\n\r\n" +
+                                  std::string(100, 'x')),
         answers_(repeated(one_, kMostTogether)),
         listener_(listen_on(port)),
         loop_(checked(::epoll_create1(0), "epoll_create1")) {
@@ -119,9 +123,9 @@ class Ruler {
     ::close(client);
   }
 
-  static std::size_t count_heads(std::string_view bytes) {
+  std::size_t count_heads(std::string_view bytes) const {
     std::size_t heads = 0;
-    for (std::size_t at = 0; (at = bytes.find("\r\n\r\n", at)) != std::string_view::npos; at += 4)
+    for (std::size_t at = 0; (at = bytes.find(request_mark_, at)) != std::string_view::npos; at += request_mark_.size())
       ++heads;
     return heads;
   }
@@ -143,6 +147,7 @@ class Ruler {
 
   const bool discards_;
   const bool closes_;
+  const std::string_view request_mark_;  ///< occurs once in each request: the end of its head, or of GET and SET
   const std::string one_;
   const std::string answers_;
   const int listener_;
@@ -154,7 +159,7 @@ class Ruler {
 }  // namespace
 
 int main(int argc, char** argv) try {
-  if (argc < 2) throw std::runtime_error("usage: ruler PORT [discard|close]");
+  if (argc < 2) throw std::runtime_error("usage: ruler PORT [discard|close|redis]");
   Ruler(static_cast<std::uint16_t>(std::stoul(argv[1])), argc > 2 ? argv[2] : "").run();
   return 0;
 } catch (const std::exception& error) {
