@@ -11,16 +11,7 @@
 namespace dht::storage {
 namespace {
 
-constexpr std::size_t kKeySizeOffset = 12;
-constexpr std::size_t kValueSizeOffset = 16;
 constexpr std::size_t kBlockStep = 8;
-
-template <typename Word>
-Word load(const char* at) noexcept {
-  Word word;
-  std::memcpy(&word, at, sizeof word);
-  return word;
-}
 
 template <typename Word>
 void store(char* at, Word word) noexcept {
@@ -30,10 +21,6 @@ void store(char* at, Word word) noexcept {
 void store(char* at, std::string_view bytes) noexcept {
   // An empty view may hold a null pointer, which memcpy does not take.
   if (!bytes.empty()) std::memcpy(at, bytes.data(), bytes.size());
-}
-
-constexpr std::size_t position_size(std::size_t key_size) noexcept {
-  return key_size >= Record::kLongKeyBytes ? sizeof(std::uint64_t) : 0;
 }
 
 }  // namespace
@@ -69,23 +56,6 @@ void Record::overwrite(const Contents& contents, std::uint64_t position) noexcep
   store(block() + key_offset() + contents.key.size(), contents.value);
 }
 
-std::string_view Record::key() const noexcept { return {block() + key_offset(), key_size()}; }
-
-std::string_view Record::value() const noexcept {
-  const std::size_t key_bytes = key_size();
-  return {block() + key_offset() + key_bytes, value_size()};
-}
-
-ClusterId Record::copy_of() const noexcept {
-  if (!has_copy_of()) return {};
-  return {load_word(copy_of_offset())};
-}
-
-std::optional<std::uint64_t> Record::stored_position() const noexcept {
-  if (key_size() < kLongKeyBytes) return std::nullopt;
-  return load_word(position_offset());
-}
-
 void Record::set_doomed(bool doomed) noexcept {
   flags_ = static_cast<std::uint8_t>(doomed ? flags_ | kDoomed : flags_ & ~kDoomed);
 }
@@ -115,15 +85,5 @@ std::size_t Record::block_size(const Contents& contents) noexcept {
 std::size_t Record::block_size() const noexcept { return block_size(flags_, key_size(), value_size()); }
 
 std::size_t Record::memory_bytes() const noexcept { return memory_of_block(block_size()); }
-
-std::size_t Record::key_size() const noexcept {
-  return wide() ? load<std::uint32_t>(block() + kKeySizeOffset) : narrow_key_size_;
-}
-
-std::size_t Record::value_size() const noexcept {
-  return wide() ? load<std::uint32_t>(block() + kValueSizeOffset) : narrow_value_size_;
-}
-
-std::size_t Record::key_offset() const noexcept { return position_offset() + position_size(key_size()); }
 
 }  // namespace dht::storage

@@ -57,15 +57,18 @@ class Record {
   /// not be in an ExpiryTree.
   void overwrite(const Contents& contents, std::uint64_t position) noexcept;
 
-  std::string_view key() const noexcept;
-  std::string_view value() const noexcept;
+  std::string_view key() const noexcept { return {block() + key_offset(), key_size()}; }
+  std::string_view value() const noexcept { return {block() + key_offset() + key_size(), value_size()}; }
   Version version() const noexcept { return version_; }
   /// The mark `StoredEntry::copy_of`; zero if this entry is no copy.
-  ClusterId copy_of() const noexcept;
+  ClusterId copy_of() const noexcept { return {has_copy_of() ? load_word(copy_of_offset()) : 0}; }
   /// See StoredEntry::expires_at_ms.
   std::uint64_t expires_at_ms() const noexcept { return expires() ? load_word(expiry_offset()) : 0; }
   /// The key's position in the index, if the record stores it. Only records with long keys do.
-  std::optional<std::uint64_t> stored_position() const noexcept;
+  std::optional<std::uint64_t> stored_position() const noexcept {
+    if (key_size() < kLongKeyBytes) return std::nullopt;
+    return load_word(position_offset());
+  }
   /// The size of key and value, as `StorageStatistics::bytes` counts them.
   std::uint64_t bytes() const noexcept { return key_size() + value_size(); }
   /// The memory of the block that holds the record.
@@ -117,6 +120,8 @@ class Record {
   static constexpr std::size_t kExpiryBytes = 3 * kWord;
   static constexpr std::size_t kNarrowHeader = 12;
   static constexpr std::size_t kWideHeader = 20;
+  static constexpr std::size_t kKeySizeOffset = 12;
+  static constexpr std::size_t kValueSizeOffset = 16;
 
   Record() = default;
 
@@ -129,18 +134,24 @@ class Record {
   bool wide() const noexcept { return (flags_ & kWide) != 0; }
   bool has_copy_of() const noexcept { return (flags_ & kHasCopyOf) != 0; }
   bool expires() const noexcept { return (flags_ & kExpires) != 0; }
-  std::size_t key_size() const noexcept;
-  std::size_t value_size() const noexcept;
+  std::size_t key_size() const noexcept { return wide() ? load_word<std::uint32_t>(kKeySizeOffset) : narrow_key_size_; }
+  std::size_t value_size() const noexcept {
+    return wide() ? load_word<std::uint32_t>(kValueSizeOffset) : narrow_value_size_;
+  }
   std::size_t copy_of_offset() const noexcept { return wide() ? kWideHeader : kNarrowHeader; }
   std::size_t expiry_offset() const noexcept { return copy_of_offset() + (has_copy_of() ? sizeof(ClusterId) : 0); }
   std::size_t position_offset() const noexcept { return expiry_offset() + (expires() ? kExpiryBytes : 0); }
-  std::size_t key_offset() const noexcept;
+  std::size_t key_offset() const noexcept { return position_offset() + position_size(key_size()); }
+  static constexpr std::size_t position_size(std::size_t key_size) noexcept {
+    return key_size >= kLongKeyBytes ? kWord : 0;
+  }
 
   /// The block of memory that begins with this record.
   const char* block() const noexcept { return reinterpret_cast<const char*>(this); }
   char* block() noexcept { return reinterpret_cast<char*>(this); }
-  std::uint64_t load_word(std::size_t offset) const noexcept {
-    std::uint64_t word;
+  template <typename Word = std::uint64_t>
+  Word load_word(std::size_t offset) const noexcept {
+    Word word;
     std::memcpy(&word, block() + offset, sizeof word);
     return word;
   }
