@@ -302,9 +302,11 @@ TEST_CASE("a kept copy that ends while its node joins again does not end the clu
   for (int i = 0; i < 200; ++i)
     cluster.table(0).put("session" + std::to_string(i), "x", {.ttl = 104s + i * 20ms}, ignore);
   const dht::Instant written = cluster.timeline().now();
+  cluster.run_for(1s);
   REQUIRE_FALSE(cluster.leave_and_wait(1));
   cluster.scheduler(1).set_clock_rate(50'000);  // so the copies end five seconds before the cluster's entries
   cluster.run_for(written + 100s - cluster.timeline().now());
+  REQUIRE_FALSE(listed(cluster.table(1)).empty());
   cluster.table(1).put("brought", "x");
   REQUIRE_FALSE(cluster.join_and_wait(1, 0));
   const std::size_t kept = listed(cluster.table(0), "session", 100'000).size();

@@ -22,6 +22,18 @@ def part_single(bench):
         bench.against_ruler("PUT, single node", node, "PUT", (1.25, 2.5))
 
 
+def part_eviction(bench):
+    """PUT at a node that has room for half of the keys that wrk sends in turn, so that each PUT evicts an entry."""
+    keys = 1_000_000_000
+    with bench.programs.nodes(1, options=("--max-memory", "32M", "--when-full", "evict")) as full, \
+            bench.programs.nodes(1, first_port=19100) as roomy:
+        load.fill(full.port, 0, bench.keys // 4)
+        for together in (1, 16):
+            bench.compare(f"PUT at a full node, {together} at a time",
+                          lambda: load.wrk(full, "PUT", together, keys, bench.seconds), "with room",
+                          lambda: load.wrk(roomy, "PUT", together, keys, bench.seconds), "<= 1.5")
+
+
 def part_forwarded(bench):
     """GET through a node that is not the primary of the key."""
     with bench.programs.nodes(2) as nodes, tempfile.NamedTemporaryFile() as others:

@@ -58,9 +58,10 @@ class Programs:
         yield from self._serve(18080, [self.ruler_program, "18080", *how])
 
     @contextlib.contextmanager
-    def nodes(self, count, copies=1, threads=1, first_port=19000, cores=SERVER_CORE, redis_option=None):
+    def nodes(self, count, copies=1, threads=1, first_port=19000, cores=SERVER_CORE, redis_option=None, options=()):
         """A cluster of dhtd; clients use the port of its first node."""
         with contextlib.closing(Nodes(self.dhtd, copies, threads, first_port, cores, redis_option)) as nodes:
+            nodes.command += options
             for number in range(count):
                 nodes.start()
                 if number > 0:
