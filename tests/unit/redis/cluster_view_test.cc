@@ -1,6 +1,7 @@
 // What clients of Redis Cluster see, while nodes crash and leave.
 #include <doctest/doctest.h>
 
+#include "redis/command_table.h"
 #include "support/served_cluster.h"
 
 namespace dhtd::testing {
@@ -67,6 +68,23 @@ TEST_CASE_FIXTURE(ServedCluster, "commands on the whole table mean this node's p
   CHECK(ask(routed, "KEYS *") == resp_command({key_at(1)}));
   CHECK(ask(routed, "DBSIZE\nFLUSHDB") == ":1\r\n+OK\r\n");
   CHECK(ask(plain, "DBSIZE") == ":2\r\n");
+}
+
+TEST_CASE_FIXTURE(ServedCluster, "a node that has no cluster yet answers every command") {
+  dht::Node& seeker = cluster.node(cluster.add_node({.join = "nowhere:9876", .partitions = 16}));
+  const NodeClusterAdmin its_admin(seeker, "");
+  redis::RedisService its_service(still_parts(seeker, its_admin, limits));
+  for (const redis::Command& command : redis::all_commands()) {
+    std::string line(command.name);
+    std::ranges::replace(line, '|', ' ');
+    for (int words = 0; words < 4; ++words, line += " 1") {
+      CAPTURE(line);
+      CHECK_FALSE(RedisWire(its_service, redis::View::cluster).ask(line).empty());
+    }
+  }
+  RedisWire wire(its_service);
+  CHECK(wire.ask("SET a 1").starts_with("-TRYAGAIN "));
+  CHECK(wire.ask("INFO").find("loading:1") != std::string::npos);
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ void cluster_shards(const CommandCall& call, ReplyWriter& out) {
 void cluster_info(const CommandCall& call, ReplyWriter& out) {
   const auto slots = slot_map(call);
   const dht::NodeStatus status = call.service.admin.status();
-  const std::uint32_t unserved = status.unserved * (dht::kHashSlots / status.map->settings.partitions);
+  const std::uint32_t unserved = status.unserved * (dht::kHashSlots / slots->map()->settings.partitions);
   const auto with_slots =
       std::ranges::count_if(slots->owners(), [](const SlotOwner& owner) { return !owner.ranges.empty(); });
   out.verbatim(fmt::format(
@@ -54,7 +54,7 @@ void cluster_info(const CommandCall& call, ReplyWriter& out) {
       "cluster_slots_fail:{3}\r\ncluster_known_nodes:{4}\r\ncluster_size:{5}\r\ncluster_current_epoch:{6}\r\n"
       "cluster_my_epoch:{6}\r\n",
       status.ready ? "ok" : "fail", dht::kHashSlots, dht::kHashSlots - unserved, unserved, slots->owners().size(),
-      with_slots, status.map->revision));
+      with_slots, slots->map()->revision));
 }
 
 void cluster_keyslot(const CommandCall& call, ReplyWriter& out) {

@@ -77,9 +77,9 @@ void info(const CommandCall& call, ReplyWriter& out) {
   info.field("used_memory", process.memory_bytes);
   info.field("used_memory_human", fmt::format("{:.2f}M", static_cast<double>(process.memory_bytes) / (1 << 20)));
   info.field("maxmemory", process.max_memory_bytes);
-  info.field("maxmemory_policy", eviction_policy(*status.map));
+  info.field("maxmemory_policy", eviction_policy(*service.admin.map()));
   info.section("Persistence");
-  info.field("loading", int{status.search.has_value()});  // clients wait until this is 0
+  info.field("loading", int{status.map == nullptr});  // so clients wait until the node has a cluster
   info.field("rdb_bgsave_in_progress", 0);
   info.field("aof_enabled", int{process.is_durable});
   info.field("aof_rewrite_in_progress", 0);
