@@ -347,3 +347,14 @@ TEST_CASE("a log entry is always one line") {
   CHECK(format_log_line(LogFormat::json, dht::LogLevel::info, at, "a\n\"b\"\xff") ==
         "{\"time\":\"2023-11-14T22:13:20.123Z\",\"level\":\"info\",\"message\":\"a\\n\\\"b\\\"\xef\xbf\xbd\"}\n");
 }
+
+TEST_CASE("the ports for Redis clients are closed by default, and each needs a number of its own") {
+  CHECK_FALSE(parse({}).options->redis_port);
+  CHECK_FALSE(parse({}).options->redis_cluster_port);
+  const auto parsed = parse({"--redis-port", "6379", "--redis-cluster-port", "7000", "--redis-exec=one-slot"});
+  REQUIRE(parsed.options.has_value());
+  CHECK(parsed.options->redis_port == 6379);
+  CHECK(parsed.options->redis_cluster_port == 7000);
+  CHECK(parsed.options->exec_needs_one_slot);
+  CHECK(parse({"--redis-port", "9876"}).err.starts_with("--port and --redis-port are both 9876"));
+}
