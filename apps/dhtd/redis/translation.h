@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -29,7 +30,7 @@ struct Translation {
   /// Replaces `reply` if steps alone cannot express the command, as for APPEND. `steps` then only read, in one hash
   /// slot. `decide` gets their results, and returns the steps that write. These steps take effect only if the entries
   /// are unchanged. Otherwise `decide` is called again. It may refer to the arguments, and may throw CommandError.
-  dht::Function<Translation(StepResults)> decide{};
+  std::function<Translation(StepResults)> decide{};
   std::unique_ptr<const std::string> value{};  ///< a value that `decide` has computed
 };
 
