@@ -163,19 +163,27 @@ void Healing::use(std::size_t place, const std::string& key, Operation operation
   // The node may stand alone by now: a leave that has failed at the node may reach the leader later.
   if (world_.standing(place) != Standing::member) return;
   operation.by = fmt::format("the last client on {}", world_.name(place));
-  bool is_done = false;
   const Operation::Outcome expected = operation.changed_from ? Operation::Outcome::unchanged : Operation::Outcome::done;
   const Question question{.place = place,
                           .key = key,
                           .operation = std::move(operation),
                           .deadline = expected == Operation::Outcome::unchanged ? kWait : 5s};
-  recorder_.ask(question, [&](const Operation& answered) {
-    is_done = true;
-    if (answered.outcome != expected) stall(fmt::format("at rest, and yet for {}: {}", key, to_string(answered)));
-  });
-  run_until([&] { return is_done; }, 1min);
-  world_.cluster().run_for(1us);  // so that one operation ends before the next begins
-  if (!is_done) stall(fmt::format("at rest, and yet an operation on {} was never answered", key));
+  // A lease may still lapse because of the last fault. The deadline of a waiting read is too short for that, so the
+  // read is repeated for as long as other operations may take.
+  const Instant give_up_at = world_.timeline().now() + 5s;
+  for (bool must_ask = true; std::exchange(must_ask, false) && world_.standing(place) == Standing::member;) {
+    bool is_done = false;
+    recorder_.ask(question, [&](const Operation& answered) {
+      is_done = true;
+      must_ask = answered.changed_from && answered.outcome == Operation::Outcome::not_applied &&
+                 world_.timeline().now() < give_up_at;
+      if (answered.outcome != expected && !must_ask)
+        stall(fmt::format("at rest, and yet for {}: {}", key, to_string(answered)));
+    });
+    run_until([&] { return is_done; }, 1min);
+    world_.cluster().run_for(1us);  // so that one operation ends before the next begins
+    if (!is_done) stall(fmt::format("at rest, and yet an operation on {} was never answered", key));
+  }
 }
 
 }  // namespace dht::testing::simulation
