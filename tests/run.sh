@@ -66,15 +66,17 @@ quietly() {
   return "$code"
 }
 
-# set_up DIRECTORY OPTION...: sets up a build directory, also one that was set up before with other options.
+# set_up DIRECTORY OPTION...: sets up a build directory, also one that was set up before with other options. With
+# the same options it does nothing: Meson 1.0 would reset the optimization to that of the build type, and rebuild all.
 set_up() {
   dir=$1
   shift
   if [ -f "$dir/build.ninja" ]; then
+    [ "$(cat "$dir/options.txt" 2>/dev/null)" != "$*" ] || return 0
     quietly "$dir/setup.log" meson setup --reconfigure "$dir" "$@"
   else
     quietly "$dir/setup.log" meson setup "$dir" "$@"
-  fi
+  fi && printf '%s\n' "$*" >"$dir/options.txt"
 }
 
 # run_tests DIRECTORY "TEST OPTIONS"
