@@ -52,7 +52,10 @@ void Healing::run() {
   use_every_key();
   if (recorder_.findings().empty())
     workload_.check_at_rest(world_.cluster().table(dice_.pick(world_.all(Standing::member))));
-  if (recorder_.findings().empty())
+  // The erase of an entry that has just ended may be on its way to a backup.
+  const Duration on_its_way = (setting_.network.latency_max + setting_.storage_delay_max) * 4;
+  if (recorder_.findings().empty() &&
+      run_until([this] { return !difference_of_copies(world_, storage_watch_); }, on_its_way))
     recorder_.findings().add("equal copies", difference_of_copies(world_, storage_watch_));
 }
 

@@ -11,6 +11,7 @@ namespace {
 /// The first key in which the entries of two nodes differ.
 std::string first_difference(const StorageWatch::PartitionEntries& a, const StorageWatch::PartitionEntries& b) {
   const auto [in_a, in_b] = std::mismatch(a.begin(), a.end(), b.begin(), b.end());
+  if (in_a != a.end() && in_b != b.end()) return std::min(in_a->first, in_b->first);
   return in_a != a.end() ? in_a->first : in_b->first;
 }
 
