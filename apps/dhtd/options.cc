@@ -281,6 +281,10 @@ void CommandLineParser::add_limits() {
       ->check(in_range(1, 10'000'000));
   add("--max-in-flight", options_.max_in_flight, "N", "Unanswered requests of one connection (default: 128)")
       ->check(in_range(1, 1'000'000));
+  add("--max-batching-delay", options_.max_batching_delay_us, "MICROS",
+      "How many microseconds a thread with many busy connections may collect\nrequests, to save processor time. 0: "
+      "never (default: 250, most: 1000)")
+      ->check(in_range(0, 1000));
   add("--idle-timeout", idle_seconds_, "SECONDS", "Time until an idle HTTP connection is closed (default: 60)")
       ->check(check_seconds);
   add("--header-timeout", header_seconds_, "SECONDS", "Time for the head of a request to arrive (default: 10)")

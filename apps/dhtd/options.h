@@ -45,6 +45,7 @@ struct Options {
   std::chrono::milliseconds return_patience{20'000};
   std::size_t max_connections = 10'000;
   std::size_t max_in_flight = 128;
+  std::uint32_t max_batching_delay_us = 250;  ///< zero: threads never pause to collect requests
   std::chrono::milliseconds idle_timeout{60'000};
   std::chrono::milliseconds header_timeout{10'000};
   std::chrono::milliseconds stop_timeout{60'000};

@@ -132,6 +132,7 @@ Server::Server(const Options& options, dht::LogSink log)
   serve.timeouts.header = options.header_timeout;
   serve.max_connections = budget_.clients;
   serve.spare_connections = budget_.spare;
+  serve.max_batching_delay = std::chrono::microseconds(options.max_batching_delay_us);
   serve.log = log_;
   listener_ = std::make_unique<listener::Listener>(loops(), std::move(ports), std::move(serve),
                                                    [this](asio::ip::tcp::socket socket, std::string_view leftover) {

@@ -25,6 +25,7 @@
 
 #include "listener/progress_timeout.h"
 #include "listener/protocol.h"
+#include "listener/round_pacer.h"
 #include "listener/watched_socket.h"
 
 namespace dhtd::listener {
@@ -52,6 +53,8 @@ class Connection final : public SessionHost {
   /// Reads and parses the rest of the input, and writes the answers that are ready. Call this after the batch is
   /// handled.
   void end_round();
+  /// Reports this round's read to `pacer`. Call this after `end_round`.
+  void count_read(RoundPacer& pacer) noexcept { pacer.count_read(read_count_, session_->phase() != Phase::answering); }
 
   /// Checks the time-outs. The worker's timer calls this regularly for all connections.
   void sweep();
@@ -120,6 +123,7 @@ class Connection final : public SessionHost {
   bool lingering_ = false;
   unsigned linger_sweeps_ = 0;
   ListPosition place_;
+  RoundPacer::ReadCount read_count_;
 
   std::mutex tasks_mutex_;
   std::vector<dht::Function<void()>> tasks_;

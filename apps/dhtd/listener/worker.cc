@@ -2,8 +2,10 @@
 
 #include <cerrno>
 #include <string>
+#include <thread>
 #include <utility>
 
+#include <asio/defer.hpp>
 #include <asio/error.hpp>
 #include <asio/post.hpp>
 #include <fmt/format.h>
@@ -27,6 +29,8 @@ constexpr std::chrono::milliseconds kFarewell{250};
 /// The most connections that are examined to find an idle one. A longer search would make each new client expensive
 /// while most connections are busy.
 constexpr unsigned kMostExamined = 128;
+/// By default Linux lets a thread sleep this much longer than the thread asks for.
+constexpr std::chrono::microseconds kTimerSlack{50};
 
 /// True if the client disconnected before it was accepted, or if no client waits. Neither is a failure of the server.
 bool is_client_gone(std::error_code error) {
@@ -40,6 +44,7 @@ Worker::Worker(asio::io_context& loop, SharedWorkerState& service)
     : loop_(loop),
       service_(service),
       next_visited_(connections_.end()),
+      pacer_(service.options.max_batching_delay),
       read_buffer_(kReadBuffer),
       sweep_timer_(loop),
       farewell_(loop) {
@@ -70,20 +75,41 @@ void Worker::start() {
 /// Adds the connection to the next round. The round runs after the handlers that are ready now, so that their
 /// connections can join it, too.
 void Worker::join_round(std::shared_ptr<Connection> connection) {
-  if (next_round_.empty()) asio::post(loop_, [this] { run_round(); });
+  if (next_round_.empty() && !is_pausing_) schedule_round();
   next_round_.push_back(std::move(connection));
+}
+
+void Worker::schedule_round() {
+  asio::post(loop_, [this] { run_round(); });
 }
 
 void Worker::run_round() {
   round_.swap(next_round_);
+  pacer_.begin_round(RoundPacer::Clock::now());
   for (const auto& connection : round_)
     connection->receive();
   for (const auto& connection : round_)
     connection->take();
   handle_batches();
-  for (const auto& connection : round_)
+  for (const auto& connection : round_) {
     connection->end_round();
+    connection->count_read(pacer_);
+  }
   round_.clear();
+  // The transport defers its writes. A deferred pause runs after them, so this round's peer messages do not wait.
+  is_pausing_ = pacer_.is_pacing() && next_round_.empty();
+  if (is_pausing_) asio::defer(loop_, [this] { pause_between_rounds(); });
+}
+
+/// Blocks the thread: a loop that waits for a timer would still wake for each request.
+void Worker::pause_between_rounds() {
+  const auto pause = pacer_.pause(RoundPacer::Clock::now());
+  if (pause > kTimerSlack) std::this_thread::sleep_for(pause - kTimerSlack);
+  // The loop polls the sockets before this task, so the next round includes the input that came during the pause.
+  asio::post(loop_, [this] {
+    is_pausing_ = false;
+    if (!next_round_.empty()) schedule_round();
+  });
 }
 
 void Worker::handle_batches() {

@@ -5,7 +5,8 @@
 //
 // The worker serves its connections in rounds. It reads from all connections that have input, then handles all
 // requests, then writes all answers. So the code of each step stays in the processor's caches, and the handler sees the
-// requests of many connections together.
+// requests of many connections together. Under load from many connections the worker pauses between rounds: see
+// RoundPacer.
 //
 // A connection counts as a client's once the head of a client's request has arrived. Requests of operators and other
 // members do not count. If there are too many clients or too many connections, the worker closes its longest idle
@@ -18,6 +19,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <list>
@@ -38,6 +40,7 @@
 #include "listener/log_throttle.h"
 #include "listener/progress_timeout.h"
 #include "listener/protocol.h"
+#include "listener/round_pacer.h"
 #include "listener/socket_handle.h"
 #include "listener/watched_socket.h"
 
@@ -51,6 +54,7 @@ struct ListenerOptions {
   std::size_t max_connections = 10'000;  ///< the most client connections of all workers together
   /// Extra connections for requests of operators and other members: see `SessionHost::admit_client`.
   std::size_t spare_connections = 32;
+  std::chrono::microseconds max_batching_delay{0};  ///< the longest period of RoundPacer
   dht::LogSink log;
 };
 
@@ -127,7 +131,9 @@ class Worker {
     std::optional<SocketHandle> accepted;  ///< an accepted connection that waits because there are too many connections
   };
 
+  void schedule_round();
   void run_round();
+  void pause_between_rounds();
   void accept(ListeningSocket& door);
   void on_acceptable(ListeningSocket& door, std::error_code error);
   bool accept_waiting(ListeningSocket& door, std::error_code& error);
@@ -150,6 +156,8 @@ class Worker {
   std::list<std::shared_ptr<Connection>>::iterator next_visited_;  ///< where `for_each_connection` continues
   std::vector<std::shared_ptr<Connection>> next_round_;
   std::vector<std::shared_ptr<Connection>> round_;  ///< the connections of the current round
+  RoundPacer pacer_;
+  bool is_pausing_ = false;  ///< the end of the pause schedules the next round
   std::vector<char> read_buffer_;
   asio::steady_timer sweep_timer_;
   asio::steady_timer farewell_;

@@ -119,6 +119,7 @@ TEST_CASE("every option can come from the environment") {
                                  {"DHTD_MAX_MEMORY", "2g"},
                                  {"DHTD_MAX_CONNECTIONS", "5"},
                                  {"DHTD_MAX_IN_FLIGHT", "6"},
+                                 {"DHTD_MAX_BATCHING_DELAY", "0"},
                                  {"DHTD_HEADER_TIMEOUT", "1"},
                                  {"DHTD_STOP_TIMEOUT", "2"},
                                  {"DHTD_LOG_LEVEL", "error"},
@@ -132,6 +133,7 @@ TEST_CASE("every option can come from the environment") {
   CHECK(parsed.options->max_memory_bytes == 2ull * 1024 * 1024 * 1024);
   CHECK(parsed.options->max_connections == 5);
   CHECK(parsed.options->max_in_flight == 6);
+  CHECK(parsed.options->max_batching_delay_us == 0);
   CHECK(parsed.options->header_timeout == std::chrono::seconds(1));
   CHECK(parsed.options->stop_timeout == std::chrono::seconds(2));
   CHECK(parsed.options->log_level == dht::LogLevel::error);
