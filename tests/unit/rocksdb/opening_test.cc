@@ -99,10 +99,16 @@ TEST_CASE("a directory in use by another process is refused") {
 
 TEST_CASE("a directory that this process uses already is refused") {
   Trial trial;
+  fill(trial);
   trial.open();
-  const auto before = files_in(trial.path());
-  CHECK_THROWS_AS(make_rocksdb_storage(trial.options), std::system_error);
-  CHECK(files_in(trial.path()) == before);
+  const std::optional<Refusal> refusal = trial.try_open();
+  REQUIRE(refusal);
+  CHECK(refusal->code == Errc::conflict);
+  // Check the entries and not the files: an open database deletes its obsolete files in the background.
+  CHECK_FALSE(put(*trial.partition(), "later", "v"));
+  trial.close();
+  trial.open();
+  CHECK(scan(*trial.partition()).chunk.entries.size() == 2);
 }
 
 TEST_CASE("a directory that cannot be created is refused with the system's code") {
