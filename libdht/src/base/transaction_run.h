@@ -43,8 +43,12 @@ class TransactionSize {
     largest_ = std::max(bytes, largest_);
   }
   void add(const TransactionStep& step) noexcept {
-    add(step.key.size() + step.value.size());
-    add(step.condition.value.size());
+    // A step may replace a value by comparing it. Both values count as one entry, if a frame has room for both.
+    const std::size_t written = step.key.size() + step.value.size();
+    const std::size_t compared = step.condition.value.size();
+    if (written + compared <= kMaxValueBytes) return add(written + compared);
+    add(written);
+    add(compared);
   }
   bool is_too_large() const noexcept { return others_ > kMaxTransactionBytes; }
 

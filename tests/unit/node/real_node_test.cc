@@ -14,6 +14,13 @@
 namespace dht {
 namespace {
 
+TEST_CASE("a value that is larger than a transaction can be compared and replaced") {
+  dht::Node node{{.listen = "localhost:0", .partitions = 1, .max_value_bytes = 2 * dht::kMaxTransactionBytes}};
+  const std::string value(dht::kMaxTransactionBytes + 1, 'v');
+  node.put("key", value);
+  CHECK(node.put("key", value + "new", {.precondition = dht::Precondition::equals(value)}).existed);
+}
+
 TEST_CASE("a node needs nothing but an address to listen on") {
   Node node{{.listen = "localhost:0"}};
   node.put("key", "value");
