@@ -32,3 +32,4 @@ pkgconfig.generate(dht_lib, name: 'dht', filebase: 'dht', description: 'A hash t
 
 subdir('testing')
 subdir('rocksdb')
+subdir('gnutls')

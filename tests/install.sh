@@ -3,13 +3,15 @@
 #
 # Sourced, not run:  . tests/install.sh; install_packages $packages_to_build $packages_to_test
 
-packages_to_build='g++ meson ninja-build pkg-config libasio-dev libfmt-dev libspdlog-dev node-llhttp libcli11-dev nlohmann-json3-dev libjemalloc-dev librocksdb-dev libssl-dev'
+packages_to_build='g++ meson ninja-build pkg-config libasio-dev libfmt-dev libspdlog-dev node-llhttp libcli11-dev nlohmann-json3-dev libjemalloc-dev librocksdb-dev libgnutls28-dev'
 packages_to_test='doctest-dev libbenchmark-dev curl'
 packages_for_clang='clang libclang-rt-14-dev llvm'
 packages_to_format='clang-format'
 packages_to_load='wrk redis-server redis-tools'
-packages_to_deploy='curl docker-compose haproxy iproute2 python3-yaml systemd'
+packages_to_deploy='curl docker-compose haproxy iproute2 openssl python3-redis python3-yaml systemd'
+packages_to_monitor='prometheus prometheus-redis-exporter'
 packages_for_redis='redis-server redis-tools python3-redis python3-django-redis python3-flask-caching ruby ruby-redis php-cli php-redis gcc libc6-dev libhiredis-dev'
+packages_for_security='curl iproute2 openssl python3 redis-tools'
 packages_to_compare='wrk nginx-light redis-server redis-tools etcd-server gnuplot-nox'
 
 # The packages of the list that are not installed.
@@ -48,4 +50,22 @@ install_packages() {
     apt_get install -y -qq --no-install-recommends $missing >/dev/null ||
       { echo "apt-get could not install:$missing" >&2; return 1; }
   fi
+}
+
+# unpack_packages DIRECTORY PACKAGE...: puts the programs of missing packages into the PATH, without an installation.
+# So no service is started. This is only for programs that need no other package.
+unpack_packages() {
+  unpacked=$1
+  shift
+  PATH=$PATH:$unpacked/usr/bin
+  command -v apt-get >/dev/null 2>&1 || { install_packages "$@"; return; }
+  for package in $(missing_packages "$@"); do
+    [ ! -e "$unpacked/$package.done" ] || continue
+    echo "Unpacking $package into $unpacked"
+    (
+      mkdir -p "$unpacked" && cd "$unpacked" || exit
+      apt-get download -qq "$package" 2>/dev/null || { apt_get update -qq && apt-get download -qq "$package"; } || exit
+      dpkg-deb -x "$package"_*.deb . && rm "$package"_*.deb && touch "$package.done"
+    ) || { echo "apt-get could not fetch $package; check the network" >&2; return 1; }
+  done
 }

@@ -16,6 +16,7 @@ PARTS_IN_QUOTES = ("base", "codec", "map", "wire", "agreement", "lease", "plan",
 PLACES = {
     "testing": ["libdht/testing"],
     "rocksdb": ["libdht/rocksdb"],
+    "gnutls": ["libdht/gnutls"],
     "contracts": ["libdht/include/dht"],
     **{
         part: [f"libdht/src/{part}"]
@@ -43,10 +44,11 @@ ALLOWED = {
     "net": {"base", "contracts", "codec", "wire", "asio"},
     "node": {"base", "contracts", "map", "wire", "membership", "replica", "storage", "net", "asio", "facade"},
     "rocksdb": {"base", "contracts"},
+    "gnutls": {"contracts"},
     # The simulator reads what nodes have stored, and counts majorities, to know which faults the cluster must survive.
     "testing": {"base", "contracts", "facade", "agreement", "membership"},
-    "apps": {"base", "contracts", "asio", "facade", "rocksdb"},
-    "examples": {"contracts", "asio", "facade", "rocksdb", "testing"},
+    "apps": {"base", "contracts", "asio", "facade", "rocksdb", "gnutls"},
+    "examples": {"contracts", "asio", "facade", "rocksdb", "gnutls", "testing"},
 }
 
 # Public headers that are not contracts. allowed_for() says what they may include.
@@ -77,6 +79,8 @@ def target_of(bracket, name):
         return "testing"
     if name == "dht/rocksdb.h":
         return "rocksdb"
+    if name == "dht/gnutls.h":
+        return "gnutls"
     return "contracts" if name.startswith("dht/") else None
 
 

@@ -6,6 +6,7 @@ if get_option('b_sanitize') == 'none'
   test('public_headers', python,
        args: [files('check_headers.py'), meson.project_source_root() / 'libdht' / 'include',
               meson.project_source_root() / 'libdht' / 'rocksdb' / 'include',
+              meson.project_source_root() / 'libdht' / 'gnutls' / 'include',
               meson.project_source_root() / 'libdht' / 'testing' / 'include', '--', cpp.cmd_array()],
        suite: 'structure', timeout: 300)
   test('include_arrows', python, args: [files('check_includes.py'), meson.project_source_root()], suite: 'structure')

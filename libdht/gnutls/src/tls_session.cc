@@ -1,0 +1,175 @@
+#include "tls_session.h"
+
+#include <cerrno>
+#include <optional>
+#include <utility>
+
+#include "control_record_limit.h"
+
+namespace dht::gnutls {
+namespace {
+
+constexpr std::size_t kLargestRecord = 16 * 1024;
+// No resumption: a cache is memory that anybody can fill, and a key for tickets would have to be changed regularly.
+constexpr unsigned kSessionFlags = GNUTLS_NONBLOCK | GNUTLS_NO_TICKETS | GNUTLS_KEY_SHARE_TOP;
+
+/// Returns what is wrong with the server's certificate, or nullopt if it is valid for one of the hosts.
+std::optional<std::string> certificate_fault(gnutls_session_t session, const std::vector<std::string>& hosts) {
+  std::string names;
+  for (std::string host : hosts) {
+    if (host.ends_with('.')) host.pop_back();
+    gnutls_typed_vdata_st wanted[] = {{GNUTLS_DT_DNS_HOSTNAME, datum_of(host).data, 0},
+                                      {GNUTLS_DT_KEY_PURPOSE_OID, datum_of(GNUTLS_KP_TLS_WWW_SERVER).data, 0}};
+    unsigned faults = 0;
+    if (const int error = gnutls_certificate_verify_peers(session, wanted, std::size(wanted), &faults))
+      return error_text(error);
+    if (faults == 0) return std::nullopt;
+    if ((faults & GNUTLS_CERT_SIGNER_NOT_FOUND) != 0) return "the certificate's issuer is not a trusted authority";
+    if ((faults & GNUTLS_CERT_EXPIRED) != 0) return "the certificate has expired";
+    if ((faults & GNUTLS_CERT_NOT_ACTIVATED) != 0) return "the certificate is not valid yet";
+    if ((faults & GNUTLS_CERT_UNEXPECTED_OWNER) == 0) {
+      gnutls_datum_t printed{};
+      check(gnutls_certificate_verification_status_print(faults, GNUTLS_CRT_X509, &printed, 0));
+      const std::string text = take_bytes(printed);
+      return text.substr(0, text.rfind('.'));
+    }
+    names += (names.empty() ? "" : " or ") + host;
+  }
+  return "the certificate is not for " + names;
+}
+
+class GnutlsSession final : public TlsSession {
+ public:
+  /// A client has `hosts`, and a server has none.
+  GnutlsSession(SharedSetup setup, std::optional<std::vector<std::string>> hosts)
+      : setup_(std::move(setup)),
+        hosts_(std::move(hosts)),
+        session_(make_owned(gnutls_init, gnutls_deinit, kSessionFlags | (hosts_ ? GNUTLS_CLIENT : GNUTLS_SERVER))) {
+    check(gnutls_priority_set(session_.get(), (hosts_ ? setup_->client_algorithms : setup_->server_algorithms).get()));
+    check(gnutls_credentials_set(session_.get(), GNUTLS_CRD_CERTIFICATE, setup_->credentials.get()));
+    gnutls_handshake_set_timeout(session_.get(), 0);  // the connection has the timer
+    gnutls_transport_set_ptr(session_.get(), this);
+    gnutls_transport_set_pull_function(session_.get(), pull);
+    gnutls_transport_set_push_function(session_.get(), push);
+    if (hosts_) continue_handshake();
+  }
+
+  void decrypt(std::string_view ciphertext, std::string& plaintext) override {
+    while (takes_input() && !ciphertext.empty()) {
+      const std::size_t before = plaintext.size();
+      // GnuTLS does not read ahead, and `read_record` has room for any record. So GnuTLS keeps no plaintext.
+      for (input_ = limit_.take_record(ciphertext); takes_input() && !input_.empty();) {
+        const std::size_t unread = input_.size();
+        state_ == State::handshake ? continue_handshake() : read_record(plaintext);
+        if (takes_input() && input_.size() == unread) fail("a record is not understood");
+      }
+      if (!limit_.count_received(plaintext.size() - before)) fail("too many records have no data");
+    }
+    input_ = {};
+  }
+
+  void encrypt(std::string_view plaintext) override {
+    if (state_ == State::handshake) early_plaintext_.append(plaintext);
+    limit_.count_sent(plaintext.size());
+    while (may_send() && !plaintext.empty()) {
+      const ssize_t result = gnutls_record_send(session_.get(), plaintext.data(), plaintext.size());
+      result > 0 ? plaintext.remove_prefix(static_cast<std::size_t>(result)) : fail_with(static_cast<int>(result));
+    }
+  }
+
+  void end_output() override {
+    if (may_send()) gnutls_bye(session_.get(), GNUTLS_SHUT_WR);
+  }
+
+  std::string& output() noexcept override { return output_; }
+  State state() const noexcept override { return state_; }
+  std::string failure() const override { return failure_; }
+  std::string channel_binding() const override { return channel_binding_; }
+
+ private:
+  static ssize_t pull(void* session, void* into, std::size_t most) {
+    std::string_view& input = static_cast<GnutlsSession*>(session)->input_;
+    if (input.empty()) {
+      errno = EAGAIN;
+      return -1;
+    }
+    const std::size_t bytes = input.copy(static_cast<char*>(into), most);
+    input.remove_prefix(bytes);
+    return static_cast<ssize_t>(bytes);
+  }
+  static ssize_t push(void* session, const void* from, std::size_t bytes) {
+    static_cast<GnutlsSession*>(session)->output_.append(static_cast<const char*>(from), bytes);
+    return static_cast<ssize_t>(bytes);
+  }
+
+  bool takes_input() const noexcept { return state_ == State::handshake || state_ == State::open; }
+  bool may_send() const noexcept { return state_ == State::open || state_ == State::input_ended; }
+
+  void continue_handshake() {
+    const int result = gnutls_handshake(session_.get());
+    if (result != GNUTLS_E_AGAIN) result < 0 ? fail_with(result) : complete_handshake();
+  }
+
+  void complete_handshake() {
+    if (const auto fault = hosts_ ? certificate_fault(session_.get(), *hosts_) : std::nullopt) return fail(*fault);
+    constexpr std::string_view kLabel = "EXPORTER-Channel-Binding";
+    channel_binding_.resize(32);
+    const int result = gnutls_prf_rfc5705(session_.get(), kLabel.size(), kLabel.data(), 0, "", channel_binding_.size(),
+                                          channel_binding_.data());
+    if (result < 0) return fail_with(result);
+    state_ = State::open;
+    encrypt(std::exchange(early_plaintext_, {}));
+  }
+
+  /// Some clients close with the alert `user_canceled`. Other warnings, and a request to renegotiate, are errors.
+  void read_record(std::string& plaintext) {
+    char record[kLargestRecord];
+    const ssize_t result = gnutls_record_recv(session_.get(), record, sizeof record);
+    if (result > 0) {
+      plaintext.append(record, static_cast<std::size_t>(result));
+    } else if (result == 0 || gnutls_alert_get(session_.get()) == GNUTLS_A_USER_CANCELED) {
+      state_ = State::input_ended;
+    } else if (result != GNUTLS_E_AGAIN) {
+      fail_with(static_cast<int>(result));
+    }
+  }
+
+  void fail_with(int error) {
+    if (error == GNUTLS_E_FATAL_ALERT_RECEIVED) {
+      const char* const alert = gnutls_alert_get_name(gnutls_alert_get(session_.get()));
+      return fail(std::string("the other side reports: ") + (alert != nullptr ? alert : "an unknown error"));
+    }
+    gnutls_alert_send_appropriate(session_.get(), error);
+    // OpenSSL's clients send their alert about a certificate unencrypted.
+    const bool may_be_alert = state_ == State::handshake && error == GNUTLS_E_DECRYPTION_FAILED;
+    fail(error_text(error) + (may_be_alert ? "; the client probably does not trust this node's certificate" : ""));
+  }
+
+  void fail(std::string reason) {
+    state_ = State::failed;
+    failure_ = std::move(reason);
+  }
+
+  const SharedSetup setup_;
+  const std::optional<std::vector<std::string>> hosts_;
+  const Owned<gnutls_session_t> session_;
+  State state_ = State::handshake;
+  std::string_view input_;  ///< during `decrypt`: the bytes that GnuTLS has not read yet
+  std::string output_;
+  std::string early_plaintext_;
+  ControlRecordLimit limit_;
+  std::string channel_binding_;
+  std::string failure_;
+};
+
+}  // namespace
+
+std::unique_ptr<TlsSession> make_server_session(SharedSetup setup) {
+  return std::make_unique<GnutlsSession>(std::move(setup), std::nullopt);
+}
+
+std::unique_ptr<TlsSession> make_client_session(SharedSetup setup, std::vector<std::string> hosts) {
+  return std::make_unique<GnutlsSession>(std::move(setup), std::move(hosts));
+}
+
+}  // namespace dht::gnutls

@@ -1,0 +1,12 @@
+// Compiled instead of tls_context.cc if Meson's option `tls` is disabled.
+#include <stdexcept>
+
+#include <dht/gnutls.h>
+
+namespace dht {
+
+std::shared_ptr<ReplaceableTlsContext> make_tls_context(const TlsCredentials&) {
+  throw std::runtime_error("this program was built without TLS; build it again with -Dtls=enabled");
+}
+
+}  // namespace dht
