@@ -3,7 +3,7 @@
 // Implementations: `NodeClusterAdmin` (node_cluster_admin.h), around a dht::Node; fakes in the tests.
 //
 // Thread rule: all methods may be called from any thread. Each handler is called exactly once, on any thread, perhaps
-// inside the call. Only the handler of `list_keys` is not called if the node is destroyed first.
+// inside the call.
 #pragma once
 
 #include <cstddef>
@@ -30,7 +30,6 @@ class ClusterAdmin {
   virtual dht::ClusterMapPtr map() const = 0;
   virtual bool is_ready() const = 0;
   virtual std::vector<std::string> peers() const = 0;
-  virtual void list_keys(dht::KeyCursor from, std::size_t max_bytes, dht::KeyPageHandler handler) const = 0;
 };
 
 }  // namespace dhtd

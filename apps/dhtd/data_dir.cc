@@ -10,7 +10,8 @@
 namespace dhtd {
 
 std::unique_ptr<dht::Storage> open_data_dir(const Options& options, [[maybe_unused]] std::size_t max_open_files,
-                                            [[maybe_unused]] dht::LogSink log) {
+                                            [[maybe_unused]] dht::LogSink log,
+                                            [[maybe_unused]] dht::DurationHistogram& sync_durations) {
 #ifdef DHTD_WITH_ROCKSDB
   dht::RocksdbOptions rocksdb;
   rocksdb.directory = options.data_dir;
@@ -18,6 +19,7 @@ std::unique_ptr<dht::Storage> open_data_dir(const Options& options, [[maybe_unus
   rocksdb.cache_bytes = options.cache_bytes;
   rocksdb.max_open_files = static_cast<int>(max_open_files);
   rocksdb.log = std::move(log);
+  rocksdb.sync_durations = &sync_durations;
   return dht::make_rocksdb_storage(std::move(rocksdb));
 #else
   throw std::runtime_error(

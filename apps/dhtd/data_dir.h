@@ -7,6 +7,7 @@
 #include <memory>
 
 #include <dht/log.h>
+#include <dht/metrics.h>
 #include <dht/storage.h>
 
 #include "options.h"
@@ -15,6 +16,7 @@ namespace dhtd {
 
 /// Opens the storage. Throws std::exception, with a message, if the storage cannot be opened, or if dhtd was built
 /// without RocksDB.
-std::unique_ptr<dht::Storage> open_data_dir(const Options& options, std::size_t max_open_files, dht::LogSink log);
+std::unique_ptr<dht::Storage> open_data_dir(const Options& options, std::size_t max_open_files, dht::LogSink log,
+                                            dht::DurationHistogram& sync_durations);
 
 }  // namespace dhtd

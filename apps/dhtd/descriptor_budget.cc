@@ -48,7 +48,8 @@ std::optional<DescriptorBudget> divide_descriptors(std::size_t limit, const Desc
   const std::size_t members = std::clamp(rest / 4, kLeastMembers * kEachMember, kMostMembers * kEachMember);
   return DescriptorBudget{.clients = std::min(needs.max_connections, rest - storage - members),
                           .spare = kSpare,
-                          .table_files = needs.is_durable ? storage - kStorageOwn : 0};
+                          .table_files = needs.is_durable ? storage - kStorageOwn : 0,
+                          .peers = members};
 }
 
 }  // namespace dhtd

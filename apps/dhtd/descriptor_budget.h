@@ -20,6 +20,7 @@ struct DescriptorBudget {
   std::size_t clients = 0;      ///< client connections, at most `max_connections`
   std::size_t spare = 0;        ///< more connections, not for clients: see listener::ListenerOptions
   std::size_t table_files = 0;  ///< for dht::RocksdbOptions::max_open_files; zero if not durable
+  std::size_t peers = 0;        ///< connections to and from other nodes
 };
 
 /// Divides `limit` descriptors. Returns nullopt if `limit` is less than `least_descriptors`.

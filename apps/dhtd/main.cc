@@ -11,6 +11,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "credentials/make_commands.h"
 #include "log.h"
 #include "options.h"
 #include "server.h"
@@ -89,7 +90,9 @@ int serve(const dhtd::Options& options, const std::vector<std::string>& warnings
 
 int main(int argc, char** argv) {
   open_standard_streams();
-  const auto parsed = dhtd::parse_options(std::vector<std::string>(argv + 1, argv + argc), environment);
+  const std::vector<std::string> arguments(argv + 1, argv + argc);
+  if (!arguments.empty() && arguments.front().starts_with("make-")) return dhtd::run_make_command(arguments);
+  const auto parsed = dhtd::parse_options(arguments, environment);
   std::fputs(parsed.out.c_str(), stdout);
   std::fputs(parsed.err.c_str(), stderr);
   if (!parsed.options) return parsed.exit_code;

@@ -1,6 +1,5 @@
 spdlog_dep = dependency('spdlog')
 cli11_dep = dependency('CLI11', fallback: ['cli11', 'CLI11_dep'])
-crypto_dep = dependency('libcrypto')
 json_dep = dependency('nlohmann_json', include_type: 'system')
 
 # llhttp: as a library where there is one; as C sources where Debian 12 puts them; else the wrap.
@@ -24,6 +23,17 @@ endif
 dhtd_include = include_directories('.')
 dhtd_version_args = ['-DDHTD_VERSION="' + meson.project_version() + '"']
 
+# What both protocols and the listener need.
+dhtd_common_sources = files(
+  'access/access_control.cc',
+  'access/account.cc',
+  'access/token.cc',
+  'metrics/request_metrics.cc',
+)
+dhtd_common_lib = static_library('dhtd_common', dhtd_common_sources,
+  include_directories: [dhtd_include, dht_include, dht_src],
+  dependencies: [crypto_dep, fmt_dep], override_options: in_units)
+
 # Everything of the server that works on the contracts alone; the tests link this, with fakes.
 dhtd_http_sources = files(
   'handlers/batch.cc',
@@ -42,11 +52,13 @@ dhtd_http_sources = files(
   'handlers/path_methods.cc',
   'handlers/readiness.cc',
   'handlers/http_router.cc',
+  'handlers/routes.cc',
   'handlers/seconds.cc',
   'handlers/status_json.cc',
   'handlers/table_errors.cc',
   'handlers/web_pages.cc',
   'http/allowed_hosts.cc',
+  'http/authorization.cc',
   'http/request_batch.cc',
   'http/failure.cc',
   'http/http_protocol.cc',
@@ -60,7 +72,7 @@ dhtd_http_sources = files(
 )
 dhtd_http_lib = static_library('dhtd_http', dhtd_http_sources,
   include_directories: [dhtd_include, dht_include, dht_src],
-  dependencies: [llhttp_dep, json_dep, fmt_dep])
+  link_with: dhtd_common_lib, dependencies: [llhttp_dep, json_dep, fmt_dep], override_options: in_units)
 
 dhtd_redis_sources = files(
   'redis/arguments.cc',
@@ -95,13 +107,14 @@ dhtd_redis_sources = files(
   'redis/time_to_live.cc',
   'redis/translation.cc',
 )
-dhtd_redis_lib = static_library('dhtd_redis', dhtd_redis_sources,
+dhtd_redis_lib = static_library('dhtd_redis', dhtd_redis_sources, link_with: dhtd_common_lib,
   include_directories: [dhtd_include, dht_include, dht_src],
   dependencies: [crypto_dep, fmt_dep], override_options: in_units)
 
 dhtd_listener_lib = static_library('dhtd_listener',
   files(
     'listener/bind.cc',
+    'listener/client_stream.cc',
     'listener/connection.cc',
     'listener/listener.cc',
     'listener/socket_handle.cc',
@@ -110,12 +123,17 @@ dhtd_listener_lib = static_library('dhtd_listener',
     'listener/worker.cc',
   ),
   include_directories: [dhtd_include, dht_include, dht_src],
-  dependencies: [fmt_dep, asio_dep])
+  link_with: dhtd_common_lib, dependencies: [fmt_dep, asio_dep])
 
 # The rest of the server, except what puts the process together.
 dhtd_lib = static_library('dhtd_app',
   files(
     'byte_size.cc',
+    'credentials/credential_files.cc',
+    'credentials/make_commands.cc',
+    'credentials/watched_files.cc',
+    'metrics/metrics_page.cc',
+    'metrics/process_usage.cc',
     'descriptor_budget.cc',
     'option_sources.cc',
     'log.cc',
@@ -126,7 +144,7 @@ dhtd_lib = static_library('dhtd_app',
   ),
   cpp_args: dhtd_version_args,
   include_directories: [dhtd_include, dht_include, dht_src],
-  dependencies: [spdlog_dep, cli11_dep, json_dep, fmt_dep])
+  link_with: dhtd_common_lib, dependencies: [dht_gnutls_dep, spdlog_dep, cli11_dep, json_dep, fmt_dep])
 
 dhtd_storage_args = dht_rocksdb_dep.found() ? ['-DDHTD_WITH_ROCKSDB'] : []
 
@@ -137,5 +155,5 @@ dhtd_exe = executable('dhtd', files('data_dir.cc', 'main.cc', 'server.cc', jemal
   include_directories: [dhtd_include, dht_include, dht_src],
   link_with: [dhtd_http_lib, dhtd_redis_lib, dhtd_listener_lib, dhtd_lib],
   cpp_args: dhtd_storage_args + dhtd_version_args,
-  dependencies: [dht_dep, dht_rocksdb_dep, llhttp_dep, spdlog_dep, json_dep, fmt_dep, asio_dep, jemalloc_dep],
+  dependencies: [dht_dep, dht_gnutls_dep, dht_rocksdb_dep, llhttp_dep, spdlog_dep, json_dep, fmt_dep, asio_dep, jemalloc_dep],
   install: true)

@@ -30,9 +30,6 @@ class NodeClusterAdmin final : public ClusterAdmin {
   dht::ClusterMapPtr map() const override { return node_.map(); }
   bool is_ready() const override { return node_.is_ready(); }
   std::vector<std::string> peers() const override { return node_.peers(); }
-  void list_keys(dht::KeyCursor from, std::size_t max_bytes, dht::KeyPageHandler handler) const override {
-    node_.list_keys(from, max_bytes, std::move(handler));
-  }
 
  private:
   dht::Node& node_;

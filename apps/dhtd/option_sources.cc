@@ -52,8 +52,8 @@ std::vector<ConfigLine> read_config_file(const std::string& path) {
   return settings;
 }
 
-/// Returns false for --help and --version, which have no value.
-bool takes_value(const CLI::Option* option) { return option->get_items_expected_max() > 0; }
+/// Returns false for --help and --version, which set nothing.
+bool takes_value(const CLI::Option* option) { return option->get_configurable(); }
 
 /// Returns the option's environment variable, such as DHTD_MAX_KEY_BYTES for --max-key-bytes.
 std::string variable_of(const CLI::Option& option) {

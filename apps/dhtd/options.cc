@@ -15,6 +15,7 @@
 #include <dht/types.h>
 
 #include "byte_size.h"
+#include "credentials/make_commands.h"
 #include "http/allowed_hosts.h"
 #include "option_sources.h"
 
@@ -54,7 +55,8 @@ constexpr const char* kFooter =
     "Exit codes: 0 stopped as told, 1 could not start, 2 wrong usage, 3 could not hand everything over in time,\n"
     "4 the disk of the data directory failed or is full.\n"
     "\n"
-    "There is no authentication yet: everybody who can reach the port can read and write all entries.\n";
+    "Without --tokens and --cluster-secret-file a node serves only clients and members on its own machine.\n"
+    "Changed files of tokens, secrets and certificates take effect within a second. These commands write them:\n";
 
 std::string check_name(const std::string& name) {
   if (name.empty() || name.size() > 255) return "a name must have 1 to 255 bytes";
@@ -122,6 +124,31 @@ std::string check_seconds(const std::string& text) {
   return fmt::format("'{}' is not a number of seconds from 0.001 to {}", text, kLongestTimeout);
 }
 
+/// Parses a time with its unit, such as "100ms".
+std::optional<std::chrono::microseconds> parse_time(const std::string& text) {
+  for (const auto& [unit, unit_us] : {std::pair<std::string_view, double>("us", 1), {"ms", 1e3}, {"s", 1e6}}) {
+    double number = 0;
+    if (text.ends_with(unit) && CLI::detail::lexical_cast(text.substr(0, text.size() - unit.size()), number) &&
+        number >= 0 && number * unit_us <= kLongestTimeout * 1e6)
+      return std::chrono::microseconds(static_cast<std::int64_t>(number * unit_us));
+  }
+  return std::nullopt;
+}
+
+std::string check_time(const std::string& text) {
+  return parse_time(text) ? "" : fmt::format("'{}' is not a time such as 500us, 100ms or 2s", text);
+}
+
+std::string check_file_name(const std::string& text) { return text.empty() ? "the name of the file is empty" : ""; }
+
+/// Clients' puts leave a tenth of --max-memory free. Requests under way get this tenth.
+std::size_t default_request_memory(const Options& options) {
+  const std::size_t usual = Options().max_request_memory_bytes;
+  const std::size_t wanted =
+      options.max_memory_bytes == 0 ? usual : std::min<std::uint64_t>(usual, options.max_memory_bytes / 10);
+  return std::max({wanted, usual / 8, 16 * options.max_value_bytes});
+}
+
 dht::LogLevel to_level(std::string_view name) noexcept {
   if (name == "debug") return dht::LogLevel::debug;
   if (name == "warning") return dht::LogLevel::warning;
@@ -142,6 +169,7 @@ class CommandLineParser {
 
  private:
   void add_identity();
+  void add_security();
   void add_redis();
   void add_storage();
   void add_limits();
@@ -153,11 +181,15 @@ class CommandLineParser {
   /// Returns a warning for each option that has no effect. Throws std::runtime_error for options that exclude or need
   /// one another.
   std::vector<std::string> check_together(const OptionSources& sources) const;
+  void check_security(std::vector<std::string>& warnings) const;
   Options collect() const;
 
   CLI::App app_{kDescription, "dhtd"};
   Options options_;
   std::string config_;
+  std::string tls_;
+  std::string max_request_memory_;
+  std::string slow_;
   std::string redis_exec_;
   std::string sync_ = "always";
   std::string cache_ = "256M";
@@ -173,12 +205,13 @@ class CommandLineParser {
 };
 
 CommandLineParser::CommandLineParser() {
-  app_.footer(kFooter);
+  app_.footer(std::string(kFooter) + kMakeCommandsUsage);
   app_.set_help_flag("-h,--help", "Print this help and exit");
   app_.set_version_flag("--version", std::string("dhtd ") + DHTD_VERSION, "Print the version and exit");
   app_.option_defaults()->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
   add("--config", config_, "FILE", "Read options from this file");
   add_identity();
+  add_security();
   add_redis();
   add_storage();
   add_limits();
@@ -226,6 +259,33 @@ void CommandLineParser::add_identity() {
       ->check(in_range(0u, dht::kMostThreads));
 }
 
+void CommandLineParser::add_security() {
+  add("--tokens", options_.tokens_file, "FILE",
+      "Every client needs a token of this file, also on this machine\n(default: no tokens, and only clients on this "
+      "machine)")
+      ->check(check_file_name);
+  add("--cluster-secret-file", options_.cluster_secret_file, "FILE",
+      "Has one or two secrets. Other nodes must know one of them\n(default: no secret, and only nodes on this "
+      "machine)")
+      ->check(check_file_name);
+  app_.add_flag(
+      "--insecure", options_.insecure,
+      "Without --tokens, let every client do everything. Without\n--cluster-secret-file, let every node join");
+  add("--tls", tls_, "MODE",
+      "off, optional or required: for clients and nodes, on all ports\n(default: required with --tls-certificate, "
+      "otherwise off)")
+      ->check(CLI::IsMember({"off", "optional", "required"}).description(""));
+  add("--tls-certificate", options_.tls_certificate_file, "FILE",
+      "This node's certificate and intermediate ones, as PEM. It must be for\nthe host of --advertise, and for this "
+      "node's host in --join")
+      ->check(check_file_name);
+  add("--tls-key", options_.tls_key_file, "FILE", "The certificate's key, as PEM without a pass phrase")
+      ->check(check_file_name);
+  add("--tls-authority", options_.tls_authority_file, "FILE",
+      "Who may sign the certificates of other nodes, as PEM\n(default: the authorities of the system)")
+      ->check(check_file_name);
+}
+
 void CommandLineParser::add_redis() {
   add("--redis-port", options_.redis_port, "PORT",
       "A further port only for Redis clients, such as 6379. Unlike --port it\nalso takes clients that begin with a "
@@ -271,6 +331,11 @@ void CommandLineParser::add_limits() {
       "Memory for entries on this node, K, M and G may follow (512M); past it\nputs are refused (507), and a tenth is "
       "kept for copies and moves. Not\nwith --data-dir (default: 0, no limit)")
       ->check(check_byte_size);
+  add("--max-request-memory", max_request_memory_, "BYTES",
+      "Memory for requests and answers under way; past a connection's fair\nshare, large ones are refused (503). "
+      "(default: 256M or a tenth of\n--max-memory, whichever is less; at least 32M and 16 largest values)")
+      ->check(check_byte_size)
+      ->check([](const std::string& text) { return parse_byte_size(text) < 1u << 20 ? "it must be at least 1M" : ""; });
   add("--when-full", when_full_, "WHAT",
       "What members do at --max-memory, fixed at founding. refuse: refuse puts.\nevict: delete entries that nobody has "
       "read lately, also locks. Not with\n--data-dir (default: refuse, or what the joined cluster does)")
@@ -294,6 +359,7 @@ void CommandLineParser::add_limits() {
 }
 
 void CommandLineParser::add_log() {
+  add("--slow", slow_, "TIME", "Log requests that take longer, such as 100ms (default: none)")->check(check_time);
   add("--log-level", log_level_, "LEVEL", "Lowest level on stderr: debug, info, warning, error (default: info)")
       ->check(CLI::IsMember({"debug", "info", "warning", "error"}).description(""));
   add("--log-format", log_format_, "FORMAT", "Format of the log: text or json (default: text)")
@@ -335,7 +401,34 @@ std::vector<std::string> CommandLineParser::check_together(const OptionSources& 
     if (!options_.data_dir.empty() || app_.get_option(option)->empty()) continue;
     warnings.push_back(called(option) + " has no effect without --data-dir: this node keeps its entries in memory");
   }
+  check_security(warnings);
   return warnings;
+}
+
+void CommandLineParser::check_security(std::vector<std::string>& warnings) const {
+  const bool has_tokens = !options_.tokens_file.empty();
+  const bool has_secret = !options_.cluster_secret_file.empty();
+  if (has_tokens && !has_secret && options_.insecure) {
+    throw std::runtime_error(
+        "--tokens protects nothing with --insecure, because everybody could join as a node and read all entries; use "
+        "--cluster-secret-file instead of --insecure");
+  }
+  if (has_tokens && !has_secret && !options_.join.empty()) {
+    throw std::runtime_error(
+        "--join with --tokens needs --cluster-secret-file, or a client without a token could pose as a node; dhtd "
+        "make-secret FILE writes such a file");
+  }
+  if (has_tokens && has_secret && options_.insecure)
+    warnings.push_back("--insecure has no effect with --tokens and --cluster-secret-file: both are checked");
+  const bool names_tls_file =
+      !(options_.tls_certificate_file + options_.tls_key_file + options_.tls_authority_file).empty();
+  if (tls_ == "off") {
+    if (names_tls_file) warnings.push_back("the files of TLS have no effect with --tls off");
+  } else if ((names_tls_file || !tls_.empty()) &&
+             (options_.tls_certificate_file.empty() || options_.tls_key_file.empty())) {
+    throw std::runtime_error(
+        "TLS needs both --tls-certificate and --tls-key; dhtd make-certificate DIR writes such files");
+  }
 }
 
 Options CommandLineParser::collect() const {
@@ -353,6 +446,10 @@ Options CommandLineParser::collect() const {
   options.idle_timeout = milliseconds(idle_seconds_);
   options.header_timeout = milliseconds(header_seconds_);
   options.stop_timeout = milliseconds(stop_seconds_);
+  options.max_request_memory_bytes = parse_byte_size(max_request_memory_).value_or(default_request_memory(options));
+  if (!options.tls_certificate_file.empty() && tls_ != "off")
+    options.tls = tls_ == "optional" ? TlsMode::optional : TlsMode::required;
+  options.slow = parse_time(slow_);
   options.log_level = to_level(log_level_);
   options.log_format = log_format_ == "json" ? LogFormat::json : LogFormat::text;
   return options;

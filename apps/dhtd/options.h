@@ -19,6 +19,8 @@
 
 namespace dhtd {
 
+enum class TlsMode : std::uint8_t { off, optional, required };
+
 struct Options {
   std::string name;  ///< empty: the same as `advertise`
   std::string host = "localhost";
@@ -27,6 +29,13 @@ struct Options {
   std::string join;       ///< addresses of the cluster's nodes; empty: the node founds a new cluster
   std::uint32_t expect = 0;
   std::string allowed_hosts;  ///< host names that clients may use besides those in the options above
+  bool insecure = false;
+  std::string tokens_file;  ///< this path and the paths below are empty if not given
+  std::string cluster_secret_file;
+  TlsMode tls = TlsMode::off;
+  std::string tls_certificate_file;
+  std::string tls_key_file;
+  std::string tls_authority_file;
   std::optional<std::uint16_t> redis_port;
   std::optional<std::uint16_t> redis_cluster_port;
   bool exec_needs_one_slot = false;
@@ -38,6 +47,7 @@ struct Options {
   std::size_t max_key_bytes = dht::kMaxKeyBytes;
   std::size_t max_value_bytes = dht::kDefaultMaxValueBytes;
   std::size_t max_batch_bytes = std::size_t{128} << 20;
+  std::size_t max_request_memory_bytes = std::size_t{256} << 20;
   std::uint64_t max_memory_bytes = 0;  ///< zero: no limit
   std::string data_dir;                ///< empty: the entries are only in memory
   bool sync_answers = true;
@@ -49,6 +59,7 @@ struct Options {
   std::chrono::milliseconds idle_timeout{60'000};
   std::chrono::milliseconds header_timeout{10'000};
   std::chrono::milliseconds stop_timeout{60'000};
+  std::optional<std::chrono::microseconds> slow;  ///< requests that take longer are logged
   dht::LogLevel log_level = dht::LogLevel::info;
   LogFormat log_format = LogFormat::text;
 };

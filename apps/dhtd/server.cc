@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <filesystem>
 #include <stdexcept>
 #include <utility>
 
@@ -16,6 +17,8 @@
 
 #include "data_dir.h"
 #include "http/http_protocol.h"
+#include "metrics/metrics_page.h"
+#include "redis/command_table.h"
 #include "redis/redis_session.h"
 
 namespace dhtd {
@@ -91,6 +94,25 @@ http::AllowedHosts allowed_hosts(const Options& options) {
   return hosts;
 }
 
+std::string_view warning_for_public_address(const Options& options) {
+  if (!options.tokens_file.empty()) {
+    return options.tls == TlsMode::required
+               ? ""
+               : "and TLS is not required: whoever sees the network can read tokens and entries (option --tls)";
+  }
+  if (options.insecure)
+    return "and with --insecure they may read and change everything: keep the port behind a firewall";
+  return options.cluster_secret_file.empty() ? "but their clients and nodes are refused. Start with --tokens and "
+                                               "--cluster-secret-file, or with --insecure"
+                                             : "but their clients are refused. Start with --tokens, or with --insecure";
+}
+
+dht::Instant steady_now() { return {std::chrono::steady_clock::now().time_since_epoch()}; }
+
+metrics::MeterOptions meter_options(const Options& options, const dht::LogSink& log) {
+  return {.now = steady_now, .slow = options.slow ? *options.slow : dht::Duration::max(), .log = log};
+}
+
 std::string why_no_join(const Options& options, const listener::ListeningSockets& bound) {
   if (!options.advertise.empty() || !bound.has_wildcard()) return {};
   return fmt::format(
@@ -103,8 +125,13 @@ std::string why_no_join(const Options& options, const listener::ListeningSockets
 
 Server::Server(const Options& options, dht::LogSink log)
     : log_(std::move(log)),
+      options_(options),
       limits_(to_limits(options)),
       budget_(descriptor_budget(options, log_)),
+      credentials_(options, log_),
+      audit_(log_, steady_now),
+      http_requests_("http", http_operation_labels(), meter_options(options, log_)),
+      redis_requests_("redis", redis::command_labels(), meter_options(options, log_)),
       serving_(thread_count(options)),
       signals_(control_),
       scheduler_(std::in_place, serving_.front()) {
@@ -112,32 +139,41 @@ Server::Server(const Options& options, dht::LogSink log)
     signals_.add(signal);
   for (const auto& [signal, name] : kReloadSignals)
     signals_.add(signal);
-  std::vector<listener::ListenerPort> ports = open_ports(options);
+  std::vector<listener::ListenerPort> ports = open_ports();
   const listener::ListeningSockets& bound = ports.front().sockets;
   const std::uint16_t cluster_port = options.redis_cluster_port ? ports.back().sockets.port : 0;
-  transport_ =
-      dht::make_tcp_transport(loops(), {.max_queue_bytes = dht::queue_bytes_for(options.max_value_bytes), .log = log_});
-  storage_ = options.data_dir.empty() ? dht::make_memory_storage() : open_data_dir(options, budget_.table_files, log_);
+  transport_ = dht::make_tcp_transport(loops(), {.max_queue_bytes = dht::queue_bytes_for(options.max_value_bytes),
+                                                 .security = credentials_.peer_security(),
+                                                 .max_unauthenticated = budget_.peers / 2,
+                                                 .log = log_});
+  storage_ = options.data_dir.empty() ? dht::make_memory_storage()
+                                      : open_data_dir(options, budget_.table_files, log_, storage_syncs_);
   node_ = std::make_unique<dht::Node>(
-      node_options(options, bound.port, cluster_port),
+      node_options(bound.port, cluster_port),
       dht::NodeParts{.scheduler = &*scheduler_, .transport = transport_.get(), .storage = storage_.get()});
   admin_ = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound));
   table_ = std::make_unique<ClosableTable>(*node_, *admin_, state_);
-  router_ = std::make_unique<HttpRouter>(*table_, *admin_, limits_, state_, allowed_hosts(options));
-  redis_.emplace(redis_parts(options, cluster_port));
-  announce(options, bound);
+  access_.emplace(*table_, audit_,
+                  access::AccessPolicy{.has_tokens = !options.tokens_file.empty(),
+                                       .insecure = options.insecure,
+                                       .requires_tls = options.tls == TlsMode::required});
+  credentials_.watch_tokens(*access_);
+  router_ = std::make_unique<HttpRouter>(
+      RouterParts{*admin_, limits_, state_, audit_, [this] { return metrics_page(); }, allowed_hosts(options)});
+  redis_.emplace(redis_parts(cluster_port));
+  announce(bound);
 
   listener::ListenerOptions serve;
+  serve.tls = credentials_.peer_security().tls;
+  serve.max_request_memory_bytes = options.max_request_memory_bytes;
   serve.timeouts.idle = options.idle_timeout;
   serve.timeouts.header = options.header_timeout;
   serve.max_connections = budget_.clients;
   serve.spare_connections = budget_.spare;
   serve.max_batching_delay = std::chrono::microseconds(options.max_batching_delay_us);
   serve.log = log_;
-  listener_ = std::make_unique<listener::Listener>(loops(), std::move(ports), std::move(serve),
-                                                   [this](asio::ip::tcp::socket socket, std::string_view leftover) {
-                                                     transport_->adopt(std::move(socket), leftover);
-                                                   });
+  listener_ = std::make_unique<listener::Listener>(loops(), std::move(ports), std::move(serve), *access_,
+                                                   std::bind_front(&dht::TcpTransport::adopt, transport_.get()));
   stop_sequence_ = std::make_unique<StopSequence>(
       StopSequence::Parts{*admin_, *scheduler_, state_, log_, [this] { listener_->finish(); },
                           [this] { return listener_->has_finished(); }, [this] { return listener_->connections(); },
@@ -175,47 +211,77 @@ std::vector<asio::io_context*> Server::loops() {
 }
 
 /// The first port is the node's own. The port of cluster clients, if there is one, is the last.
-std::vector<listener::ListenerPort> Server::open_ports(const Options& options) {
-  const auto make_http = [this] { return std::make_unique<http::HttpProtocol>(*router_, limits_); };
+std::vector<listener::ListenerPort> Server::open_ports() {
+  const auto make_http = [this] { return std::make_unique<http::HttpProtocol>(*router_, limits_, http_requests_); };
   const auto make_redis = [this](redis::View view) {
     return [this, view] { return std::make_unique<redis::RedisProtocol>(*redis_, view); };
   };
   std::vector<listener::ListenerPort> ports;
-  ports.push_back({bind(options.host, options.port), {make_http, make_redis(redis::View::one_redis)}});
+  ports.push_back({bind(options_.host, options_.port), {make_http, make_redis(redis::View::one_redis)}});
   const auto add = [&](std::uint16_t port, redis::View view, std::string_view clients) {
-    ports.push_back({bind(options.host, port), {make_redis(view)}});
+    ports.push_back({bind(options_.host, port), {make_redis(view)}});
     log_(dht::LogLevel::info, fmt::format("port {} is open for {}", ports.back().sockets.port, clients));
   };
-  if (options.redis_port) add(*options.redis_port, redis::View::one_redis, "Redis clients");
-  if (options.redis_cluster_port) add(*options.redis_cluster_port, redis::View::cluster, "clients of Redis Cluster");
+  if (options_.redis_port) add(*options_.redis_port, redis::View::one_redis, "Redis clients");
+  if (options_.redis_cluster_port) add(*options_.redis_cluster_port, redis::View::cluster, "clients of Redis Cluster");
   return ports;
 }
 
-redis::RedisParts Server::redis_parts(const Options& options, std::uint16_t cluster_port) {
-  return {.table = *table_,
+redis::RedisParts Server::redis_parts(std::uint16_t cluster_port) {
+  return {.unchecked_table = *table_,
           .admin = *admin_,
           .limits = limits_,
-          .exec_needs_one_slot = options.exec_needs_one_slot,
+          .exec_needs_one_slot = options_.exec_needs_one_slot,
           .cluster_port = cluster_port,
-          .now = [] { return dht::Instant{std::chrono::steady_clock::now().time_since_epoch()}; },
+          .now = steady_now,
           .wall_ms = [] { return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1); },
           .process_facts =
-              [this, max_memory_bytes = options.max_memory_bytes] {
-                return redis::ProcessFacts{.version = DHTD_VERSION,
-                                           .process_id = static_cast<std::uint64_t>(getpid()),
-                                           .is_durable = storage_->is_durable(),
-                                           .memory_bytes = storage_->memory_bytes(),
-                                           .max_memory_bytes = max_memory_bytes,
-                                           .clients = listener_->clients(),
-                                           .max_clients = budget_.clients};
-              }};
+              [this] {
+                return redis::ProcessFacts{
+                    .version = DHTD_VERSION,
+                    .process_id = static_cast<std::uint64_t>(getpid()),
+                    .is_durable = storage_->is_durable(),
+                    .memory_bytes = storage_->memory_bytes(),
+                    .max_memory_bytes = options_.max_memory_bytes,
+                    .clients = listener_->clients(),
+                    .max_clients = budget_.clients,
+                    .rejected_connections = audit_.refusals(access::RefusalReason::too_many_connections),
+                    .expired = node_->metrics().expired,
+                    .evicted = node_->metrics().evicted,
+                    .usage = metrics::read_process_usage()};
+              },
+          .requests = redis_requests_};
 }
 
-void Server::refresh_cluster_view() {
-  redis_->cluster.current();
-  cluster_view_timer_.expires_after(kClusterViewInterval);
-  cluster_view_timer_.async_wait([this](std::error_code stopped) {
-    if (!stopped) refresh_cluster_view();
+std::string Server::metrics_page() const {
+  dht::NodeStatus status = admin_->status();
+  status.ready = status.ready && state_ == ServiceState::serving;
+  std::error_code has_no_disk;
+  const std::uint64_t free_bytes = std::filesystem::space(options_.data_dir, has_no_disk).available;
+  return metrics::metrics_page({.version = DHTD_VERSION,
+                                .status = std::move(status),
+                                .node = node_->metrics(),
+                                .storage_syncs = storage_syncs_,
+                                .audit = audit_,
+                                .protocols = {&http_requests_, &redis_requests_},
+                                .unknown_scripts = redis_->unknown_scripts,
+                                .memory_bytes = storage_->memory_bytes(),
+                                .memory_limit_bytes = options_.max_memory_bytes,
+                                .request_memory_bytes = listener_->memory().used_bytes(),
+                                .request_memory_limit_bytes = listener_->memory().limit_bytes(),
+                                .storage_free_bytes = has_no_disk ? std::nullopt : std::optional(free_bytes),
+                                .certificate_expiry = credentials_.certificate_expiry(),
+                                .has_refused_file = credentials_.has_refused_file(),
+                                .process = metrics::read_process_usage(),
+                                .open_descriptors = metrics::count_open_descriptors(),
+                                .started = started_});
+}
+
+void Server::repeat(asio::steady_timer& timer, std::chrono::milliseconds interval, std::function<void()> task) {
+  task();
+  timer.expires_after(interval);
+  timer.async_wait([this, &timer, interval, task = std::move(task)](std::error_code stopped) {
+    if (!stopped) repeat(timer, interval, task);
   });
 }
 
@@ -226,37 +292,38 @@ listener::ListeningSockets Server::bind(const std::string& host, std::uint16_t p
   return bound;
 }
 
-dht::NodeOptions Server::node_options(const Options& options, std::uint16_t port, std::uint16_t cluster_port) {
+dht::NodeOptions Server::node_options(std::uint16_t port, std::uint16_t cluster_port) {
   dht::NodeOptions node;
-  node.listen = to_string(dht::Address{bare_host(options.host), port});
-  node.advertise = options.advertise.empty() ? node.listen : options.advertise;
-  node.name = options.name.empty() ? node.advertise : options.name;
+  node.listen = to_string(dht::Address{bare_host(options_.host), port});
+  node.advertise = options_.advertise.empty() ? node.listen : options_.advertise;
+  node.name = options_.name.empty() ? node.advertise : options_.name;
   if (cluster_port != 0) node.metadata = redis::metadata_for(cluster_port);
-  node.join = options.join;
-  node.expect = options.expect;
-  node.partitions = options.partitions;
-  node.replicas = options.replicas;
-  node.when_full = options.when_full;
-  if (options.lease_ms) node.lease = std::chrono::milliseconds(*options.lease_ms);
-  node.max_key_bytes = options.max_key_bytes;
-  node.max_value_bytes = options.max_value_bytes;
-  node.max_memory_bytes = options.max_memory_bytes;
-  node.return_patience = options.return_patience;
+  node.join = options_.join;
+  node.expect = options_.expect;
+  node.partitions = options_.partitions;
+  node.replicas = options_.replicas;
+  node.when_full = options_.when_full;
+  if (options_.lease_ms) node.lease = std::chrono::milliseconds(*options_.lease_ms);
+  node.max_key_bytes = options_.max_key_bytes;
+  node.max_value_bytes = options_.max_value_bytes;
+  node.max_memory_bytes = options_.max_memory_bytes;
+  // The listener limits requests fairly. The node's own limits are higher, because they would refuse any client.
+  node.max_requests_in_flight = std::max<std::size_t>(1'000'000, 4 * options_.max_connections);
+  node.max_request_bytes = options_.max_request_memory_bytes + options_.max_connections * listener::kSmallRequestBytes;
+  node.return_patience = options_.return_patience;
   node.log = log_;
   node.on_failure = [this](std::string_view) { end(node_->may_start_again() ? kStartAgain : kStorageFailed); };
   return node;
 }
 
-void Server::announce(const Options& options, const listener::ListeningSockets& bound) const {
+void Server::announce(const listener::ListeningSockets& bound) const {
   const bool public_address = std::any_of(bound.endpoints.begin(), bound.endpoints.end(),
                                           [](const auto& endpoint) { return !endpoint.address().is_loopback(); });
-  if (public_address) {
-    log_(dht::LogLevel::warning,
-         fmt::format("other machines may reach {}, and there is no authentication yet: keep the port behind a firewall",
-                     options.host));
+  if (const std::string_view warning = warning_for_public_address(options_); public_address && !warning.empty()) {
+    log_(dht::LogLevel::warning, fmt::format("other machines may reach {}, {}", options_.host, warning));
   }
   log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"",
-                                        to_string(dht::Address{bare_host(options.host), bound.port}), node_->name()));
+                                        to_string(dht::Address{bare_host(options_.host), bound.port}), node_->name()));
 }
 
 int Server::run() {
@@ -265,7 +332,10 @@ int Server::run() {
     threads_.emplace_back([&loop] { loop.run(); });
   }
   listener_->start();
-  if (redis_->cluster_port != 0) refresh_cluster_view();
+  if (redis_->cluster_port != 0)
+    repeat(cluster_view_timer_, kClusterViewInterval, [this] { redis_->cluster.current(); });
+  if (!credentials_.empty())
+    repeat(credentials_timer_, CredentialFiles::kPollInterval, [this] { credentials_.poll(); });
   await_signal();
   control_.run();
   return exit_code_;
@@ -280,9 +350,9 @@ void Server::await_signal() {
 void Server::on_signal(int signal) {
   const auto reload = std::ranges::find(kReloadSignals, signal, &std::pair<int, const char*>::first);
   if (reload != kReloadSignals.end()) {
-    log_(dht::LogLevel::info,
-         fmt::format("{}: nothing was reread, and this node goes on. To apply changed options, restart it",
-                     reload->second));
+    log_(dht::LogLevel::info, fmt::format("{}: nothing was reread, and this node goes on. To apply changed options, "
+                                          "restart it. Changed tokens, secrets and certificates need no signal",
+                                          reload->second));
     return await_signal();
   }
   const auto now = std::chrono::steady_clock::now();

@@ -1,7 +1,7 @@
 // Server: the whole dhtd process: event loops, transport, storage, node and listener.
 //
 // Each serving thread has an event loop. The node's scheduler runs on the first of these loops. The main thread's loop
-// waits for signals and for `end`, and refreshes the view of Redis' cluster clients.
+// waits for signals and for `end`, polls the credential files, and refreshes the view of Redis' cluster clients.
 //
 // Thread rule: used by the main thread.
 #pragma once
@@ -25,6 +25,7 @@
 #include <dht/storage.h>
 
 #include "closable_table.h"
+#include "credentials/credential_files.h"
 #include "descriptor_budget.h"
 #include "handlers/http_router.h"
 #include "listener/listener.h"
@@ -58,18 +59,21 @@ class Server {
 
  private:
   std::vector<asio::io_context*> loops();
-  std::vector<listener::ListenerPort> open_ports(const Options& options);
+  std::vector<listener::ListenerPort> open_ports();
   listener::ListeningSockets bind(const std::string& host, std::uint16_t port);
-  dht::NodeOptions node_options(const Options& options, std::uint16_t port, std::uint16_t cluster_port);
-  redis::RedisParts redis_parts(const Options& options, std::uint16_t cluster_port);
-  void refresh_cluster_view();
-  void announce(const Options& options, const listener::ListeningSockets& bound) const;
+  dht::NodeOptions node_options(std::uint16_t port, std::uint16_t cluster_port);
+  redis::RedisParts redis_parts(std::uint16_t cluster_port);
+  std::string metrics_page() const;
+  void repeat(asio::steady_timer& timer, std::chrono::milliseconds interval, std::function<void()> task);
+  void announce(const listener::ListeningSockets& bound) const;
   /// Makes `run` return. May be called from any thread.
   void end(int exit_code);
   void await_signal();
   void on_signal(int signal);
 
   const dht::LogSink log_;
+  const Options options_;
+  const std::chrono::system_clock::time_point started_ = std::chrono::system_clock::now();
   const http::Limits limits_;
   const DescriptorBudget budget_;
   SharedServiceState state_{ServiceState::serving};
@@ -78,10 +82,17 @@ class Server {
   bool was_cut_short_ = false;
 
   // The order matters: members are destroyed from the last to the first, and each member may call the members above it.
+  CredentialFiles credentials_;
+  access::AuditLog audit_;
+  std::optional<access::AccessControl> access_;
+  metrics::RequestMetrics http_requests_;
+  metrics::RequestMetrics redis_requests_;
+  dht::DurationHistogram storage_syncs_;
   asio::io_context control_;  ///< the loop of the main thread
   std::list<asio::io_context> serving_;
   asio::signal_set signals_;
   asio::steady_timer cluster_view_timer_{control_};
+  asio::steady_timer credentials_timer_{control_};
   std::unique_ptr<StopSequence> stop_sequence_;
   /// The scheduler runs on the first serving loop. So messages of other nodes that arrive on this loop need no other
   /// thread.

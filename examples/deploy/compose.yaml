@@ -1,24 +1,43 @@
 # Three nodes on one machine, with Docker Compose. CI cannot start them, because it has no Docker.
 #
 #   docker build -t dhtd -f examples/deploy/Dockerfile .     # in the root of the repository
+#
+# Make the credentials in a volume, where they belong to the user of the nodes. The certificate is valid for a year.
+# Store the three tokens: the file has only their hashes. Later changes need no restart.
+#
+#   CREDENTIALS=/etc/dhtd
+#   dhtd() { docker run --rm -v dhtd-credentials:/etc/dhtd dhtd "$@"; }
+#   dhtd make-certificate $CREDENTIALS a b c dhtd
+#   dhtd make-secret $CREDENTIALS/secret
+#   ADMIN=$(dhtd make-token $CREDENTIALS/tokens admin operate)
+#   APP=$(dhtd make-token $CREDENTIALS/tokens app write)
+#   MONITOR=$(dhtd make-token $CREDENTIALS/tokens monitor read no-key/)
+#
 #   docker compose -f examples/deploy/compose.yaml up -d
-#   curl -d hello localhost:9876/db/greeting
-#   curl localhost:9878/db/greeting
+#   docker compose -f examples/deploy/compose.yaml cp a:/etc/dhtd/authority.pem .
+#   curl --cacert authority.pem -u "app:$APP" -d hello https://localhost:9876/db/greeting
+#   curl --cacert authority.pem -u "app:$APP" https://localhost:9878/db/greeting
 #
 # Restart the nodes one after the other. Before each restart wait until the node, here b, says that this is safe:
 #
-#   curl localhost:9877/dht/safe-to-stop
+#   curl --cacert authority.pem -u "monitor:$MONITOR" https://localhost:9877/dht/safe-to-stop
 #   docker compose -f examples/deploy/compose.yaml restart b
 
 x-node: &node
   image: dhtd
   # The name dhtd has the addresses of all nodes. Two of them must find each other before they found a cluster.
-  command: --host 0.0.0.0 --join dhtd:9876 --expect 2 --data-dir /data
+  command: >-
+    --host 0.0.0.0 --join dhtd:9876 --expect 2 --data-dir /data
+    --tokens /etc/dhtd/tokens
+    --cluster-secret-file /etc/dhtd/secret
+    --tls-certificate /etc/dhtd/certificate.pem
+    --tls-key /etc/dhtd/key.pem
+    --tls-authority /etc/dhtd/authority.pem
   networks:
     default:
       aliases: [dhtd]
   # Do not check /readyz here: the first node is ready when it has found a second one. If nodes waited for each other's
-  # health (depends_on), the second one would never be started.
+  # health (depends_on), the second one would never be started. /healthz needs neither a token nor TLS.
   healthcheck:
     test: [CMD, curl, -fsS, "http://localhost:9876/healthz"]
     interval: 5s
@@ -30,21 +49,22 @@ services:
   a:
     <<: *node
     environment: {DHTD_NAME: a, DHTD_ADVERTISE: "a:9876"}
-    # There is no authentication: only this machine may connect.
+    # For clients on other machines, remove 127.0.0.1, and add the name of this machine to the certificate.
     ports: ["127.0.0.1:9876:9876"]
-    volumes: ["a:/data"]
+    volumes: ["a:/data", "dhtd-credentials:/etc/dhtd:ro"]
   b:
     <<: *node
     environment: {DHTD_NAME: b, DHTD_ADVERTISE: "b:9876"}
     ports: ["127.0.0.1:9877:9876"]
-    volumes: ["b:/data"]
+    volumes: ["b:/data", "dhtd-credentials:/etc/dhtd:ro"]
   c:
     <<: *node
     environment: {DHTD_NAME: c, DHTD_ADVERTISE: "c:9876"}
     ports: ["127.0.0.1:9878:9876"]
-    volumes: ["c:/data"]
+    volumes: ["c:/data", "dhtd-credentials:/etc/dhtd:ro"]
 
 volumes:
+  dhtd-credentials: {external: true}
   a:
   b:
   c:

@@ -1,15 +1,32 @@
 # Three nodes on Kubernetes. CI cannot start them, because it has no Kubernetes.
 #
 #   docker build -t dhtd -f examples/deploy/Dockerfile .     # then push the image, and put its name below at "image"
+#
+# Make the credentials with a dhtd on your machine. Replace "default" by your namespace. The certificate is valid for a
+# year. Store the three tokens: the file has only their hashes.
+#
+#   CREDENTIALS=~/dhtd-credentials
+#   dhtd make-certificate $CREDENTIALS dhtd '*.dhtd.default.svc' dhtd-clients dhtd-clients.default.svc
+#   dhtd make-secret $CREDENTIALS/secret
+#   ADMIN=$(dhtd make-token $CREDENTIALS/tokens admin operate)
+#   APP=$(dhtd make-token $CREDENTIALS/tokens app write)
+#   MONITOR=$(dhtd make-token $CREDENTIALS/tokens monitor read no-key/)
+#
+#   kubectl create secret generic dhtd --from-file=$CREDENTIALS --dry-run=client -o yaml | kubectl apply -f -
 #   kubectl apply -f examples/deploy/kubernetes.yaml
 #   kubectl rollout status statefulset/dhtd
 #
-# Clients in the cluster use http://dhtd-clients:9876/db/KEY. There is no authentication: every pod can read and write.
+# After a change of the files repeat "create secret". The pods get the files in about a minute, without a restart.
+#
+# Give a client authority.pem and its token, but never the Secret dhtd. In the cluster:
+#
+#   curl --cacert authority.pem -u "app:$APP" -d hello https://dhtd-clients:9876/db/greeting
 #
 # Remove one node at a time, here the fourth. The answer of "forget" must say that nothing is lost:
 #
 #   kubectl scale statefulset/dhtd --replicas=3
-#   kubectl exec dhtd-0 -- curl -sX POST 'localhost:9876/dht/forget?name=dhtd-3'
+#   echo "Authorization: Bearer $ADMIN" | kubectl exec -i dhtd-0 -- \
+#     curl -sS --cacert /etc/dhtd/authority.pem -H @- -X POST 'https://localhost:9876/dht/forget?name=dhtd-3'
 #   kubectl delete pvc data-dhtd-3
 
 # For the nodes: the name dhtd has the addresses of all pods, also of those that are not ready. A pod is ready when it
@@ -22,7 +39,7 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {app: dhtd}
-  ports: [{name: http, port: 9876}]
+  ports: [{name: https, port: 9876}]
 ---
 # For clients: only pods that are ready.
 apiVersion: v1
@@ -31,7 +48,7 @@ metadata:
   name: dhtd-clients
 spec:
   selector: {app: dhtd}
-  ports: [{name: http, port: 9876}]
+  ports: [{name: https, port: 9876}]
 ---
 # When machines are drained, only one node at a time is stopped.
 apiVersion: policy/v1
@@ -92,13 +109,19 @@ spec:
             - --join=dhtd:9876
             - --expect=2
             - --data-dir=/data/dhtd
-          ports: [{name: http, containerPort: 9876}]
+            - --tokens=/etc/dhtd/tokens
+            - --cluster-secret-file=/etc/dhtd/secret
+            - --tls-certificate=/etc/dhtd/certificate.pem
+            - --tls-key=/etc/dhtd/key.pem
+            - --tls-authority=/etc/dhtd/authority.pem
+          ports: [{name: https, containerPort: 9876}]
+          # The probes need neither a token nor TLS.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz, port: https}
             periodSeconds: 1
             failureThreshold: 1
           livenessProbe:
-            httpGet: {path: /healthz, port: http}
+            httpGet: {path: /healthz, port: https}
             timeoutSeconds: 5
             failureThreshold: 6
           lifecycle:
@@ -109,7 +132,14 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          volumeMounts: [{name: data, mountPath: /data}]
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            # Use no subPath: Kubernetes does not update such files.
+            - {name: credentials, mountPath: /etc/dhtd, readOnly: true}
+      volumes:
+        - name: credentials
+          # The files belong to root and to the fsGroup.
+          secret: {secretName: dhtd, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data

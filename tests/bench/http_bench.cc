@@ -60,7 +60,6 @@ class NoAdmin final : public ClusterAdmin {
   dht::ClusterMapPtr map() const override { return {}; }
   bool is_ready() const override { return true; }
   std::vector<std::string> peers() const override { return {}; }
-  void list_keys(dht::KeyCursor, std::size_t, dht::KeyPageHandler handler) const override { handler({}, {}); }
 };
 
 class SessionSink final : public http::ResponseSink {
@@ -75,13 +74,38 @@ class SessionSink final : public http::ResponseSink {
   http::HttpSession& session_;
 };
 
+dht::Instant steady_now() { return {std::chrono::steady_clock::now().time_since_epoch()}; }
+
+/// Everything that the metrics add to a request. The argument is the number of requests in a step, of which every
+/// tenth is a put.
+void count_requests(benchmark::State& state) {
+  metrics::RequestMeter meter("http", http_operation_labels(), {steady_now});
+  for (auto _ : state) {
+    for (std::int64_t i = 0; i < state.range(0); ++i) {
+      auto ticket = meter.begin(static_cast<std::size_t>(i % 10 == 9 ? HttpOperation::put : HttpOperation::get));
+      benchmark::DoNotOptimize(ticket);
+      meter.end(ticket, metrics::RequestResult::ok);
+    }
+    meter.end_step();
+  }
+  state.counters["per_request"] = {static_cast<double>(state.range(0)),
+                                   benchmark::Counter::kIsIterationInvariantRate | benchmark::Counter::kInvert};
+}
+BENCHMARK(count_requests)->Arg(1)->Arg(4)->Arg(8)->Arg(16)->Arg(64);
+
 void serve(benchmark::State& state, const std::string& request) {
   http::Limits limits;
   SharedServiceState service{ServiceState::serving};
   OneEntryTable table;
   NoAdmin admin;
-  HttpRouter router(table, admin, limits, service);
-  http::HttpSession session(limits);
+  access::AuditLog audit({}, steady_now);
+  access::AccessControl control(table, audit, {.insecure = true});
+  access::Login login(control, {});
+  listener::MemoryPool pool(std::size_t{256} << 20, audit);
+  listener::MemoryShare memory(pool);
+  metrics::RequestMeter meter("http", http_operation_labels(), {steady_now});
+  HttpRouter router({admin, limits, service, audit, {}});
+  http::HttpSession session(limits, login, memory, meter);
   http::RequestBatch requests(router);
   const auto sink = std::make_shared<SessionSink>(session);
   const auto depth = state.range(0);
@@ -96,6 +120,7 @@ void serve(benchmark::State& state, const std::string& request) {
     }
     benchmark::DoNotOptimize(session.output().data());
     session.output_written(session.output().size(), sink);
+    meter.end_step();
   }
   state.SetItemsProcessed(state.iterations() * depth);
 }

@@ -11,13 +11,14 @@ cd "$root" || exit 1
 dhtd=${DHTD:-$root/build/release/apps/dhtd/dhtd}
 recipes=examples/deploy
 python=/usr/bin/python3  # the one that Debian's python3-yaml is for
+export PYTHONDONTWRITEBYTECODE=1
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 failed=0
 
 [ -x "$dhtd" ] || { echo "There is no $dhtd. Build it first: sh tests/run.sh release" >&2; exit 1; }
 # shellcheck disable=SC2086
-install_packages $packages_to_deploy || exit 1
+install_packages $packages_to_deploy && unpack_packages "$root/build/unpacked" $packages_to_monitor || exit 1
 
 # check WHAT COMMAND...
 check() {
@@ -31,7 +32,7 @@ check() {
   fi
 }
 
-check 'haproxy.cfg' haproxy -c -q -f $recipes/haproxy.cfg
+check 'alerts.yaml' promtool test rules tests/deploy/alerts_test.yaml
 check 'compose.yaml' docker-compose -f $recipes/compose.yaml config -q
 # systemd checks that the program exists.
 sed "s|^ExecStart=[^ ]*|ExecStart=$dhtd|" $recipes/dhtd.service >"$work/dhtd.service"
@@ -47,6 +48,7 @@ fi
 
 for storage in memory disk; do
   check "rolling restart behind HAProxy, data in $storage" \
-    $python tests/deploy/rolling_restart.py "$dhtd" $recipes/haproxy.cfg $storage
+    $python tests/deploy/rolling_restart.py "$dhtd" $storage
 done
+check 'monitoring.py' $python tests/deploy/monitoring.py "$dhtd"
 exit "$failed"

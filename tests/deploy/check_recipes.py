@@ -4,17 +4,18 @@
 Usage: unshare --user --map-root-user --net --mount check_recipes.py DHTD
 
 Each node runs in a network namespace of its own, with the options, the environment and the host names that the recipe
-gives it. The nodes must form one cluster, and the health checks of the recipe must succeed. The settings that only
-Docker or Kubernetes can follow are compared with what dhtd needs.
+gives it, and with the credentials that the recipe's commands make. The nodes must form one cluster, pass the recipe's
+health checks, refuse strangers, and take a new token. The settings that only Docker, Kubernetes or systemd can follow
+are compared with what dhtd needs.
 """
 import contextlib
 import dataclasses
-import http.client
 import json
 import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -22,7 +23,9 @@ import time
 
 import yaml
 
-RECIPES = pathlib.Path(__file__).resolve().parents[2] / "examples" / "deploy"
+from support import RECIPES, Credentials, commands_of, get, require, wait_for
+
+CREDENTIALS = "/etc/dhtd"
 # dhtd's --stop-timeout, and time for its last answers.
 LONGEST_STOP = 65
 
@@ -38,22 +41,28 @@ class Node:
     health_paths: list = dataclasses.field(default_factory=list)
 
 
-def require(condition, text):
-    if not condition:
-        raise SystemExit(f"FAILED: {text}")
-
-
 def compose_nodes():
     recipe = yaml.safe_load((RECIPES / "compose.yaml").read_text(encoding="utf-8"))
     for name, service in recipe["services"].items():
         require(int(service["stop_grace_period"].rstrip("s")) >= LONGEST_STOP, "stop_grace_period is too short")
         health = service["healthcheck"]["test"]
         require(health[0] == "CMD" and health[-1].endswith("/healthz"), "the health check must ask /healthz")
+        volume = re.search(rf"docker run .*-v (\S+):{CREDENTIALS} ", commands_of("compose.yaml"))[1]
+        require(f"{volume}:{CREDENTIALS}:ro" in service["volumes"], "the credentials are not mounted")
+        require(recipe["volumes"][volume]["external"], "Compose would make another volume for the credentials")
         yield Node(name, [name, *service["networks"]["default"]["aliases"]],
                    shlex.split(service["command"]),
                    port=int(service["ports"][0].split(":")[-1]),
                    environment=service["environment"],
                    health_command=health[1:])
+
+
+def check_secret_volume(pod):
+    mount = next(mount for mount in pod["containers"][0]["volumeMounts"] if mount["mountPath"] == CREDENTIALS)
+    secret = next(volume["secret"] for volume in pod["volumes"] if volume["name"] == mount["name"])
+    require("subPath" not in mount, "files of a subPath are never updated")
+    require(f"secret generic {secret['secretName']} " in commands_of("kubernetes.yaml"), "no command makes the Secret")
+    require(secret["defaultMode"] == 0o440 and "fsGroup" in pod["securityContext"], "the Secret has wrong rights")
 
 
 def kubernetes_nodes():
@@ -76,6 +85,7 @@ def kubernetes_nodes():
     probes = {kind: container[kind]["httpGet"]["path"] for kind in ("readinessProbe", "livenessProbe")}
     require(probes == {"readinessProbe": "/readyz", "livenessProbe": "/healthz"}, f"wrong probes: {probes}")
     require(clients["ports"][0]["port"] == container["ports"][0]["containerPort"], "ports differ")
+    check_secret_volume(pod)
 
     for number in range(nodes["replicas"]):
         fields = {"metadata.name": f"dhtd-{number}", "metadata.namespace": "default"}
@@ -89,7 +99,10 @@ def kubernetes_nodes():
 def systemd_nodes():
     unit = (RECIPES / "dhtd.service").read_text(encoding="utf-8")
     require(int(re.search(r"^TimeoutStopSec=(\d+)$", unit, re.M)[1]) >= LONGEST_STOP, "TimeoutStopSec is too short")
-    command = re.search(r"^ExecStart=\S+ (.*)$", unit, re.M)[1].replace("/etc/dhtd.conf", str(RECIPES / "dhtd.conf"))
+    group = re.search(r"^SupplementaryGroups=(.*)$", unit, re.M)[1]
+    for command in (f"groupadd --system {group}", f"-m 750 -g {group} {CREDENTIALS}", f"-m 640 -g {group} "):
+        require(command in commands_of("dhtd.service"), f"the service cannot read its credentials without: {command}")
+    command = re.search(r"^ExecStart=\S+ (.*)$", unit, re.M)[1]
     peers = re.search(r"^join = (.*)$", (RECIPES / "dhtd.conf").read_text(encoding="utf-8"), re.M)[1]
     for name in re.findall(r"(\w+):9876", peers):
         yield Node(name, [name], shlex.split(command.replace("%H", name).replace("%S", "/data")))
@@ -118,18 +131,6 @@ def run(command):
     subprocess.run(command.split(), check=True)
 
 
-def get(address, port, path, method="GET", body=None):
-    connection = http.client.HTTPConnection(address, port, timeout=5)
-    try:
-        connection.request(method, path, body)
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-    except OSError as error:
-        return None, str(error)
-    finally:
-        connection.close()
-
-
 @contextlib.contextmanager
 def started(nodes, dhtd, addresses, directory, names=None):
     """Runs the nodes, one at each address. The host names of all `names` are known, by default those of `nodes`."""
@@ -144,6 +145,7 @@ def started(nodes, dhtd, addresses, directory, names=None):
             log = stack.enter_context(open(directory / f"{node.name}.log", "wb"))
             (directory / node.name).mkdir()
             arguments = [text.replace("/data", f"{directory}/{node.name}") for text in node.arguments]
+            arguments = [text.replace("/etc/", f"{directory}/") for text in arguments]
             process = subprocess.Popen(
                 ["ip", "netns", "exec", address, "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts, dhtd,
                  *arguments],
@@ -158,29 +160,68 @@ def started(nodes, dhtd, addresses, directory, names=None):
             raise
 
 
-def check_cluster(title, nodes, dhtd, machines, directory):
-    """Starts the nodes and waits until they are one cluster that passes its health checks."""
+def publish(credentials, target):
+    """Replaces the files in `target` as Kubernetes does: each file is a link into ..data, which is a link, too."""
+    target.mkdir(exist_ok=True)
+    version = shutil.copytree(credentials.directory, tempfile.mkdtemp(dir=target), dirs_exist_ok=True)
+    (target / "..new").symlink_to(version)
+    (target / "..new").replace(target / "..data")
+    for name in os.listdir(version):
+        if not (target / name).exists():
+            (target / name).symlink_to(f"..data/{name}")
+
+
+def check_cluster(recipe, nodes, dhtd, machines, directory):
+    """`directory` takes the place of /etc."""
+    credentials = Credentials(recipe, dhtd, directory)
+    publish(credentials, directory / "dhtd")
+    config = (RECIPES / "dhtd.conf").read_text(encoding="utf-8")
+    (directory / "dhtd.conf").write_text(config.replace("/etc/", f"{directory}/"), encoding="utf-8")
     with started(nodes, dhtd, machines.addresses, directory):
-        wait_for_cluster(nodes, machines.addresses)
+        wait_for_cluster(nodes, machines.addresses, credentials.login("MONITOR"))
         check_health(nodes, machines.addresses)
-    print(f"{title}: {len(nodes)} nodes form a cluster")
+        check_client_commands(recipe, credentials, f"{machines.addresses[0]}:{nodes[0].port}")
+        credentials.run("LATE=$(dhtd make-token $CREDENTIALS/tokens late write)")
+        publish(credentials, directory / "dhtd")
+        for node, address in zip(nodes, machines.addresses):
+            check_access(address, node.port, credentials)
+    print(f"{recipe}: {len(nodes)} nodes form a protected cluster")
 
 
-def wait_for_cluster(nodes, addresses):
+def check_client_commands(recipe, credentials, destination):
+    """Runs the recipe's curl commands. curl checks that the certificate is for the host in the URL."""
+    commands = re.findall(r"^curl .*", commands_of(recipe), re.M)
+    require(commands, "the recipe shows no request")
+    for command in commands:
+        credentials.run(f"cd $CREDENTIALS; {command} -fsS --retry 6 --noproxy '*' --connect-to ::{destination}")
+
+
+def check_access(address, port, credentials):
+    def write(login):
+        return get(address, port, "/db/key", "PUT", "value", login)
+
+    require("tls_required" in write(None)[1], "a client needs no TLS")
+    require(write(credentials.login(None))[0] == 401, "a client needs no token")
+    require(write(credentials.login("MONITOR"))[0] == 403, "the monitor may write")
+    require(get(address, port, "/db/key", login=credentials.login("MONITOR"))[0] == 403, "the monitor may read entries")
+    wait_for("the node takes a new token", lambda: write(credentials.login("LATE"))[0] == 200)
+
+
+def wait_for_cluster(nodes, addresses, login=None):
     """Two nodes may found the cluster before the third one joins, so each node must see all members."""
     give_up = time.monotonic() + 60
     names = sorted(node.name for node in nodes)
     for node, address in zip(nodes, addresses):
-        while (members := members_of(address, node.port)) != names:
+        while (members := members_of(address, node.port, login)) != names:
             require(time.monotonic() < give_up, f"{node.name} sees the members {members} after 60 s")
             time.sleep(0.1)
-        while (answer := get(address, node.port, "/dht/safe-to-stop"))[0] != 200:
+        while (answer := get(address, node.port, "/dht/safe-to-stop", login=login))[0] != 200:
             require(time.monotonic() < give_up, f"{node.name} is not safe to stop after 60 s: {answer}")
             time.sleep(0.1)
 
 
-def members_of(address, port):
-    status, body = get(address, port, "/dht/status")
+def members_of(address, port, login):
+    status, body = get(address, port, "/dht/status", login=login)
     return sorted(member["name"] for member in json.loads(body)["members"]) if status == 200 else []
 
 
@@ -197,6 +238,8 @@ def check_health(nodes, addresses):
 def check_image(dhtd):
     """The image must have every library that dhtd is linked with."""
     image = (RECIPES / "Dockerfile").read_text(encoding="utf-8").split("\nFROM ")[-1]
+    user = re.search(r"^USER (\d+)", image, re.M)[1]
+    require(re.search(rf"install -d -o {user} .* {CREDENTIALS}\b", image), "the image's user cannot make credentials")
     base = {"libc6", "libgcc-s1", "libstdc++6"}
     headers = subprocess.run(["objdump", "-p", dhtd], check=True, capture_output=True, text=True).stdout
     for library in re.findall(r"NEEDED +(\S+)", headers):

@@ -8,13 +8,16 @@ import sys
 import tempfile
 import time
 
-from check_recipes import Machines, Node, get, require, run, started, wait_for_cluster
+from check_recipes import Machines, Node, run, started, wait_for_cluster
+from support import get, require
+
+OPEN_TO_ALL = ["--host=0.0.0.0", "--insecure"]
 
 
 def check_nobody_there(dhtd, machines, directory):
     """A node whose peers are not there refuses clients, so that no lock is granted and no write is lost."""
-    late = Node("late", ["late"], ["--name=late", "--host=0.0.0.0", "--advertise=late:9876", "--join=first:9876"])
-    first = Node("first", ["first"], ["--name=first", "--host=0.0.0.0", "--advertise=first:9876"])
+    late = Node("late", ["late"], ["--name=late", *OPEN_TO_ALL, "--advertise=late:9876", "--join=first:9876"])
+    first = Node("first", ["first"], ["--name=first", *OPEN_TO_ALL, "--advertise=first:9876"])
     with started([late], dhtd, machines.addresses, directory, names=[late, first]):
         time.sleep(1)
         for path in ("/readyz", "/db/key"):
@@ -37,7 +40,7 @@ def get_when_up(address, path, method, body):
 def check_halves(dhtd, machines, directory):
     """Four nodes with one list, of which the first two and the last two cannot see each other at first."""
     names = ["a", "b", "c", "d"]
-    nodes = [Node(name, [name], [f"--name={name}", "--host=0.0.0.0", f"--advertise={name}:9876",
+    nodes = [Node(name, [name], [f"--name={name}", *OPEN_TO_ALL, f"--advertise={name}:9876",
                                  "--join=a:9876,b:9876,c:9876,d:9876"]) for name in names]
     run("ip link add other type bridge")
     run("ip link set other up")

@@ -1,23 +1,22 @@
 #!/usr/bin/env python3
 """Restarts three dhtd nodes behind HAProxy, one after the other, while clients use them.
 
-Usage: rolling_restart.py DHTD HAPROXY_CONFIG memory|disk
+Usage: rolling_restart.py DHTD memory|disk
 
 Fails if a request failed, a lock was granted twice, or an acknowledged write is missing or old. Then the output says
 which request it was, what the answer was, and which node was being restarted.
 """
-import contextlib
 import http.client
 import os
 import pathlib
 import random
 import signal
-import socket
-import subprocess
 import sys
 import tempfile
 import threading
 import time
+
+from support import RECIPES, Credentials, free_ports, get, require, start, wait_for
 
 # The ports in examples/deploy/haproxy.cfg. The test replaces them by free ones.
 PROXY_PORT = 9000
@@ -37,46 +36,10 @@ def log(text):
     print(f"{time.monotonic() - START:7.3f} s  {text}", flush=True)
 
 
-def free_ports(count):
-    """Free ports below the range from which the system takes the ports of outgoing connections."""
-    with contextlib.ExitStack() as stack:
-        ports = []
-        while len(ports) < count:
-            probe = stack.enter_context(socket.socket())
-            port = random.randrange(10000, 32000)
-            with contextlib.suppress(OSError):
-                probe.bind(("127.0.0.1", port))
-                ports.append(port)
-        return ports
-
-
-def wait_for(what, condition, seconds=30):
-    give_up = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > give_up:
-            raise TimeoutError(f"{what}: not within {seconds} s")
-        time.sleep(0.05)
-
-
-def says_yes(port, path):
-    connection = http.client.HTTPConnection("localhost", port, timeout=5)
-    try:
-        connection.request("GET", path)
-        return connection.getresponse().status == 200
-    except OSError:
-        return False
-    finally:
-        connection.close()
-
-
-def start(command, log_path):
-    with open(log_path, "ab") as output:
-        return subprocess.Popen(command, stdout=output, stderr=output)
-
-
 class Node:
 
-    def __init__(self, name, port, command, log_path):
+    def __init__(self, name, port, command, log_path, credentials):
+        self.credentials = credentials
         self.name = name
         self.port = port
         self.command = command
@@ -84,7 +47,7 @@ class Node:
         self.process = None
 
     def start(self):
-        self.process = start(self.command, self.log_path)
+        self.process = start(self.command, self.log_path, self.credentials.environment)
 
     def stop(self):
         self.process.send_signal(signal.SIGTERM)
@@ -93,15 +56,17 @@ class Node:
             raise RuntimeError(f"node {self.name} ended with exit code {code}")
 
     def wait_until(self, state, path):
-        wait_for(f"node {self.name} is {state}", lambda: says_yes(self.port, path))
+        wait_for(f"node {self.name} is {state}",
+                 lambda: get("localhost", self.port, path, login=self.credentials.login("MONITOR"))[0] == 200)
 
 
 class Client(threading.Thread):
     """A client with one connection at a time. At random it closes its connection and opens a new one."""
 
-    def __init__(self, name, port, stopped):
+    def __init__(self, name, port, login, stopped):
         super().__init__(name=name, daemon=True)
-        self.connection = http.client.HTTPConnection("localhost", port, timeout=30)
+        self.connection = http.client.HTTPSConnection("localhost", port, timeout=30, context=login.context)
+        self.login = login
         self.stopped = stopped
         self.requests = 0
         self.slowest = 0.0
@@ -119,7 +84,7 @@ class Client(threading.Thread):
         begin = time.monotonic()
         self.requests += 1
         try:
-            self.connection.request(method, f"/db/{key}", body, headers or {})
+            self.connection.request(method, f"/db/{key}", body, self.login.headers | (headers or {}))
             response = self.connection.getresponse()
             answer = response.status, response.getheader("ETag"), response.read().decode()
         except (OSError, http.client.HTTPException) as error:
@@ -196,28 +161,28 @@ def restart_all(nodes):
         log(f"{node.name} is ready")
 
 
-def prepare(dhtd, recipe, on_disk, directory):
+def prepare(dhtd, credentials, on_disk, directory):
     """Returns the nodes, and HAProxy's port and configuration: the recipe with free ports."""
     proxy_port, *node_ports = free_ports(1 + len(NODE_PORTS))
     peers = ",".join(f"localhost:{port}" for port in node_ports)
-    config = pathlib.Path(recipe).read_text(encoding="utf-8").replace(f":{PROXY_PORT}", f":{proxy_port}")
+    config = (RECIPES / "haproxy.cfg").read_text(encoding="utf-8").replace(f":{PROXY_PORT}", f":{proxy_port}")
     nodes = []
     for (name, recipe_port), port in zip(NODE_PORTS.items(), node_ports):
         config = config.replace(f":{recipe_port}", f":{port}")
         command = [dhtd, "--name", name, "--port", str(port), "--join", peers]
         if on_disk:
             command += ["--data-dir", str(directory / name)]
-        nodes.append(Node(name, port, command, directory / f"{name}.log"))
+        nodes.append(Node(name, port, command, directory / f"{name}.log", credentials))
     config_path = directory / "haproxy.cfg"
     config_path.write_text(config, encoding="utf-8")
     return nodes, proxy_port, config_path
 
 
-def use_while_restarting(nodes, proxy_port):
+def use_while_restarting(nodes, proxy_port, login):
     """Returns the number of failures that the clients saw."""
     stopped = threading.Event()
-    writers = [Writer(f"writer-{i}", proxy_port, stopped) for i in range(WRITERS)]
-    users = [LockUser(f"user-{i}", proxy_port, stopped) for i in range(LOCK_USERS)]
+    writers = [Writer(f"writer-{i}", proxy_port, login, stopped) for i in range(WRITERS)]
+    users = [LockUser(f"user-{i}", proxy_port, login, stopped) for i in range(LOCK_USERS)]
     clients = writers + users
     for client in clients:
         client.start()
@@ -240,17 +205,28 @@ def use_while_restarting(nodes, proxy_port):
     return sum(len(client.failures) for client in clients)
 
 
-def run(dhtd, recipe, on_disk, directory):
-    nodes, proxy_port, config_path = prepare(dhtd, recipe, on_disk, directory)
+def check_access(proxy_port, credentials):
+    """HAProxy shares its connections to the nodes. No client may get the rights of an earlier client."""
+    for token, expected in [("APP", 200), ("MONITOR", 403), (None, 401)]:
+        for _ in NODE_PORTS:
+            answer = get("localhost", proxy_port, "/db/key", "PUT", "value", credentials.login(token))
+            require(answer[0] == expected, f"a write with the token {token} gets {answer}")
+
+
+def run(dhtd, on_disk, directory):
+    credentials = Credentials("haproxy.cfg", dhtd, directory)
+    login = credentials.login("APP")
+    nodes, proxy_port, config_path = prepare(dhtd, credentials, on_disk, directory)
     proxy = None
     try:
         for node in nodes:
             node.start()
         for node in nodes:
             node.wait_until("safe to stop", "/dht/safe-to-stop")
-        proxy = start(["haproxy", "-db", "-f", config_path], directory / "haproxy.log")
-        wait_for("HAProxy answers", lambda: says_yes(proxy_port, "/readyz"))
-        return use_while_restarting(nodes, proxy_port)
+        proxy = start(["haproxy", "-db", "-f", config_path], directory / "haproxy.log", credentials.environment)
+        wait_for("HAProxy answers", lambda: get("localhost", proxy_port, "/readyz", login=login)[0] == 200)
+        check_access(proxy_port, credentials)
+        return use_while_restarting(nodes, proxy_port, login)
     finally:
         for process in [proxy, *(node.process for node in nodes)]:
             if process is not None:
@@ -259,13 +235,13 @@ def run(dhtd, recipe, on_disk, directory):
 
 
 def main():
-    if len(sys.argv) != 4 or sys.argv[3] not in ("memory", "disk"):
+    if len(sys.argv) != 3 or sys.argv[2] not in ("memory", "disk"):
         sys.exit(__doc__)
     with tempfile.TemporaryDirectory() as directory:
         directory = pathlib.Path(directory)
         failures = 1
         try:
-            failures = run(sys.argv[1], sys.argv[2], sys.argv[3] == "disk", directory)
+            failures = run(sys.argv[1], sys.argv[2] == "disk", directory)
         finally:
             if failures:
                 for path in sorted(directory.glob("*.log")):

@@ -1,5 +1,6 @@
 // Fuzzes the HTTP path: parser, session, router and handlers, over a table in memory. The first byte of the input says
 // how the rest is split into reads. The code must not crash, and the answers must not depend on that split.
+// A first byte from 192 on selects a server with tokens instead: see ForeignEntry.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -8,6 +9,7 @@
 
 #include <dht/testing/fake_table.h>
 
+#include "foreign_entry.h"
 #include "handlers/http_router.h"
 #include "support/server_double.h"
 
@@ -31,7 +33,8 @@ dhtd::http::Limits small_limits() {
 /// Returns everything that the client would receive. Joins and leaves are answered at the end.
 std::string serve(std::string_view input, std::size_t read_size) {
   ServerDouble server(small_limits());
-  server.admin.keys = {"one", "two%", "three\r\n"};
+  for (const char* key : {"one", "two%", "three\r\n"})
+    server.table.put(key, "1");
   std::string answers;
   while (!input.empty()) {
     const std::string read(input.substr(0, read_size));  // a copy: so a view kept too long is found
@@ -67,11 +70,53 @@ std::string essence(std::string answers) {
   return answers;
 }
 
+/// Replaces some bytes from 128 on by pieces of requests, so that the fuzzer need not find them.
+std::string with_phrases(std::string_view input) {
+  constexpr std::string_view kPhrases[] = {"GET /kv/",
+                                           "PUT /kv/",
+                                           "POST /db/",
+                                           "DELETE /kv/",
+                                           "GET /kv?prefix=",
+                                           "POST /batch",
+                                           "?atomic",
+                                           "?add=1",
+                                           "&ttl=1",
+                                           "GET /dht/",
+                                           " HTTP/1.1\r\nHost: a\r\n",
+                                           "\r\n",
+                                           "Authorization: Bearer shop\r\n",
+                                           "Authorization: Basic cmVhZDpyZWFk\r\n",
+                                           "Content-Length: ",
+                                           "If-Match: ",
+                                           "Transfer-Encoding: chunked\r\n\r\n",
+                                           "1;a=\"b\"\r\nv\r\n",
+                                           "0\r\n\r\n",
+                                           "Content-Length: 34\r\n\r\n{\"op\":\"put\",\"value\":\"v\",\"key\":\"",
+                                           "\"}"};
+  std::string text;
+  for (const char& c : input) {
+    const std::size_t index = static_cast<unsigned char>(c) - std::size_t{128};
+    text += index < std::size(kPhrases) ? kPhrases[index] : std::string_view(&c, 1);
+  }
+  return text;
+}
+
+void serve_with_tokens(std::string_view input, std::size_t read_size) {
+  ServerDouble server(small_limits(), dhtd::testing::kWithTokens);
+  const dhtd::testing::ForeignEntry foreign(server.table, server.shared);
+  for (std::size_t at = 0; at < input.size(); at += read_size)
+    server.exchange(input.substr(at, read_size));
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size < 2) return 0;
-  const std::string_view input(reinterpret_cast<const char*>(data) + 1, size - 1);
+  const std::string input = with_phrases({reinterpret_cast<const char*>(data) + 1, size - 1});
+  if (data[0] >= 192) {
+    serve_with_tokens(input, 1 + data[0] % 64u * 4);
+    return 0;
+  }
   const auto split = essence(serve(input, 1 + data[0] % 64u));
   const auto whole = essence(serve(input, input.size()));
   if (split != whole) std::abort();

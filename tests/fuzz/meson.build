@@ -37,7 +37,7 @@ if get_option('fuzz')
   test('fuzz_wire', fuzz_wire, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
 
   if get_option('apps')
-    fuzzed_table_lib = static_library('fuzzed_table',
+    fuzzed_table_lib = static_library('fuzzed_table', dhtd_common_sources,
       files(
         '../../libdht/src/base/assert.cc',
         '../../libdht/src/base/error.cc',
@@ -55,7 +55,8 @@ if get_option('fuzz')
         '../../libdht/testing/src/time/manual_scheduler.cc',
         '../../libdht/testing/src/time/timeline.cc',
       ),
-      cpp_args: fuzz_flags, include_directories: [dht_include, dht_src, dht_testing_include], dependencies: fmt_dep)
+      cpp_args: fuzz_flags, include_directories: [dhtd_include, dht_include, dht_src, dht_testing_include],
+      dependencies: [crypto_dep, fmt_dep])
     foreach name, sources : {'http': dhtd_http_sources, 'redis': dhtd_redis_sources}
       fuzzer = executable('fuzz_' + name, sources, name + '_fuzz.cc',
         cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: fuzzed_table_lib,

@@ -1,5 +1,6 @@
 // Fuzzes the Redis path: reader, session and commands, over a table in memory. The first byte of the input chooses the
 // view, and how the rest is split into reads. The code must not crash, and the replies must not depend on that split.
+// A first byte below 64 selects a server with tokens instead: see ForeignEntry.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -8,6 +9,7 @@
 
 #include <dht/testing/fake_table.h>
 
+#include "foreign_entry.h"
 #include "redis/command_table.h"
 #include "support/redis_wire.h"
 
@@ -51,15 +53,29 @@ std::string replies_to(std::string_view input, std::size_t read_size, redis::Vie
   return replies;
 }
 
+void serve_with_tokens(std::string_view input, bool is_authenticated) {
+  testing::ServiceOver<dht::testing::FakeTable> server{
+      .limits = {.max_value_bytes = 64}, .options = {.policy = {.has_tokens = true}, .request_memory_bytes = 16'384}};
+  const testing::ForeignEntry foreign(server.table, server.service);
+  if (is_authenticated) server.wire.ask("AUTH shop");
+  server.wire.ask(input);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size < 2) return 0;
   const std::string input = with_command_names({reinterpret_cast<const char*>(data) + 1, size - 1});
+  if (data[0] < 64) {
+    serve_with_tokens(input, data[0] < 48);
+    return 0;
+  }
   const redis::View view = data[0] < 224 ? redis::View::one_redis : redis::View::cluster;
   const std::string split = replies_to(input, 1 + data[0] % 32u, view);
   const std::string whole = replies_to(input, input.size(), view);
-  // INFO counts the commands of a read only after the last of them.
-  if (split != whole && whole.find("total_commands_processed") == std::string::npos) std::abort();
+  // INFO counts only the commands that have ended.
+  const bool has_counts =
+      whole.find("# Stats") != std::string::npos || whole.find("# Commandstats") != std::string::npos;
+  if (split != whole && !has_counts) std::abort();
   return 0;
 }

@@ -67,15 +67,10 @@ struct Node {
       return false;  // the node does not listen yet
     }
   }
-  /// Makes the node log so often that a peer has sent something that is no frame.
-  void log_lines(int count) const {
-    for (int i = 0; i < count; ++i) {
-      Socket peer = Socket::connect(endpoint, kPatience);
-      peer.send("GET /dht/peer HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: dht/1\r\n\r\n" +
-                std::string(100, '\xee'));
-      while (!peer.receive().empty())
-        continue;
-    }
+  /// A node that is alone can leave again and again. It logs each request and each result.
+  void log_lines(int count) {
+    for (int i = 0; i < count; i += 2)
+      REQUIRE(http.get("/dht/leave").status == 200);
   }
   void check_serves_and_stops() {
     CHECK(http.get("/healthz").status == 200);

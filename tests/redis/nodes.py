@@ -83,16 +83,17 @@ class Server:
 
 class Node(Server):
 
-    def __init__(self, name, port, command, directory):
+    def __init__(self, name, port, command, directory, host=HOST):
+        self.host = host
         self.redis_port = free_port()
         self.cluster_port = free_port()
-        options = [f"--name={name}", f"--host={HOST}", f"--port={port}", f"--redis-port={self.redis_port}",
+        options = [f"--name={name}", f"--host={host}", f"--port={port}", f"--redis-port={self.redis_port}",
                    f"--redis-cluster-port={self.cluster_port}"]
         super().__init__(name, port, [*command, *options], directory)
 
     def get(self, path):
         """The body of the answer to an HTTP request, or None unless the status is 200."""
-        with contextlib.closing(http.client.HTTPConnection(HOST, self.port, timeout=PATIENCE)) as connection:
+        with contextlib.closing(http.client.HTTPConnection(self.host, self.port, timeout=PATIENCE)) as connection:
             try:
                 connection.request("GET", path)
                 response = connection.getresponse()

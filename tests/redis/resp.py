@@ -27,7 +27,12 @@ def encode(*command):
 
 def parse(raw):
     """The value of one reply: bytes for a bulk string, str for a status, list for an array or a set, dict for a map."""
-    return _read_value(io.BytesIO(raw), bytearray())
+    return read(io.BytesIO(raw))
+
+
+def read(stream):
+    """The value of the next reply in a binary file."""
+    return _read_value(stream, bytearray())
 
 
 _LINE_TYPES = {

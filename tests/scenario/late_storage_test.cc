@@ -36,7 +36,8 @@ ClusterOptions late(std::size_t nodes, std::uint64_t seed, dht::Duration delay =
 /// Begins to list all keys. Returns a counter of the answers, of which there must be one.
 std::shared_ptr<int> begin_listing(Cluster& cluster, std::size_t node) {
   const auto answers = std::make_shared<int>(0);
-  cluster.node(node).list_keys({}, 1 << 20, [answers](std::error_code, const dht::KeyPage&) { ++*answers; });
+  cluster.node(node).list(0, {.with_values = false, .only_own = true, .page_bytes = 1 << 20},
+                          [answers](std::error_code, const dht::TablePage&) { ++*answers; });
   return answers;
 }
 
@@ -47,13 +48,15 @@ TEST_CASE("a listing is complete, and its handler may call the node") {
     cluster.table(0).put("key" + std::to_string(i), std::string(1000, 'v'));
   std::size_t listed = 0;
   bool again = false;
-  cluster.node(0).list_keys({}, 5000, [&](std::error_code error, const dht::KeyPage& page) {
-    CHECK_FALSE(error);
-    CHECK(page.next.at_end);
-    listed = page.keys.size();
-    cluster.node(0).list_keys({}, 1 << 20, [&](std::error_code, const dht::KeyPage&) { again = true; });
-    cluster.node(0).put("one more", "v", [](std::error_code, dht::WriteResult) {});
-  });
+  cluster.node(0).list(0, {.with_values = false, .only_own = true, .page_bytes = 5000},
+                       [&](std::error_code error, const dht::TablePage& page) {
+                         CHECK_FALSE(error);
+                         CHECK(page.next == 0);
+                         listed = page.entries.size();
+                         cluster.node(0).list(0, {.with_values = false, .only_own = true, .page_bytes = 1 << 20},
+                                              [&](std::error_code, const dht::TablePage&) { again = true; });
+                         cluster.node(0).put("one more", "v", [](std::error_code, dht::WriteResult) {});
+                       });
   REQUIRE(cluster.run_until([&] { return again; }, 1min));
   CHECK(listed == 50);
 }

@@ -39,32 +39,33 @@ http::HttpFailure malformed_line(std::string_view sentence) {
 }  // namespace
 
 BatchSource::BatchSource(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits, std::string body)
-    : table_(table),
-      admin_(admin),
-      limits_(limits),
-      body_(std::move(body)),
-      rest_(body_),
-      value_size_(limits.max_value_bytes) {
+    : table_(table), admin_(admin), body_(std::move(body)), rest_(body_), window_(limits.max_value_bytes) {
   skip_blank_lines(rest_);
 }
 
 void BatchSource::next(http::BodyPieceHandler handler) {
   handler_ = std::move(handler);
-  read_group();
-  missing_ = count_ + 1;
+  if (sent_ == count_) read_group();
+  std::size_t kept_bytes = 0;
+  for (std::size_t i = sent_; i < count_; ++i)
+    kept_bytes += items_[i].answer.size();
+  std::size_t reads_left = window_.begin_group(kept_bytes);
+  missing_ = 1;
   std::array<std::string_view, http::kMostTogether> expected;
-  for (std::size_t i = 0; i < count_; ++i) {
-    if (i % expected.size() == 0) {
+  for (std::size_t i = sent_; i < count_; ++i) {
+    if ((i - sent_) % expected.size() == 0) {
       const std::size_t together = std::min(expected.size(), count_ - i);
       for (std::size_t j = 0; j < together; ++j)
         expected[j] = items_[i + j].line.key;
       table_.expect(std::span(expected).first(together));
     }
-    if (items_[i].is_valid) {
-      begin(items_[i]);
-    } else {
-      end_one();
+    if (!items_[i].answer.empty()) continue;
+    if (items_[i].line.action == TransactionStep::Action::read) {
+      if (i > sent_ && (reads_left == 0 || window_.is_full())) break;
+      --reads_left;
     }
+    ++missing_;
+    begin(items_[i], i == sent_);
   }
   end_one();  // may destroy this object
 }
@@ -72,10 +73,10 @@ void BatchSource::next(http::BodyPieceHandler handler) {
 /// Reads lines up to a key that the group has already, or up to a limit.
 void BatchSource::read_group() {
   const std::size_t before = rest_.size();
-  std::size_t value_bytes = 0;  // the expected size of all values that the group reads
+  sent_ = 0;
   keys_.clear();
   for (count_ = 0; count_ < kMostInGroup && !rest_.empty(); ++count_) {
-    if (before - rest_.size() >= kMostGroupBytes || value_bytes >= limits_.max_expected_bytes) return;
+    if (before - rest_.size() >= kMostGroupBytes) return;
     if (count_ == items_.size()) items_.emplace_back();
     const std::string_view from_here = rest_;
     BatchItem& item = items_[count_];
@@ -83,7 +84,6 @@ void BatchSource::read_group() {
       rest_ = from_here;
       return;
     }
-    if (item.line.action == TransactionStep::Action::read) value_bytes += value_size_.bytes();
   }
 }
 
@@ -94,13 +94,12 @@ bool BatchSource::read_line(BatchItem& item) {
   reset(item.answer);
   const std::string error = parse_batch_line(take_line(rest_), item.line);
   skip_blank_lines(rest_);
-  item.is_valid = error.empty();
-  if (item.is_valid) return keys_.insert(item.line.key).second;
+  if (error.empty()) return keys_.insert(item.line.key).second;
   append_batch_answer(item.answer, malformed_line(error));
   return true;
 }
 
-void BatchSource::begin(BatchItem& item) {
+void BatchSource::begin(BatchItem& item, bool is_first) {
   const BatchLine& line = item.line;
   const auto end_with = [this, &item](std::error_code error, const dht::StepResult& result) {
     if (error) {
@@ -112,7 +111,8 @@ void BatchSource::begin(BatchItem& item) {
   };
   switch (line.action) {
     case TransactionStep::Action::read:
-      table_.get(line.key, [end_with](std::error_code error, std::optional<dht::Entry> entry) {
+      table_.get(line.key, [this, end_with, is_first](std::error_code error, std::optional<dht::Entry> entry) {
+        if (!window_.keep(entry ? entry->value.size() : 0, is_first)) return end_one();
         if (!entry) return end_with(error, {});
         end_with(error, {.version = entry->version, .ttl = entry->ttl, .value = std::move(entry->value)});
       });
@@ -140,12 +140,11 @@ void BatchSource::begin(BatchItem& item) {
 void BatchSource::end_one() {
   if (missing_.fetch_sub(1, std::memory_order_acq_rel) > 1) return;
   http::BodyPiece piece;
-  for (std::size_t i = 0; i < count_; ++i) {
-    const BatchItem& item = items_[i];
-    piece.bytes.append(item.answer);
-    if (item.line.action == TransactionStep::Action::read) value_size_.add_answer(item.answer.size());
+  for (; sent_ < count_ && !items_[sent_].answer.empty(); ++sent_) {
+    piece.bytes.append(items_[sent_].answer);
+    reset(items_[sent_].answer);
   }
-  piece.last = rest_.empty();
+  piece.last = sent_ == count_ && rest_.empty();
   std::exchange(handler_, {})(std::move(piece));  // may destroy this object
 }
 

@@ -56,84 +56,89 @@ dht::StatusHandler answer_with(Responder responder, std::string done,
 
 }  // namespace
 
-struct ClusterHandler::Route {
-  std::string_view path;
-  PathMethods methods;
-  void (ClusterHandler::*serve)(const http::Request& request, Responder responder);
-};
-
-const ClusterHandler::Route* ClusterHandler::find_route(std::string_view path) noexcept {
-  using enum Method;
-  static constexpr PathMethods kRead{.reads = PathMethods::set_of(get, head)};
-  static constexpr PathMethods kPost{.changes = PathMethods::set_of(post)};
-  static constexpr Route kRoutes[] = {
-      {"/dht/peers", kRead, &ClusterHandler::peers},
-      {"/dht/status", kRead, &ClusterHandler::status},
-      {"/dht/safe-to-stop", kRead, &ClusterHandler::safe_to_stop},
-      {"/dht/join", {.changes = PathMethods::set_of(post, put)}, &ClusterHandler::join},
-      {"/dht/leave", {.changes = PathMethods::set_of(get, post)}, &ClusterHandler::leave},
-      {"/dht/forget", kPost, &ClusterHandler::forget},
-      {"/dht/recover", kPost, &ClusterHandler::recover},
-      // Do not check the Host field: nodes put no real host name into it. This is safe, because no browser can ask for
-      // this upgrade.
-      {dht::kPeerPath, {.reads = PathMethods::set_of(get), .any_host = true}, &ClusterHandler::take_peer},
-  };
-  const auto* found = std::ranges::find(kRoutes, path, &Route::path);
-  return found == std::end(kRoutes) ? nullptr : found;
+bool is_peer_upgrade(const http::Request& request) noexcept {
+  const bool asks = http::list_contains(request.field(Field::connection).value_or(""), "upgrade") &&
+                    http::list_contains(request.field(Field::upgrade).value_or(""), dht::kPeerUpgrade);
+  return asks && request.method == Method::get && request.keep_alive && !request.http_1_0 && request.body.empty();
 }
 
-const PathMethods* ClusterHandler::methods_at(std::string_view path) noexcept {
-  const Route* route = find_route(path);
-  return route == nullptr ? nullptr : &route->methods;
+void ClusterHandler::handle(HttpOperation operation, const http::Request& request, Responder responder) {
+  switch (operation) {
+    case HttpOperation::peers:
+      return peers(std::move(responder));
+    case HttpOperation::status:
+      return status(std::move(responder));
+    case HttpOperation::safe_to_stop:
+      return safe_to_stop(std::move(responder));
+    case HttpOperation::join:
+      return join(request, std::move(responder));
+    case HttpOperation::leave:
+      return leave(request, std::move(responder));
+    case HttpOperation::forget:
+      return forget(request, std::move(responder));
+    case HttpOperation::recover:
+      return recover(request, std::move(responder));
+    default:
+      DHT_ASSERT(operation == HttpOperation::peer);
+      return take_peer(request, std::move(responder));
+  }
 }
 
-void ClusterHandler::handle(const http::Request& request, Responder responder) {
-  const Route* route = find_route(request.path);
-  DHT_ASSERT(route != nullptr);
-  (this->*route->serve)(request, std::move(responder));
+/// Logs who asks for a change. Returns a handler that logs the result, and then calls `handler`.
+dht::StatusHandler ClusterHandler::audited(const std::string& change, const http::Request& request,
+                                           dht::StatusHandler handler) {
+  std::string subject = change + " requested by " + request.client_name();
+  audit_.log_change(subject);
+  return
+      [&audit = audit_, subject = std::move(subject), handler = std::move(handler)](const dht::Status& status) mutable {
+        audit.log_change(subject + (status ? " has failed: " + status.code.message() : " is done"));
+        handler(status);
+      };
 }
 
 /// Passes the connection of another node to the transport. Any other request gets a 426.
 void ClusterHandler::take_peer(const http::Request& request, Responder responder) {
-  const bool asks = http::list_contains(request.field(Field::connection).value_or(""), "upgrade") &&
-                    http::list_contains(request.field(Field::upgrade).value_or(""), dht::kPeerUpgrade);
-  if (asks && request.keep_alive && !request.http_1_0 && request.body.empty()) return responder.upgrade();
+  if (is_peer_upgrade(request)) return responder.upgrade();
   responder.fail({426, "upgrade_required", "This path is only for connections between nodes."},
                  "Connection: Upgrade\r\nUpgrade: dht/1\r\n");
 }
 
 void ClusterHandler::join(const http::Request& request, Responder responder) {
-  admin_.join(request.body, dht::JoinGoal::one_peer, [responder = std::move(responder)](dht::Status status) mutable {
+  auto answer = [responder = std::move(responder)](dht::Status status) mutable {
     if (!status) return responder.send({});
     auto failure = describe_cluster_error(status);
     if (failure.status == 400) {
       failure.message += " (curl -d @FILE removes line ends; --data-binary @FILE keeps them.)";
     }
     send_failure(responder, failure);
-  });
+  };
+  admin_.join(request.body, dht::JoinGoal::one_peer, audited("join", request, std::move(answer)));
 }
 
-void ClusterHandler::leave(const http::Request&, Responder responder) {
-  admin_.leave([responder = std::move(responder)](dht::Status status) mutable {
+void ClusterHandler::leave(const http::Request& request, Responder responder) {
+  admin_.leave(audited("leave", request, [responder = std::move(responder)](dht::Status status) mutable {
     if (!status) return responder.send({});
     send_failure(responder, describe_cluster_error(status));
-  });
+  }));
 }
 
 void ClusterHandler::forget(const http::Request& request, Responder responder) {
   const auto name = http::query_value(request.query, "name");
   if (!name || name->empty()) return responder.fail({400, "bad_request", kForgetUsage});
-  admin_.forget(*name,
-                answer_with(std::move(responder), fmt::format("Removed \"{}\": ", *name), describe_forget_error));
+  admin_.forget(
+      *name, audited(fmt::format("forget \"{}\"", name->substr(0, dht::kMaxNameBytes)), request,
+                     answer_with(std::move(responder), fmt::format("Removed \"{}\": ", *name), describe_forget_error)));
 }
 
 void ClusterHandler::recover(const http::Request& request, Responder responder) {
   if (http::query_value(request.query, "force") != "true") return responder.fail({400, "bad_request", kRecoverUsage});
   const bool founds = !why_no_cluster(admin_).empty();
-  admin_.recover(answer_with(std::move(responder), founds ? kFoundedAlone : kRecovered, describe_cluster_error));
+  admin_.recover(
+      audited("recover", request,
+              answer_with(std::move(responder), founds ? kFoundedAlone : kRecovered, describe_cluster_error)));
 }
 
-void ClusterHandler::peers(const http::Request&, Responder responder) {
+void ClusterHandler::peers(Responder responder) {
   std::string text;
   for (const std::string& name : admin_.peers())
     text.append(name).append("\r\n");
@@ -147,13 +152,13 @@ dht::NodeStatus ClusterHandler::current_status() const {
   return status;
 }
 
-void ClusterHandler::safe_to_stop(const http::Request&, Responder responder) {
+void ClusterHandler::safe_to_stop(Responder responder) {
   const std::string reason = why_not_safe_to_stop(current_status());
   if (!reason.empty()) return responder.fail({503, "not_safe_to_stop", reason});
   responder.send({200, ContentType::text, 0, {}, "safe\n"});
 }
 
-void ClusterHandler::status(const http::Request&, Responder responder) {
+void ClusterHandler::status(Responder responder) {
   responder.send({200, ContentType::json, 0, {}, to_json(current_status())});
 }
 

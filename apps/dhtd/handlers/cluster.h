@@ -6,30 +6,30 @@
 #include <string_view>
 
 #include "cluster_admin.h"
-#include "handlers/path_methods.h"
+#include "handlers/routes.h"
 #include "http/responder.h"
 #include "service_state.h"
 
 namespace dhtd {
 
+/// True if a request for dht::kPeerPath asks for the protocol between nodes.
+bool is_peer_upgrade(const http::Request& request) noexcept;
+
 class ClusterHandler {
  public:
-  /// `admin` and `state` must outlive the handler.
-  ClusterHandler(ClusterAdmin& admin, const SharedServiceState& state) noexcept : admin_(admin), state_(state) {}
+  /// All arguments must outlive the handler.
+  ClusterHandler(ClusterAdmin& admin, const SharedServiceState& state, access::AuditLog& audit) noexcept
+      : admin_(admin), state_(state), audit_(audit) {}
 
-  /// Returns the HTTP methods that the path takes; null if the path does not exist.
-  static const PathMethods* methods_at(std::string_view path) noexcept;
-  /// Answers a request. Its path must exist and take the request's method.
-  void handle(const http::Request& request, http::Responder responder);
+  /// `operation` must be that of a route below /dht/.
+  void handle(HttpOperation operation, const http::Request& request, http::Responder responder);
 
  private:
-  struct Route;
-  static const Route* find_route(std::string_view path) noexcept;
-
+  dht::StatusHandler audited(const std::string& change, const http::Request& request, dht::StatusHandler handler);
   dht::NodeStatus current_status() const;
-  void peers(const http::Request& request, http::Responder responder);
-  void status(const http::Request& request, http::Responder responder);
-  void safe_to_stop(const http::Request& request, http::Responder responder);
+  void peers(http::Responder responder);
+  void status(http::Responder responder);
+  void safe_to_stop(http::Responder responder);
   void join(const http::Request& request, http::Responder responder);
   void leave(const http::Request& request, http::Responder responder);
   void forget(const http::Request& request, http::Responder responder);
@@ -38,6 +38,7 @@ class ClusterHandler {
 
   ClusterAdmin& admin_;
   const SharedServiceState& state_;
+  access::AuditLog& audit_;
 };
 
 }  // namespace dhtd

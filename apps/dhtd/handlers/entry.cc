@@ -24,7 +24,6 @@ using http::Method;
 using http::Responder;
 
 constexpr std::string_view kStrictPrefix = "/kv/";
-constexpr std::string_view kLenientPrefix = "/db/";
 constexpr std::chrono::milliseconds kLongestWait = std::chrono::hours(1);
 
 struct EntryParameters {
@@ -53,11 +52,6 @@ std::optional<http::HttpFailure> read_parameters(const http::Request& request, b
 
 }  // namespace
 
-bool EntryHandler::is_for(std::string_view path) noexcept {
-  static_assert(kStrictPrefix.size() == kPrefixBytes && kLenientPrefix.size() == kPrefixBytes);
-  return path.starts_with(kLenientPrefix) || path.starts_with(kStrictPrefix);
-}
-
 void EntryHandler::handle(const http::Request& request, Responder responder) {
   std::string space;
   const auto key = http::percent_decode(key_in(request.path), space);
@@ -68,6 +62,11 @@ void EntryHandler::handle(const http::Request& request, Responder responder) {
                            fmt::format("The key is over the limit of {} bytes (option "
                                        "--max-key-bytes).",
                                        limits_.max_key_bytes)});
+  }
+  // The account's table would refuse the key, too, but cannot log the client's address.
+  if (!request.account->may_use(*key)) {
+    audit_.log_refusal(access::RefusalReason::prefix, request.client_name(), request.path.substr(0, kPrefixBytes));
+    return responder.fail(describe_table_error(dht::Errc::access_denied, admin_));
   }
   if (has_empty_condition(request)) {
     return responder.fail({400, "bad_request", "If-Match or If-None-Match is empty. Both take * or entity tags."});
@@ -88,25 +87,26 @@ void EntryHandler::handle(const http::Request& request, Responder responder) {
   if (parameters.add) {
     dht::TransactionStep step = dht::TransactionStep::add(*key, *parameters.add, parameters.ttl);
     step.condition = precondition;
-    return add(step, context, std::move(responder));
+    return add(request.account->table(), step, context, std::move(responder));
   }
   const bool is_erase = request.method == Method::del;
   const auto kind = is_erase ? dht::WriteRequest::Kind::erase : dht::WriteRequest::Kind::put;
-  write({kind, *key, is_erase ? std::string_view() : request.body},
+  write(request.account->table(), {kind, *key, is_erase ? std::string_view() : request.body},
         {.precondition = precondition, .ttl = parameters.ttl}, context, std::move(responder));
 }
 
 void EntryHandler::get(std::string_view key, const http::Request& request, AnswerContext context, Responder responder) {
+  dht::Table& table = request.account->table();
   const auto if_none_match = request.field(Field::if_none_match);
   if (!if_none_match) {
-    table_.get(key, [this, context, responder = std::move(responder)](std::error_code error,
-                                                                      std::optional<dht::Entry> entry) mutable {
+    table.get(key, [this, context, responder = std::move(responder)](std::error_code error,
+                                                                     std::optional<dht::Entry> entry) mutable {
       send_entry(responder, error, entry, context);
     });
     return;
   }
-  table_.get(key, [this, context, responder = std::move(responder), known = std::string(*if_none_match)](
-                      std::error_code error, std::optional<dht::Entry> entry) mutable {
+  table.get(key, [this, context, responder = std::move(responder), known = std::string(*if_none_match)](
+                     std::error_code error, std::optional<dht::Entry> entry) mutable {
     if (!error && entry && is_known_to_reader(known, entry->version)) {
       return responder.send({304, ContentType::none, entry->version, {}, {}});
     }
@@ -122,9 +122,10 @@ void EntryHandler::wait(std::string_view key, std::chrono::milliseconds time, co
                            "A request with 'wait' needs the version that you know: If-None-Match: \"VERSION\", as an "
                            "ETag field gave it. If you know that the key does not exist, send \"0\"."});
   }
+  dht::Table& table = request.account->table();
   // A client that has gone must not occupy the table until the time is over.
   const auto operation = std::make_shared<dht::OperationId>(0);
-  responder.when_unwanted([this, operation] { table_.cancel(*operation); });
+  responder.when_unwanted([&table, operation] { table.cancel(*operation); });
   const auto answer = [this, context, known = *known](Responder& to, std::error_code error,
                                                       const std::optional<dht::Entry>& entry) {
     // A node that stops cancels the wait. The client then asks another member, and misses no change.
@@ -132,15 +133,15 @@ void EntryHandler::wait(std::string_view key, std::chrono::milliseconds time, co
     if (is_over) return to.send({304, ContentType::none, known, {}, {}});
     send_entry(to, error, entry, context);
   };
-  *operation = table_.wait_for_change(
+  *operation = table.wait_for_change(
       key, *known, time,
       [answer, responder = std::move(responder)](
           std::error_code error, const std::optional<dht::Entry>& entry) mutable { answer(responder, error, entry); });
 }
 
-void EntryHandler::write(const dht::WriteRequest& write, const dht::WriteOptions& options, AnswerContext context,
-                         Responder responder) {
-  table_.write(
+void EntryHandler::write(dht::Table& table, const dht::WriteRequest& write, const dht::WriteOptions& options,
+                         AnswerContext context, Responder responder) {
+  table.write(
       write, options,
       [this, context, responder = std::move(responder)](std::error_code error, dht::WriteResult result) mutable {
         if (error) return send_error(responder, error, context);
@@ -150,8 +151,9 @@ void EntryHandler::write(const dht::WriteRequest& write, const dht::WriteOptions
       });
 }
 
-void EntryHandler::add(const dht::TransactionStep& step, AnswerContext context, Responder responder) {
-  table_.transact(
+void EntryHandler::add(dht::Table& table, const dht::TransactionStep& step, AnswerContext context,
+                       Responder responder) {
+  table.transact(
       {&step, 1}, {},
       [this, context, responder = std::move(responder)](std::error_code error, dht::TransactionResult result) mutable {
         if (error) return send_error(responder, error, context);

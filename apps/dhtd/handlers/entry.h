@@ -18,7 +18,6 @@
 #include <dht/table.h>
 
 #include "cluster_admin.h"
-#include "handlers/path_methods.h"
 #include "http/limits.h"
 #include "http/responder.h"
 
@@ -27,17 +26,10 @@ namespace dhtd {
 class EntryHandler {
  public:
   /// All arguments must outlive the handler.
-  EntryHandler(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits) noexcept
-      : table_(table), admin_(admin), limits_(limits) {}
+  EntryHandler(const ClusterAdmin& admin, const http::Limits& limits, access::AuditLog& audit) noexcept
+      : admin_(admin), limits_(limits), audit_(audit) {}
 
-  /// The router passes only requests with these methods to this handler.
-  static constexpr PathMethods kMethods{
-      .reads = PathMethods::set_of(http::Method::get, http::Method::head),
-      .changes = PathMethods::set_of(http::Method::put, http::Method::post, http::Method::del)};
-
-  /// True if the path is that of an entry.
-  static bool is_for(std::string_view path) noexcept;
-  /// Returns the key in such a path, still percent-encoded.
+  /// Returns the key in the path of an entry, still percent-encoded.
   static std::string_view key_in(std::string_view path) noexcept { return path.substr(kPrefixBytes); }
   /// Answers a request for one entry.
   void handle(const http::Request& request, http::Responder responder);
@@ -55,17 +47,17 @@ class EntryHandler {
   void get(std::string_view key, const http::Request& request, AnswerContext context, http::Responder responder);
   void wait(std::string_view key, std::chrono::milliseconds time, const http::Request& request, AnswerContext context,
             http::Responder responder);
-  void write(const dht::WriteRequest& write, const dht::WriteOptions& options, AnswerContext context,
+  void write(dht::Table& table, const dht::WriteRequest& write, const dht::WriteOptions& options, AnswerContext context,
              http::Responder responder);
-  void add(const dht::TransactionStep& step, AnswerContext context, http::Responder responder);
+  void add(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder responder);
 
   void send_error(http::Responder& responder, std::error_code error, AnswerContext context) const;
   void send_entry(http::Responder& responder, std::error_code error, const std::optional<dht::Entry>& entry,
                   AnswerContext context) const;
 
-  dht::Table& table_;
   const ClusterAdmin& admin_;
   const http::Limits& limits_;
+  access::AuditLog& audit_;
 };
 
 }  // namespace dhtd

@@ -1,18 +1,19 @@
-// HttpRouter: passes each request to the handler for its path. It refuses methods that the path does not take, and
-// requests that web pages of other sites must not send.
+// HttpRouter: passes each request to the handler of its Route. It refuses clients without the route's role, methods
+// that the route does not take, and requests that web pages of other sites must not send.
 //
 // Thread rule: called from many threads at once; keeps no state of its own.
 #pragma once
 
+#include <functional>
 #include <span>
+#include <string>
 #include <utility>
 
-#include <dht/table.h>
-
+#include "access/audit_log.h"
 #include "cluster_admin.h"
 #include "handlers/cluster.h"
 #include "handlers/entry.h"
-#include "handlers/health.h"
+#include "handlers/routes.h"
 #include "http/allowed_hosts.h"
 #include "http/limits.h"
 #include "http/responder.h"
@@ -20,35 +21,31 @@
 
 namespace dhtd {
 
+/// The referenced objects must outlive the router. The table comes with each request: see access::Account.
+struct RouterParts {
+  ClusterAdmin& admin;
+  const http::Limits& limits;
+  const SharedServiceState& state;
+  access::AuditLog& audit;
+  std::function<std::string()> metrics_page;
+  http::AllowedHosts hosts{};
+};
+
 class HttpRouter final : public http::RequestHandler {
  public:
-  /// All arguments except `hosts` must outlive the router.
-  HttpRouter(dht::Table& table, ClusterAdmin& admin, const http::Limits& limits, const SharedServiceState& state,
-             http::AllowedHosts hosts = {}) noexcept
-      : table_(table),
-        limits_(limits),
-        entry_(table, admin, limits),
-        cluster_(admin, state),
-        health_(admin, state),
-        admin_(admin),
-        state_(state),
-        hosts_(std::move(hosts)) {}
+  explicit HttpRouter(RouterParts parts) noexcept : parts_(std::move(parts)) {}
 
+  http::RequestKind classify(const http::Request& request) const override;
   void handle(const http::Request& request, http::Responder responder) override;
   void expect(std::span<const http::Request> requests) override;
-  bool is_for_clients(const http::Request& request) const override;
 
  private:
-  void serve(const http::Request& request, http::Responder responder);
+  void deny(const Route& route, const http::Request& request, http::Responder& responder);
+  void serve(HttpOperation operation, const http::Request& request, http::Responder responder);
 
-  dht::Table& table_;
-  const http::Limits& limits_;
-  EntryHandler entry_;
-  ClusterHandler cluster_;
-  const HealthHandler health_;
-  const ClusterAdmin& admin_;
-  const SharedServiceState& state_;
-  const http::AllowedHosts hosts_;
+  const RouterParts parts_;
+  EntryHandler entry_{parts_.admin, parts_.limits, parts_.audit};
+  ClusterHandler cluster_{parts_.admin, parts_.state, parts_.audit};
 };
 
 }  // namespace dhtd

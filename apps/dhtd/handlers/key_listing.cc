@@ -1,38 +1,27 @@
 #include "handlers/key_listing.h"
 
-#include <string>
 #include <utility>
 
 #include "handlers/table_errors.h"
 #include "http/target.h"
 
 namespace dhtd {
-namespace {
-
-constexpr std::size_t kPageBytes = 64u * 1024;
-
-std::string lines(const dht::KeyPage& page) {
-  std::string text;
-  std::size_t size = 0;
-  for (const std::string& key : page.keys)
-    size += key.size() + 2;
-  text.reserve(size);
-  for (const std::string& key : page.keys) {
-    http::append_listed_key(text, key);
-    text.append("\r\n");
-  }
-  return text;
-}
-
-}  // namespace
 
 void KeyListSource::next(http::BodyPieceHandler handler) {
-  admin_.list_keys(cursor_, kPageBytes,
-                   [this, handler = std::move(handler)](std::error_code error, dht::KeyPage page) mutable {
-                     if (error) return handler({.failure = describe_table_error(error, admin_)});
-                     cursor_ = page.next;
-                     handler({.bytes = lines(page), .last = page.next.at_end});  // may destroy this object
-                   });
+  account_.table().list(
+      cursor_, {.with_values = false, .only_own = true},
+      [this, handler = std::move(handler)](std::error_code error, const dht::TablePage& page) mutable {
+        if (error) return handler({.failure = describe_table_error(error, admin_)});
+        for (const dht::ListedEntry& listed : page.entries) {
+          http::append_listed_key(lines_, listed.key);
+          lines_.append("\r\n");
+        }
+        cursor_ = page.next;
+        // With a prefix, filling a piece could take the whole table.
+        if (cursor_ != 0 && account_.token().prefix.empty() && lines_.size() < kLeastPieceBytes)
+          return next(std::move(handler));
+        handler({.bytes = std::exchange(lines_, {}), .last = cursor_ == 0});  // may destroy this object
+      });
 }
 
 }  // namespace dhtd

@@ -5,6 +5,7 @@
 // Thread rule: as in BodySource.
 #pragma once
 
+#include "access/account.h"
 #include "cluster_admin.h"
 #include "http/body_source.h"
 
@@ -13,13 +14,18 @@ namespace dhtd {
 /// Each key is followed by CR LF.
 class KeyListSource final : public http::BodySource {
  public:
-  /// `admin` must outlive this object.
-  explicit KeyListSource(const ClusterAdmin& admin) noexcept : admin_(admin) {}
+  /// Pages are collected up to this size, so that a short list is one answer with a Content-Length.
+  static constexpr std::size_t kLeastPieceBytes = 32 * 1024;
+
+  /// `account` and `admin` must outlive this object.
+  KeyListSource(access::Account& account, const ClusterAdmin& admin) noexcept : account_(account), admin_(admin) {}
   void next(http::BodyPieceHandler handler) override;
 
  private:
+  access::Account& account_;
   const ClusterAdmin& admin_;
-  dht::KeyCursor cursor_{};
+  dht::TableCursor cursor_ = 0;
+  std::string lines_;
 };
 
 }  // namespace dhtd

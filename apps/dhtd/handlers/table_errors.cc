@@ -20,6 +20,11 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
     return {503, "stopped",
             "The request was not carried out: this node is stopping. Send the request to another member."};
   }
+  if (error == dht::Errc::access_denied) {
+    return {403, "forbidden",
+            "The request was not carried out: the key is outside the token's prefix, or the token may only read. Use "
+            "another token."};
+  }
   if (error == dht::Errc::cancelled) {
     return {503, "cancelled", "The request was cancelled before it was carried out, and may be sent again."};
   }
@@ -76,7 +81,8 @@ http::HttpFailure describe_cluster_error(const dht::Status& status) {
   if (status.code == dht::Errc::invalid_argument) return failure(400, "invalid_argument");
   if (status.code == dht::Errc::conflict) return failure(409, "conflict");
   if (status.code == dht::Errc::incompatible) return failure(409, "incompatible");
-  if (status.code == dht::Errc::unreachable) return failure(503, "unreachable");
+  if (status.code == dht::Errc::unreachable || status.code == dht::Errc::access_denied)
+    return failure(503, "unreachable");
   if (status.code == dht::Errc::not_applied) return failure(503, "not_applied");
   if (status.code == dht::Errc::no_cluster) return failure(503, "no_cluster");
   if (status.code == dht::Errc::overloaded) return failure(503, "overloaded");

@@ -34,7 +34,7 @@ bool is_cross_site(const http::Request& request) noexcept {
 /// GET. Requests from this machine are always checked: web pages are most dangerous for nodes that only their own
 /// machine can reach.
 bool must_check_host(const http::Request& request, bool may_change) noexcept {
-  return request.over_loopback || request.field(Field::origin) || (may_change && request.method == Method::get);
+  return request.origin->is_loopback || request.field(Field::origin) || (may_change && request.method == Method::get);
 }
 
 }  // namespace

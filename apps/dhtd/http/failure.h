@@ -16,6 +16,8 @@ struct HttpFailure {
 
 /// The error for a new client when the node has too many connections.
 HttpFailure too_many_connections();
+/// The error for a large request, or a large answer, that is more than the connection's fair share of memory.
+HttpFailure no_request_memory();
 /// A header field for answers with status 503: the client may try again after one second.
 inline constexpr std::string_view kTryAgainSoon = "Retry-After: 1\r\n";
 

@@ -13,8 +13,8 @@ using listener::SessionEnd;
 /// An HttpSession on a connection. Brings the answers of other threads to the connection's thread.
 class HostedSession final : public listener::ProtocolSession, public ResponseSink {
  public:
-  HostedSession(listener::SessionHost& host, const RequestHandler& handler, const Limits& limits, RequestBatch& batch)
-      : host_(host), handler_(handler), batch_(batch), session_(limits, host.is_over_loopback()) {}
+  HostedSession(listener::SessionHost& host, metrics::RequestMeter& meter, const Limits& limits, RequestBatch& batch)
+      : host_(host), batch_(batch), session_(limits, host.login(), host.memory(), meter) {}
 
   /// If the session does not take all bytes, handles the batch and then offers the rest.
   std::size_t take(std::string_view bytes) override {
@@ -30,10 +30,15 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
     return bytes.size() - rest.size();
   }
   bool wants_input() const noexcept override { return session_.wants_input(); }
+  std::size_t incomplete_bytes() const noexcept override { return session_.incomplete_bytes(); }
+  std::size_t held_bytes() const noexcept override { return session_.held_bytes(); }
+  void resume() override { session_.release_handled_request(); }
   std::string_view output() const noexcept override { return session_.output(); }
   void output_written(std::size_t bytes) override { session_.output_written(bytes, sink()); }
 
   void end_of_input() override { session_.end_of_input(); }
+  bool has_waiting_read() const noexcept override { return session_.has_waiting_request(); }
+  void end_waiting_reads() override { session_.end_waiting_requests(); }
   void time_out() override { session_.time_out(); }
   void announce_end() noexcept override { session_.announce_end(); }
   void finish() override {
@@ -63,16 +68,20 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
       session_.stream(tag, type, std::move(first), std::move(source), sink());
     });
   }
+  /// A large piece must reach the MemoryShare at once. After a small one the other connections get their turn, because
+  /// a listing may read many pages that add little to the output.
   void send_piece(RequestTag tag, BodyPiece piece) override {
-    deliver([this, tag, piece = std::move(piece)]() mutable { session_.send_piece(tag, std::move(piece), sink()); });
+    const bool is_large = piece.bytes.size() > listener::kSmallRequestBytes;
+    auto answer = [this, tag, piece = std::move(piece)]() mutable {
+      session_.send_piece(tag, std::move(piece), sink());
+    };
+    is_large ? deliver(std::move(answer)) : deliver_later(std::move(answer));
   }
   void upgrade(RequestTag tag) override { session_.upgrade(tag); }
   void when_unwanted(RequestTag tag, dht::Function<void()> action) override {
     session_.when_unwanted(tag, std::move(action));
   }
-  bool admits(const Request& request) override {
-    return host_.is_client() || !handler_.is_for_clients(request) || host_.admit_client();
-  }
+  bool admit_client() override { return host_.admit_client(); }
 
  private:
   std::shared_ptr<ResponseSink> sink() { return {host_.shared_from_this(), this}; }
@@ -80,7 +89,10 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   /// Calls `answer` on the connection's thread, unless the connection is closed by then.
   template <typename Answer>
   void deliver(Answer answer) {
-    if (host_.runs_here()) return deliver_here(answer);
+    host_.runs_here() ? deliver_here(answer) : deliver_later(std::move(answer));
+  }
+  template <typename Answer>
+  void deliver_later(Answer answer) {
     host_.post([this, answer = std::move(answer)]() mutable { deliver_here(answer); });
   }
   template <typename Answer>
@@ -91,7 +103,6 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   }
 
   listener::SessionHost& host_;
-  const RequestHandler& handler_;
   RequestBatch& batch_;
   HttpSession session_;
   bool is_closed_ = false;
@@ -100,7 +111,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
 }  // namespace
 
 std::unique_ptr<listener::ProtocolSession> HttpProtocol::open(listener::SessionHost& host) {
-  return std::make_unique<HostedSession>(host, handler_, limits_, batch_);
+  return std::make_unique<HostedSession>(host, meter(), limits_, batch_);
 }
 
 }  // namespace dhtd::http

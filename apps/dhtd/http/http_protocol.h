@@ -15,13 +15,13 @@ namespace dhtd::http {
 class HttpProtocol final : public listener::Protocol {
  public:
   /// `handler` and `limits` must exist as long as requests are taken.
-  HttpProtocol(RequestHandler& handler, const Limits& limits) : handler_(handler), limits_(limits), batch_(handler) {}
+  HttpProtocol(RequestHandler& handler, const Limits& limits, metrics::RequestMetrics& metrics)
+      : Protocol(metrics), limits_(limits), batch_(handler) {}
 
   std::unique_ptr<listener::ProtocolSession> open(listener::SessionHost& host) override;
   void handle_batch() override { batch_.handle(); }
 
  private:
-  RequestHandler& handler_;
   const Limits& limits_;
   RequestBatch batch_;
 };

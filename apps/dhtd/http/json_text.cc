@@ -6,8 +6,6 @@
 #include <cstdint>
 #include <iterator>
 
-#include <fmt/format.h>
-
 namespace dhtd::http {
 namespace {
 

@@ -164,6 +164,9 @@ int Parser::on_headers_complete() {
 int Parser::on_body(const char* at, std::size_t size) {
   awaits_continue_ = false;
   body_progress_ += size;
+  check_framing(at);
+  if (failure_) return -1;
+  framing_from_ = at + size;
   if (body_.size() + size > head_.max_body_bytes()) {
     if (head_.takes_body()) return fail(head_.body_too_large());
     finish_without_body();
@@ -183,8 +186,28 @@ int Parser::on_message_complete() {
   return HPE_PAUSED;
 }
 
-/// Completes a request without its body, because the path does not use a body. The connection ends after the answer. So
-/// the parser need not read a body that is too large or not sent yet.
+/// Checks the input from the last check, or from the last content of a body, up to `end`.
+void Parser::check_framing(const char* end) {
+  constexpr std::size_t kBytesPerChunk = 8;  // enough for chunks of one byte
+  const std::string_view bytes(std::exchange(framing_from_, end), end);
+  if (failure_) return;
+  if (!line_ends_.scan(bytes)) fail(malformed("A line does not end with CR LF, or begins with a blank."));
+  if (is_after_head_) chunk_framing_bytes_ += bytes.size();
+  if (chunk_framing_bytes_ > limits_.max_header_bytes + kHeadSlack + kBytesPerChunk * body_.size())
+    fail(HttpFailure{413, "too_large", "The extensions of the body's chunks are too large."});
+}
+
+void Parser::release_request() noexcept {
+  if (phase_ != Phase::between) return;
+  head_.clear();
+  body_.clear();
+}
+
+std::size_t Parser::incomplete_bytes() const noexcept {
+  if (phase_ == Phase::between) return 0;
+  return head_bytes_ + (phase_ == Phase::body ? std::max(body_.size(), announced_body_bytes()) : 0);
+}
+
 void Parser::finish_without_body() {
   head_.fill(request_);
   request_.body = {};
@@ -216,10 +239,19 @@ Parser::ParseResult Parser::parse(std::string_view bytes) {
 /// Runs llhttp, and moves `at` to the position where llhttp stops. Counts the bytes of header fields up to this
 /// position, including blanks that llhttp does not report.
 llhttp_errno Parser::execute(const char*& at) {
+  framing_from_ = at;
+  is_after_head_ = phase_ == Phase::body;
+  if (!is_after_head_) chunk_framing_bytes_ = 0;
   const auto error = llhttp_execute(&llhttp_, at, static_cast<std::size_t>(input_end_ - at));
-  if (error != HPE_OK && error != HPE_PAUSED) return error;
+  if (error != HPE_OK && error != HPE_PAUSED) {
+    // Report the first fault, so that the answer does not depend on how the input is split.
+    const char* const fault = llhttp_get_error_pos(&llhttp_);
+    if (fault > framing_from_ && fault <= input_end_) check_framing(fault);
+    return error;
+  }
   at = error == HPE_OK ? input_end_ : llhttp_get_error_pos(&llhttp_);
   if (fields_from_ != nullptr) fail(head_.count_field_bytes(static_cast<std::size_t>(at - fields_from_)));
+  if (at > framing_from_) check_framing(at);
   if (error == HPE_PAUSED) {
     fields_from_ = nullptr;
     llhttp_resume(&llhttp_);
@@ -231,9 +263,10 @@ Parser::ParseResult Parser::ask_for_more(std::string_view bytes) {
   // Only blank lines follow the last request. Do not copy that request: its input may no longer exist.
   if (phase_ == Phase::between) return {Outcome::need_more, bytes.size()};
   head_.keep();
-  body_.keep(std::min(head_.body_bytes(), head_.max_body_bytes()));
+  body_.keep();
   if (phase_ == Phase::body) {
     head_.fill(request_);
+    request_.body = {};
     has_head_ = true;
     return {Outcome::need_more, bytes.size()};
   }
@@ -264,6 +297,8 @@ Parser::ParseResult Parser::read_unknown_method(std::string_view bytes, std::siz
   const auto line_end = bytes.find('\n');
   const auto line = bytes.substr(0, line_end == std::string_view::npos ? line_end : line_end + 1);
   unknown_method_->append(line);
+  phase_ = Phase::head;
+  head_bytes_ = unknown_method_->size();
   const bool printable = std::all_of(line.begin(), line.end(), is_printable);
   if (!printable || unknown_method_->size() > limits_.max_url_bytes() + kHeadSlack) {
     failure_ = describe(HPE_INVALID_METHOD, {});
@@ -289,6 +324,7 @@ Parser::Outcome Parser::judge_unknown_method() {
   request_.keep_alive = false;
   request_.path = target.path;
   request_.query = target.query;
+  has_head_ = true;
   phase_ = Phase::between;
   return Outcome::request;
 }

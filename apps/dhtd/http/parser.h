@@ -6,10 +6,12 @@
 //
 // llhttp is built in strict mode, which prevents request smuggling (RFC 9112, 11.2). It refuses `Name : value`, bare
 // line feeds, bytes outside ASCII in a URL, repeated Content-Lengths, and a Content-Length with a Transfer-Encoding.
+// LineEndCheck refuses the rest.
 //
 // Pure logic: no sockets, no clock. Thread rule: used only from the thread of its session.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -20,6 +22,7 @@
 
 #include "http/failure.h"
 #include "http/limits.h"
+#include "http/line_end_check.h"
 #include "http/request.h"
 #include "http/request_head.h"
 #include "http/split_text.h"
@@ -59,6 +62,15 @@ class Parser {
   const HttpFailure& failure() const noexcept { return *failure_; }
   bool failed() const noexcept { return failure_.has_value(); }
 
+  /// Call this method or the next after the head of an incomplete request. This method prepares for the body. The next
+  /// completes the request without a body; the connection must end after the answer.
+  void reserve_body() { body_.reserve(announced_body_bytes()); }
+  void finish_without_body();
+  /// Frees the copies of the last request. Call this when the request is handled.
+  void release_request() noexcept;
+  /// The size of an incomplete request, with the whole body if its length is known.
+  std::size_t incomplete_bytes() const noexcept;
+
   Phase phase() const noexcept { return phase_; }
   /// The number of body bytes received so far, over all requests.
   std::uint64_t body_progress() const noexcept { return body_progress_; }
@@ -72,6 +84,7 @@ class Parser {
   /// True while llhttp reports fields after a chunked body. Such fields are counted and otherwise ignored (RFC 9110,
   /// 6.5.1).
   bool in_trailer() const noexcept { return phase_ == Phase::body; }
+  std::size_t announced_body_bytes() const noexcept { return std::min(head_.body_bytes(), head_.max_body_bytes()); }
   int fail(std::optional<HttpFailure> failure);
   int on_url_complete();
   void check_protocol(const char* at);
@@ -82,7 +95,7 @@ class Parser {
   int on_headers_complete();
   int on_body(const char* at, std::size_t size);
   int on_message_complete();
-  void finish_without_body();
+  void check_framing(const char* end);
   ParseResult ask_for_more(std::string_view bytes);
   llhttp_errno execute(const char*& at);
   ParseResult explain(llhttp_errno error, std::string_view bytes);
@@ -100,6 +113,10 @@ class Parser {
   bool awaits_continue_ = false;
   std::uint64_t body_progress_ = 0;
   const char* input_end_ = nullptr;
+  LineEndCheck line_ends_;
+  const char* framing_from_ = nullptr;         ///< start of the input that `check_framing` must still check
+  bool is_after_head_ = false;                 ///< the present call of llhttp began after the head
+  std::size_t chunk_framing_bytes_ = 0;        ///< sizes and extensions of this body's chunks, and its trailer
   bool awaits_protocol_ = false;               ///< the name of the protocol, which follows the URL, has not arrived yet
   const char* fields_from_ = nullptr;          ///< where the uncounted header fields begin; null outside of fields
   std::size_t head_bytes_ = 0;                 ///< size of an incomplete head, with blanks that llhttp does not report

@@ -12,6 +12,8 @@
 #include <string_view>
 #include <utility>
 
+#include "access/access_control.h"
+
 namespace dhtd::http {
 
 enum class Method : std::uint8_t { get, head, put, post, del, options, other };
@@ -20,6 +22,7 @@ constexpr bool is_read(Method method) noexcept { return method == Method::get ||
 
 /// The header fields that dhtd uses. All others are ignored.
 enum class Field : std::uint8_t {
+  authorization,
   connection,
   expect,
   host,
@@ -31,16 +34,17 @@ enum class Field : std::uint8_t {
   upgrade,
   user_agent,
 };
-inline constexpr std::size_t kFields = 10;
+inline constexpr std::size_t kFields = 11;
 
 struct Request {
   Method method = Method::get;
   bool http_1_0 = false;
   bool keep_alive = true;
-  bool is_last = false;        ///< the client has announced that this request is its last, and the whole body was read
-  bool over_loopback = false;  ///< the client has a loopback address: it is on this machine
-  std::string_view path;       ///< still percent-encoded
-  std::string_view query;      ///< the text after the `?`, still percent-encoded
+  bool is_last = false;  ///< the client has announced that this request is its last, and the whole body was read
+  access::Account* account = nullptr;            ///< set by the session; stays valid after the handler's call
+  const access::ClientOrigin* origin = nullptr;  ///< set by the session
+  std::string_view path;                         ///< still percent-encoded
+  std::string_view query;                        ///< the text after the `?`, still percent-encoded
   std::string_view body;
   std::string* body_copy = nullptr;                ///< the memory of `body` if it is a copy: see `take_body`
   std::uint16_t present = 0;                       ///< one bit per Field, set if the request has the field
@@ -54,6 +58,7 @@ struct Request {
     return fields[index];
   }
 
+  std::string client_name() const { return account->client_name(origin->address); }
   /// Returns the body, for a handler that needs it after its call. A large body is moved, so `body` is then invalid.
   std::string take_body() const { return body_copy == nullptr ? std::string(body) : std::move(*body_copy); }
 };

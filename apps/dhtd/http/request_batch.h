@@ -18,6 +18,7 @@ class RequestBatch {
   /// The handler must outlive the batch.
   explicit RequestBatch(RequestHandler& handler);
 
+  const RequestHandler& handler() const noexcept { return handler_; }
   bool empty() const noexcept { return requests_.empty(); }
   bool is_full() const noexcept { return requests_.size() == kMostTogether; }
   /// Adds a request. The input that contains the request must stay valid until `handle` returns. The batch must not be

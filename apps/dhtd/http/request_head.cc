@@ -15,6 +15,7 @@ struct KnownHeaderField {
 };
 constexpr KnownHeaderField kKnownFields[] = {
     {"host", Field::host, false},
+    {"authorization", Field::authorization, false},
     {"connection", Field::connection, true},
     {"expect", Field::expect, true},
     {"if-match", Field::if_match, true},

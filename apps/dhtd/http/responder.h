@@ -17,7 +17,7 @@
 
 namespace dhtd::http {
 
-/// Takes the answers; see http_protocol.cc. Thread rule: call `upgrade`, `admits` and `when_unwanted` on the
+/// Takes the answers; see http_protocol.cc. Thread rule: call `upgrade`, `admit_client` and `when_unwanted` on the
 /// connection's thread. All other methods may be called from any thread.
 class ResponseSink {
  public:
@@ -31,9 +31,8 @@ class ResponseSink {
   virtual void upgrade(RequestTag tag) = 0;
   /// See Responder::when_unwanted.
   virtual void when_unwanted(RequestTag /*tag*/, dht::Function<void()> /*action*/) {}
-  /// Returns false if the request must be refused because there are too many clients. The session calls this before it
-  /// handles a request.
-  virtual bool admits(const Request& /*request*/) { return true; }
+  /// See SessionHost::admit_client.
+  virtual bool admit_client() { return true; }
 };
 
 class Responder {
@@ -64,6 +63,14 @@ class Responder {
   RequestTag ticket_;
 };
 
+/// What a session must know of a request before its body.
+struct RequestKind {
+  std::size_t operation = 0;   ///< for the RequestMeter; 0 if nothing is known
+  bool is_for_clients = true;  ///< false: the request is handled even if there are too many clients
+  bool is_denied = false;      ///< the handler will refuse the request, so the body is not needed
+  bool is_upgrade = false;     ///< the handler will take the connection over
+};
+
 /// Handles the requests of all connections. Thread rule: called from many threads at once.
 class RequestHandler {
  public:
@@ -72,8 +79,8 @@ class RequestHandler {
   virtual void handle(const Request& request, Responder responder) = 0;
   /// A hint: `handle` is called for these requests next, in this order.
   virtual void expect(std::span<const Request> /*requests*/) {}
-  /// Returns false for requests of operators and other members. They are handled even if there are too many clients.
-  virtual bool is_for_clients(const Request& /*request*/) const { return true; }
+  /// Called before `handle`, as soon as the head has arrived.
+  virtual RequestKind classify(const Request& /*request*/) const { return {}; }
 };
 
 }  // namespace dhtd::http

@@ -22,6 +22,8 @@ std::string_view status_line(unsigned status) noexcept {
       return "HTTP/1.1 304 Not Modified\r\n";
     case 400:
       return "HTTP/1.1 400 Bad Request\r\n";
+    case 401:
+      return "HTTP/1.1 401 Unauthorized\r\n";
     case 403:
       return "HTTP/1.1 403 Forbidden\r\n";
     case 404:
@@ -74,6 +76,8 @@ std::string_view type_lines(ContentType type) noexcept {
       return "Content-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n";
     case ContentType::json:
       return "Content-Type: application/json\r\n";
+    case ContentType::metrics:
+      return "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n";
     case ContentType::json_lines:
       return "Content-Type: application/x-ndjson\r\nX-Content-Type-Options: nosniff\r\n";
   }
@@ -127,9 +131,11 @@ void append_response(std::string& out, const Response& response, RequestTag tag)
   if (has_body && !tag.head) out.append(response.body);
 }
 
-void append_failure(std::string& out, const HttpFailure& failure, std::string_view extra_headers, RequestTag tag) {
-  const std::string body = to_json(failure);
-  append_response(out, {failure.status, ContentType::json, 0, extra_headers, body}, tag);
+unsigned status_in(std::string_view answer) noexcept {
+  const auto digit = [answer](std::size_t index) {
+    return static_cast<unsigned>(answer[sizeof "HTTP/1.1" + index] - '0');
+  };
+  return digit(0) * 100 + digit(1) * 10 + digit(2);
 }
 
 void append_stream_head(std::string& out, ContentType type, RequestTag tag) {

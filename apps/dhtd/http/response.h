@@ -14,7 +14,7 @@
 
 namespace dhtd::http {
 
-enum class ContentType : std::uint8_t { none, bytes, text, json, json_lines };
+enum class ContentType : std::uint8_t { none, bytes, text, json, json_lines, metrics };
 
 struct Response {
   unsigned status = 200;
@@ -35,8 +35,8 @@ struct RequestTag {
 };
 
 void append_response(std::string& out, const Response& response, RequestTag tag);
-/// Appends the answer for `failure`. `extra_headers` has the same form as in a Response.
-void append_failure(std::string& out, const HttpFailure& failure, std::string_view extra_headers, RequestTag tag);
+/// Returns the status of an answer that `append_response` has written.
+unsigned status_in(std::string_view answer) noexcept;
 /// Appends the head of an answer of unknown length. The body is sent in chunks. An HTTP/1.0 body ends when the
 /// connection ends.
 void append_stream_head(std::string& out, ContentType type, RequestTag tag);

@@ -16,13 +16,33 @@ constexpr std::size_t kStreamedTogether = 64u * 1024;
 /// A request body makes progress each time this many more bytes have arrived.
 constexpr std::uint64_t kBodyProgressUnit = 1024;
 
+/// The longest head of a client that is not authenticated yet.
+constexpr std::size_t kMostUnauthenticatedHeadBytes = 32u * 1024;
+
+metrics::RequestResult result_of(unsigned status) noexcept {
+  using enum metrics::RequestResult;
+  if (status < 400) return ok;
+  if (status == 404) return not_found;
+  if (status == 401 || status == 403) return denied;
+  if (status == 500 || status == 503) return unavailable;
+  if (status == 504) return outcome_unknown;
+  return status == 507 ? full : rejected;
+}
+
 }  // namespace
 
-HttpSession::HttpSession(const Limits& limits, bool over_loopback)
-    : limits_(limits), over_loopback_(over_loopback), parser_(limits), expected_answer_(limits.max_value_bytes) {}
+HttpSession::HttpSession(const Limits& limits, access::Login& login, listener::MemoryShare& memory,
+                         metrics::RequestMeter& meter)
+    : limits_(limits),
+      authorization_(login),
+      memory_(memory),
+      meter_(meter),
+      parser_(limits),
+      expected_answer_(limits.max_value_bytes) {}
 
 bool HttpSession::wants_input() const noexcept {
   if (closing_ || upgraded_ || waits_for_answer_) return false;
+  if ((in_flight() != 0 || !output().empty()) && !memory_.is_fair(held_bytes())) return false;
   return limits_.allow_request(in_flight(), output().size() + waiting_bytes_, expected_answer_.bytes());
 }
 
@@ -32,17 +52,8 @@ std::size_t HttpSession::take(std::string_view bytes, const std::shared_ptr<Resp
   while (goes_on && !bytes.empty() && wants_input() && !batch.is_full()) {
     const Parser::ParseResult step = parser_.parse(bytes);
     bytes.remove_prefix(step.consumed);
-    // Check this before the body arrives: a slow client must not occupy a connection that is kept for operators and
-    // other members.
-    if (parser_.has_head() && !sink->admits(parser_.request())) {
-      refuse(too_many_connections(), kTryAgainSoon, parser_.request().method == Method::head);
-      break;
-    }
-    if (step.outcome == Parser::Outcome::request) {
-      Request& request = parser_.request();
-      request.over_loopback = over_loopback_;
-      batch.add(request, sink, give_ticket(request));
-      goes_on = may_go_on_after(request);
+    if (parser_.has_head()) {
+      goes_on = take_head(step.outcome == Parser::Outcome::request, sink, batch);
     } else {
       conclude(step.outcome);
     }
@@ -52,13 +63,50 @@ std::size_t HttpSession::take(std::string_view bytes, const std::shared_ptr<Resp
   return given;
 }
 
-/// Handles every outcome of the parser except a complete request.
-void HttpSession::conclude(Parser::Outcome outcome) {
-  if (outcome == Parser::Outcome::need_more) send_continue();
-  if (outcome == Parser::Outcome::failed) refuse(parser_.failure());
+/// Refuses the request, waits for its body, or adds it to the batch. Returns false if the batch must be handled before
+/// the next request is parsed.
+bool HttpSession::take_head(bool is_complete, const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch) {
+  Request& request = parser_.request();
+  authorization_.authenticate(request);
+  const RequestKind kind = batch.handler().classify(request);
+  const auto refuse_with = [&](const HttpFailure& failure) {
+    refuse(failure, kTryAgainSoon, request.method == Method::head, kind.operation);
+    return false;
+  };
+  const bool is_authenticated = request.account->is_authenticated();
+  // Check this before the body arrives: a slow client must not occupy a connection that is kept for operators and
+  // other members.
+  if (is_authenticated && kind.is_for_clients && !sink->admit_client()) return refuse_with(too_many_connections());
+  if (!is_complete && is_authenticated && !kind.is_denied) {
+    if (incomplete_bytes() > std::max(admitted_bytes_, listener::kSmallRequestBytes) && !memory_.try_hold(held_bytes()))
+      return refuse_with(no_request_memory());
+    admitted_bytes_ = incomplete_bytes();
+    parser_.reserve_body();
+    send_continue();
+    return true;
+  }
+  if (!is_complete) parser_.finish_without_body();
+  if (!is_authenticated && !kind.is_upgrade) ending_ = true;
+  admitted_bytes_ = 0;
+  const RequestTag tag = give_ticket(request, kind);
+  open_.back().is_refusable && !memory_.may_begin_read() ? refuse_read(tag) : batch.add(request, sink, tag);
+  return may_go_on_after(request);
 }
 
-RequestTag HttpSession::give_ticket(const Request& request) noexcept {
+/// Handles the outcomes of the parser without a complete head.
+void HttpSession::conclude(Parser::Outcome outcome) {
+  if (outcome == Parser::Outcome::failed) return refuse(parser_.failure());
+  if (incomplete_bytes() <= kMostUnauthenticatedHeadBytes || authorization_.is_authenticated()) return;
+  refuse({431, "header_too_large",
+          "The head of a connection's first request has at most 32 KiB. For a longer key, first send another request "
+          "with the token, or use POST /batch."});
+}
+
+RequestTag HttpSession::give_ticket(const Request& request, const RequestKind& kind) {
+  open_.push_back({.ticket = meter_.begin(kind.operation),
+                   .bytes = listener::kBytesPerRequest + request.path.size() + request.body.size(),
+                   .is_refusable = kind.is_for_clients && request.method == Method::get});
+  open_bytes_ += open_.back().bytes;
   const bool is_last = ending_ || !request.keep_alive;
   const RequestTag tag{next_ticket_++, request.method == Method::head, request.http_1_0, is_last};
   closing_ = closing_ || tag.close;
@@ -72,7 +120,10 @@ bool HttpSession::may_go_on_after(const Request& request) const noexcept {
   return parser_.is_in_place() && !request.field(Field::upgrade);
 }
 
-void HttpSession::refuse(const HttpFailure& failure, std::string_view extra_headers, bool is_head) {
+void HttpSession::refuse(const HttpFailure& failure, std::string_view extra_headers, bool is_head,
+                         std::size_t operation) {
+  if (parser_.phase() == Parser::Phase::body && !parser_.failed()) parser_.finish_without_body();
+  open_.push_back({.ticket = meter_.begin(operation)});
   const RequestTag tag{next_ticket_++, is_head, false, true};
   closing_ = true;
   const std::string body = to_json(failure);
@@ -91,6 +142,11 @@ void HttpSession::end_waiting_requests() {
   }
   for (dht::Function<void()>& action : actions)
     action();
+}
+
+bool HttpSession::has_waiting_request() const noexcept {
+  return std::ranges::any_of(waiting_,
+                             [](const PendingAnswer& waiting) { return static_cast<bool>(waiting.unwanted); });
 }
 
 void HttpSession::stop_taking_requests() {
@@ -120,7 +176,30 @@ void HttpSession::finish() noexcept {
   if (!is_new && parser_.phase() == Parser::Phase::between) closing_ = true;
 }
 
+/// Notes the status of an answer. If there is no memory for the answer, answers with a 503 and returns false.
+bool HttpSession::accept_answer(RequestTag tag, unsigned status, std::size_t bytes) {
+  OpenRequest& request = open_[tag.number - first_unanswered_];
+  request.status = status;
+  if (!request.is_refusable || memory_.try_add(bytes)) return true;
+  refuse_read(tag);
+  expected_answer_.add_answer(bytes);
+  return false;
+}
+
+void HttpSession::refuse_read(RequestTag tag) {
+  respond(tag, {503, ContentType::json, 0, kTryAgainSoon, to_json(no_request_memory())});
+}
+
+void HttpSession::close_oldest_request() {
+  meter_.end(open_.front().ticket, result_of(open_.front().status));
+  open_bytes_ -= open_.front().bytes;
+  open_.pop_front();
+  ++first_unanswered_;
+  waits_for_answer_ = false;
+}
+
 void HttpSession::respond(RequestTag tag, const Response& response) {
+  if (!accept_answer(tag, response.status, response.body.size())) return;
   if (tag.number == first_unanswered_) {
     DHT_ASSERT(source_ == nullptr);
     const std::size_t before = output_.text().size();
@@ -135,12 +214,14 @@ void HttpSession::respond(RequestTag tag, const Response& response) {
 }
 
 void HttpSession::respond_written(RequestTag tag, std::string written) {
+  if (!accept_answer(tag, status_in(written), written.size())) return;
   keep_aside(tag, std::move(written), nullptr);
   release_ready();
 }
 
 void HttpSession::stream(RequestTag tag, ContentType type, BodyPiece first, std::unique_ptr<BodySource> source,
                          const std::shared_ptr<ResponseSink>& sink) {
+  if (!accept_answer(tag, 200, first.bytes.size())) return;
   if (tag.http_1_0) {  // an HTTP/1.0 body ends when the connection ends
     closing_ = true;
     body_ends_with_connection_ = true;
@@ -177,8 +258,7 @@ void HttpSession::keep_aside(RequestTag tag, std::string bytes, std::unique_ptr<
 
 /// Call this when the output contains the whole answer to the oldest unanswered request.
 void HttpSession::answered() {
-  ++first_unanswered_;
-  waits_for_answer_ = false;
+  close_oldest_request();
   if (waiting_.empty()) {
     if (in_flight() == 0) send_continue();
     return;
@@ -200,8 +280,7 @@ void HttpSession::release_ready() {
       return;
     }
     waiting_.pop_front();
-    ++first_unanswered_;
-    waits_for_answer_ = false;
+    close_oldest_request();
   }
   if (in_flight() == 0) send_continue();
 }
@@ -218,6 +297,7 @@ void HttpSession::send_piece(RequestTag tag, BodyPiece piece, const std::shared_
   piece_pending_ = false;
   append_stream_piece(output_.text(), piece.bytes, source_ticket_);
   if (piece.failure) {
+    meter_.end(open_.front().ticket, result_of(piece.failure->status));
     broken_ = true;
     closing_ = true;
     return;
@@ -236,6 +316,7 @@ void HttpSession::pump(const std::shared_ptr<ResponseSink>& sink) {
       end_stream();
       continue;
     }
+    if (!output().empty() && !memory_.is_fair(held_bytes())) break;
     if (piece_pending_ || output().size() >= std::min(limits_.max_output_bytes, kStreamedTogether)) break;
     piece_pending_ = true;
     source_->next([sink, tag = source_ticket_](BodyPiece piece) { sink->send_piece(tag, std::move(piece)); });

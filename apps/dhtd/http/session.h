@@ -6,7 +6,10 @@
 //
 // Backpressure: `take` takes nothing while too many requests are unanswered, or too many bytes of answers wait. The
 // missing answers will need memory, too. So the session estimates the size of an answer, and takes only as many
-// requests as fit into `max_expected_bytes`, but always at least one.
+// requests as fit into `max_expected_bytes`, but always at least one. A connection beyond its fair
+// share of memory has only one request at a time. Its large bodies and large reads get a 503.
+//
+// A client that is not authenticated gets one answer, and then the connection ends. No body is collected for it.
 //
 // Pure logic: no sockets, no clock. Thread rule: used from one thread only. The owner passes on answers from other
 // threads: see http_protocol.cc.
@@ -22,6 +25,8 @@
 
 #include <dht/function.h>
 
+#include "base/ring_queue.h"
+#include "http/authorization.h"
 #include "http/limits.h"
 #include "http/parser.h"
 #include "http/request_batch.h"
@@ -35,13 +40,12 @@ namespace dhtd::http {
 
 class HttpSession {
  public:
-  /// `limits` must outlive the session. The session copies `over_loopback` into each request.
-  explicit HttpSession(const Limits& limits, bool over_loopback = false);
+  /// The arguments must exist as long as the session is used.
+  HttpSession(const Limits& limits, access::Login& login, listener::MemoryShare& memory, metrics::RequestMeter& meter);
 
   /// Parses requests from `bytes` and adds them to `batch`. Returns the number of bytes taken. The caller passes the
   /// rest again once the batch is handled and `wants_input()` is true. The caller must handle the batch before it
-  /// passes other bytes to this session. `sink` must pass the answers on to this session. A request that `sink` does
-  /// not admit gets a 503.
+  /// passes other bytes to this session. `sink` must pass the answers on to this session.
   std::size_t take(std::string_view bytes, const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch);
   /// Call this when the client has closed its side. Requests under way are still answered. An incomplete request gets
   /// an error.
@@ -70,6 +74,15 @@ class HttpSession {
   void when_unwanted(RequestTag tag, dht::Function<void()> action) { waiting_for(tag).unwanted = std::move(action); }
   /// Tells the handlers of waiting requests that the connection ends.
   void end_waiting_requests();
+  bool has_waiting_request() const noexcept;
+
+  /// See Parser::release_request.
+  void release_handled_request() noexcept { parser_.release_request(); }
+  /// See ProtocolSession.
+  std::size_t incomplete_bytes() const noexcept { return parser_.incomplete_bytes(); }
+  std::size_t held_bytes() const noexcept {
+    return open_bytes_ + waiting_bytes_ + output().size() + incomplete_bytes();
+  }
 
   // Output.
   std::string_view output() const noexcept { return output_.unsent(); }
@@ -100,6 +113,13 @@ class HttpSession {
   std::size_t in_flight() const noexcept { return static_cast<std::size_t>(next_ticket_ - first_unanswered_); }
 
  private:
+  struct OpenRequest {
+    metrics::RequestMeter::Ticket ticket{};
+    std::size_t bytes = 0;      ///< for the MemoryShare
+    bool is_refusable = false;  ///< a client's read: a 503 may replace its answer
+    unsigned status = 200;
+  };
+
   /// An answer that waits until all earlier requests are answered.
   struct PendingAnswer {
     bool ready = false;
@@ -111,11 +131,16 @@ class HttpSession {
 
   /// Takes no more requests. An incomplete request gets this error.
   void end_requests(const HttpFailure& incomplete_request_error);
-  RequestTag give_ticket(const Request& request) noexcept;
+  bool take_head(bool is_complete, const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch);
+  RequestTag give_ticket(const Request& request, const RequestKind& kind);
+  bool accept_answer(RequestTag tag, unsigned status, std::size_t bytes);
+  void refuse_read(RequestTag tag);
+  void close_oldest_request();
   bool may_go_on_after(const Request& request) const noexcept;
   void conclude(Parser::Outcome outcome);
   /// Answers with an error and ends the connection. `is_head`: the request is a HEAD, so the answer has no body.
-  void refuse(const HttpFailure& failure, std::string_view extra_headers = {}, bool is_head = false);
+  void refuse(const HttpFailure& failure, std::string_view extra_headers = {}, bool is_head = false,
+              std::size_t operation = 0);
   PendingAnswer& waiting_for(RequestTag tag);
   void keep_aside(RequestTag tag, std::string bytes, std::unique_ptr<BodySource> source);
   void answered();
@@ -125,11 +150,16 @@ class HttpSession {
   void send_continue();
 
   const Limits& limits_;
-  const bool over_loopback_;
+  Authorization authorization_;
+  listener::MemoryShare& memory_;
+  metrics::RequestMeter& meter_;
   Parser parser_;
 
   std::uint64_t next_ticket_ = 0;
   std::uint64_t first_unanswered_ = 0;
+  dht::base::RingQueue<OpenRequest> open_;  ///< open_[i] is request number first_unanswered_ + i
+  std::size_t open_bytes_ = 0;
+  std::size_t admitted_bytes_ = 0;     ///< the memory granted to the incomplete request
   std::deque<PendingAnswer> waiting_;  ///< waiting_[i] is for request number first_unanswered_ + i
   std::size_t waiting_bytes_ = 0;
   listener::AnswerSizeEstimate expected_answer_;

@@ -25,13 +25,16 @@ class AssembledText {
     }
   }
 
-  /// Copies the text, so that the text stays valid without the input. `whole` is the size of the complete text, or 0 if
-  /// unknown. `keep` reserves this much memory, so that no byte is copied twice.
-  void keep(std::size_t whole = 0) {
+  /// Copies the text, so that the text stays valid without the input.
+  void keep() {
     if (owned_ || view_.empty()) return;
-    copy_.reserve(whole);
     copy_.assign(view_);
     owned_ = true;
+  }
+
+  /// Makes room in a copy for the complete text, so that the copy does not move while it grows.
+  void reserve(std::size_t whole) {
+    if (owned_) copy_.reserve(whole);
   }
 
   void clear() noexcept {
@@ -39,7 +42,7 @@ class AssembledText {
     if (!owned_) return;
     owned_ = false;
     if (copy_.capacity() > kKeptCapacity) {
-      copy_ = {};
+      std::string().swap(copy_);
     } else {
       copy_.clear();
     }

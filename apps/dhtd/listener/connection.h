@@ -18,11 +18,14 @@
 #include <list>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "listener/client_stream.h"
+#include "listener/hoarding_detector.h"
 #include "listener/progress_timeout.h"
 #include "listener/protocol.h"
 #include "listener/round_pacer.h"
@@ -44,7 +47,7 @@ class Connection final : public SessionHost {
 
   void start();
 
-  // A worker serves its connections in rounds: it calls `receive` for all connections of the round, then `take` for
+  // A worker serves its connections in rounds: it calls `receive` for all connections of a step, then `take` for
   // all, then `end_round` for all.
   /// Reads only a part of the input, so that other connections get their turn.
   void receive();
@@ -67,6 +70,12 @@ class Connection final : public SessionHost {
   /// True if no request is unanswered and no input is unread. Until a client's request arrives, an incomplete head does
   /// not count: otherwise slow clients could occupy the connections that are kept for operators and other members.
   bool is_idle() const noexcept;
+  bool is_client() const noexcept { return is_client_; }
+  bool may_shake_hands() const noexcept { return stream_.may_shake_hands(); }
+  /// For a connection that is not authenticated: true if it may be closed for a new one.
+  bool has_had_its_chance() const noexcept;
+  /// Closes a connection whose client has not authenticated itself, and logs why.
+  void close_unauthenticated(std::string_view why);
   /// Closes the socket immediately, and removes this connection from the worker.
   void close();
 
@@ -74,12 +83,16 @@ class Connection final : public SessionHost {
   void post(dht::Function<void()> task) override;
   void wake() override;
   bool admit_client() override;
-  bool is_client() const noexcept override { return is_client_; }
-  bool is_over_loopback() const override { return socket_.is_over_loopback(); }
+  access::Login& login() noexcept override { return login_; }
+  MemoryShare& memory() noexcept override { return memory_; }
   void log_refusal(std::string_view reason) override;
 
  private:
   static constexpr std::size_t kIdleBuffer = 4096;
+  /// How much more a connection reads in one round, unless a single request is larger.
+  static constexpr std::size_t kReadInOneRound = 16 * 1024;
+  /// After this much output a connection begins no further request until the others had their turn.
+  static constexpr std::size_t kWrittenInOneRound = 256 * 1024;
   /// How many of a connection's first reads are followed by another read, even if the buffer was not full. The extra
   /// read detects a client that sends all its requests, closes its side and waits for the answers.
   static constexpr unsigned kCarefulReads = 8;
@@ -89,19 +102,33 @@ class Connection final : public SessionHost {
   void join_round();
   void read();
   void read_more();
-  void received(std::size_t bytes, std::size_t asked);
+  void received(const ClientStream::ReadResult& result);
   void handle(std::string_view& bytes);
   bool feed_leftover();
   void run_tasks();
   void advance();
+  void write_and_continue();
+  bool close_if_abusive();
   bool flush();
   void await_writable();
   void hand_over();
+  void leave_worker();
+  void track_authentication();
+  void give_up();
+  void close_hoarder();
   void begin_linger();
   void linger_read();
 
   Worker& worker_;
+  access::Login login_;
+  /// Set while the client is not authenticated: see Worker::add_unauthenticated.
+  std::optional<std::list<Connection*>::iterator> unauthenticated_;
+  std::chrono::steady_clock::time_point unauthenticated_since_;
+  MemoryShare memory_;
+  HoardingDetector hoarding_;
   WatchedSocket socket_;
+  ClientStream stream_;
+  Protocol* protocol_;
   std::span<const std::unique_ptr<Protocol>> other_protocols_;  ///< empty after the first byte
   std::unique_ptr<ProtocolSession> session_;
   ProgressTimeout patience_;

@@ -32,9 +32,9 @@ struct ListenerPort {
 class Listener {
  public:
   /// The sockets come from `bind_all` for the same `loops`. Each loop must run on one thread only. New connections
-  /// wait until `start` is called.
+  /// wait until `start` is called. `access` must outlive the listener.
   Listener(const std::vector<asio::io_context*>& loops, std::vector<ListenerPort> ports, ListenerOptions options,
-           UpgradeHandler upgrade);
+           access::AccessControl& access, UpgradeHandler upgrade);
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
 
@@ -51,6 +51,7 @@ class Listener {
   /// `limit`.
   void write_last_answers(std::chrono::milliseconds limit);
   std::size_t connections() const noexcept { return service_.connections.taken(); }
+  const MemoryPool& memory() const noexcept { return service_.memory; }
   std::size_t clients() const noexcept { return service_.clients.taken(); }
 
  private:

@@ -28,7 +28,7 @@ class OutputBuffer {
       text_.clear();
       if (text_.capacity() > kKeptBytes) text_.shrink_to_fit();
     } else if (sent_ > kKeptBytes && sent_ > text_.size() / 2) {
-      text_.erase(0, sent_);
+      text_.substr(sent_).swap(text_);  // `erase` would keep the memory, which no MemoryShare counts
       sent_ = 0;
     }
   }

@@ -15,6 +15,10 @@
 
 #include <dht/function.h>
 
+#include "access/login.h"
+#include "listener/memory_share.h"
+#include "metrics/request_metrics.h"
+
 namespace dhtd::listener {
 
 /// What a connection is waiting for; decides which time-out applies.
@@ -46,8 +50,8 @@ class SessionHost : public std::enable_shared_from_this<SessionHost> {
 
   /// Counts this connection as a client until it closes. Returns false if there are too many clients.
   virtual bool admit_client() = 0;
-  virtual bool is_client() const noexcept = 0;
-  virtual bool is_over_loopback() const = 0;
+  virtual access::Login& login() noexcept = 0;
+  virtual MemoryShare& memory() noexcept = 0;
   /// Logs that the input was malformed or over a limit.
   virtual void log_refusal(std::string_view reason) = 0;
 };
@@ -70,13 +74,20 @@ class ProtocolSession {
   /// are valid until `Protocol::handle_batch`, which is called before this session gets more input.
   virtual std::size_t take(std::string_view bytes) = 0;
   virtual bool wants_input() const noexcept = 0;
-  /// Begins the requests that had to wait. Called before the output is written.
+  /// The size of the request that has arrived in part, as far as it is known.
+  virtual std::size_t incomplete_bytes() const noexcept = 0;
+  /// The size of all requests and answers under way. The connection counts it in its MemoryShare.
+  virtual std::size_t held_bytes() const noexcept = 0;
+  /// Begins the requests that had to wait. Called after the batch is handled, before the output is written.
   virtual void resume() {}
   virtual std::string_view output() const noexcept = 0;
   virtual void output_written(std::size_t bytes) = 0;
 
   /// The client sends nothing more. Complete requests are still answered.
   virtual void end_of_input() = 0;
+  /// True while a read waits for a change. The client, and not the node, decides how long this takes.
+  virtual bool has_waiting_read() const noexcept { return false; }
+  virtual void end_waiting_reads() {}
   /// A request has not arrived in time.
   virtual void time_out() = 0;
   /// The server will stop soon.
@@ -103,13 +114,19 @@ class ProtocolSession {
 /// Each worker has its own Protocol objects. They outlive the worker's open connections.
 class Protocol {
  public:
+  explicit Protocol(metrics::RequestMetrics& metrics) : meter_(metrics.add_meter()) {}
   virtual ~Protocol() = default;
+
+  metrics::RequestMeter& meter() const noexcept { return *meter_; }
 
   /// True if a connection that begins with this byte speaks this protocol, and not the port's default one.
   virtual bool recognizes(char /*first_byte*/) const noexcept { return false; }
   virtual std::unique_ptr<ProtocolSession> open(SessionHost& host) = 0;
   /// Carries out the requests that the sessions have taken since the last call.
   virtual void handle_batch() = 0;
+
+ private:
+  const std::shared_ptr<metrics::RequestMeter> meter_;
 };
 
 }  // namespace dhtd::listener

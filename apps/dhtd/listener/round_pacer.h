@@ -7,7 +7,7 @@
 // next window: a third of the time between two reads of the busiest connection, up to a limit. There are no pauses if
 // a period would collect fewer than four reads. So pauses need at least twelve active connections and a high rate.
 //
-// A request that waits for another node or for the disk would meet a pause at each step. So there are no pauses if more
+// A request that waits for another node or for the disk would be delayed by many pauses. So there are no pauses if more
 // than an eighth of the reads are not answered in their round.
 //
 // Thread rule: used from the worker's thread. Reads no clock.

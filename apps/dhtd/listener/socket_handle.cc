@@ -9,9 +9,11 @@
 namespace dhtd::listener {
 
 SocketHandle SocketHandle::accept(asio::ip::tcp::acceptor& acceptor, std::error_code& error) noexcept {
-  const int handle = ::accept4(acceptor.native_handle(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  asio::ip::tcp::endpoint remote;
+  auto size = static_cast<socklen_t>(remote.capacity());
+  const int handle = ::accept4(acceptor.native_handle(), remote.data(), &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
   error = handle >= 0 ? std::error_code() : std::error_code(errno, asio::error::get_system_category());
-  return SocketHandle(handle);
+  return SocketHandle(handle, remote.address());
 }
 
 SocketHandle::~SocketHandle() {

@@ -19,17 +19,21 @@ class SocketHandle {
   /// connection waits. After an error the returned handle is empty.
   static SocketHandle accept(asio::ip::tcp::acceptor& acceptor, std::error_code& error) noexcept;
 
-  SocketHandle(SocketHandle&& other) noexcept : handle_(other.release()) {}
+  SocketHandle(SocketHandle&& other) noexcept : handle_(other.release()), remote_(other.remote_) {}
   SocketHandle& operator=(SocketHandle&&) = delete;
   ~SocketHandle();
 
+  /// The client's address, from the moment of `accept`. Later the system may not know it: the client may have reset the
+  /// connection after its request.
+  const asio::ip::address& remote() const noexcept { return remote_; }
   /// Gives the file descriptor to the caller, who must close it.
   int release() noexcept { return std::exchange(handle_, -1); }
 
  private:
-  explicit SocketHandle(int handle) noexcept : handle_(handle) {}
+  SocketHandle(int handle, const asio::ip::address& remote) noexcept : handle_(handle), remote_(remote) {}
 
   int handle_;
+  asio::ip::address remote_;
 };
 
 }  // namespace dhtd::listener

@@ -8,6 +8,7 @@
 
 #include <asio/detail/reactor_op.hpp>
 #include <asio/error.hpp>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -33,13 +34,11 @@ ssize_t uninterrupted(Call call) noexcept {
   }
 }
 
-/// Returns the address of one end of the connection. `ask` is getsockname or getpeername. Returns nullopt if the
-/// connection no longer exists.
-template <typename Ask>
-std::optional<tcp::endpoint> end_of(int handle, Ask ask) {
+/// Returns nullopt if the connection no longer exists.
+std::optional<tcp::endpoint> local_end_of(int handle) {
   tcp::endpoint endpoint;
   auto size = static_cast<socklen_t>(endpoint.capacity());
-  if (ask(handle, endpoint.data(), &size) != 0 || size > endpoint.capacity()) return std::nullopt;
+  if (::getsockname(handle, endpoint.data(), &size) != 0 || size > endpoint.capacity()) return std::nullopt;
   endpoint.resize(size);
   return endpoint;
 }
@@ -126,6 +125,11 @@ bool WatchedSocket::has_input() const noexcept {
   return uninterrupted([&] { return ::recv(handle_, &byte, 1, MSG_PEEK | MSG_DONTWAIT); }) > 0;
 }
 
+bool WatchedSocket::has_client_closed() const noexcept {
+  pollfd watched{.fd = handle_, .events = POLLRDHUP, .revents = 0};
+  return ::poll(&watched, 1, 0) > 0;
+}
+
 std::size_t WatchedSocket::write_some(std::string_view bytes, std::error_code& error) noexcept {
   const ssize_t count = uninterrupted([&] { return ::send(handle_, bytes.data(), bytes.size(), MSG_NOSIGNAL); });
   error = count >= 0 ? std::error_code() : last_error();
@@ -156,7 +160,7 @@ void WatchedSocket::close() noexcept {
 }
 
 asio::ip::tcp::socket WatchedSocket::release() {
-  const auto local = end_of(handle_, ::getsockname);
+  const auto local = local_end_of(handle_);
   forget_operations();
   reactor_.deregister_descriptor(handle_, registration_, false);
   reactor_.cleanup_descriptor_data(registration_);
@@ -165,20 +169,6 @@ asio::ip::tcp::socket WatchedSocket::release() {
   socket.assign(local ? local->protocol() : tcp::v6(), std::exchange(handle_, -1), ignored);
   socket.non_blocking(false, ignored);
   return socket;
-}
-
-bool WatchedSocket::is_over_loopback() const {
-  const auto remote = end_of(handle_, ::getpeername);
-  if (!remote) return true;
-  const asio::ip::address address = remote->address();
-  const bool is_mapped = address.is_v6() && address.to_v6().is_v4_mapped();
-  return is_mapped ? asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()).is_loopback()
-                   : address.is_loopback();
-}
-
-std::string WatchedSocket::remote_address() const {
-  const auto remote = end_of(handle_, ::getpeername);
-  return remote ? remote->address().to_string() : std::string();
 }
 
 }  // namespace dhtd::listener

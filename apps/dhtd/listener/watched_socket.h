@@ -51,6 +51,8 @@ class WatchedSocket {
   std::size_t read_some(std::span<char> into, std::error_code& error) noexcept;
   /// True if there is unread input. Does not read the input.
   bool has_input() const noexcept;
+  /// True if the client has closed its side, even if there is unread input.
+  bool has_client_closed() const noexcept;
   /// Returns the number of bytes written. `error` is would_block if the socket takes no more bytes now.
   std::size_t write_some(std::string_view bytes, std::error_code& error) noexcept;
   std::error_code shutdown_send() noexcept;
@@ -60,12 +62,6 @@ class WatchedSocket {
   void close() noexcept;
   /// Stops watching, and gives the socket to the caller in blocking mode.
   asio::ip::tcp::socket release();
-
-  /// True if the client has a loopback address. Also true if the client has disconnected: its request may still be
-  /// read, and must get the stricter checks for requests from this machine.
-  bool is_over_loopback() const;
-  /// The IP address of the client; empty if the client has disconnected.
-  std::string remote_address() const;
 
  private:
   class Operation;

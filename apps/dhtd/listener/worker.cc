@@ -19,8 +19,13 @@ namespace {
 using asio::ip::tcp;
 
 constexpr std::size_t kReadBuffer = 256u * 1024;
-/// The most connections that are accepted in one step. Then requests get their turn.
+/// The most connections that are accepted together. Then requests get their turn.
 constexpr unsigned kMostAccepted = 64;
+/// After this many connections the loop runs its other tasks, such as the heartbeats that renew the lease.
+constexpr std::size_t kTurnsInStep = 64;
+/// A TLS handshake costs as much as a hundred requests, and anybody can ask for one.
+constexpr std::size_t kHandshakesInStep = 4;
+constexpr std::size_t kLeastUnauthenticated = 256;
 /// How long a worker stops accepting after an error, or when the limit of connections is reached.
 constexpr std::chrono::milliseconds kAcceptPause{100};
 /// When the server stops, answers say `Connection: close` for this long before idle connections are closed. Most
@@ -72,44 +77,63 @@ void Worker::start() {
   schedule_sweep();
 }
 
-/// Adds the connection to the next round. The round runs after the handlers that are ready now, so that their
-/// connections can join it, too.
+/// The next step runs after the handlers that are ready now, so that their connections can join it, too.
 void Worker::join_round(std::shared_ptr<Connection> connection) {
-  if (next_round_.empty() && !is_pausing_) schedule_round();
-  next_round_.push_back(std::move(connection));
+  if (!std::exchange(is_serving_, true)) schedule_step();
+  auto& queue = connection->may_shake_hands() ? handshakes_ : waiting_;
+  queue.push_back(std::move(connection));
 }
 
-void Worker::schedule_round() {
-  asio::post(loop_, [this] { run_round(); });
+void Worker::schedule_step() {
+  asio::post(loop_, [this] { run_step(); });
 }
 
-void Worker::run_round() {
-  round_.swap(next_round_);
-  pacer_.begin_round(RoundPacer::Clock::now());
-  for (const auto& connection : round_)
+/// The loop polls the sockets before it runs a posted task, but runs the sockets' handlers after that task. So only the
+/// second task finds the connections whose input has arrived until now.
+void Worker::schedule_step_after_poll() {
+  asio::post(loop_, [this] { schedule_step(); });
+}
+
+void Worker::run_step() {
+  is_serving_ = !waiting_.empty() || !handshakes_.empty();
+  if (!is_serving_) return;
+  if (turns_left_ == 0) {
+    turns_left_ = waiting_.size();
+    pacer_.begin_round(RoundPacer::Clock::now());
+  }
+  for (; turns_left_ > 0 && step_.size() < kTurnsInStep; --turns_left_) {
+    step_.push_back(std::move(waiting_.front()));
+    waiting_.pop_front();
+  }
+  for (std::size_t taken = 0; taken < kHandshakesInStep && !handshakes_.empty(); ++taken) {
+    step_.push_back(std::move(handshakes_.front()));
+    handshakes_.pop_front();
+  }
+  for (const auto& connection : step_)
     connection->receive();
-  for (const auto& connection : round_)
+  for (const auto& connection : step_)
     connection->take();
   handle_batches();
-  for (const auto& connection : round_) {
+  for (const auto& connection : step_) {
     connection->end_round();
     connection->count_read(pacer_);
   }
-  round_.clear();
+  for (const Protocols& of_port : protocols_) {
+    for (const std::unique_ptr<Protocol>& protocol : of_port)
+      protocol->meter().end_step();
+  }
+  step_.clear();
+  if (!waiting_.empty() || !handshakes_.empty()) return schedule_step_after_poll();
+  is_serving_ = pacer_.is_pacing();
   // The transport defers its writes. A deferred pause runs after them, so this round's peer messages do not wait.
-  is_pausing_ = pacer_.is_pacing() && next_round_.empty();
-  if (is_pausing_) asio::defer(loop_, [this] { pause_between_rounds(); });
+  if (is_serving_) asio::defer(loop_, [this] { pause_between_rounds(); });
 }
 
 /// Blocks the thread: a loop that waits for a timer would still wake for each request.
 void Worker::pause_between_rounds() {
   const auto pause = pacer_.pause(RoundPacer::Clock::now());
   if (pause > kTimerSlack) std::this_thread::sleep_for(pause - kTimerSlack);
-  // The loop polls the sockets before this task, so the next round includes the input that came during the pause.
-  asio::post(loop_, [this] {
-    is_pausing_ = false;
-    if (!next_round_.empty()) schedule_round();
-  });
+  schedule_step_after_poll();
 }
 
 void Worker::handle_batches() {
@@ -157,7 +181,7 @@ bool Worker::accept_waiting(ListeningSocket& door, std::error_code& error) {
       if (error) return true;
       door.accepted.emplace(std::move(socket));
     }
-    if (!take_place(service_.connections)) return false;
+    if (!make_room_for_unauthenticated() || !take_place(service_.connections)) return false;
     admit(*std::move(door.accepted), door.protocols);
     door.accepted.reset();
   }
@@ -173,6 +197,7 @@ void Worker::admit(SocketHandle socket, const Protocols& protocols) {
 
 bool Worker::take_client_place() {
   if (take_place(service_.clients)) return true;
+  access().audit().count_refusal(access::RefusalReason::too_many_connections);
   if (service_.turned_away.begins(LogThrottle::Clock::now())) {
     log(dht::LogLevel::warning,
         fmt::format("refusing new clients: {} connections are in use, which is the limit (option --max-connections). "
@@ -196,6 +221,8 @@ bool Worker::take_place(ConnectionQuota& places) {
 /// Closes the longest idle connection of this worker that `places` counts. Returns false if none was found.
 bool Worker::close_longest_idle(const ConnectionQuota& places) {
   const bool only_clients = &places == &service_.clients;
+  // Connections that are not authenticated must not displace those that are.
+  if (!only_clients && !unauthenticated_.empty()) return close_oldest_unauthenticated();
   unsigned examined = 0;
   for (auto at = connections_.rbegin(); at != connections_.rend() && examined < kMostExamined; ++at, ++examined) {
     Connection& connection = **at;
@@ -234,14 +261,28 @@ void Worker::remove(Connection& connection) {
   if (connection.is_client()) service_.clients.give_back();
 }
 
-void Worker::upgraded(tcp::socket socket, std::string_view leftover) { service_.upgrade(std::move(socket), leftover); }
+/// Connections that are not authenticated get a tenth of all places. Returns false if a new one must wait.
+bool Worker::make_room_for_unauthenticated() {
+  const std::size_t most = std::max(kLeastUnauthenticated, service_.clients.most() / 10 / service_.workers.size());
+  return unauthenticated_.size() < most || close_oldest_unauthenticated();
+}
 
-void Worker::refused(const WatchedSocket& socket, std::string_view reason) {
+bool Worker::close_oldest_unauthenticated() {
+  Connection& oldest = *unauthenticated_.front();
+  if (!oldest.has_had_its_chance()) return false;
+  oldest.close_unauthenticated("closed, because too many connections are not authenticated");
+  return true;
+}
+
+void Worker::upgraded(tcp::socket socket, std::string_view leftover, std::unique_ptr<dht::TlsSession> tls) {
+  service_.upgrade(std::move(socket), leftover, std::move(tls));
+}
+
+void Worker::refused(std::string_view client, std::string_view reason) {
+  access().audit().count_refusal(access::RefusalReason::malformed);
   if (!service_.refusals.begins(LogThrottle::Clock::now())) return;
-  const std::string client = socket.remote_address();
   log(dht::LogLevel::warning,
-      fmt::format("refusing requests that are malformed or over a limit; the first came from {}: {}",
-                  client.empty() ? "a client that has disconnected" : client, reason));
+      fmt::format("refusing requests that are malformed or over a limit; the first came from {}: {}", client, reason));
 }
 
 void Worker::schedule_sweep() {

@@ -3,10 +3,10 @@
 // Each worker has its own listening sockets on each port (SO_REUSEPORT). The kernel spreads new connections over
 // the workers.
 //
-// The worker serves its connections in rounds. It reads from all connections that have input, then handles all
-// requests, then writes all answers. So the code of each step stays in the processor's caches, and the handler sees the
-// requests of many connections together. Under load from many connections the worker pauses between rounds: see
-// RoundPacer.
+// The worker serves its connections in rounds: each connection that has input gets one turn. A round has steps of up to
+// 64 connections. A step reads from all of them, then handles all requests, then writes all answers. So the code of
+// each part stays in the processor's caches, and the handler sees the requests of many connections together. Under load
+// from many connections the worker pauses between rounds: see RoundPacer.
 //
 // A connection counts as a client's once the head of a client's request has arrived. Requests of operators and other
 // members do not count. If there are too many clients or too many connections, the worker closes its longest idle
@@ -21,6 +21,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <list>
 #include <memory>
@@ -35,6 +36,7 @@
 #include <asio/steady_timer.hpp>
 
 #include <dht/log.h>
+#include <dht/security.h>
 
 #include "listener/connection_quota.h"
 #include "listener/log_throttle.h"
@@ -51,6 +53,8 @@ class Worker;
 
 struct ListenerOptions {
   Timeouts timeouts;
+  std::shared_ptr<const dht::TlsContext> tls;                     ///< null if the node has no certificate
+  std::size_t max_request_memory_bytes = std::size_t{256} << 20;  ///< see MemoryPool
   std::size_t max_connections = 10'000;  ///< the most client connections of all workers together
   /// Extra connections for requests of operators and other members: see `SessionHost::admit_client`.
   std::size_t spare_connections = 32;
@@ -58,18 +62,23 @@ struct ListenerOptions {
   dht::LogSink log;
 };
 
-/// Takes over a connection that changes to the protocol between nodes. `leftover` is the input after the request.
-using UpgradeHandler = std::function<void(asio::ip::tcp::socket socket, std::string_view leftover)>;
+/// Takes over a connection that changes to the protocol between nodes. See TcpTransport::adopt.
+using UpgradeHandler =
+    std::function<void(asio::ip::tcp::socket socket, std::string_view leftover, std::unique_ptr<dht::TlsSession> tls)>;
 
 /// The settings and counters that all workers share.
 struct SharedWorkerState {
-  SharedWorkerState(ListenerOptions its_options, UpgradeHandler its_upgrade)
+  SharedWorkerState(ListenerOptions its_options, access::AccessControl& its_access, UpgradeHandler its_upgrade)
       : options(std::move(its_options)),
+        access(its_access),
+        memory(options.max_request_memory_bytes, access.audit()),
         upgrade(std::move(its_upgrade)),
         connections(options.max_connections + options.spare_connections),
         clients(options.max_connections) {}
 
   const ListenerOptions options;
+  access::AccessControl& access;
+  MemoryPool memory;
   UpgradeHandler upgrade;
   std::vector<Worker*> workers;  ///< all workers; complete before the first worker starts
   ConnectionQuota connections;   ///< all open connections
@@ -104,6 +113,8 @@ class Worker {
   bool has_connections() const noexcept { return !connections_.empty(); }
   bool runs_here() const noexcept { return loop_.get_executor().running_in_this_thread(); }
   const ListenerOptions& options() const noexcept { return service_.options; }
+  access::AccessControl& access() noexcept { return service_.access; }
+  MemoryPool& memory() noexcept { return service_.memory; }
   /// A buffer for the connection that is reading now. The next connection that reads overwrites the contents.
   std::span<char> read_buffer() noexcept { return read_buffer_; }
 
@@ -113,13 +124,17 @@ class Worker {
   /// Calls `handle_batch` of every protocol.
   void handle_batches();
   void remove(Connection& connection);
+  std::list<Connection*>::iterator add_unauthenticated(Connection& connection) {
+    return unauthenticated_.insert(unauthenticated_.end(), &connection);
+  }
+  void remove_unauthenticated(std::list<Connection*>::iterator place) { unauthenticated_.erase(place); }
   /// Counts one more client connection. Returns false if there are too many and this worker has no idle one.
   bool take_client_place();
   /// Marks the connection as recently used, so that connections that are idle for longer are closed first.
   void note_active(Connection& connection);
-  void upgraded(asio::ip::tcp::socket socket, std::string_view leftover);
+  void upgraded(asio::ip::tcp::socket socket, std::string_view leftover, std::unique_ptr<dht::TlsSession> tls);
   /// Logs that a request was malformed or over a limit.
-  void refused(const WatchedSocket& socket, std::string_view reason);
+  void refused(std::string_view client, std::string_view reason);
 
  private:
   struct ListeningSocket {
@@ -131,8 +146,9 @@ class Worker {
     std::optional<SocketHandle> accepted;  ///< an accepted connection that waits because there are too many connections
   };
 
-  void schedule_round();
-  void run_round();
+  void schedule_step();
+  void schedule_step_after_poll();
+  void run_step();
   void pause_between_rounds();
   void accept(ListeningSocket& door);
   void on_acceptable(ListeningSocket& door, std::error_code error);
@@ -143,6 +159,8 @@ class Worker {
   void admit(SocketHandle socket, const Protocols& protocols);
   bool take_place(ConnectionQuota& places);
   bool close_longest_idle(const ConnectionQuota& places);
+  bool make_room_for_unauthenticated();
+  bool close_oldest_unauthenticated();
   void ask_other_workers();
   void schedule_sweep();
   void log(dht::LogLevel level, std::string_view line) const;
@@ -151,13 +169,16 @@ class Worker {
   SharedWorkerState& service_;
   std::list<Protocols> protocols_;  ///< one item for each port
   std::list<ListeningSocket> doors_;
+  std::list<Connection*> unauthenticated_;  ///< the oldest first
   /// The longest idle connections are at the end. Only sweeps update this order, so it is not exact.
   std::list<std::shared_ptr<Connection>> connections_;
   std::list<std::shared_ptr<Connection>>::iterator next_visited_;  ///< where `for_each_connection` continues
-  std::vector<std::shared_ptr<Connection>> next_round_;
-  std::vector<std::shared_ptr<Connection>> round_;  ///< the connections of the current round
+  std::deque<std::shared_ptr<Connection>> waiting_;     ///< the connections that wait for their turn, in order
+  std::deque<std::shared_ptr<Connection>> handshakes_;  ///< the same before and during a TLS handshake
+  std::vector<std::shared_ptr<Connection>> step_;       ///< the connections of the current step
   RoundPacer pacer_;
-  bool is_pausing_ = false;  ///< the end of the pause schedules the next round
+  std::size_t turns_left_ = 0;  ///< how many of `waiting_` belong to the present round
+  bool is_serving_ = false;     ///< a step runs, or will run
   std::vector<char> read_buffer_;
   asio::steady_timer sweep_timer_;
   asio::steady_timer farewell_;

@@ -16,19 +16,20 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
     Translation translation = checked_translation(call);
     const std::size_t steps = translation.steps.size();
     if (!translation.decide && steps > 0 && steps <= dht::kMaxTransactionSteps) {
-      call.service.table.transact(translation.steps, {kDeadline},
-                                  [replier = std::move(replier), reply = std::move(translation.reply)](
-                                      std::error_code error, const dht::TransactionResult& result) mutable {
-                                    if (error) return replier.send_raw(error_reply(error_text(error)));
-                                    replier.send([&](ReplyWriter& out) { reply(out, result.steps); });
-                                  });
+      call.table().transact(translation.steps, {kDeadline},
+                            [replier = std::move(replier), reply = std::move(translation.reply)](
+                                std::error_code error, const dht::TransactionResult& result) mutable {
+                              if (error) return replier.send_raw(error_reply(error_text(error)));
+                              replier.send([&](ReplyWriter& out) { reply(out, result.steps); });
+                            });
       return;
     }
   }
   // A job needs the arguments after this call has returned.
   OwnedArguments arguments(call.arguments);
-  Translation translation = checked_translation({call.command, arguments.get(), call.client, call.service, call.host});
-  run_key_job(call.service, call.host, std::move(translation), call.client.version,
+  Translation translation =
+      checked_translation({call.command, arguments.get(), call.client, call.service, call.host, call.account});
+  run_key_job(call.context(), std::move(translation), call.client.version,
               [arguments = std::move(arguments), replier = std::move(replier)](JobResult result) mutable {
                 replier.send_raw(std::move(result).to_reply());
               });
@@ -50,14 +51,29 @@ Arguments key_arguments(const Command& command, Arguments arguments) noexcept {
 SlotUse slots_of(const Command& command, Arguments arguments) noexcept {
   if (command.walk != nullptr) return SlotUse::several();
   const Arguments keys = key_arguments(command, arguments);
-  const auto step = static_cast<std::size_t>(std::max(command.keys.step, 1));
   SlotUse slots;
-  for (std::size_t i = 0; i < keys.size() && !slots.is_several(); i += step)
+  for (std::size_t i = 0; i < keys.size() && !slots.is_several(); i += command.keys.stride())
     slots.add(SlotUse::of(keys[i]));
   return slots;
 }
 
-void check_allowed(const CommandCall& call) {
+void check_access(const CommandCall& call) {
+  const access::Account& account = call.account;
+  if (!account.has_role(call.command.role())) {
+    call.host.login().log_refusal(account.refusal_reason(), call.command.name);
+    if (!account.is_authenticated()) throw CommandError("NOAUTH Authentication required.");
+    throw CommandError("NOPERM the command was not carried out: " + account.explain_refusal(call.command.role()));
+  }
+  if (account.token().prefix.empty()) return;
+  const Arguments keys = key_arguments(call.command, call.arguments);
+  for (std::size_t i = 0; i < keys.size(); i += call.command.keys.stride()) {
+    if (account.may_use(keys[i])) continue;
+    call.host.login().log_refusal(access::RefusalReason::prefix, call.command.name);
+    throw CommandError(error_text(dht::Errc::access_denied));
+  }
+}
+
+void check_database(const CommandCall& call) {
   if (call.command.access != Access::none && call.client.wants_other_database) {
     throw CommandError(
         "ERR DB index is out of range: the last SELECT has failed, because there is only database 0. The command was "
@@ -77,7 +93,7 @@ Translation checked_translation(const CommandCall& call) {
 
 void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
   const Command& command = call.command;
-  check_allowed(call);
+  check_database(call);
   if (command.run != nullptr && command.run(call, replier)) return;
   if (command.translate != nullptr) return run_on_keys(call, slots, replier);
   if (command.answer != nullptr) return replier.send([&](ReplyWriter& out) { command.answer(call, out); });

@@ -34,6 +34,8 @@ struct KeyPositions {
   int last = 0;
   int step = 0;
   bool has_key_count = false;  ///< as in EVAL: the third word is the number of keys, and the keys follow
+
+  std::size_t stride() const noexcept { return step > 1 ? static_cast<std::size_t>(step) : 1; }
 };
 inline constexpr KeyPositions kOneKey{1, 1, 1};
 inline constexpr KeyPositions kOnlyKeys{1, -1, 1};
@@ -56,8 +58,11 @@ struct Command {
   bool (*run)(const CommandCall&, Replier&) = nullptr;
   SlotUse (*slots)(const CommandCall&) = nullptr;  ///< only if the slots do not follow from `keys`
   bool is_never_queued = false;                    ///< true if the command runs at once between MULTI and EXEC, too
-  bool lists_slot_owners = false;  ///< true if the reply tells which node has which slots: see Redirector
+  bool lists_slot_owners = false;                ///< true if the reply tells which node has which slots: see Redirector
+  access::Role least_role = access::Role::read;  ///< see `role`
 
+  /// The role that a client needs for this command.
+  access::Role role() const noexcept { return access == Access::writes ? access::Role::write : least_role; }
   bool is_subcommand() const noexcept { return name.find('|') != std::string_view::npos; }
   /// Empty unless this is a subcommand.
   std::string_view parent_name() const noexcept { return name.substr(0, is_subcommand() ? name.find('|') : 0); }
@@ -73,8 +78,9 @@ struct QueuedCommands {
   SlotUse slots{};
   std::size_t bytes = 0;
   std::size_t keys = 0;
-  std::size_t without_keys = 0;  ///< the number of commands that have no keys
-  bool has_error = false;        ///< a command was refused, so EXEC must fail
+  std::size_t without_keys = 0;  ///< the number of commands that have no keys, plus their size in KiB
+  bool writes = false;
+  bool has_error = false;  ///< a command was refused, so EXEC must fail
 };
 
 /// What a connection remembers between its commands.
@@ -88,10 +94,15 @@ struct ClientState {
   bool has_quit = false;
   std::optional<QueuedCommands> queued{};
   WatchedVersions watched{};
+  std::size_t watched_bytes = 0;
   /// Set if a WATCH has failed. EXEC then fails with this text, because a client may ignore the reply to WATCH.
   std::string watch_error{};
 
+  void watch(std::string_view key, dht::Version key_version) {
+    if (watched.emplace(key, key_version).second) watched_bytes += key.size();
+  }
   void end_transaction() noexcept {
+    watched_bytes = 0;
     queued.reset();
     watched.clear();
     watch_error.clear();
@@ -104,18 +115,24 @@ struct CommandCall {
   ClientState& client;
   RedisService& service;
   listener::SessionHost& host;
+  access::Account& account;
 
   std::string_view operator[](std::size_t index) const noexcept { return arguments[index]; }
   std::size_t size() const noexcept { return arguments.size(); }
   std::string_view key() const noexcept { return arguments[1]; }
+  dht::Table& table() const { return account.table(); }
+  JobContext context() const { return {service, host, table()}; }
 };
 
 /// Returns the arguments from the first key to the last. If `keys.step` is 2, every other one is a value.
 Arguments key_arguments(const Command& command, Arguments arguments) noexcept;
 SlotUse slots_of(const Command& command, Arguments arguments) noexcept;
 
-/// Throws CommandError if the client may not use this command now.
-void check_allowed(const CommandCall& call);
+/// Throws CommandError, and logs this, if the client lacks the role or may not use one of the keys. The account's table
+/// checks each operation again. But only this check can refuse a command on several slots as a whole.
+void check_access(const CommandCall& call);
+/// Throws CommandError if the command would use another database than 0.
+void check_database(const CommandCall& call);
 /// Calls the command's `translate`. Throws CommandError if the table would refuse a step, so that a command on several
 /// slots is refused as a whole.
 Translation checked_translation(const CommandCall& call);

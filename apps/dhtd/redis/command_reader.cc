@@ -29,6 +29,17 @@ void CommandReader::parse(std::size_t most) {
   }
 }
 
+void CommandReader::parse_unauthenticated() {
+  constexpr std::size_t kMostWords = 10;
+  constexpr std::size_t kMostBytes = 16 * 1024;
+  parse(1);
+  if (has_command()) return;
+  if (words_.size() + missing_words_ > kMostWords)
+    fail("unauthenticated multibulk length");
+  else if (incomplete_bytes() > kMostBytes)
+    fail("unauthenticated bulk length");
+}
+
 /// Forgets the commands that are carried out. Moves the rest of the input to the front only if the rest is the smaller
 /// part, so that a long pipeline takes linear time.
 void CommandReader::drop_commands() {
@@ -54,6 +65,7 @@ void CommandReader::end_command() {
   if (words_.size() > first_word_) commands_.push_back({first_word_, words_.size() - first_word_, at_});
   first_word_ = words_.size();
   command_begin_ = at_;
+  announced_bytes_ = 0;
   if (commands_.empty()) begin_ = at_;
 }
 
@@ -92,7 +104,10 @@ bool CommandReader::parse_bulk_string() {
   const Word word{at_ + line->bytes, static_cast<std::size_t>(line->length)};
   const std::size_t end = word.begin + word.size + 2;
   if (end - command_begin_ > max_command_bytes_) return fail("invalid bulk length");
-  if (end > input_.size()) return false;
+  if (end > input_.size()) {
+    announced_bytes_ = end - command_begin_;
+    return false;
+  }
   if (input_[end - 2] != '\r' || input_[end - 1] != '\n') return fail("a bulk string is longer than announced");
   words_.push_back(word);
   --missing_words_;

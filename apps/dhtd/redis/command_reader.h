@@ -17,6 +17,8 @@
 namespace dhtd::redis {
 
 inline constexpr std::size_t kMostArguments = 1024 * 1024;
+/// About the memory that a command needs for each word, beside the word's own bytes.
+inline constexpr std::size_t kWordOverhead = 128;
 
 class CommandReader {
  public:
@@ -25,6 +27,13 @@ class CommandReader {
   void append(std::string_view bytes) { input_.append(bytes); }
   /// Parses up to `most` further commands. Call this only while `has_command()` is false.
   void parse(std::size_t most);
+  /// Parses one small command, enough for AUTH. The command after it may get the usual limits.
+  void parse_unauthenticated();
+  /// Frees all input.
+  void clear() {
+    CommandReader empty(max_command_bytes_);
+    std::swap(*this, empty);
+  }
   /// Adds the first argument of each parsed command to `keys`. In most commands this argument is the key.
   void add_likely_keys(std::vector<std::string_view>& keys) const;
 
@@ -38,6 +47,11 @@ class CommandReader {
   /// The size of the input that is not carried out yet.
   std::size_t waiting_bytes() const noexcept {
     return input_.size() - (next_ == 0 ? begin_ : commands_[next_ - 1].input_end);
+  }
+  /// The size of the incomplete command, including the announced length of its last word.
+  std::size_t incomplete_bytes() const noexcept {
+    if (has_command()) return 0;
+    return std::max(input_.size() - command_begin_, announced_bytes_) + (words_.size() - first_word_) * kWordOverhead;
   }
   /// What is wrong with the input after the parsed commands, or an empty text. Nothing is parsed after a failure.
   const std::string& failure() const noexcept { return failure_; }
@@ -69,7 +83,7 @@ class CommandReader {
   void end_command();
   std::string_view text_of(const Word& word) const noexcept { return {input_.data() + word.begin, word.size}; }
 
-  const std::size_t max_command_bytes_;
+  std::size_t max_command_bytes_;
   std::string input_;
   std::size_t begin_ = 0;  ///< the input before this offset is carried out
   std::size_t at_ = 0;     ///< the input before this offset is parsed
@@ -81,6 +95,7 @@ class CommandReader {
   std::size_t command_begin_ = 0;
   std::size_t first_word_ = 0;
   std::size_t missing_words_ = 0;
+  std::size_t announced_bytes_ = 0;
 
   std::vector<std::string_view> front_;
   std::string failure_;

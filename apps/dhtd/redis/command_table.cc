@@ -82,6 +82,17 @@ std::span<const Command> all_commands() {
   return commands;
 }
 
+std::span<const metrics::OperationLabel> command_labels() {
+  static const auto labels = [] {
+    std::vector<metrics::OperationLabel> all;
+    for (const Command& command : all_commands())
+      all.push_back({command.name});
+    all.push_back({"other"});
+    return all;
+  }();
+  return labels;
+}
+
 const Command* command_named(std::string_view name) { return look_up(name).command; }
 
 const Command& find_command(Arguments arguments) {

@@ -12,6 +12,8 @@ namespace dhtd::redis {
 
 /// All commands and subcommands.
 std::span<const Command> all_commands();
+/// For the metrics: one label for each of `all_commands()`, and a last one for input that is no valid command.
+std::span<const metrics::OperationLabel> command_labels();
 /// Returns the command with this name in any letter case, or null.
 const Command* command_named(std::string_view name);
 /// Returns the command or subcommand that the arguments call. Throws CommandError if there is none, or if the number of

@@ -12,7 +12,7 @@ using dht::Errc;
 std::string cause_of(std::error_code error) {
   if (error == Errc::not_applied) return "no primary took it in time. GET /dht/status on the HTTP port tells why.";
   if (error == Errc::no_cluster) return "this node has no cluster yet. GET /readyz on the HTTP port tells why.";
-  if (error == Errc::overloaded) return "too many requests are under way.";
+  if (error == Errc::overloaded) return "too many requests, or too many bytes, are under way.";
   if (error == Errc::stopped) return "this node is stopping. Connect to another member.";
   if (error == Errc::conflict) return "other clients changed its keys again and again.";
   if (error == Errc::out_of_memory)
@@ -30,6 +30,8 @@ std::string cause_of(std::error_code error) {
 std::string error_text(std::error_code error) {
   if (error == Errc::not_an_integer) return kNotAnInteger;
   if (error == Errc::out_of_range) return "ERR increment or decrement would overflow";
+  if (error == Errc::access_denied)
+    return "NOPERM the command was not carried out: a key is outside the token's prefix.";
   if (error == Errc::different_slots) return kCrossSlot;
   if (error == Errc::out_of_memory) return "OOM command not allowed when used memory > 'maxmemory'.";
   if (error == Errc::outcome_unknown) {

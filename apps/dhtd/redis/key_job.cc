@@ -18,6 +18,16 @@ namespace {
 constexpr std::size_t kStepWindow = 64;
 static_assert(kStepWindow <= dht::kMaxTransactionSteps);
 
+/// The same for the bytes of results that have arrived and are not counted in the MemoryShare yet.
+constexpr std::size_t kResultWindowBytes = 1024 * 1024;
+
+std::size_t value_bytes_in(const dht::TransactionResult& result) noexcept {
+  std::size_t bytes = 0;
+  for (const dht::StepResult& step : result.steps)
+    bytes += step.value ? step.value->size() : 0;
+  return bytes;
+}
+
 std::deque<SlotTransaction> group_by_slot(KeyJob& job) {
   std::deque<SlotTransaction> transactions;
   std::unordered_map<std::uint32_t, SlotTransaction*> by_slot;
@@ -36,47 +46,58 @@ std::deque<SlotTransaction> group_by_slot(KeyJob& job) {
 
 class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
  public:
-  KeyJobRun(RedisService& service, listener::SessionHost& host, KeyJob job, JobHandler handler)
-      : service_(service), host_(host), job_(std::move(job)), handler_(std::move(handler)) {}
+  KeyJobRun(const JobContext& context, KeyJob job, JobHandler handler)
+      : context_(context), job_(std::move(job)), handler_(std::move(handler)) {}
 
   void start() {
     transactions_ = group_by_slot(job_);
     if (std::ranges::any_of(transactions_, &SlotTransaction::is_too_large)) fail(dht::Errc::too_large);
     begin_transactions();
-    if (steps_under_way_ == 0) host_.post([self = shared_from_this()] { self->finish(); });
+    if (steps_under_way_ == 0) context_.host.post([self = shared_from_this()] { self->finish(); });
   }
 
  private:
   void begin_transactions() {
-    const dht::Instant give_up_at = service_.now() + kDeadline;
-    while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepWindow) {
+    const dht::Instant give_up_at = context_.service.now() + kDeadline;
+    while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepWindow &&
+           arrived_bytes_ < kResultWindowBytes) {
       steps_under_way_ += transactions_[next_].size();
       send(transactions_[next_++], give_up_at);
     }
   }
 
   void send(SlotTransaction& transaction, dht::Instant give_up_at) {
-    service_.table.transact(transaction.steps(), {kDeadline},
-                            listener::on_thread_of(host_, [self = shared_from_this(), &transaction, give_up_at](
-                                                              std::error_code error, dht::TransactionResult result) {
-                              self->take(transaction, give_up_at, error, std::move(result));
-                            }));
+    context_.table.transact(transaction.steps(), {kDeadline},
+                            [self = shared_from_this(), host = context_.host.shared_from_this(), &transaction,
+                             give_up_at](std::error_code error, dht::TransactionResult result) {
+                              self->arrived_bytes_ += value_bytes_in(result);
+                              host->post([self, &transaction, give_up_at, error, result = std::move(result)]() mutable {
+                                self->take(transaction, give_up_at, error, std::move(result));
+                              });
+                            });
+  }
+
+  /// A job with small results always ends, so that it is not left half done.
+  void collect(std::size_t bytes) {
+    returned_bytes_ += bytes;
+    const bool has_memory = context_.host.memory().collect(bytes);
+    if (!has_memory && returned_bytes_ > kResultWindowBytes && next_ < transactions_.size())
+      fail(dht::Errc::overloaded);
+    if (returned_bytes_ > context_.service.limits.max_batch_bytes) fail(dht::Errc::too_large);
   }
 
   void take(SlotTransaction& transaction, dht::Instant give_up_at, std::error_code error,
             dht::TransactionResult result) {
-    std::size_t bytes = 0;
-    for (const dht::StepResult& step : result.steps)
-      bytes += step.value ? step.value->size() : 0;
+    const std::size_t bytes = value_bytes_in(result);
+    arrived_bytes_ -= bytes;
     switch (transaction.take(error, std::move(result))) {
       case SlotTransaction::Progress::send_again:
-        if (!error || service_.now() < give_up_at) return send(transaction, give_up_at);
+        if (!error || context_.service.now() < give_up_at) return send(transaction, give_up_at);
         fail(dht::Errc::conflict);
         break;
       case SlotTransaction::Progress::done:
         result_.has_written |= transaction.writes();
-        returned_bytes_ += bytes;
-        if (returned_bytes_ > service_.limits.max_batch_bytes) fail(dht::Errc::too_large);
+        collect(bytes);
         break;
       case SlotTransaction::Progress::watched_key_changed:
         result_.has_watched_key_changed = true;
@@ -99,6 +120,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   }
 
   void finish() {
+    context_.host.memory().release_collected(returned_bytes_);
     if (!result_.error && !result_.has_watched_key_changed) {
       ReplyWriter out(result_.replies, job_.version);
       for (TranslatedCommand& command : job_.commands)
@@ -107,13 +129,13 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
     handler_(std::move(result_));
   }
 
-  RedisService& service_;
-  listener::SessionHost& host_;
+  const JobContext context_;
   KeyJob job_;
   JobHandler handler_;
   std::deque<SlotTransaction> transactions_;
   std::size_t next_ = 0;  ///< index of the first transaction that has not begun
   std::size_t steps_under_way_ = 0;
+  std::atomic<std::size_t> arrived_bytes_ = 0;
   std::size_t returned_bytes_ = 0;
   JobResult result_;
 };
@@ -127,15 +149,14 @@ std::string JobResult::to_reply() && {
   return error_reply(has_written ? error_text_after_changes(error) : error_text(error));
 }
 
-void run_key_job(RedisService& service, listener::SessionHost& host, KeyJob job, JobHandler handler) {
-  std::make_shared<KeyJobRun>(service, host, std::move(job), std::move(handler))->start();
+void run_key_job(const JobContext& context, KeyJob job, JobHandler handler) {
+  std::make_shared<KeyJobRun>(context, std::move(job), std::move(handler))->start();
 }
 
-void run_key_job(RedisService& service, listener::SessionHost& host, Translation command, RespVersion version,
-                 JobHandler handler) {
+void run_key_job(const JobContext& context, Translation command, RespVersion version, JobHandler handler) {
   KeyJob job{.version = version, .may_split_slots = !command.decide};
   job.commands.push_back({.translation = std::move(command)});
-  run_key_job(service, host, std::move(job), std::move(handler));
+  run_key_job(context, std::move(job), std::move(handler));
 }
 
 }  // namespace dhtd::redis

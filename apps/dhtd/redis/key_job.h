@@ -16,6 +16,13 @@
 
 namespace dhtd::redis {
 
+/// What a command needs after its CommandCall has ended.
+struct JobContext {
+  RedisService& service;
+  listener::SessionHost& host;
+  dht::Table& table;  ///< with the rights that the client had when the command began
+};
+
 struct KeyJob {
   std::vector<TranslatedCommand> commands{};  ///< their arguments must be valid until the handler is called
   RespVersion version = RespVersion::two;
@@ -39,9 +46,8 @@ struct JobResult {
 };
 using JobHandler = dht::Function<void(JobResult)>;
 
-void run_key_job(RedisService& service, listener::SessionHost& host, KeyJob job, JobHandler handler);
+void run_key_job(const JobContext& context, KeyJob job, JobHandler handler);
 /// The same for one command.
-void run_key_job(RedisService& service, listener::SessionHost& host, Translation command, RespVersion version,
-                 JobHandler handler);
+void run_key_job(const JobContext& context, Translation command, RespVersion version, JobHandler handler);
 
 }  // namespace dhtd::redis

@@ -61,7 +61,7 @@ void Redirector::begin_probe(const CommandCall& call, std::span<const SlotOwner>
   for (const SlotOwner& owner : owners) {
     if (!owner.is_self && !owner.ranges.empty()) reads.steps.push_back(read_without_value(owner.sample_key));
   }
-  run_key_job(call.service, call.host, std::move(reads), RespVersion::two,
+  run_key_job({call.service, call.host, call.service.unchecked_table}, std::move(reads), RespVersion::two,
               [this](const JobResult& result) { probe_->outcome = result.error; });
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "redis/command_table.h"
+#include "redis/error_texts.h"
 
 namespace dhtd::redis {
 namespace {
@@ -15,12 +16,19 @@ constexpr std::size_t kCommandsTogether = 32;
 constexpr std::uint64_t kCommandsInARow = 512;
 /// An incomplete command makes progress each time this many more bytes have arrived.
 constexpr std::size_t kProgressBytes = 1024;
-/// About the memory that EXEC needs for each queued word, beside the word's own bytes.
-constexpr std::size_t kQueuedWordOverhead = 128;
 /// EXEC answers all commands without keys in one step, and INFO or COMMAND take long.
 constexpr std::size_t kMostQueuedWithoutKeys = 1024;
+/// Enough for the commands that libraries send together with a wrong token.
+constexpr unsigned kMostUnauthenticatedCommands = 16;
 /// The most input that is still carried out after its client has gone.
 constexpr std::size_t kMostOrphanedBytes = 1024 * 1024;
+
+std::size_t memory_of_command(Arguments arguments) noexcept {
+  std::size_t bytes = 0;
+  for (const std::string_view word : arguments)
+    bytes += word.size() + kWordOverhead;
+  return bytes;
+}
 
 }  // namespace
 
@@ -47,7 +55,7 @@ void RedisProtocol::announce_keys(const CommandReader& reader) {
 }
 
 void RedisProtocol::announce_keys() {
-  if (keys_.size() > 1) service_.table.expect(keys_);
+  if (keys_.size() > 1) service_.unchecked_table.expect(keys_);
   keys_.clear();
 }
 
@@ -55,30 +63,59 @@ RedisSession::RedisSession(RedisProtocol& protocol, RedisService& service, View 
     : protocol_(protocol),
       service_(service),
       host_(host),
+      login_(host.login()),
+      memory_(host.memory()),
+      commands_(all_commands()),
       reader_(service.limits.max_batch_bytes),
-      replies_(host, service.limits),
+      replies_(host, service.limits, protocol.meter()),
       client_{.view = view, .id = ++service.connections} {}
 
 std::size_t RedisSession::take(std::string_view bytes) {
-  if (!host_.admit_client()) close_with_error("ERR max number of clients reached");
-  if (is_closing_) return bytes.size();
+  if (is_closing_ || !admit()) return bytes.size();
   reader_.append(bytes);
   if (!reader_.has_command()) {
-    reader_.parse(kCommandsTogether);
+    parse();
     protocol_.add_to_batch(*this, reader_);
   }
   return bytes.size();
 }
 
+/// Ends the connection and returns false if the client is refused with any token, or if there are too many clients.
+bool RedisSession::admit() {
+  if (is_client_) return true;
+  const access::Account& account = login_.account();
+  const access::RefusalReason reason = account.refusal_reason();
+  if (account.is_authenticated()) {
+    is_client_ = host_.admit_client();
+    if (!is_client_) close_with_error("ERR max number of clients reached");
+  } else if (reason == access::RefusalReason::not_loopback || reason == access::RefusalReason::tls_required) {
+    login_.log_refusal(reason, "a Redis connection");
+    close_with_error("DENIED " + account.explain_refusal(access::Role::read));
+  }
+  return !is_closing_;
+}
+
+void RedisSession::parse() {
+  login_.account().is_authenticated() ? reader_.parse(kCommandsTogether) : reader_.parse_unauthenticated();
+}
+
+std::size_t RedisSession::held_bytes() const noexcept {
+  const std::size_t transaction_bytes = client_.watched_bytes + (client_.queued ? client_.queued->bytes : 0);
+  return std::max(reader_.waiting_bytes(), reader_.incomplete_bytes()) + transaction_bytes + replies_.held_bytes();
+}
+
 bool RedisSession::wants_input() const noexcept {
   if (is_closing_ || has_input_ended_) return false;
   if (!reader_.has_command()) return true;
-  return replies_.is_output_full() && reader_.waiting_bytes() < service_.limits.max_batch_bytes;
+  return replies_.is_output_full() && reader_.waiting_bytes() < service_.limits.max_batch_bytes &&
+         memory_.is_fair(held_bytes());
 }
 
 void RedisSession::resume() {
   std::uint64_t begun = 0;
-  while (!is_closing_ && read_commands() && replies_.has_room()) {
+  while (!is_closing_ && read_commands()) {
+    waits_for_room_ = !replies_.has_room();
+    if (waits_for_room_) break;
     if (begun == kCommandsInARow) {
       host_.resume_later();
       break;
@@ -86,18 +123,18 @@ void RedisSession::resume() {
     if (!begin(reader_.front())) break;
     reader_.pop();
     ++begun;
-    if (client_.has_quit) is_closing_ = true;
+    unauthenticated_commands_ = login_.account().is_authenticated() ? 0 : unauthenticated_commands_ + 1;
+    if (client_.has_quit || unauthenticated_commands_ == kMostUnauthenticatedCommands || !admit()) is_closing_ = true;
   }
   replies_.continue_long_reply();
-  if (begun == 0) return;
   begun_commands_ += begun;
-  service_.commands.fetch_add(begun, std::memory_order_relaxed);
+  if (is_closing_) reader_.clear();
 }
 
 /// Returns true if a complete command waits.
 bool RedisSession::read_commands() {
   if (reader_.has_command()) return true;
-  reader_.parse(kCommandsTogether);
+  parse();
   if (reader_.has_command()) {
     protocol_.announce_keys(reader_);
     return true;
@@ -105,6 +142,8 @@ bool RedisSession::read_commands() {
   if (!reader_.failure().empty()) {
     host_.log_refusal(reader_.failure().substr(0, reader_.failure().find(", got")));  // no client's byte in the log
     close_with_error("ERR Protocol error: " + reader_.failure());
+  } else if (reader_.incomplete_bytes() > listener::kSmallRequestBytes && !memory_.try_hold(held_bytes())) {
+    close_with_error(error_text(dht::Errc::overloaded));
   }
   if (has_input_ended_) is_closing_ = true;
   return false;
@@ -113,33 +152,46 @@ bool RedisSession::read_commands() {
 /// Returns false if the command must wait: for an earlier command, or for a probe.
 bool RedisSession::begin(Arguments arguments) {
   const Command* command = nullptr;
+  access::Account& account = login_.account();
   try {
     command = &find_command(arguments);
+    check_access({*command, arguments, client_, service_, host_, account});
   } catch (const CommandError& error) {
-    refuse_command(arguments, error.what());
+    refuse_command(arguments, error.what(), command);
     return true;
   }
-  const CommandCall call{*command, arguments, client_, service_, host_};
+  const CommandCall call{*command, arguments, client_, service_, host_, account};
   const SlotUse slots = command->slots != nullptr ? command->slots(call) : slots_of(*command, arguments);
   if (client_.queued && !command->is_never_queued) {
     queue(*command, arguments, slots);
     return true;
   }
   if (replies_.has_conflict(slots)) return false;
-  const std::size_t keys = client_.queued ? client_.queued->keys : key_arguments(*command, arguments).size();
+  const BegunCommand begun{.operation = operation_of(command),
+                           .slots = slots,
+                           .only_reads = client_.queued ? !client_.queued->writes : command->access == Access::reads,
+                           .keys = client_.queued ? client_.queued->keys : key_arguments(*command, arguments).size(),
+                           .bytes = client_.queued ? client_.queued->bytes : memory_of_command(arguments)};
   std::optional<Replier> replier;
   try {
+    if (command->access == Access::reads && !command->is_never_queued && !memory_.may_begin_read())
+      throw CommandError(error_text(dht::Errc::overloaded));
     if (client_.view == View::cluster && !redirector_.admit(call, slots, reader_.is_at_last_command())) return false;
-    run_command(call, slots, replier.emplace(replies_, replies_.add(slots, keys), client_.version));
+    run_command(call, slots, replier.emplace(replies_, replies_.add(begun), client_.version));
   } catch (const CommandError& error) {
     if (client_.queued && command->name == "exec") client_.end_transaction();
     const std::string reply = error_reply(error.what());
-    replier ? replier->send_raw(reply) : reply_with(reply);
+    replier ? replier->send_raw(reply) : reply_with(reply, command);
   }
   return true;
 }
 
-void RedisSession::refuse_command(Arguments arguments, std::string_view error) {
+/// Here and below, `command` is null for input that is no valid command.
+std::size_t RedisSession::operation_of(const Command* command) const noexcept {
+  return command == nullptr ? commands_.size() : static_cast<std::size_t>(command - commands_.data());
+}
+
+void RedisSession::refuse_command(Arguments arguments, std::string_view error, const Command* command) {
   // A web page can make a browser send an HTTP request to this port. The lines of its body must not run as commands.
   if (is_word(arguments[0], "post") || is_word(arguments[0], "host:")) {
     host_.log_refusal("an HTTP request came to a port for Redis clients");
@@ -149,47 +201,56 @@ void RedisSession::refuse_command(Arguments arguments, std::string_view error) {
   if (is_word(arguments[0], "exec")) {
     client_.end_transaction();
     return reply_with(
-        error_reply("EXECABORT Transaction discarded because of: " + std::string(error.substr(error.find(' ') + 1))));
+        error_reply("EXECABORT Transaction discarded because of: " + std::string(error.substr(error.find(' ') + 1))),
+        command);
   }
   if (client_.queued) client_.queued = QueuedCommands{.has_error = true};
-  reply_with(error_reply(error));
+  if (is_word(arguments[0], "watch") && error.starts_with("NOPERM")) client_.watch_error = error;
+  reply_with(error_reply(error), command);
 }
 
 void RedisSession::queue(const Command& command, Arguments arguments, SlotUse slots) {
   QueuedCommands& queued = *client_.queued;
   if (!queued.has_error) {
-    for (const std::string_view word : arguments)
-      queued.bytes += word.size() + kQueuedWordOverhead;
+    const std::size_t bytes = memory_of_command(arguments);
+    queued.bytes += bytes;
+    if (command.translate == nullptr) queued.without_keys += 1 + bytes / 1024;
+    if (command.access == Access::writes) queued.writes = true;
     if (queued.bytes > service_.limits.max_batch_bytes) {
       return refuse_command(arguments,
                             "ERR the transaction is too large (option --max-batch-bytes), so EXEC will change nothing. "
-                            "Send fewer commands after MULTI.");
+                            "Send fewer commands after MULTI.",
+                            &command);
     }
-    if (command.translate == nullptr && ++queued.without_keys > kMostQueuedWithoutKeys) {
-      return refuse_command(arguments,
-                            "ERR a transaction has at most 1024 commands without keys, so EXEC will change nothing. "
-                            "Send them outside of MULTI.");
+    if (queued.bytes > listener::kSmallRequestBytes && !memory_.try_hold(held_bytes()))
+      return refuse_command(arguments, error_text(dht::Errc::overloaded), &command);
+    if (queued.without_keys > kMostQueuedWithoutKeys) {
+      return refuse_command(
+          arguments,
+          "ERR a transaction has at most 1024 commands, and 1 MiB, without keys, so EXEC will change nothing. "
+          "Send them outside of MULTI.",
+          &command);
     }
     queued.keys += key_arguments(command, arguments).size();
     queued.items.push_back({&command, OwnedArguments(arguments)});
     queued.slots.add(slots);
   }
-  reply_with("+QUEUED\r\n");
+  reply_with("+QUEUED\r\n", &command);
 }
 
-void RedisSession::reply_with(std::string_view reply) {
-  replies_.complete(replies_.add({}, 0), [reply](std::string& bytes) { bytes.append(reply); });
+void RedisSession::reply_with(std::string_view reply, const Command* command) {
+  replies_.complete(replies_.add({operation_of(command)}), [reply](std::string& bytes) { bytes.append(reply); });
 }
 
 /// Answers with an error, and ends the connection.
 void RedisSession::close_with_error(std::string_view error) {
-  if (!std::exchange(is_closing_, true)) reply_with(error_reply(error));
+  if (!std::exchange(is_closing_, true)) reply_with(error_reply(error), nullptr);
 }
 
 void RedisSession::output_written(std::size_t bytes) {
-  const bool had_room = replies_.has_room();
+  const bool was_held_back = waits_for_room_ || replies_.is_output_full();
   replies_.output().drop_sent(bytes);
-  if (!had_room) host_.resume_later();
+  if (was_held_back) host_.resume_later();
 }
 
 /// Some clients send their writes and disconnect without reading the replies.

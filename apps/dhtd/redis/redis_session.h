@@ -29,7 +29,7 @@ class RedisSession;
 class RedisProtocol final : public listener::Protocol {
  public:
   /// `service` must outlive this object and its sessions.
-  RedisProtocol(RedisService& service, View view) noexcept : service_(service), view_(view) {}
+  RedisProtocol(RedisService& service, View view) : Protocol(service.requests), service_(service), view_(view) {}
 
   bool recognizes(char first_byte) const noexcept override { return first_byte == '*'; }
   std::unique_ptr<listener::ProtocolSession> open(listener::SessionHost& host) override;
@@ -55,6 +55,8 @@ class RedisSession final : public listener::ProtocolSession {
 
   std::size_t take(std::string_view bytes) override;
   bool wants_input() const noexcept override;
+  std::size_t incomplete_bytes() const noexcept override { return reader_.incomplete_bytes(); }
+  std::size_t held_bytes() const noexcept override;
   void resume() override;
   std::string_view output() const noexcept override { return replies_.output().unsent(); }
   void output_written(std::size_t bytes) override;
@@ -73,21 +75,30 @@ class RedisSession final : public listener::ProtocolSession {
   bool may_stay_idle() const noexcept override { return true; }
 
  private:
+  void parse();
   bool read_commands();
+  bool admit();
+  std::size_t operation_of(const Command* command) const noexcept;
   bool begin(Arguments arguments);
-  void refuse_command(Arguments arguments, std::string_view error);
+  void refuse_command(Arguments arguments, std::string_view error, const Command* command);
   void queue(const Command& command, Arguments arguments, SlotUse slots);
-  void reply_with(std::string_view reply);
+  void reply_with(std::string_view reply, const Command* command);
   void close_with_error(std::string_view error);
 
   RedisProtocol& protocol_;
   RedisService& service_;
   listener::SessionHost& host_;
+  access::Login& login_;
+  listener::MemoryShare& memory_;
+  const std::span<const Command> commands_;
   CommandReader reader_;
   ReplyQueue replies_;
   ClientState client_;
   Redirector redirector_;
   std::uint64_t begun_commands_ = 0;
+  unsigned unauthenticated_commands_ = 0;  ///< in a row
+  bool is_client_ = false;
+  bool waits_for_room_ = false;   ///< a command waits because of the limits of ReplyQueue
   bool has_input_ended_ = false;  ///< the complete commands in `reader_` are the last ones
   bool is_closing_ = false;       ///< no further command begins
 };

@@ -3,11 +3,25 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "redis/error_texts.h"
 
 namespace dhtd::redis {
+namespace {
+
+metrics::RequestResult result_of(std::string_view reply, bool is_read) noexcept {
+  using enum metrics::RequestResult;
+  if (!reply.starts_with('-')) return is_read && (reply == "$-1\r\n" || reply == "_\r\n") ? not_found : ok;
+  const std::string_view code = reply.substr(1, reply.find(' ') - 1);
+  if (code == "NOAUTH" || code == "NOPERM" || code == "WRONGPASS" || code == "DENIED") return denied;
+  if (code == "TRYAGAIN") return unavailable;
+  if (code == "OUTCOMEUNKNOWN") return outcome_unknown;
+  return code == "OOM" ? full : rejected;
+}
+
+}  // namespace
 
 bool ReplyQueue::has_room() const noexcept {
-  return !is_broken_ &&
+  return !is_broken_ && memory_.is_fair(held_bytes()) &&
          limits_.allow_request(pending_weight_, output_.unsent().size() + pending_bytes_, expected_reply_.bytes());
 }
 
@@ -18,18 +32,29 @@ bool ReplyQueue::has_conflict(SlotUse slots) const noexcept {
   return false;
 }
 
-ReplyQueue::CommandNumber ReplyQueue::add(SlotUse slots, std::size_t keys) {
-  pending_.push_back({.slots = slots, .weight = std::max<std::size_t>(keys, 1)});
+ReplyQueue::CommandNumber ReplyQueue::add(const BegunCommand& command) {
+  pending_.push_back({.slots = command.slots,
+                      .is_refusable = command.only_reads,
+                      .weight = std::max<std::size_t>(command.keys, 1),
+                      .command_bytes = listener::kBytesPerRequest + command.bytes,
+                      .ticket = meter_.begin(command.operation)});
+  command_bytes_ += pending_.back().command_bytes;
   pending_weight_ += pending_.back().weight;
   return oldest_ + pending_.size() - 1;
 }
 
-void ReplyQueue::note_complete(CommandNumber number, std::size_t bytes) {
+/// The reply, or its last part, is in `text` from the offset `begin` on.
+void ReplyQueue::note_complete(CommandNumber number, std::string& text, std::size_t begin) {
   PendingReply& reply = pending_[number - oldest_];
   DHT_ASSERT(!reply.is_complete);
   reply.is_complete = true;
-  expected_reply_.add_answer(bytes);
-  if (number != oldest_) pending_bytes_ += bytes;
+  command_bytes_ -= reply.command_bytes;
+  expected_reply_.add_answer(text.size() - begin);
+  if (reply.is_refusable && !memory_.try_add(text.size() - begin)) {
+    text.replace(begin, std::string::npos, error_reply(error_text(dht::Errc::overloaded))).shrink_to_fit();
+  }
+  meter_.end(reply.ticket, result_of(std::string_view(text).substr(begin), reply.is_refusable));
+  if (number != oldest_) pending_bytes_ += text.size() - begin;
   while (pending_.front().is_complete) {
     pending_weight_ -= pending_.front().weight;
     pending_.pop_front();
@@ -44,6 +69,10 @@ void ReplyQueue::note_complete(CommandNumber number, std::size_t bytes) {
 
 void ReplyQueue::add_part(CommandNumber number, std::string_view bytes, dht::Function<void()> next_part) {
   if (is_broken_) return;
+  expected_reply_.add_answer(bytes.size());
+  if (std::exchange(pending_[number - oldest_].is_refusable, false) && !memory_.try_add(bytes.size())) {
+    return complete(number, [](std::string& text) { text += error_reply(error_text(dht::Errc::overloaded)); });
+  }
   bytes_for(number).append(bytes);
   if (number != oldest_) pending_bytes_ += bytes.size();
   pending_[number - oldest_].next_part = std::move(next_part);

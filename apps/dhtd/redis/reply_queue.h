@@ -22,13 +22,22 @@
 
 namespace dhtd::redis {
 
+struct BegunCommand {
+  std::size_t operation = 0;  ///< an index into `command_labels()`
+  SlotUse slots{};
+  bool only_reads = false;  ///< TRYAGAIN may replace a large reply for which there is no memory
+  std::size_t keys = 0;     ///< the limits count each key as one command, because each value may be large
+  std::size_t bytes = 0;
+};
+
 class ReplyQueue {
  public:
   /// The number of a command in its connection.
   using CommandNumber = std::uint64_t;
 
-  ReplyQueue(listener::SessionHost& host, const listener::ConnectionLimits& limits) noexcept
-      : host_(host), limits_(limits), expected_reply_(limits.max_value_bytes) {}
+  ReplyQueue(listener::SessionHost& host, const listener::ConnectionLimits& limits,
+             metrics::RequestMeter& meter) noexcept
+      : host_(host), memory_(host.memory()), meter_(meter), limits_(limits), expected_reply_(limits.max_value_bytes) {}
 
   listener::SessionHost& host() const noexcept { return host_; }
   listener::OutputBuffer& output() noexcept { return output_; }
@@ -36,13 +45,15 @@ class ReplyQueue {
   bool empty() const noexcept { return pending_.empty(); }
   /// True if too many bytes wait for the client.
   bool is_output_full() const noexcept { return output_.unsent().size() >= limits_.max_output_bytes; }
+  std::size_t expected_reply_bytes() const noexcept { return expected_reply_.bytes(); }
   /// True if the limits allow one more command.
   bool has_room() const noexcept;
   /// True if a command on `slots` must wait for a command that is under way.
   bool has_conflict(SlotUse slots) const noexcept;
 
-  /// For the limits a command counts once for each of its `keys`, because each key may have a large value.
-  CommandNumber add(SlotUse slots, std::size_t keys);
+  CommandNumber add(const BegunCommand& command);
+  /// The size of the commands under way and of the replies that wait.
+  std::size_t held_bytes() const noexcept { return command_bytes_ + pending_bytes_ + output_.unsent().size(); }
   /// Ends a command. `write` appends the reply, or its last part, to a std::string.
   template <typename Write>
   void complete(CommandNumber number, Write write) {
@@ -50,7 +61,7 @@ class ReplyQueue {
     std::string& bytes = bytes_for(number);
     const std::size_t before = bytes.size();
     write(bytes);
-    note_complete(number, bytes.size() - before);
+    note_complete(number, bytes, before);
   }
   /// Adds a part of a long reply. `continue_long_reply` calls `next_part` when all earlier replies are complete and the
   /// output is not full.
@@ -64,8 +75,11 @@ class ReplyQueue {
  private:
   struct PendingReply {
     SlotUse slots{};
-    std::size_t weight = 1;
+    bool is_refusable = false;
     bool is_complete = false;
+    std::size_t weight = 1;
+    std::size_t command_bytes = 0;
+    metrics::RequestMeter::Ticket ticket{};
     std::string bytes{};  ///< empty for the oldest command, which writes directly into the output
     dht::Function<void()> next_part{};
   };
@@ -73,15 +87,18 @@ class ReplyQueue {
   std::string& bytes_for(CommandNumber number) noexcept {
     return number == oldest_ ? output_.text() : pending_[number - oldest_].bytes;
   }
-  void note_complete(CommandNumber number, std::size_t bytes);
+  void note_complete(CommandNumber number, std::string& text, std::size_t begin);
 
   listener::SessionHost& host_;
+  listener::MemoryShare& memory_;
+  metrics::RequestMeter& meter_;
   const listener::ConnectionLimits& limits_;
   listener::OutputBuffer output_;
   dht::base::RingQueue<PendingReply> pending_;  ///< pending_[i] has the number oldest_ + i
   CommandNumber oldest_ = 0;
   std::size_t pending_weight_ = 0;
   std::size_t pending_bytes_ = 0;
+  std::size_t command_bytes_ = 0;
   listener::AnswerSizeEstimate expected_reply_;
   bool is_broken_ = false;
 };
@@ -96,6 +113,7 @@ class Replier {
   RespVersion version() const noexcept { return version_; }
   listener::SessionHost& host() const noexcept { return queue_->host(); }
 
+  std::size_t expected_reply_bytes() const noexcept { return queue_->expected_reply_bytes(); }
   /// Calls `write` with a ReplyWriter, before this function returns.
   template <typename Write>
   void send(Write write) {

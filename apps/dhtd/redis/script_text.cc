@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include <openssl/sha.h>
+#include <gnutls/crypto.h>
 
 #include "redis/arguments.h"
 
@@ -34,8 +34,9 @@ std::size_t size_of_token(std::string_view text) {
 }  // namespace
 
 std::string sha1_of(std::string_view text) {
-  std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
-  SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
+  std::array<unsigned char, 20> digest{};
+  if (gnutls_hash_fast(GNUTLS_DIG_SHA1, text.data(), text.size(), digest.data()) < 0)
+    throw CommandError("ERR scripts cannot be used, because this system forbids SHA1");
   std::string digits;
   for (const unsigned char byte : digest)
     digits += {"0123456789abcdef"[byte / 16], "0123456789abcdef"[byte % 16]};

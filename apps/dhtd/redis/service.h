@@ -15,6 +15,8 @@
 
 #include "cluster_admin.h"
 #include "listener/connection_limits.h"
+#include "metrics/process_usage.h"
+#include "metrics/request_metrics.h"
 #include "redis/script_cache.h"
 #include "redis/slot_map.h"
 
@@ -35,11 +37,15 @@ struct ProcessFacts {
   std::uint64_t max_memory_bytes = 0;
   std::size_t clients = 0;
   std::size_t max_clients = 0;
+  std::uint64_t rejected_connections = 0;
+  std::uint64_t expired = 0;
+  std::uint64_t evicted = 0;
+  metrics::ProcessUsage usage{};
 };
 
 /// The referenced objects must outlive the service.
 struct RedisParts {
-  dht::Table& table;
+  dht::Table& unchecked_table;  ///< only for hints and probes; a command uses `CommandCall::table`
   const ClusterAdmin& admin;
   const listener::ConnectionLimits& limits;
   bool exec_needs_one_slot = false;  ///< true: EXEC refuses keys of several hash slots
@@ -47,6 +53,7 @@ struct RedisParts {
   std::function<dht::Instant()> now;
   std::function<std::int64_t()> wall_ms;  ///< since 1970
   std::function<ProcessFacts()> process_facts;
+  metrics::RequestMetrics& requests;  ///< made with `command_labels()`
 };
 
 struct RedisService : RedisParts {
@@ -59,7 +66,6 @@ struct RedisService : RedisParts {
 
   // Counted since the start.
   std::atomic<std::uint64_t> connections = 0;
-  std::atomic<std::uint64_t> commands = 0;
   std::atomic<std::uint64_t> unknown_scripts = 0;
 };
 

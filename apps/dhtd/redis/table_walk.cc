@@ -7,9 +7,9 @@ void TableWalk::read_page() {
   wanted.deadline = kDeadline;
   wanted.with_values = false;
   wanted.only_own = view_ == View::cluster;
-  service_.table.list(
+  context_.table.list(
       cursor_, wanted,
-      listener::on_thread_of(host_, [self = shared_from_this()](std::error_code error, dht::TablePage page) {
+      listener::on_thread_of(context_.host, [self = shared_from_this()](std::error_code error, dht::TablePage page) {
         if (error == dht::Errc::invalid_argument) {
           self->reply().error("ERR invalid cursor");
           return self->finish();
@@ -20,7 +20,14 @@ void TableWalk::read_page() {
       }));
 }
 
+bool TableWalk::count_memory(std::size_t bytes) {
+  listener::MemoryShare& memory = context_.host.memory();
+  counted_bytes_ += bytes;
+  return memory.collect(bytes) || (counted_bytes_ <= listener::kSmallRequestBytes && !memory.is_closed());
+}
+
 void TableWalk::finish(std::error_code error) {
+  context_.host.memory().release_collected(counted_bytes_);
   result_.error = error;
   std::exchange(handler_, nullptr)(std::move(result_));
 }

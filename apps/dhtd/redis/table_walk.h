@@ -26,11 +26,7 @@ class TableWalk : public std::enable_shared_from_this<TableWalk> {
 
  protected:
   explicit TableWalk(const CommandCall& call, dht::TableCursor from = 0)
-      : service_(call.service),
-        host_(call.host),
-        view_(call.client.view),
-        version_(call.client.version),
-        cursor_(from) {}
+      : context_(call.context()), view_(call.client.view), version_(call.client.version), cursor_(from) {}
 
   /// The options for the next page.
   virtual dht::ListOptions options() const { return {}; }
@@ -40,15 +36,17 @@ class TableWalk : public std::enable_shared_from_this<TableWalk> {
   void read_page();
   void finish(std::error_code error = {});
   ReplyWriter reply() noexcept { return {result_.replies, version_}; }
+  /// Counts memory for the reply until `finish`. Returns false if the walk must end with Errc::overloaded.
+  bool count_memory(std::size_t bytes);
   void note_written() noexcept { result_.has_written = true; }
 
-  RedisService& service_;
-  listener::SessionHost& host_;
+  const JobContext context_;
 
  private:
   const View view_;
   const RespVersion version_;
   dht::TableCursor cursor_;
+  std::size_t counted_bytes_ = 0;
   JobResult result_;
   JobHandler handler_;
 };

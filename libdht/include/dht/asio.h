@@ -33,6 +33,7 @@
 #include <dht/node.h>
 #include <dht/peer_protocol.h>
 #include <dht/scheduler.h>
+#include <dht/security.h>
 #include <dht/table.h>
 #include <dht/transport.h>
 
@@ -87,8 +88,21 @@ struct TcpTransportOptions {
   /// `send` fails with Errc::unreachable.
   std::chrono::milliseconds backoff_min{50};
   std::chrono::milliseconds backoff_max{2000};
+  PeerSecurity security{};
+  /// How often each connection looks for a changed secret. Three failed checks in a row end the connection.
+  std::chrono::milliseconds secret_check_interval{1000};
+  /// The limit for accepted connections that must still prove the secret, or are being refused. Above it, the
+  /// oldest is closed. At least 1.
+  std::size_t max_unauthenticated = 256;
   LogSink log{};
 };
+
+/// True for a loopback address, also in the form that it has on an IPv6 socket (::ffff:127.0.0.1).
+inline bool is_loopback(const asio::ip::address& address) {
+  const bool is_mapped = address.is_v6() && address.to_v6().is_v4_mapped();
+  return is_mapped ? asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()).is_loopback()
+                   : address.is_loopback();
+}
 
 /// A Transport over TCP. The format of the bytes is in libdht/doc/wire_format.md.
 class TcpTransport : public Transport {
@@ -96,8 +110,8 @@ class TcpTransport : public Transport {
   /// Takes over a connection on which a peer has sent `GET kPeerPath` with `Upgrade: kPeerUpgrade`. `leftover` has the
   /// bytes that were read after the head of this request; they are copied. The transport answers the request, and
   /// frames follow. The socket stays on its executor. If the transport is not running, the socket is closed
-  /// immediately.
-  virtual void adopt(asio::ip::tcp::socket socket, std::string_view leftover) = 0;
+  /// immediately. If the request came over TLS, `tls` is its session, and `leftover` is plaintext.
+  virtual void adopt(asio::ip::tcp::socket socket, std::string_view leftover, std::unique_ptr<TlsSession> tls = {}) = 0;
   /// Returns `options.listen` with the port that is really used, or nullopt if the transport does not listen.
   virtual std::optional<Address> listening() const = 0;
 };

@@ -53,9 +53,11 @@ enum class Errc {
   not_an_integer,
   /// The sum does not fit into 64 bits; nothing was changed.
   out_of_range,
+  /// The caller may not do this, or two nodes do not trust each other (dht/security.h); nothing was changed.
+  access_denied,
 };
 /// The last error code. Nodes send each other these codes as numbers, so add new codes only at the end.
-inline constexpr Errc kLastErrc = Errc::out_of_range;
+inline constexpr Errc kLastErrc = Errc::access_denied;
 
 /// Returns the category of these error codes, named "dht".
 const std::error_category& error_category() noexcept;

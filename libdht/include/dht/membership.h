@@ -98,6 +98,8 @@ class MembershipCallbacks {
   virtual NodeReport report() const = 0;
   /// Called when the leader has sent a newer view of the members.
   virtual void on_view(const MembershipView& view) { static_cast<void>(view); }
+  /// Called when the leader, which is another node, has answered a heartbeat.
+  virtual void on_leader_answer(Duration /*round_trip*/) {}
 
   // A join calls `copy_into`, `finish_copy` and `switch_to`, in this order. Before `switch_to`, `abandon_join` can undo
   // the join: the node then serves its own table as before and keeps all its data.

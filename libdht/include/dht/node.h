@@ -28,8 +28,10 @@
 #include <dht/error.h>
 #include <dht/log.h>
 #include <dht/membership.h>
+#include <dht/metrics.h>
 #include <dht/partitioner.h>
 #include <dht/scheduler.h>
+#include <dht/security.h>
 #include <dht/storage.h>
 #include <dht/table.h>
 #include <dht/transport.h>
@@ -97,6 +99,8 @@ struct NodeOptions {
   std::chrono::milliseconds return_patience{20000};
   /// The number of the node's own event-loop threads, 1 to kMostThreads.
   unsigned threads = 1;
+  /// For the node's own TCP transport. By default only nodes on the same machine can connect, over loopback.
+  PeerSecurity security{};
   LogSink log{};
   /// Called once, on the node's scheduler, when the node can no longer use its storage. The sentence gives the reason:
   /// the storage has failed, it does not match what other members remember of this node, or another process uses a copy
@@ -166,6 +170,9 @@ struct NodeStatus {
   /// is being handed over is not in the list.
   std::vector<PartitionId> serving{};
   bool ready = false;
+  bool holds_lease = false;
+  bool has_leader = false;                    ///< true if a leader has answered this node within the time of a lease
+  std::chrono::milliseconds clock_offset{0};  ///< how far this node's wall clock is ahead of the cluster's time
   // The next four fields count partitions. In the first three, only copies on living members count.
   std::uint32_t healthy = 0;
   std::uint32_t under_replicated = 0;
@@ -176,19 +183,6 @@ struct NodeStatus {
   std::optional<SearchView> search{};  ///< set while the node has no cluster
   std::string other_cluster{};         ///< see `MembershipView::other_cluster`
 };
-
-/// The place where `Node::list_keys` continues. `KeyCursor{}` is the beginning.
-struct KeyCursor {
-  PartitionId partition = 0;
-  ScanCursor scan = 0;
-  bool at_end = false;
-};
-
-struct KeyPage {
-  std::vector<std::string> keys{};
-  KeyCursor next{};  ///< `next.at_end` is true after the last page
-};
-using KeyPageHandler = Function<void(std::error_code, KeyPage)>;
 
 class Node final : public Table {
  public:
@@ -257,9 +251,8 @@ class Node final : public Table {
   bool may_start_again() const noexcept;
   /// Returns the names of all members: this node's name first, then the other names in alphabetical order.
   std::vector<std::string> peers() const;
-  /// Lists the keys for which this node is the primary, in no particular order. Gives `handler` one page of about
-  /// `max_bytes` that begins at `from`. If the node is destroyed first, `handler` is destroyed and not called.
-  void list_keys(KeyCursor from, std::size_t max_bytes, KeyPageHandler handler) const;
+  /// The reference is valid as long as the node exists.
+  const NodeMetrics& metrics() const noexcept;
 
  private:
   class Impl;

@@ -105,6 +105,7 @@ class TransportReceiver {
   /// - Errc::unreachable: no connection was made, or no dht node answered. No frame was delivered.
   /// - Errc::incompatible: the peer refused the connection because of its version, cluster or node. No frame was
   ///   delivered.
+  /// - Errc::access_denied: the two nodes do not trust each other (dht/security.h). No frame was delivered.
   /// - Errc::outcome_unknown: all other cases.
   virtual void on_broken(const Peer& peer, Lane lane, ConnectionId connection, std::error_code reason) = 0;
   /// Called when a connection that a peer opened to this node has ended.
@@ -141,6 +142,9 @@ class Transport {
   /// will come. This is rare: if more than a quarter of a connection's queue is used, the transport reads no more
   /// requests from the connection.
   virtual std::error_code reply(LinkId link, Frame frame) = 0;
+  /// False if a reply of this size would leave too little of the connection's queue for other replies. Many reads may
+  /// end at the same moment. A node then refuses some of them, so that the connection stays open.
+  virtual bool has_room_for_reply(LinkId /*link*/, std::size_t /*bytes*/) { return true; }
   /// Sends the frames that are queued for `peer`, then closes the connections that this node opened to `peer`.
   /// `on_broken` follows.
   virtual void disconnect(const Peer& peer) = 0;

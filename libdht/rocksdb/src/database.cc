@@ -21,6 +21,7 @@ Database::Database(const RocksdbOptions& options, const Tuning& tuning)
     : directory_(options.directory),
       sync_answers_(options.sync_answers),
       log_(options.log),
+      sync_durations_(options.sync_durations),
       failure_(options.directory),
       reserve_(options.directory, tuning.most_reserve_bytes),
       files_(with_reserve(*tuning.env, reserve_, options.sync_answers ? LogErrors::at_next_sync : LogErrors::at_once)) {
@@ -128,6 +129,7 @@ bool Database::resume() {
 bool Database::sync() {
   // Read the number before the sync: a write that returns during the sync may not be part of it.
   const std::uint64_t written = this->written();
+  const Clock::time_point began = Clock::now();
   rocksdb::WriteBatch batch;
   batch.Put(slice_of(kSyncKey), number_value(mark_ + 1));
   rocksdb::WriteOptions options;
@@ -144,6 +146,7 @@ bool Database::sync() {
   // A failure in the background may have lost writes that this sync should make durable.
   if (failure_.failed()) return false;
   if (marked.ok()) sync_file_->write(++mark_);
+  if (sync_durations_ != nullptr) sync_durations_->add(Clock::now() - began);
   synced_.store(written, std::memory_order_release);
   return true;
 }

@@ -83,6 +83,7 @@ class Database {
   const std::string directory_;
   const bool sync_answers_;
   const LogSink log_;
+  DurationHistogram* const sync_durations_;
   StorageFailure failure_;
   DiskReserve reserve_;
   const std::unique_ptr<rocksdb::Env> files_;

@@ -50,6 +50,8 @@ class ErrorCategory final : public std::error_category {
         return "the value is not a decimal integer of 64 bits; nothing was changed";
       case Errc::out_of_range:
         return "the sum does not fit into 64 bits; nothing was changed";
+      case Errc::access_denied:
+        return "access was denied; nothing was changed";
     }
     return "unknown error " + std::to_string(code);
   }

@@ -180,6 +180,8 @@ void Heartbeats::on_answer(const ClusterMapPtr& map, Instant asked, std::error_c
   if (error == Errc::stopped) return;
   const bool is_own = map->cluster == member_.map()->cluster;
   if (!error && !answer.error) member_.note_leader_heard(map->cluster);
+  if (!error && !answer.error && is_own && map->leader != member_.id())
+    member_.client().on_leader_answer(member_.scheduler().now() - asked);
   // Take the time before the lease: a node must not serve by a wrong time.
   if (!error) member_.note_time(map->cluster, answer, asked);
   // Take the map before the lease: a node that was down must not serve by its old map.

@@ -14,6 +14,7 @@ std::string why_silent(std::error_code error) {
   if (error == Errc::unreachable) return "no dht node answers there";
   if (error == Errc::outcome_unknown) return "it has not answered in time";
   if (error == Errc::incompatible) return "the node uses another version of the protocol";
+  if (error == Errc::access_denied) return "the cluster secret or TLS does not fit, as this node's log explains";
   return error.message();
 }
 

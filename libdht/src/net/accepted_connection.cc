@@ -1,6 +1,5 @@
 #include "net/accepted_connection.h"
 
-#include <random>
 #include <utility>
 
 #include <asio/post.hpp>
@@ -22,34 +21,44 @@ constexpr std::string_view kReplaced = "replaced by a newer connection of the sa
 AcceptedConnection::AcceptedConnection(std::shared_ptr<TransportContext> context,
                                        std::shared_ptr<AcceptedConnections> links, LinkId id,
                                        asio::ip::tcp::socket socket)
-    : PeerConnection(std::move(context), std::move(socket)), links_(std::move(links)), info_{.link = id} {}
+    : PeerConnection(std::move(context), std::move(socket)), links_(std::move(links)), info_{.link = id} {
+  std::error_code ignored;
+  remote_ = this->socket().remote_endpoint(ignored);
+}
 
-void AcceptedConnection::start(std::string received, bool request_seen) {
-  asio::post(strand(), [this, self = shared_from_this(), received = std::move(received), request_seen] {
+bool AcceptedConnection::is_trusted_by_address() const noexcept {
+  return !security().secret && (security().insecure || is_loopback(remote_.address()));
+}
+
+void AcceptedConnection::start(Prelude prelude) {
+  asio::post(strand(), [this, self = shared_from_this(), prelude = std::move(prelude)]() mutable {
     if (ended()) return;
-    std::error_code ignored;
-    const auto endpoint = socket().remote_endpoint(ignored);
-    remote_ = to_string(Address{endpoint.address().to_string(), endpoint.port()});
+    set_tls(std::move(prelude.tls));
     connected();
     set_deadline(context().options().handshake_timeout, Errc::unreachable, LogLevel::warning,
                  "did not complete the handshake in time; closed");
-    if (request_seen) {
+    if (prelude.has_request) {
       phase_ = Phase::hello;
       write_first(kPeerResponse);
     }
-    input().append(received);
+    input().append(prelude.received);
     take_input();
   });
 }
 
 bool AcceptedConnection::consume_input() {
+  if (phase_ == Phase::first_byte) take_first_byte();
+  if (ended()) return false;
   if (phase_ == Phase::request) take_request();
   if (phase_ == Phase::hello) take_hello();
   if (phase_ == Phase::confirm) take_confirm();
+  if (phase_ == Phase::proof) take_proof();
   switch (phase_) {
+    case Phase::first_byte:
     case Phase::request:
     case Phase::hello:
     case Phase::confirm:
+    case Phase::proof:
       return true;
     case Phase::waiting:
       return false;
@@ -82,9 +91,19 @@ std::error_code AcceptedConnection::reply(Frame frame) {
   } else {
     return {};
   }
-  context().log(LogLevel::warning, fmt::format("{}: cannot send a reply: {}; closed", peer_name(), error.message()));
+  log(LogLevel::warning, fmt::format("cannot send a reply: {}; closed", error.message()));
   close_after_flush();
   return error;
+}
+
+void AcceptedConnection::take_first_byte() {
+  if (input().bytes().empty()) return;
+  phase_ = Phase::request;
+  if (input().bytes().front() != kTlsFirstByte || !security().tls) return;
+  const std::string ciphertext(input().bytes());
+  input().consume(ciphertext.size());
+  set_tls(security().tls->accept());
+  decrypt(ciphertext);
 }
 
 void AcceptedConnection::take_request() {
@@ -101,25 +120,26 @@ void AcceptedConnection::take_request() {
 }
 
 void AcceptedConnection::take_hello() {
-  using State = wire::DecodedFrame::State;
-  const wire::DecodedFrame decoded = wire::decode_frame(input().bytes(), wire::kMaxHandshakePayload);
-  if (decoded.state == State::incomplete) return;
-  std::optional<wire::Hello> hello;
-  if (decoded.state == State::complete && decoded.frame.type == wire::kHelloType) {
-    hello = wire::decode_hello(decoded.frame.payload);
-  }
-  if (!hello) return refuse("sent a malformed handshake; closed");
-  input().consume(decoded.size);
-  answer(*hello);
+  const auto payload = take_handshake_frame(wire::kHelloType);
+  if (!payload) return;
+  const auto hello = wire::decode_hello(*payload);
+  hello ? answer(*hello, *payload) : refuse("sent a malformed handshake; closed");
 }
 
-void AcceptedConnection::answer(const wire::Hello& hello) {
-  wire::HelloReply reply = wire::answer(hello, context().identity());
-  std::random_device random;
-  nonce_ = reply.nonce = (std::uint64_t{random()} << 32) | random();
-  std::string bytes;
-  wire::append_frame(bytes, {wire::kHelloReplyType, wire::encode(reply)}, hello.lane);
-  write_first(bytes);
+wire::HandshakeResult AcceptedConnection::access_verdict(const wire::Hello& hello) const {
+  using enum wire::HandshakeResult;
+  if (security().tls && !security().is_tls_optional && !has_tls()) return needs_tls;
+  if (security().secret) return hello.nonce != 0 ? accepted : needs_secret;
+  if (hello.nonce != 0) return has_no_secret;
+  return is_trusted_by_address() ? accepted : only_loopback;
+}
+
+void AcceptedConnection::answer(const wire::Hello& hello, std::string_view payload) {
+  wire::HelloReply reply{.verdict = access_verdict(hello)};
+  if (!wire::denies_access(reply.verdict)) reply = wire::answer(hello, context().identity());
+  nonce_ = reply.nonce = random_nonce();
+  const std::string encoded = wire::encode(reply);
+  write_first({wire::kHelloReplyType, encoded}, hello.lane);
   if (reply.verdict != wire::HandshakeResult::accepted) {
     return refuse(fmt::format("refused node {} at {}: {} (wanted: cluster {}, node {})", to_string(hello.opener.node),
                               to_string(hello.opener.address), wire::to_string(reply.verdict),
@@ -130,17 +150,25 @@ void AcceptedConnection::answer(const wire::Hello& hello) {
   info_.cluster = hello.wanted_cluster;
   info_.lane = hello.lane;
   phase_ = Phase::confirm;
+  if (security().secret) prepare_proofs(wire::Side::acceptor, payload, encoded);
 }
 
 void AcceptedConnection::take_confirm() {
-  using State = wire::DecodedFrame::State;
-  const wire::DecodedFrame decoded = wire::decode_frame(input().bytes(), wire::kMaxHandshakePayload);
-  if (decoded.state == State::incomplete) return;
-  const bool is_confirm = decoded.state == State::complete && decoded.frame.type == wire::kConfirmType;
-  if (!is_confirm || wire::decode_confirm(decoded.frame.payload) != nonce_) {
-    return refuse("did not repeat this connection's number; closed");
+  const auto payload = take_handshake_frame(wire::kConfirmType);
+  if (!payload) return;
+  if (wire::decode_confirm(*payload) != nonce_) return refuse("did not repeat this connection's number; closed");
+  if (!security().secret) return wait_for_predecessor();
+  phase_ = Phase::proof;
+}
+
+void AcceptedConnection::take_proof() {
+  const auto payload = take_handshake_frame(wire::kProofType);
+  if (!payload) return;
+  if (!accept_proof(*payload, info_.lane)) {
+    write_first({wire::kProofType}, info_.lane);
+    return refuse("refused, because it has another cluster secret");
   }
-  input().consume(decoded.size);
+  write_proof(info_.lane);
   wait_for_predecessor();
 }
 
@@ -162,7 +190,7 @@ void AcceptedConnection::wait_for_predecessor() {
 
 /// Logs `why`, sends the queued bytes, then closes the connection.
 void AcceptedConnection::refuse(std::string_view why, LogLevel level) {
-  context().log(level, fmt::format("{}: {}", peer_name(), why));
+  log(level, why);
   phase_ = Phase::refused;
   start_sending();
   close_after_flush();
@@ -210,6 +238,9 @@ void AcceptedConnection::leave_table() {
     done();
 }
 
-std::string AcceptedConnection::peer_name() const { return fmt::format("peer connection from {}", remote_); }
+void AcceptedConnection::log(LogLevel level, std::string_view what) {
+  const Address remote{remote_.address().to_string(), remote_.port()};
+  context().log_limited(level, fmt::format("peer connection from {}: {}", to_string(remote), what));
+}
 
 }  // namespace dht::net

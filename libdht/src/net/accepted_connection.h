@@ -26,9 +26,17 @@ class AcceptedConnection final : public PeerConnection {
   AcceptedConnection(std::shared_ptr<TransportContext> context, std::shared_ptr<AcceptedConnections> links, LinkId id,
                      asio::ip::tcp::socket socket);
 
-  /// Begins the handshake. `received` has the bytes already read from the socket. `request_seen` is true if the HTTP
-  /// request was already read.
-  void start(std::string received, bool request_seen);
+  /// What an HTTP server has done with the socket: see TcpTransport::adopt.
+  struct Prelude {
+    bool has_request = false;
+    std::string received{};
+    std::unique_ptr<TlsSession> tls{};
+  };
+
+  /// Begins the handshake.
+  void start(Prelude prelude);
+  /// True if the peer may connect without proving a secret. Constant.
+  bool is_trusted_by_address() const noexcept;
   /// See Transport::reply. Call this only after `AcceptedConnections::admit`.
   std::error_code reply(Frame frame);
   /// Ends this connection, because the peer has opened a newer one for the same lane. Then calls `done` on this
@@ -40,17 +48,20 @@ class AcceptedConnection final : public PeerConnection {
   const LinkInfo& info() const noexcept { return info_; }
 
  private:
-  enum class Phase : std::uint8_t { request, hello, confirm, waiting, open, refused };
+  enum class Phase : std::uint8_t { first_byte, request, hello, confirm, proof, waiting, open, refused };
 
   bool consume_input() override;
   void after_write() override;
   void after_end(std::error_code reason) override;
-  std::string peer_name() const override;
+  void log(LogLevel level, std::string_view what) override;
 
+  void take_first_byte();
   void take_request();
   void take_hello();
-  void answer(const wire::Hello& hello);
+  wire::HandshakeResult access_verdict(const wire::Hello& hello) const;
+  void answer(const wire::Hello& hello, std::string_view payload);
   void take_confirm();
+  void take_proof();
   void wait_for_predecessor();
   void refuse(std::string_view why, LogLevel level = LogLevel::warning);
   void predecessor_gone();
@@ -58,8 +69,8 @@ class AcceptedConnection final : public PeerConnection {
 
   const std::shared_ptr<AcceptedConnections> links_;
   LinkInfo info_;
-  std::string remote_;
-  Phase phase_ = Phase::request;
+  asio::ip::tcp::endpoint remote_;  ///< 0.0.0.0 if the peer was gone at once
+  Phase phase_ = Phase::first_byte;
   bool paused_ = false;  ///< too many replies wait, so no requests are read
   std::uint64_t nonce_ = 0;
   std::vector<Function<void()>> successors_;  ///< functions to call when this connection has ended

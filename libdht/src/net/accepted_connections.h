@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <tuple>
 #include <unordered_map>
@@ -21,9 +22,8 @@ class AcceptedConnections : public std::enable_shared_from_this<AcceptedConnecti
  public:
   explicit AcceptedConnections(std::shared_ptr<TransportContext> context) : context_(std::move(context)) {}
 
-  /// Takes over a new socket and begins the handshake. See AcceptedConnection::start for the arguments. After `stop`,
-  /// closes the socket instead.
-  void add(asio::ip::tcp::socket socket, std::string received, bool request_seen);
+  /// Takes over a new socket and begins the handshake. After `stop`, closes the socket instead.
+  void add(asio::ip::tcp::socket socket, AcceptedConnection::Prelude prelude);
   /// Call this after the handshake. Returns the older connection of the same peer and lane, or null. The older
   /// connection must have ended before the new one delivers frames. Returns null for a guest, which may connect to
   /// several addresses of this node at the same time.
@@ -49,6 +49,7 @@ class AcceptedConnections : public std::enable_shared_from_this<AcceptedConnecti
   LinkId last_id_ = 0;
   std::unordered_map<LinkId, Entry> entries_;
   std::map<Opener, LinkId> newest_;
+  std::set<LinkId> unauthenticated_;  ///< see TcpTransportOptions::max_unauthenticated
 };
 
 }  // namespace dht::net

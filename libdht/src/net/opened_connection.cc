@@ -100,19 +100,22 @@ void OpenedConnection::shake_hands() {
   set_deadline(context().options().handshake_timeout, Errc::unreachable, failure_level(),
                "is no dht node: it did not answer the handshake in time");
   phase_ = Phase::greeting;
-  std::string bytes(kPeerRequest);
+  if (tries_tls_) set_tls(security().tls->connect(context().certificate_hosts(target_.peer.address)));
+  write_first(kPeerRequest);
   const wire::Hello hello{.opener = context().identity(),
                           .wanted_cluster = target_.peer.cluster,
                           .wanted_node = target_.peer.node,
-                          .lane = target_.lane};
-  wire::append_frame(bytes, {wire::kHelloType, wire::encode(hello)}, target_.lane);
-  write_first(bytes);
+                          .lane = target_.lane,
+                          .nonce = security().secret ? random_nonce() : 0};
+  hello_ = wire::encode(hello);
+  write_first({wire::kHelloType, hello_}, target_.lane);
   read();
 }
 
 bool OpenedConnection::consume_input() {
   if (phase_ == Phase::greeting) take_greeting();
   if (phase_ == Phase::hello && !ended()) take_hello_reply();
+  if (phase_ == Phase::proof && !ended()) take_proof();
   if (phase_ != Phase::open) return true;
   return deliver_frames(target_.peer.cluster, target_.lane, [this](TransportReceiver& receiver, Frame frame) {
     receiver.on_reply(target_.peer, target_.lane, frame);
@@ -134,34 +137,61 @@ void OpenedConnection::take_greeting() {
 }
 
 void OpenedConnection::take_hello_reply() {
-  using State = wire::DecodedFrame::State;
-  const wire::DecodedFrame decoded = wire::decode_frame(input().bytes(), wire::kMaxHandshakePayload);
-  if (decoded.state == State::incomplete) return;
-  std::optional<wire::HelloReply> reply;
-  if (decoded.state == State::complete && decoded.frame.type == wire::kHelloReplyType) {
-    reply = wire::decode_hello_reply(decoded.frame.payload);
-  }
+  const auto payload = take_handshake_frame(wire::kHelloReplyType);
+  if (!payload) return;
+  const auto reply = wire::decode_hello_reply(*payload);
   if (!reply) return fail(Errc::unreachable, "is no dht node: its handshake is malformed");
   if (reply->verdict != wire::HandshakeResult::accepted) {
-    return end(Errc::incompatible, std::min(failure_level(), refusal_level(reply->verdict)),
+    return end(wire::denies_access(reply->verdict) ? Errc::access_denied : Errc::incompatible,
+               std::min(failure_level(), refusal_level(reply->verdict)),
                fmt::format("refused the connection: {}", wire::to_string(reply->verdict)));
   }
   if (reply->version < wire::kMinProtocolVersion || reply->version > wire::kProtocolVersion) {
     return fail(Errc::incompatible,
                 fmt::format("chose version {} of the protocol, which this node does not support", reply->version));
   }
-  input().consume(decoded.size);
+  write_first({wire::kConfirmType, wire::encode_confirm(reply->nonce)}, target_.lane);
+  if (!security().secret) return complete_handshake();
+  prepare_proofs(wire::Side::opener, hello_, *payload);
+  write_proof(target_.lane);
+  phase_ = Phase::proof;
+}
+
+void OpenedConnection::take_proof() {
+  const auto payload = take_handshake_frame(wire::kProofType);
+  if (!payload) return;
+  if (accept_proof(*payload, target_.lane)) return complete_handshake();
+  fail(Errc::access_denied, "has another cluster secret. Give all nodes the same secret");
+}
+
+void OpenedConnection::complete_handshake() {
   phase_ = Phase::open;
   opened_at_ = Clock::now();
   clear_deadline();
-  std::string confirm;
-  wire::append_frame(confirm, {wire::kConfirmType, wire::encode_confirm(reply->nonce)}, target_.lane);
-  write_first(confirm);
   start_sending();
+}
+
+void OpenedConnection::tls_failed(std::string_view reason) {
+  if (phase_ == Phase::open) return PeerConnection::tls_failed(reason);
+  if (!has_peer_spoken_tls()) return on_peer_without_tls();
+  fail(Errc::access_denied,
+       fmt::format(
+           "the TLS handshake has failed: {}. Check the peer's certificate, and the authority that this node trusts",
+           reason));
+}
+
+void OpenedConnection::on_peer_without_tls() {
+  if (!security().is_tls_optional)
+    return fail(Errc::access_denied, "did not answer with TLS, which this node requires");
+  tries_tls_ = false;
+  close_socket();
+  set_tls(nullptr);
+  resolve();
 }
 
 void OpenedConnection::read_failed(std::error_code error) {
   if (phase_ == Phase::open) return PeerConnection::read_failed(error);
+  if (error == asio::error::eof && has_tls() && !has_peer_spoken_tls()) return on_peer_without_tls();
   fail(Errc::unreachable, error == asio::error::eof ? "is no dht node: it closed the connection during the handshake"
                                                     : why_unreachable(error));
 }
@@ -179,8 +209,8 @@ void OpenedConnection::after_end(std::error_code reason) {
   on_end_(*this, reason);
 }
 
-std::string OpenedConnection::peer_name() const {
-  return fmt::format("peer {} ({})", to_string(target_.peer.address), lane_name(target_.lane));
+void OpenedConnection::log(LogLevel level, std::string_view what) {
+  context().log(level, fmt::format("peer {} ({}): {}", to_string(target_.peer.address), lane_name(target_.lane), what));
 }
 
 }  // namespace dht::net

@@ -42,18 +42,22 @@ class OpenedConnection final : public PeerConnection {
   std::optional<Clock::time_point> opened_at() const noexcept { return opened_at_; }
 
  private:
-  enum class Phase : std::uint8_t { connecting, greeting, hello, open };
+  enum class Phase : std::uint8_t { connecting, greeting, hello, proof, open };
 
   bool consume_input() override;
   void read_failed(std::error_code error) override;
   void after_end(std::error_code reason) override;
-  std::string peer_name() const override;
+  void tls_failed(std::string_view reason) override;
+  void log(LogLevel level, std::string_view what) override;
 
   void resolve();
   void connect(const asio::ip::tcp::resolver::results_type& found);
   void shake_hands();
   void take_greeting();
   void take_hello_reply();
+  void take_proof();
+  void complete_handshake();
+  void on_peer_without_tls();
   void fail(std::error_code reason, std::string_view why);
   LogLevel failure_level() const;
 
@@ -61,6 +65,8 @@ class OpenedConnection final : public PeerConnection {
   EndHandler on_end_;
   asio::ip::tcp::resolver resolver_;
   Phase phase_ = Phase::connecting;
+  bool tries_tls_ = security().tls != nullptr;
+  std::string hello_;
   std::optional<Clock::time_point> opened_at_;
 };
 

@@ -1,12 +1,12 @@
 #include "net/peer_connection.h"
 
+#include <random>
 #include <utility>
 
 #include <asio/buffer.hpp>
 #include <asio/defer.hpp>
 #include <asio/post.hpp>
 #include <asio/write.hpp>
-#include <fmt/format.h>
 #include <sys/socket.h>
 
 #include "net/socket_options.h"
@@ -16,6 +16,9 @@ namespace {
 
 /// A connection is congested when more than 1/kQueueParts of its queue's limit is used.
 constexpr std::size_t kQueueParts = 4;
+/// The nodes of a cluster do not get a new secret at the same moment, so one failed check does not end a connection.
+constexpr unsigned kMostFailedSecretChecks = 2;
+constexpr char kTlsAlert = 0x15;
 
 }  // namespace
 
@@ -45,6 +48,12 @@ PeerConnection::Queued PeerConnection::enqueue_long(Frame message, Lane lane) {
   if (!queue_.add_long(message, lane)) return Queued::overloaded;
   if (sending_) request_flush();
   return Queued::yes;
+}
+
+bool PeerConnection::has_room(std::size_t bytes) {
+  const std::size_t limit = context_->options().max_queue_bytes;
+  std::lock_guard lock(mutex_);
+  return queue_.size() == 0 || queue_.size() + bytes <= limit - limit / kQueueParts;
 }
 
 void PeerConnection::close_after_flush() {
@@ -81,12 +90,79 @@ void PeerConnection::take_input() {
 void PeerConnection::read() {
   const auto space = input_.space();
   socket_.async_read_some(asio::buffer(space.data(), space.size()),
-                          on_strand([this, self = shared_from_this()](std::error_code error, std::size_t count) {
+                          on_strand([this, self = shared_from_this(), space](std::error_code error, std::size_t count) {
                             if (ended_) return;
                             if (error) return read_failed(error);
-                            input_.received(count);
+                            if (!tls_) input_.received(count);
+                            if (tls_ && !decrypt({space.data(), count})) return;
                             take_input();
                           }));
+}
+
+bool PeerConnection::decrypt(std::string_view ciphertext) {
+  has_peer_spoken_tls_ |= ciphertext.starts_with(kTlsFirstByte) || ciphertext.starts_with(kTlsAlert);
+  std::string plaintext;
+  plaintext.reserve(ciphertext.size());
+  tls_->decrypt(ciphertext, plaintext);
+  if (tls_->state() == TlsSession::State::failed) {
+    tls_failed(tls_->failure());
+    return false;
+  }
+  input_.append(plaintext);
+  if (!tls_->output().empty()) {
+    std::lock_guard lock(mutex_);
+    request_flush();
+  }
+  return true;
+}
+
+void PeerConnection::tls_failed(std::string_view reason) {
+  end(Errc::outcome_unknown, LogLevel::warning, "TLS has failed: " + std::string(reason));
+}
+
+std::optional<std::string> PeerConnection::take_handshake_frame(std::uint16_t type) {
+  using State = wire::DecodedFrame::State;
+  const wire::DecodedFrame decoded = wire::decode_frame(input_.bytes(), wire::kMaxHandshakePayload);
+  if (decoded.state == State::incomplete) return std::nullopt;
+  if (decoded.state != State::complete || decoded.frame.type != type) return std::string();
+  std::string payload(decoded.frame.payload);
+  input_.consume(decoded.size);
+  return payload;
+}
+
+std::uint64_t PeerConnection::random_nonce() {
+  std::random_device random;
+  return std::uniform_int_distribution<std::uint64_t>(1)(random);
+}
+
+void PeerConnection::prepare_proofs(wire::Side self, std::string_view hello, std::string_view hello_reply) {
+  const std::string binding = tls_ ? tls_->channel_binding() : std::string();
+  proof_.emplace(*security().secret, self, wire::Transcript{hello, hello_reply, binding});
+}
+
+bool PeerConnection::accept_proof(std::string_view proof, Lane lane) {
+  proof_->set_peer_proof(proof);
+  if (!proof_->is_peer_proven()) return false;
+  check_secret_later(lane, 0);
+  return true;
+}
+
+void PeerConnection::check_secret_later(Lane lane, unsigned failed_checks) {
+  // All connections check at the same moment, so that an idle process wakes only once.
+  const auto interval = context_->options().secret_check_interval;
+  const auto now = std::chrono::steady_clock::now();
+  secret_timer_.expires_at(now + interval - now.time_since_epoch() % interval);
+  secret_timer_.async_wait(on_strand([this, self = shared_from_this(), lane, failed_checks](std::error_code) {
+    if (ended_) return;
+    const auto proof = proof_->own_proof_if_changed();
+    if (proof && enqueue({wire::kProofType, *proof}, lane) == Queued::overloaded) {
+      return end(Errc::outcome_unknown, LogLevel::warning,
+                 "reads too slowly to get the proof of the new secret; closed");
+    }
+    if (proof_->is_peer_proven()) return check_secret_later(lane, 0);
+    if (failed_checks < kMostFailedSecretChecks) return check_secret_later(lane, failed_checks + 1);
+    end(Errc::outcome_unknown, LogLevel::warning, "has no cluster secret in common with this node any more; closed");
+  }));
 }
 
 void PeerConnection::read_failed(std::error_code error) {
@@ -98,6 +174,12 @@ void PeerConnection::write_first(std::string_view bytes) {
   std::lock_guard lock(mutex_);
   first_ += bytes;
   request_flush();
+}
+
+void PeerConnection::write_first(Frame frame, Lane lane) {
+  std::string bytes;
+  wire::append_frame(bytes, frame, lane);
+  write_first(bytes);
 }
 
 void PeerConnection::start_sending() {
@@ -119,6 +201,8 @@ void PeerConnection::flush() {
     if (finished) finish_sending();
     return;
   }
+  if (tls_) encrypt_output();
+  if (tls_ && tls_->state() == TlsSession::State::failed) return PeerConnection::tls_failed(tls_->failure());
   std::vector<asio::const_buffer> buffers;
   buffers.reserve(writing_.size());
   for (const std::string& chunk : writing_)
@@ -136,6 +220,13 @@ void PeerConnection::flush() {
                     }));
 }
 
+void PeerConnection::encrypt_output() {
+  for (std::string& chunk : writing_) {
+    tls_->encrypt(chunk);
+    chunk = std::exchange(tls_->output(), {});
+  }
+}
+
 bool PeerConnection::is_congested() {
   std::lock_guard lock(mutex_);
   return queue_.size() > context_->options().max_queue_bytes / kQueueParts;
@@ -146,6 +237,7 @@ bool PeerConnection::collect_output() {
   std::lock_guard lock(mutex_);
   if (!first_.empty()) writing_.push_back(std::exchange(first_, {}));
   if (sending_) queue_.take(writing_);
+  if (writing_.empty() && tls_ && !tls_->output().empty()) writing_.emplace_back();  // filled by `encrypt_output`
   if (!writing_.empty()) return false;
   flushing_ = false;
   return closing_ && sending_;
@@ -189,14 +281,19 @@ void PeerConnection::clear_deadline() {
 void PeerConnection::end(std::error_code reason, LogLevel level, std::string_view why) {
   if (std::exchange(ended_, true)) return;
   clear_deadline();
+  secret_timer_.cancel();
+  close_socket();
+  if (!why.empty()) log(level, why);
+  after_end(reason);
+}
+
+void PeerConnection::close_socket() {
   {
     std::lock_guard lock(mutex_);
     severable_handle_ = -1;
   }
   std::error_code ignored;
   socket_.close(ignored);
-  if (!why.empty()) context_->log(level, fmt::format("{}: {}", peer_name(), why));
-  after_end(reason);
 }
 
 }  // namespace dht::net

@@ -3,9 +3,9 @@
 //
 // Implementations: OpenedConnection, AcceptedConnection.
 //
-// Thread rule: `enqueue`, `close_after_flush`, `retire` and `sever` may be called from any thread; everything else runs
-// on the connection's strand. Handlers in the io_context share the ownership, so a connection may outlive its
-// transport. Then it uses only objects that it owns or shares.
+// Thread rule: `enqueue`, `has_room`, `close_after_flush`, `retire` and `sever` may be called from any thread;
+// everything else runs on the connection's strand. Handlers in the io_context share the ownership, so a connection may
+// outlive its transport. Then it uses only objects that it owns or shares.
 #pragma once
 
 #include <atomic>
@@ -28,6 +28,7 @@
 
 #include "net/read_buffer.h"
 #include "net/received_frames.h"
+#include "net/secret_proof.h"
 #include "net/send_queue.h"
 #include "net/transport_context.h"
 #include "wire/fragment.h"
@@ -54,6 +55,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
     retired,
   };
   Queued enqueue(Frame frame, Lane lane);
+  /// True if the queue is empty, or if a quarter of it stays free after `bytes` more.
+  bool has_room(std::size_t bytes);
   /// Sends everything that is queued, then ends the connection.
   void close_after_flush();
   /// From now on, `enqueue` refuses frames and returns `retired`.
@@ -74,16 +77,38 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   virtual void after_end(std::error_code reason) = 0;
   /// Ends the connection after a failed read. `error` is asio::error::eof if the peer has closed the connection.
   virtual void read_failed(std::error_code error);
-  /// Returns the peer's name for log lines.
-  virtual std::string peer_name() const = 0;
+  /// Ends the connection after an error of TLS.
+  virtual void tls_failed(std::string_view reason);
+  /// Logs a line that begins with the peer's address. May be called from any thread.
+  virtual void log(LogLevel level, std::string_view what) = 0;
+
+  /// From now on all bytes go through `tls`, unless it is null.
+  void set_tls(std::unique_ptr<TlsSession> tls) noexcept { tls_ = std::move(tls); }
+  bool has_tls() const noexcept { return tls_ != nullptr; }
+  bool has_peer_spoken_tls() const noexcept { return has_peer_spoken_tls_; }
+  /// Appends the plaintext to `input()`. Returns false after it has called `tls_failed`.
+  bool decrypt(std::string_view ciphertext);
+
+  /// Removes the next frame from the input, and returns its payload. Returns nullopt while the frame is incomplete,
+  /// and an empty text if it is malformed or has another type.
+  std::optional<std::string> take_handshake_frame(std::uint16_t type);
+  /// Never zero.
+  static std::uint64_t random_nonce();
+  /// Call this before the next two methods, with the payloads of the handshake.
+  void prepare_proofs(wire::Side self, std::string_view hello, std::string_view hello_reply);
+  void write_proof(Lane lane) { write_first({wire::kProofType, *proof_->own_proof_if_changed()}, lane); }
+  /// Returns false if the peer's first proof is invalid. Otherwise begins to check the secret regularly.
+  bool accept_proof(std::string_view proof, Lane lane);
 
   /// Call this when the socket is connected. Sets the socket's options, and allows `sever` to shut the socket down.
   void connected();
+  void close_socket();
   void read();
   /// Parses the bytes that were already received, and then reads more.
   void take_input();
   /// Sends `bytes` before all queued frames.
   void write_first(std::string_view bytes);
+  void write_first(Frame frame, Lane lane);
   /// Call this when the handshake is complete. From then on, queued frames are sent.
   void start_sending();
   /// Ends the connection after the time `after`. A later call replaces this deadline, and `clear_deadline` removes it.
@@ -107,6 +132,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   }
   TransportContext& context() noexcept { return *context_; }
   const TransportContext& context() const noexcept { return *context_; }
+  const PeerSecurity& security() const noexcept { return context_->options().security; }
   Strand& strand() noexcept { return strand_; }
   asio::ip::tcp::socket& socket() noexcept { return socket_; }
   ReadBuffer& input() noexcept { return input_; }
@@ -116,6 +142,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void request_flush();  // call this under the mutex
   void flush();
   bool collect_output();
+  void encrypt_output();
+  void check_secret_later(Lane lane, unsigned failed_checks);
   void limit_closing();
   void finish_sending();
 
@@ -124,6 +152,10 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   Strand strand_;
   asio::steady_timer deadline_;
   std::uint64_t deadline_number_ = 0;  ///< number of the latest deadline; time-outs of older ones are ignored
+  std::unique_ptr<TlsSession> tls_;
+  bool has_peer_spoken_tls_ = false;
+  std::optional<SecretProof> proof_;
+  asio::steady_timer secret_timer_{socket_.get_executor()};
   ReadBuffer input_;
   wire::Reassembly reassembly_;
   std::vector<std::string> writing_;
@@ -148,6 +180,11 @@ bool PeerConnection::deliver_frames(ClusterId cluster, Lane lane, Deliver delive
   bool go_on = true;
   State state = State::complete;
   ReceivedFrames batch;
+  const auto take = [&](TransportReceiver& receiver, Frame frame) {
+    if (frame.type != wire::kProofType) return deliver(receiver, frame);
+    if (proof_) proof_->set_peer_proof(frame.payload);
+    return true;
+  };
   {
     const ReceiverGate::ReceiverAccess pass(context_->gate());
     do {
@@ -163,7 +200,7 @@ bool PeerConnection::deliver_frames(ClusterId cluster, Lane lane, Deliver delive
       if (batch.frames().size() > 1) pass.receiver().expect(cluster, lane, batch.frames());
       for (const Frame& frame : batch.frames()) {
         if (!pass) return false;
-        go_on = deliver(pass.receiver(), frame);
+        go_on = take(pass.receiver(), frame);
         taken += wire::kFrameHeaderBytes + frame.payload.size();
         if (!go_on) break;
       }
@@ -174,7 +211,7 @@ bool PeerConnection::deliver_frames(ClusterId cluster, Lane lane, Deliver delive
       taken += batch.fragment().size;
       if (part != Part::complete) continue;
       if (!pass) return false;
-      go_on = deliver(pass.receiver(), reassembly_.message());
+      go_on = take(pass.receiver(), reassembly_.message());
       reassembly_.clear();
     } while (go_on && (state == State::complete || state == State::fragment));
   }

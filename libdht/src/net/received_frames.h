@@ -12,6 +12,7 @@
 #include <dht/transport.h>
 
 #include "wire/frame.h"
+#include "wire/handshake.h"
 
 namespace dht::net {
 
@@ -20,7 +21,7 @@ class ReceivedFrames {
   using State = wire::DecodedFrame::State;
 
   /// Decodes the frames at the beginning of `bytes`, without copying them. A frame of another lane, or of one of the
-  /// transport's own types, counts as corrupt.
+  /// transport's own types except Proof, counts as corrupt.
   void decode(std::string_view bytes, Lane lane) {
     count_ = 0;
     for (state_ = State::complete; state_ == State::complete && count_ < kMost;) {
@@ -50,7 +51,8 @@ class ReceivedFrames {
   static constexpr std::size_t kMost = 16;
 
   static bool is_for(const wire::DecodedFrame& decoded, Lane lane) noexcept {
-    return decoded.lane == lane && decoded.frame.type < wire::kFirstTransportType;
+    return decoded.lane == lane &&
+           (decoded.frame.type < wire::kFirstTransportType || decoded.frame.type == wire::kProofType);
   }
   void keep_fragment(const wire::DecodedFrame& decoded, Lane lane) noexcept {
     fragment_ = decoded;

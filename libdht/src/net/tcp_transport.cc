@@ -38,13 +38,17 @@ class TcpTransportImpl final : public TcpTransport {
     context_->set_identity(identity);
     context_->gate().open(receiver);
     if (listener_) {
-      listener_->start([links = links_](asio::ip::tcp::socket socket) { links->add(std::move(socket), {}, false); });
+      listener_->start([links = links_](asio::ip::tcp::socket socket) { links->add(std::move(socket), {}); });
     }
   }
   void set_identity(const LocalIdentity& identity) override { context_->set_identity(identity); }
 
   SendResult send(const Peer& peer, Lane lane, Frame frame) override { return peers_->send(peer, lane, frame); }
   std::error_code reply(LinkId link, Frame frame) override;
+  bool has_room_for_reply(LinkId link, std::size_t bytes) override {
+    const auto connection = links_->find(link);
+    return !connection || connection->has_room(bytes);
+  }
   void disconnect(const Peer& peer) override { peers_->disconnect(peer); }
   void close_link(LinkId link) override {
     if (const auto connection = links_->find(link)) connection->close_after_flush();
@@ -52,8 +56,8 @@ class TcpTransportImpl final : public TcpTransport {
 
   void resolve(const Address& name, ResolveHandler handler) override;
 
-  void adopt(asio::ip::tcp::socket socket, std::string_view leftover) override {
-    if (context_->gate().is_open()) links_->add(std::move(socket), std::string(leftover), true);
+  void adopt(asio::ip::tcp::socket socket, std::string_view leftover, std::unique_ptr<TlsSession> tls) override {
+    if (context_->gate().is_open()) links_->add(std::move(socket), {true, std::string(leftover), std::move(tls)});
   }
   std::optional<Address> listening() const override {
     return listener_ ? std::optional(listener_->address()) : std::nullopt;
@@ -81,12 +85,13 @@ void TcpTransportImpl::resolve(const Address& name, ResolveHandler handler) {
                                          handler = std::move(handler)]() mutable {
     resolver->async_resolve(
         name.host, std::to_string(name.port), asio::ip::tcp::resolver::numeric_service,
-        [context, resolver, handler = std::move(handler)](std::error_code error, const Results& results) mutable {
+        [context, resolver, name, handler = std::move(handler)](std::error_code error, const Results& results) mutable {
           const ReceiverGate::ReceiverAccess pass(context->gate());
           if (!pass) return;
           std::vector<Address> addresses;
           for (const auto& result : results)
             addresses.push_back({result.endpoint().address().to_string(), result.endpoint().port()});
+          if (!error) context->note_resolved(name, addresses);
           handler(error, std::move(addresses));
         });
   });
@@ -103,7 +108,7 @@ std::error_code TcpTransportImpl::reply(LinkId link, Frame frame) {
 }  // namespace net
 
 std::unique_ptr<TcpTransport> make_tcp_transport(std::vector<asio::io_context*> loops, TcpTransportOptions options) {
-  DHT_ASSERT(!loops.empty());
+  DHT_ASSERT(!loops.empty() && options.max_unauthenticated > 0);
   return std::make_unique<net::TcpTransportImpl>(loops, std::move(options));
 }
 

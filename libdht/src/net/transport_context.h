@@ -3,12 +3,16 @@
 // Thread rule: every method may be called from any thread.
 #pragma once
 
+#include <algorithm>
+#include <map>
 #include <mutex>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <dht/asio.h>
 
+#include "base/log_budget.h"
 #include "net/receiver_gate.h"
 
 namespace dht::net {
@@ -31,12 +35,34 @@ class TransportContext {
   void log(LogLevel level, std::string_view line) const {
     if (options_.log) options_.log(level, line);
   }
+  /// Like `log`, but rate-limited. For lines that an unauthenticated peer can cause.
+  void log_limited(LogLevel level, std::string line) {
+    if (level == LogLevel::debug) return log(level, line);
+    log_budget_.write(options_.log, std::chrono::steady_clock::now().time_since_epoch(), level, std::move(line));
+  }
+
+  void note_resolved(const Address& name, std::vector<Address> addresses) {
+    std::lock_guard lock(mutex_);
+    resolved_[name] = std::move(addresses);
+  }
+  /// The certificate at `address` must name one of the returned hosts. A node that resolves a name itself connects
+  /// to IP addresses, but expects a certificate for the name.
+  std::vector<std::string> certificate_hosts(const Address& address) const {
+    std::lock_guard lock(mutex_);
+    std::vector<std::string> hosts{address.host};
+    for (const auto& [name, addresses] : resolved_) {
+      if (name != address && std::ranges::count(addresses, address) != 0) hosts.push_back(name.host);
+    }
+    return hosts;
+  }
 
  private:
   const TcpTransportOptions options_;
   ReceiverGate gate_;
+  base::LogBudget log_budget_;
   mutable std::mutex mutex_;
   LocalIdentity identity_;
+  std::map<Address, std::vector<Address>> resolved_;
 };
 
 }  // namespace dht::net

@@ -80,9 +80,7 @@ std::vector<std::string> Node::peers() const {
   return others;
 }
 
-void Node::list_keys(KeyCursor from, std::size_t max_bytes, KeyPageHandler handler) const {
-  impl_->list_keys(from, max_bytes, std::move(handler));
-}
+const NodeMetrics& Node::metrics() const noexcept { return impl_->metrics(); }
 
 OperationId Node::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
   return impl_->get(key, options, std::move(handler));

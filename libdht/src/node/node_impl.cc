@@ -240,6 +240,7 @@ node::SessionParts Node::Impl::session_parts() {
           .operations = &operations_,
           .memory = &memory_,
           .request_memory = &request_memory_,
+          .metrics = &metrics_,
           .log = &options_.log,
           .route_elsewhere = &route_here_,
           .run_housekeeping = &keep_house_soon_,
@@ -306,8 +307,16 @@ void Node::Impl::recover(StatusHandler handler) { membership_->recover(std::move
 
 void Node::Impl::on_map(ClusterMapPtr map) {
   const SessionPtr session = current();
-  if (map->is_or_was(session->cluster())) session->adopt(std::move(map));
+  if (map->is_or_was(session->cluster())) {
+    if (map->leader != session->map()->leader) ++metrics_.leader_changes;
+    session->adopt(std::move(map));
+  }
   wake_housekeeping();
+}
+
+void Node::Impl::on_leader_answer(Duration round_trip) {
+  leader_heard_ = strand_.now();
+  metrics_.peer_round_trip.add(round_trip);
 }
 
 void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) { current()->hand_over(partition, epoch); }

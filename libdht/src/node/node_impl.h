@@ -61,7 +61,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   bool is_ready(const ClusterMap& map) const;
   bool may_start_again() const noexcept { return may_start_again_; }
   bool has_cluster() const noexcept { return has_cluster_; }
-  void list_keys(KeyCursor from, std::size_t max_bytes, KeyPageHandler handler);
+  const NodeMetrics& metrics() const noexcept { return metrics_; }
 
  private:
   using SessionPtr = std::shared_ptr<node::ClusterSession>;  // shared: other threads may still use a replaced session
@@ -71,6 +71,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   void on_hand_over(PartitionId partition, Epoch epoch) override;
   NodeReport report() const override;
   void on_view(const MembershipView& view) override;
+  void on_leader_answer(Duration round_trip) override;
   bool is_table_whole() const override { return current()->serves_all(); }
   void copy_into(ClusterMapPtr target, const JoinCopyOptions& options, StatusHandler done) override;
   void on_target_map(ClusterMapPtr map) override;
@@ -131,6 +132,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   const NodeOptions options_;
   const std::optional<cluster::StoredMembership> past_;
   const NodeId id_;
+  NodeMetrics metrics_;
   node::ClosableScheduler strand_;
   node::PartitionDropper drops_;
   node::RequestMemory request_memory_;
@@ -160,6 +162,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   std::atomic<bool> housekeeping_sleeps_ = false;  ///< `run_housekeeping` runs after 1 s, or earlier if it is woken
   std::atomic<bool> is_evicting_ = false;          ///< `evict` will run when its timer ends, or earlier
   std::atomic<bool> is_evicting_now_ = false;      ///< `evict` will run within `kUrgentEvictionInterval`
+  std::atomic<Instant> leader_heard_{Instant{Duration::min()}};
   Instant next_sweep_{};
   Instant next_expiry_run_{};
 };

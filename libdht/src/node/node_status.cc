@@ -1,71 +1,11 @@
-// Node::Impl: the node's status, and listings of keys.
+// Node::Impl: the node's status.
 
 #include <algorithm>
 #include <utility>
 
-#include <dht/error.h>
-
-#include "base/handler_scope.h"
 #include "node/node_impl.h"
 
 namespace dht {
-namespace {
-
-/// One page of keys that is being collected. Owned by the running call, or by the handler of a pending scan.
-struct KeyPageBuilder {
-  std::weak_ptr<node::ClusterSession> session;  // weak: a scan in the session may own this object
-  KeyCursor at;
-  std::size_t max_bytes = 0;
-  std::size_t bytes = 0;
-  KeyPage page;
-  KeyPageHandler handler;
-};
-
-/// Adds the scanned keys to the page. After an error, passes the error to the handler and returns false.
-bool add_chunk(KeyPageBuilder& listing, StorageScanResult scanned) {
-  if (scanned.error) {
-    listing.handler(scanned.error, {});
-    return false;
-  }
-  for (ScannedEntry& entry : scanned.chunk.entries) {
-    listing.bytes += entry.key.size();
-    listing.page.keys.push_back(std::move(entry.key));
-  }
-  listing.at.scan = scanned.chunk.next;
-  if (scanned.chunk.next == kScanEnd) listing.at = {.partition = listing.at.partition + 1};
-  return true;
-}
-
-/// Fills the page and passes it to the handler. If the session has ended, passes the keys found so far.
-void list_on(const std::shared_ptr<KeyPageBuilder>& listing) {
-  const auto session = listing->session.lock();
-  const std::uint32_t partitions = session ? session->map()->settings.partitions : 0;
-  while (listing->at.partition < partitions && listing->bytes < listing->max_bytes) {
-    StorageScanHandler later = [listing](StorageScanResult scanned) {
-      if (add_chunk(*listing, std::move(scanned))) list_on(listing);
-    };
-    auto scanned = session->scan(listing->at.partition, listing->at.scan, listing->max_bytes, later);
-    if (!scanned || !add_chunk(*listing, std::move(*scanned))) return;
-  }
-  listing->page.next = listing->at;
-  listing->page.next.at_end = listing->at.partition >= partitions;
-  listing->handler({}, std::move(listing->page));
-}
-
-}  // namespace
-
-void Node::Impl::list_keys(KeyCursor from, std::size_t max_bytes, KeyPageHandler handler) {
-  const bool must_defer = base::HandlerScope::must_defer_answer();
-  const base::HandlerScope scope;
-  if (!has_cluster_ && !must_defer) return handler(Errc::no_cluster, {});
-  auto listing = std::make_shared<KeyPageBuilder>();
-  listing->session = current();
-  listing->at = from;
-  listing->max_bytes = std::max<std::size_t>(max_bytes, 1);
-  listing->handler = std::move(handler);
-  if (must_defer) return strand_.post([listing] { list_on(listing); });
-  list_on(listing);
-}
 
 bool Node::Impl::is_ready(const ClusterMap& map) const {
   const NodeRecord* self = map.find(id_);
@@ -87,7 +27,12 @@ NodeStatus Node::Impl::status() const {
   status.map = session->map();
   status.serving = session->serving();
   const ClusterMap& map = *status.map;
-  const bool is_informed = membership_->may_serve(parts_.scheduler->now());
+  const Instant now = parts_.scheduler->now();
+  const bool is_informed = membership_->may_serve(now);
+  status.holds_lease = is_informed;
+  status.has_leader = is_informed || leader_heard_.load() + std::chrono::milliseconds(map.settings.lease_ms) > now;
+  status.clock_offset = std::chrono::milliseconds(parts_.scheduler->wall_ms()) -
+                        std::chrono::milliseconds(membership_->cluster_time(now).now_ms);
 
   // The members have the order of the map's nodes.
   const auto member_of = [&](NodeId node) -> MemberStatus& {

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include <dht/scheduler.h>
 #include <dht/storage.h>
 #include <dht/table.h>
 
@@ -45,11 +46,13 @@ struct ReplicaActions {
   struct Write {
     WriteHandler handler{};
     WriteOutcome outcome{};
+    std::optional<Instant> waited_since{};  ///< set if the answer has waited until its own change was committed
   };
   struct Transaction {
     TransactionHandler handler{};
     TransactionOutcome outcome{};
     bool has_written = false;  ///< false: the transaction has only read, and may be repeated
+    std::optional<Instant> waited_since{};
   };
   struct Done {
     DoneHandler handler{};
@@ -85,6 +88,8 @@ struct ReplicaActions {
   bool report_changed = false;             ///< `Replica::report()` has changed: tell the leader at once
   bool learner_is_level = false;           ///< a learner has become level: tell the leader soon
   ClockSkewConflicts doubts{};
+  std::size_t expired = 0;  ///< numbers of entries
+  std::size_t evicted = 0;
   bool is_due_earlier =
       false;  ///< an entry may end, or a read may wait, that `ClusterSession::end_expired` does not know
   /// The replica now serves: call `Replica::begin_grace` before the unlock. Waiting operations can then continue.
@@ -108,7 +113,8 @@ struct ReplicaActions {
   bool empty() const {
     return reads.empty() && writes.empty() && transactions.empty() && done.empty() && scans.empty() &&
            written_keys.empty() && pieces.empty() && chunk_asks.empty() && !ack && !report_changed &&
-           !learner_is_level && !is_due_earlier && !opened && doubts == ClockSkewConflicts{};
+           !learner_is_level && !is_due_earlier && !opened && expired == 0 && evicted == 0 &&
+           doubts == ClockSkewConflicts{};
   }
 };
 

@@ -39,6 +39,7 @@ void Replica::erase_unread(const StorageScanResult& scanned, ReplicaActions& eff
     note_ended(unread.key, unread.entry, effects);
   }
   if (erases.empty()) return;
+  effects.evicted += erases.size();
   clock_.next();  // a later put must be newer than the erases
   if (make_change(erases, {}, effects)) return;
   turns_.occupy(kWholePartition);

@@ -180,14 +180,14 @@ std::optional<WriteOutcome> Replica::apply_write(WriteJob& job, const StorageRea
   const WriteOutcome outcome{{}, {change.version, job.existed}};
   if (!written) return await_write(job, outcome, handler);
   if (!pending_.contains(history_.seq())) return outcome;
-  pending_.hold(history_.seq(), ReplicaActions::Write{std::move(handler), outcome});
+  pending_.hold(history_.seq(), ReplicaActions::Write{std::move(handler), outcome, job.time.cluster.at});
   return std::nullopt;
 }
 
 /// Waits until the storage has completed the change. Until then no other operation on the key runs.
 std::optional<WriteOutcome> Replica::await_write(WriteJob& job, const WriteOutcome& outcome, WriteHandler& handler) {
   const UnsyncedChanges::Ticket ticket = stored_.last();
-  pending_.hold(ticket.seq, ReplicaActions::Write{std::move(handler), outcome});
+  pending_.hold(ticket.seq, ReplicaActions::Write{std::move(handler), outcome, job.time.cluster.at});
   turns_.occupy(job.key());
   storage_.await<StorageWriteResult>(
       [this, key = std::string(job.key()), ticket](StorageWriteResult written, ReplicaActions& later) {

@@ -65,6 +65,7 @@ std::optional<TransactionOutcome> Replica::end_entries(TransactionJob& job, Tran
     state.version_before = 0;
   }
   if (erases.empty()) return run_steps(job, handler, effects);
+  effects.expired += erases.size();
   clock_.next();  // a later put must be newer than the erases
   const auto written = make_change(erases, {}, effects);
   if (written && written->error) return TransactionOutcome{.error = Errc::not_applied};
@@ -97,7 +98,8 @@ std::optional<TransactionOutcome> Replica::run_steps(TransactionJob& job, Transa
   }
   if (!may_answer()) return TransactionOutcome{.error = Errc::outcome_unknown};
   if (written && !pending_.contains(history_.seq())) return outcome;
-  pending_.hold(history_.seq(), ReplicaActions::Transaction{std::move(handler), std::move(outcome), true});
+  pending_.hold(history_.seq(),
+                ReplicaActions::Transaction{std::move(handler), std::move(outcome), true, job.time.cluster.at});
   if (written) return std::nullopt;
   turns_.occupy(job.scope());
   storage_.await<StorageWriteResult>([this, scope = std::string(job.scope()), ticket = stored_.last()](

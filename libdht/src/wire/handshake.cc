@@ -17,6 +17,15 @@ std::string_view to_string(HandshakeResult verdict) noexcept {
       return "the node at this address is not a member of that cluster";
     case HandshakeResult::wrong_node:
       return "another node is at this address";
+    case HandshakeResult::needs_tls:
+      return "the accepting node requires TLS, and the connecting node has none";
+    case HandshakeResult::needs_secret:
+      return "the accepting node has a cluster secret, and the connecting node has none";
+    case HandshakeResult::has_no_secret:
+      return "the connecting node has a cluster secret, and the accepting node has none";
+    case HandshakeResult::only_loopback:
+      return "a node without a cluster secret takes only connections over loopback. Give all nodes the same secret "
+             "(dhtd: --cluster-secret-file), or let everybody connect (dhtd: --insecure)";
   }
   return "the reason is unknown to this version";
 }
@@ -33,6 +42,7 @@ std::string encode(const Hello& hello) {
     out.put(hello.wanted_node.value);
     out.put(hello.opener.address.port);
     out.put_bytes(hello.opener.address.host);
+    out.put(hello.nonce);
   });
 }
 
@@ -48,6 +58,7 @@ std::optional<Hello> decode_hello(std::string_view payload) {
   hello.wanted_node.value = reader.get<std::uint64_t>();
   hello.opener.address.port = reader.get<std::uint16_t>();
   hello.opener.address.host = reader.get_bytes();
+  hello.nonce = reader.get<std::uint64_t>();
   if (!reader.ok() || !hello.opener.node || hello.min_version > hello.version) return std::nullopt;
   return hello;
 }
@@ -99,6 +110,15 @@ HelloReply answer(const Hello& hello, const LocalIdentity& self) {
     reply.version = newest;
   }
   return reply;
+}
+
+std::string message_to_prove(Side prover, const Transcript& transcript) {
+  return encode_fixed([&](auto& out) {
+    out.put_bytes(prover == Side::opener ? "dht opener" : "dht acceptor");
+    out.put_bytes(transcript.hello);
+    out.put_bytes(transcript.hello_reply);
+    out.put_bytes(transcript.channel_binding);
+  });
 }
 
 PrefixMatch compare_prefix(std::string_view bytes, std::string_view expected) noexcept {

@@ -53,7 +53,7 @@ WholeCluster::WholeCluster(std::size_t nodes, std::size_t replicas, StormNetwork
     if (network.can_cut()) {
       setup.port = kPortInNamespace;
       setup.launcher = network.launcher(i);
-      setup.arguments.insert(setup.arguments.end(), {"--host", network.host(i)});
+      setup.arguments.insert(setup.arguments.end(), {"--host", network.host(i), "--insecure"});
     }
     nodes_.emplace_back(std::move(setup));
     endpoints.push_back(nodes_.back().endpoint());

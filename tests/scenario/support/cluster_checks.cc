@@ -22,17 +22,13 @@ void fill(dht::testing::Cluster& cluster, std::size_t node, const std::string& p
 
 std::vector<std::string> listed_keys(dht::testing::Cluster& cluster, std::size_t node) {
   std::vector<std::string> keys;
-  dht::KeyCursor cursor;
-  while (!cursor.at_end) {
-    std::optional<std::error_code> answer;
-    cluster.node(node).list_keys(cursor, 64, [&](std::error_code error, dht::KeyPage page) {
-      answer = error;
-      keys.insert(keys.end(), page.keys.begin(), page.keys.end());
-      cursor = page.next;
-    });
-    cluster.run_until([&] { return answer.has_value(); });
-    if (*answer) return keys;
-  }
+  dht::TablePage page;
+  std::error_code error;
+  do {
+    page = cluster.table(node).list(page.next, {.with_values = false, .only_own = true, .page_bytes = 64}, error);
+    for (const dht::ListedEntry& listed : page.entries)
+      keys.push_back(listed.key);
+  } while (!error && page.next != 0);
   return keys;
 }
 
@@ -81,6 +77,10 @@ std::string trouble(dht::testing::Cluster& cluster, const std::vector<std::size_
     if (*cluster.node(node).status().map != *map) return fmt::format("node {} has another map", node);
     const std::size_t share = held[cluster.node(node).id()];
     if (share < least || share > least + 1) return fmt::format("node {} has {} partitions", node, share);
+    if (!cluster.node(node).is_ready()) return fmt::format("node {} is not ready", node);
+  }
+  // A listing gives the nodes new tasks. So list last, or `run_until` would never reach a later time.
+  for (const std::size_t node : nodes) {
     for (const std::string& key : listed_keys(cluster, node)) {
       if (!seen.insert(key).second) return fmt::format("{} is listed twice", key);
     }

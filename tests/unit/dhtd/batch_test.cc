@@ -14,7 +14,7 @@ namespace {
 
 /// The lines of the answer, on a connection that ends after it, so that its body is not in chunks.
 std::vector<std::string> run_lines(ServerDouble& server, std::string_view lines) {
-  Wire wire(server.router);
+  Wire wire(server.router, server.shared);
   std::string body = body_of(wire.exchange("POST /batch HTTP/1.0\r\nContent-Length: " + std::to_string(lines.size()) +
                                            "\r\n\r\n" + std::string(lines)));
   std::vector<std::string> answers;
@@ -117,7 +117,7 @@ TEST_CASE("an empty batch has an empty answer") {
 }
 
 TEST_CASE("lines of different keys run at the same time, and lines of one key one after the other") {
-  HeldDouble server;
+  HeldDouble server({{.max_value_bytes = 100}});
   server.exchange(
       http_request("POST /batch",
                    "{\"op\":\"get\",\"key\":\"a\"}\n{\"op\":\"get\",\"key\":\"b\"}\n{\"op\":\"get\",\"key\":\"a\"}\n"));
@@ -136,9 +136,8 @@ TEST_CASE("a batch reads only as many values at a time as fit into memory") {
   for (int i = 0; i < 100; ++i)
     lines += "{\"op\":\"get\",\"key\":\"" + std::to_string(i) + "\"}\n";
   server.exchange(http_request("POST /batch", lines));
-  CHECK(server.table.gets.size() == 8);  // of up to 1 MiB each
-  for (std::size_t i = 0; i < 8; ++i)
-    server.table.answer(i, "small");
+  CHECK(server.table.gets.size() == 1);  // its value may have 1 MiB
+  server.table.answer(0, "small");
   CHECK(server.table.gets.size() > 20);
 }
 

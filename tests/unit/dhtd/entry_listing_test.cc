@@ -23,7 +23,7 @@ struct EntryLines {
 
 /// Asks for a listing, on a connection that ends after it, so that its body is not in chunks.
 EntryLines list_entries(ServerDouble& server, const std::string& query) {
-  Wire wire(server.router);
+  Wire wire(server.router, server.shared);
   std::istringstream lines(body_of(wire.exchange("GET /kv?" + query + " HTTP/1.0\r\n\r\n")));
   EntryLines listing;
   for (std::string line; std::getline(lines, line);) {

@@ -148,21 +148,19 @@ TEST_CASE("after stop_taking_requests() listings break off, and no further page 
     for (const bool has_begun : {true, false}) {
       CAPTURE(is_chunked);
       CAPTURE(has_begun);
-      Server server;
-      server.admin.keys = {"a", "b", "c"};
-      server.admin.hold_pages = true;
+      HeldServer server;
       Client client(server);
       client.send(is_chunked ? "GET /db HTTP/1.1\r\nHost: a\r\n\r\n" : "GET /db HTTP/1.0\r\n\r\n");
-      REQUIRE(server.run_until([&] { return server.admin.pages_asked == 1; }));
+      REQUIRE(server.run_until([&] { return server.table.lists.size() == 1; }));
       if (has_begun) {
-        server.admin.release_page();
-        REQUIRE(client.receives("a\r\n"));
+        server.table.answer_page(kLongKey);
+        REQUIRE(client.receives(kLongKey));
       }
-      const auto pages_asked = server.admin.pages_asked;
+      const auto pages_asked = server.table.lists.size();
       server.listener->stop_taking_requests();
-      if (!has_begun) server.admin.release_page();
+      if (!has_begun) server.table.answer_page(kLongKey);
       CHECK(client.is_closed());
-      CHECK(server.admin.pages_asked == pages_asked);
+      CHECK(server.table.lists.size() == pages_asked);
       CHECK_FALSE(client.received.ends_with("\r\n0\r\n\r\n"));
       CHECK(client.clean == is_chunked);  // without chunks only a reset says that something is missing
     }

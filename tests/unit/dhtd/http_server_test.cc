@@ -240,20 +240,22 @@ TEST_CASE("a wait ends when its client disconnects") {
 TEST_CASE("a listing is sent completely") {
   Server server;
   for (int i = 0; i < 5000; ++i)
-    server.admin.keys.push_back("key-" + std::to_string(i));
+    server.table.put("key-" + std::to_string(i), "");
   Client client(server);
   client.send("GET /db HTTP/1.0\r\n\r\n");
   CHECK(client.is_closed());
   CHECK(client.clean);
-  CHECK(client.received.ends_with("key-4999\r\n"));
+  CHECK(std::ranges::count(body_of(client.received), '\n') == 5000);
 }
 
 TEST_CASE("a listing that breaks off resets the connection of an HTTP/1.0 client, which has no other sign") {
-  Server server;
-  server.admin.keys = {"a", "b", "c"};
-  server.admin.fail_from = 2;
+  HeldServer server;
   Client client(server);
   client.send("GET /db HTTP/1.0\r\n\r\n");
+  REQUIRE(server.run_until([&] { return server.table.lists.size() == 1; }));
+  server.table.answer_page(kLongKey);
+  REQUIRE(client.receives(kLongKey));
+  server.table.fail_page();
   CHECK(client.is_closed());
   CHECK_FALSE(client.clean);
 }

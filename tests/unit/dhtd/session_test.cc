@@ -43,6 +43,8 @@ class Recorder final : public http::RequestHandler {
 
   std::vector<std::string> events;
   std::size_t largest = 0;
+  HeldTable table;
+  SharedParts shared{table};
 };
 
 }  // namespace
@@ -91,7 +93,7 @@ TEST_CASE("the answers do not depend on how the bytes are split") {
 
 TEST_CASE("requests that came together are announced to the handler before the first of them is handled") {
   Recorder recorder;
-  Wire wire(recorder);
+  Wire wire(recorder, recorder.shared);
   const auto says = [&](std::string_view bytes) {
     recorder.events.clear();
     wire.exchange(bytes);
@@ -133,8 +135,8 @@ TEST_CASE("requests that came together are announced to the handler before the f
 TEST_CASE("requests of several connections are handled together, and each gets its own answer") {
   Recorder recorder;
   const auto batch = std::make_shared<http::RequestBatch>(recorder);
-  Wire first(batch);
-  Wire second(batch);
+  Wire first(batch, recorder.shared);
+  Wire second(batch, recorder.shared);
   const std::string one = get(1);
   const std::string other = get(2);
   REQUIRE(first.take(one) == one.size());

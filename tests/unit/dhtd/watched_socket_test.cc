@@ -15,6 +15,8 @@
 #include <asio/write.hpp>
 #include <doctest/doctest.h>
 
+#include <dht/asio.h>
+
 namespace dhtd::listener {
 namespace {
 
@@ -190,12 +192,15 @@ TEST_CASE("a released socket is an ordinary one, and still has the bytes that we
   CHECK(is_dropped(watched));
 }
 
-TEST_CASE("a watched socket knows the address of its peer until it is closed") {
-  Watched watched;
-  CHECK(watched.socket->remote_address() == "127.0.0.1");
-  CHECK(watched.socket->is_over_loopback());
-  watched.socket->close();
-  CHECK(watched.socket->remote_address().empty());
+TEST_CASE("an accepted socket knows the address of a client that has reset the connection") {
+  asio::io_context loop;
+  tcp::acceptor acceptor(loop, {asio::ip::address_v4::loopback(), 0});
+  tcp::socket client(loop, {asio::ip::make_address("127.0.0.7"), 0});
+  client.connect(acceptor.local_endpoint());
+  client.set_option(tcp::socket::linger(true, 0));
+  client.close();
+  std::error_code error;
+  CHECK(SocketHandle::accept(acceptor, error).remote().to_string() == "127.0.0.7");
 }
 
 TEST_CASE("an IPv6 socket recognizes loopback for clients of both families") {
@@ -209,10 +214,10 @@ TEST_CASE("an IPv6 socket recognizes loopback for clients of both families") {
   acceptor.listen();
   tcp::socket client(loop);
   client.connect({asio::ip::address_v4::loopback(), acceptor.local_endpoint().port()});
-  const WatchedSocket socket(loop, SocketHandle::accept(acceptor, error));
+  const SocketHandle socket = SocketHandle::accept(acceptor, error);
   REQUIRE_FALSE(error);
-  CHECK(socket.remote_address() == "::ffff:127.0.0.1");
-  CHECK(socket.is_over_loopback());
+  CHECK(socket.remote().to_string() == "::ffff:127.0.0.1");
+  CHECK(dht::is_loopback(socket.remote()));
 }
 
 }  // namespace

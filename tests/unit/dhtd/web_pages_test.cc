@@ -16,10 +16,11 @@ namespace {
 
 /// A node called `here`, and a client on the same machine or on another one.
 struct Node {
-  explicit Node(bool over_loopback) : wire(router, {}, over_loopback) {}
+  explicit Node(bool over_loopback) : wire(router, server.shared, {}, over_loopback) {}
 
   HeldDouble server;
-  HttpRouter router{server.table, server.admin, server.limits, server.state, http::AllowedHosts("here")};
+  HttpRouter router{
+      {server.admin, server.limits, server.state, server.shared.audit, no_metrics, http::AllowedHosts("here")}};
   Wire wire;
 
   std::string ask(std::string_view request, std::string_view fields) {
@@ -124,7 +125,9 @@ TEST_CASE("HTTP/1.0 without a Host field works on the same machine, too") {
 }
 
 TEST_CASE("a method that no path has declared counts as a change") {
+  const access::ClientOrigin origin;
   http::Request request;
+  request.origin = &origin;
   request.present = 1u << static_cast<unsigned>(http::Field::origin);
   for (const auto method : {http::Method::get, http::Method::head, http::Method::put, http::Method::other}) {
     request.method = method;

@@ -4,10 +4,11 @@ unit_net = executable('unit_net',
     'asio_scheduler_test.cc',
     'parts_test.cc',
     'tcp_input_test.cc',
+    has_tls ? ['tcp_security_test.cc'] : [],
     'tcp_transport_test.cc',
     'tokens_test.cc',
     'transport_contract_test.cc',
   ),
   include_directories: [dht_include, dht_src, dht_testing_include],
-  dependencies: [doctest_main_dep, dht_testing_dep, fmt_dep, asio_dep], override_options: in_units)
+  dependencies: [doctest_main_dep, dht_testing_dep, dht_gnutls_dep, fmt_dep, asio_dep], override_options: in_units)
 test('unit_net', unit_net, suite: ['unit', 'threads'])

@@ -44,11 +44,15 @@ class TcpWorld final : public TransportWorld {
             .max_queue_bytes = kMaxQueueBytes,
             .backoff_min = std::chrono::milliseconds(50),
             .backoff_max = std::chrono::milliseconds(100),
+            .security = security,
+            .secret_check_interval = std::chrono::milliseconds(10),
+            .max_unauthenticated = 32,
             .log = [this](LogLevel level, std::string_view line) {
               if (level >= LogLevel::warning) log.emplace_back(line);
             }};
   }
 
+  PeerSecurity security;  ///< of the next transports
   asio::io_context loop;
   std::vector<std::string> log;  ///< warnings and errors
 

@@ -53,7 +53,7 @@ TEST_CASE("a chain of handlers may be of any length") {
     run_chain(kLinks, [&](auto next) { node.put("", "value", next); });
   }
   SUBCASE("pages of a listing") {
-    run_chain(kLinks, [&](auto next) { node.list_keys({}, 1, next); });
+    run_chain(kLinks, [&](auto next) { node.list(0, {.page_entries = 1}, next); });
   }
 }
 

@@ -73,7 +73,7 @@ TEST_CASE_FIXTURE(ServedCluster, "commands on the whole table mean this node's p
 TEST_CASE_FIXTURE(ServedCluster, "a node that has no cluster yet answers every command") {
   dht::Node& seeker = cluster.node(cluster.add_node({.join = "nowhere:9876", .partitions = 16}));
   const NodeClusterAdmin its_admin(seeker, "");
-  redis::RedisService its_service(still_parts(seeker, its_admin, limits));
+  TestService its_service(seeker, its_admin, limits);
   for (const redis::Command& command : redis::all_commands()) {
     std::string line(command.name);
     std::ranges::replace(line, '|', ' ');

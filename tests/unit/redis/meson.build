@@ -4,7 +4,8 @@ if not get_option('apps')
 endif
 
 unit_redis = executable('unit_redis',
-  files('cluster_view_test.cc', 'glob_pattern_test.cc', 'script_test.cc', 'session_test.cc', 'transaction_test.cc'),
+  files('access_test.cc', 'cluster_view_test.cc', 'glob_pattern_test.cc', 'script_test.cc', 'session_test.cc',
+        'transaction_test.cc'),
   include_directories: [dhtd_include, dht_include, dht_src, dht_testing_include, include_directories('../dhtd')],
   link_with: dhtd_redis_lib,
   dependencies: [doctest_main_dep, dht_testing_dep, fmt_dep], override_options: in_units)

@@ -266,8 +266,8 @@ TEST_CASE("the order in which nodes keep and send their entries depends on the s
     for (int i = 0; i < 50; ++i)
       cluster.table(0).put("k" + std::to_string(i), "v");
     std::vector<std::string> listed;
-    cluster.node(0).list_keys({}, 1 << 20, [&](std::error_code, KeyPage page) { listed = std::move(page.keys); });
-    cluster.run_for(1s);
+    for (const ListedEntry& entry : cluster.table(0).entries())
+      listed.push_back(entry.key);
     return listed;
   };
   CHECK(keys(1).size() == 50);

@@ -18,19 +18,26 @@ void ping(const CommandCall& call, ReplyWriter& out) {
 
 void echo(const CommandCall& call, ReplyWriter& out) { out.bulk(call[1]); }
 
-/// As in a Redis without passwords, every password is accepted for the user "default".
-void authenticate(std::string_view user) {
-  if (user != "default") throw CommandError("WRONGPASS invalid username-password pair or user is disabled.");
+/// Clients send the user "default" if they have only a password. As in a Redis without passwords, a node without tokens
+/// accepts every password for this user. After a failure the connection keeps its former token.
+void authenticate(const CommandCall& call, std::string_view user, std::string_view token) {
+  access::Login attempt = call.host.login();
+  attempt.present_token(user == "default" ? "" : user, token);
+  if (attempt.needs_token() ? !attempt.account().is_authenticated() : user != "default") {
+    attempt.log_refusal(access::RefusalReason::unknown_token, call.command.name);
+    throw CommandError("WRONGPASS invalid username-password pair or user is disabled.");
+  }
+  call.host.login() = std::move(attempt);
 }
 
 void auth(const CommandCall& call, ReplyWriter& out) {
   if (call.size() > 3) throw CommandError(kSyntaxError);
-  if (call.size() == 2) {
+  if (call.size() == 2 && !call.host.login().needs_token()) {
     throw CommandError(
         "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
         "configuration is correct?");
   }
-  authenticate(call[1]);
+  authenticate(call, call.size() == 2 ? "default" : call[1], call.arguments.back());
   out.ok();
 }
 
@@ -49,7 +56,7 @@ void hello(const CommandCall& call, ReplyWriter& out) {
   if (version != 2 && version != 3) throw CommandError("NOPROTO unsupported protocol version");
   for (std::size_t i = 2; i < call.size(); ++i) {
     if (is_word(call[i], "auth") && i + 2 < call.size()) {
-      authenticate(call[i + 1]);
+      authenticate(call, call[i + 1], call[i + 2]);
       i += 2;
     } else if (is_word(call[i], "setname") && i + 1 < call.size()) {
       set_client_name(client, call[++i]);
@@ -57,6 +64,8 @@ void hello(const CommandCall& call, ReplyWriter& out) {
       throw CommandError("ERR Syntax error in HELLO option '" + std::string(excerpt_of(call[i])) + "'");
     }
   }
+  if (!call.host.login().account().is_authenticated())
+    throw CommandError("NOAUTH Authentication required. Send HELLO 3 AUTH NAME TOKEN, or AUTH first.");
   client.version = static_cast<RespVersion>(version);
   out.set_version(client.version);
   out.map(7);
@@ -81,6 +90,7 @@ void quit(const CommandCall& call, ReplyWriter& out) {
 
 void reset(const CommandCall& call, ReplyWriter& out) {
   call.client = {.view = call.client.view, .id = call.client.id};
+  call.host.login().withdraw_token();
   out.status("RESET");
 }
 
@@ -104,17 +114,17 @@ void client_setinfo(const CommandCall& call, ReplyWriter& out) {
 }
 
 constexpr Command kConnectionCommands[] = {
-    {.name = "auth", .arity = -2, .answer = auth},
+    {.name = "auth", .arity = -2, .answer = auth, .least_role = access::Role::nobody},
     {.name = "client", .arity = -2},
     {.name = "client|getname", .arity = 2, .answer = client_getname},
     {.name = "client|id", .arity = 2, .answer = client_id},
     {.name = "client|setinfo", .arity = 4, .answer = client_setinfo},
     {.name = "client|setname", .arity = 3, .answer = client_setname},
     {.name = "echo", .arity = 2, .answer = echo},
-    {.name = "hello", .arity = -1, .answer = hello},
+    {.name = "hello", .arity = -1, .answer = hello, .least_role = access::Role::nobody},
     {.name = "ping", .arity = -1, .answer = ping},
-    {.name = "quit", .arity = -1, .answer = quit, .is_never_queued = true},
-    {.name = "reset", .arity = 1, .answer = reset, .is_never_queued = true},
+    {.name = "quit", .arity = -1, .answer = quit, .is_never_queued = true, .least_role = access::Role::nobody},
+    {.name = "reset", .arity = 1, .answer = reset, .is_never_queued = true, .least_role = access::Role::nobody},
     {.name = "select", .arity = 2, .answer = select_database},
 };
 

@@ -19,7 +19,7 @@ class KeySearch : public TableWalk {
       : TableWalk(call, from), pattern_(pattern) {}
 
   dht::ListOptions options() const override {
-    return {.prefix = std::string_view(pattern_.prefix()).substr(0, service_.limits.max_key_bytes)};
+    return {.prefix = std::string_view(pattern_.prefix()).substr(0, context_.service.limits.max_key_bytes)};
   }
   void collect(const dht::TablePage& page) {
     for (const dht::ListedEntry& listed : page.entries) {
@@ -46,8 +46,11 @@ class KeysWalk final : public KeySearch {
 
  private:
   void take(dht::TablePage page) override {
+    const std::size_t before = collected_bytes();
     collect(page);
-    if (collected_bytes() <= service_.limits.max_batch_bytes) return page.next == 0 ? finish_with_keys() : read_page();
+    if (!count_memory(collected_bytes() - before)) return finish(dht::Errc::overloaded);
+    if (collected_bytes() <= context_.service.limits.max_batch_bytes)
+      return page.next == 0 ? finish_with_keys() : read_page();
     reply().error("ERR too many keys match for one reply (option --max-batch-bytes). Use SCAN.");
     finish();
   }
@@ -136,7 +139,7 @@ class RandomKeyWalk final : public TableWalk {
   void take(dht::TablePage page) override {
     const bool has_seen_all = page.next == 0 && std::exchange(has_wrapped_, true);
     if (page.entries.empty() && !has_seen_all) return read_page();
-    service_.random_key_cursor = page.next;
+    context_.service.random_key_cursor = page.next;
     page.entries.empty() ? reply().null() : reply().bulk(page.entries.front().key);
     finish();
   }
@@ -157,7 +160,7 @@ class FlushWalk final : public TableWalk {
     Translation erases{.reply = reply_existed_count};
     for (const dht::ListedEntry& listed : page_.entries)
       erases.steps.push_back(Step::erase(listed.key));
-    run_key_job(service_, host_, std::move(erases), RespVersion::two,
+    run_key_job(context_, std::move(erases), RespVersion::two,
                 [this, self = shared_from_this()](const JobResult& result) {
                   if (result.has_written) note_written();
                   if (!result.error && page_.next != 0) return read_page();

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "listener/read_window.h"
 #include "redis/command_table.h"
 #include "redis/error_texts.h"
 
@@ -14,38 +15,51 @@ namespace {
 
 class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
  public:
-  MultiGetReply(RedisService& service, OwnedArguments keys, Replier replier)
-      : service_(service),
-        keys_(std::move(keys)),
-        replier_(std::move(replier)),
-        value_size_(service.limits.max_value_bytes) {
+  MultiGetReply(const JobContext& context, OwnedArguments keys, Replier replier, std::size_t expected_value_bytes)
+      : context_(context), keys_(std::move(keys)), replier_(std::move(replier)), window_(expected_value_bytes) {
     ReplyWriter(unsent_, replier_.version()).array(keys_.get().size());
   }
 
   void read_group() {
-    const listener::ConnectionLimits& limits = service_.limits;
-    const std::size_t most =
-        std::clamp<std::size_t>(limits.max_expected_bytes / value_size_.bytes(), 1, limits.max_in_flight);
     const Arguments left = keys_.get().subspan(next_);
-    service_.table.multi_get(
-        left.first(std::min(most, left.size())), {kDeadline},
-        listener::on_thread_of(
-            replier_.host(),
-            [self = shared_from_this()](std::error_code error, const std::vector<std::optional<dht::Entry>>& entries) {
-              error ? self->fail(error) : self->take(entries);
-            }));
+    group_.assign(std::min({window_.begin_group(), context_.service.limits.max_in_flight, left.size()}), std::nullopt);
+    context_.table.expect(left.first(group_.size()));
+    missing_ = 1;
+    for (std::size_t i = 0; i < group_.size() && !window_.is_full(); ++i) {
+      ++missing_;
+      context_.table.get(left[i], {kDeadline},
+                         [self = shared_from_this(), i](std::error_code error, std::optional<dht::Entry> entry) {
+                           if (self->window_.keep(entry ? entry->value.size() : 0, i == 0))
+                             self->group_[i] = KeyRead{error, std::move(entry)};
+                           self->end_read();
+                         });
+    }
+    end_read();
   }
 
  private:
-  void take(std::span<const std::optional<dht::Entry>> entries) {
+  struct KeyRead {
+    std::error_code error;
+    std::optional<dht::Entry> entry;
+  };
+
+  void end_read() {
+    if (--missing_ > 0) return;
+    // Large values must reach the MemoryShare at once. After small ones the other connections get their turn.
+    if (window_.is_full() && context_.host.runs_here()) return take_group();
+    context_.host.post([self = shared_from_this()] { self->take_group(); });
+  }
+
+  void take_group() {
     ReplyWriter out(unsent_, replier_.version());
-    for (const std::optional<dht::Entry>& entry : entries) {
-      out.value_or_null(entry);
-      value_size_.add_answer(entry ? entry->value.size() : 0);
+    for (const std::optional<KeyRead>& read : std::exchange(group_, {})) {
+      if (!read) break;
+      if (read->error) return fail(read->error);
+      out.value_or_null(read->entry);
+      ++next_;
     }
-    next_ += entries.size();
     if (next_ == keys_.get().size()) return replier_.send_raw(unsent_);
-    if (unsent_.size() < service_.limits.max_output_bytes) return read_group();
+    if (unsent_.size() < context_.service.limits.max_output_bytes) return read_group();
     has_begun_ = true;
     replier_.send_part(std::exchange(unsent_, {}), [self = shared_from_this()] { self->read_group(); });
   }
@@ -55,10 +69,12 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
     has_begun_ ? replier_.break_off() : replier_.send_raw(error_reply(error_text(error)));
   }
 
-  RedisService& service_;
+  const JobContext context_;
   const OwnedArguments keys_;
   Replier replier_;
-  listener::AnswerSizeEstimate value_size_;
+  listener::ReadWindow window_;
+  std::vector<std::optional<KeyRead>> group_;  ///< nullopt: not read, or dropped
+  std::atomic<std::size_t> missing_ = 0;
   std::size_t next_ = 0;
   std::string unsent_;
   bool has_begun_ = false;
@@ -80,17 +96,19 @@ Translation mget(const CommandCall& call) {
 bool run_mget(const CommandCall& call, Replier& replier) {
   OwnedArguments keys(call.arguments.subspan(1));
   if (keys.get().size() > dht::kMaxTransactionSteps || slots_of(call.command, call.arguments).is_several()) {
-    std::make_shared<MultiGetReply>(call.service, std::move(keys), std::move(replier))->read_group();
+    const std::size_t expected_bytes = replier.expected_reply_bytes();
+    std::make_shared<MultiGetReply>(call.context(), std::move(keys), std::move(replier), expected_bytes)->read_group();
     return true;
   }
-  call.service.table.transact(
-      mget(call).steps, {kDeadline},
-      [&service = call.service, keys = std::move(keys), replier = std::move(replier)](
-          std::error_code error, const dht::TransactionResult& result) mutable {
-        if (!error) return replier.send([&](ReplyWriter& out) { reply_values(out, result.steps); });
-        if (error != dht::Errc::too_large) return replier.send_raw(error_reply(error_text(error)));
-        std::make_shared<MultiGetReply>(service, std::move(keys), std::move(replier))->read_group();
-      });
+  call.table().transact(mget(call).steps, {kDeadline},
+                        [context = call.context(), keys = std::move(keys), replier = std::move(replier)](
+                            std::error_code error, const dht::TransactionResult& result) mutable {
+                          if (!error) return replier.send([&](ReplyWriter& out) { reply_values(out, result.steps); });
+                          if (error != dht::Errc::too_large) return replier.send_raw(error_reply(error_text(error)));
+                          std::make_shared<MultiGetReply>(context, std::move(keys), std::move(replier),
+                                                          context.service.limits.max_value_bytes)
+                              ->read_group();
+                        });
   return true;
 }
 

@@ -79,8 +79,8 @@ constexpr Command kScriptCommands[] = {
     {"evalsha", -3, Access::writes, {.has_key_count = true}, evalsha},
     {.name = "script", .arity = -2},
     {.name = "script|exists", .arity = -3, .answer = script_exists},
-    {.name = "script|flush", .arity = -2, .answer = script_flush},
-    {.name = "script|load", .arity = 3, .answer = script_load},
+    {.name = "script|flush", .arity = -2, .answer = script_flush, .least_role = access::Role::write},
+    {.name = "script|load", .arity = 3, .answer = script_load, .least_role = access::Role::write},
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <numeric>
 #include <string>
 #include <utility>
 #include <vector>
@@ -53,6 +54,37 @@ std::uint64_t entries_in(const dht::NodeStatus& status, View view) noexcept {
   return entries;
 }
 
+/// Only GET counts as a hit or a miss.
+void add_request_counts(InfoText& info, const metrics::RequestMetrics& requests) {
+  std::uint64_t all = 0;
+  std::uint64_t errors = 0;
+  for (std::size_t i = 0; i < requests.operations().size(); ++i) {
+    const metrics::RequestMetrics::Counts counts = requests.counts(i);
+    const std::uint64_t hits = counts[static_cast<std::size_t>(metrics::RequestResult::ok)];
+    const std::uint64_t misses = counts[static_cast<std::size_t>(metrics::RequestResult::not_found)];
+    const std::uint64_t calls = std::reduce(counts.begin(), counts.end());
+    all += calls;
+    errors += calls - hits - misses;
+    if (requests.operations()[i].name != "get") continue;
+    info.field("keyspace_hits", hits);
+    info.field("keyspace_misses", misses);
+  }
+  info.field("total_commands_processed", all);
+  info.field("total_error_replies", errors);
+}
+
+void add_command_counts(InfoText& info, const metrics::RequestMetrics& requests) {
+  for (std::size_t i = 0; i < all_commands().size(); ++i) {
+    const metrics::RequestMetrics::Counts counts = requests.counts(i);
+    const std::uint64_t calls = std::reduce(counts.begin(), counts.end());
+    if (calls == 0) continue;
+    const std::int64_t time_us = requests.time_of(i) / std::chrono::microseconds(1);
+    info.field(fmt::format("cmdstat_{}", all_commands()[i].name),
+               fmt::format("calls={},usec={},usec_per_call={:.2f}", calls, time_us,
+                           static_cast<double>(time_us) / static_cast<double>(calls)));
+  }
+}
+
 void info(const CommandCall& call, ReplyWriter& out) {
   const RedisService& service = call.service;
   const ProcessFacts process = service.process_facts();
@@ -76,6 +108,7 @@ void info(const CommandCall& call, ReplyWriter& out) {
   info.section("Memory");
   info.field("used_memory", process.memory_bytes);
   info.field("used_memory_human", fmt::format("{:.2f}M", static_cast<double>(process.memory_bytes) / (1 << 20)));
+  info.field("used_memory_rss", process.usage.resident_bytes);
   info.field("maxmemory", process.max_memory_bytes);
   info.field("maxmemory_policy", eviction_policy(*service.admin.map()));
   info.section("Persistence");
@@ -85,11 +118,19 @@ void info(const CommandCall& call, ReplyWriter& out) {
   info.field("aof_rewrite_in_progress", 0);
   info.section("Stats");
   info.field("total_connections_received", service.connections.load());
-  info.field("total_commands_processed", service.commands.load());
+  add_request_counts(info, service.requests);
+  info.field("rejected_connections", process.rejected_connections);
+  info.field("expired_keys", process.expired);
+  info.field("evicted_keys", process.evicted);
   info.field("unknown_scripts", service.unknown_scripts.load());
   info.section("Replication");
   info.field("role", "master");
   info.field("connected_slaves", 0);
+  info.section("CPU");
+  info.field("used_cpu_sys", fmt::format("{:.6f}", process.usage.system_seconds));
+  info.field("used_cpu_user", fmt::format("{:.6f}", process.usage.user_seconds));
+  info.section("Commandstats");
+  add_command_counts(info, service.requests);
   info.section("Cluster");
   info.field("cluster_enabled", int{call.client.view == View::cluster});
   info.section("Keyspace");

@@ -56,7 +56,7 @@ SetOptions parse_set_options(Arguments words, std::string_view end_flag) {
 Translation get(const CommandCall& call) { return {{Step::read(call.key())}, reply_value}; }
 
 bool run_get(const CommandCall& call, Replier& replier) {
-  call.service.table.get(
+  call.table().get(
       call.key(), {kDeadline},
       [replier = std::move(replier)](std::error_code error, const std::optional<dht::Entry>& entry) mutable {
         replier.send([&](ReplyWriter& out) { error ? out.error(error_text(error)) : out.value_or_null(entry); });
@@ -118,10 +118,10 @@ Translation set(const CommandCall& call) {
 
 bool run_plain_set(const CommandCall& call, Replier& replier) {
   if (call.size() != 3) return false;
-  call.service.table.put(call.key(), call[2], {kDeadline},
-                         [replier = std::move(replier)](std::error_code error, dht::WriteResult) mutable {
-                           replier.send([&](ReplyWriter& out) { error ? out.error(error_text(error)) : out.ok(); });
-                         });
+  call.table().put(call.key(), call[2], {kDeadline},
+                   [replier = std::move(replier)](std::error_code error, dht::WriteResult) mutable {
+                     replier.send([&](ReplyWriter& out) { error ? out.error(error_text(error)) : out.ok(); });
+                   });
   return true;
 }
 

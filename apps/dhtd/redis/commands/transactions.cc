@@ -16,24 +16,27 @@
 namespace dhtd::redis {
 namespace {
 
+/// The most bytes of replies to commands without keys. EXEC makes all of them in one turn.
+constexpr std::size_t kMostPreparedBytes = 1024 * 1024;
+
 /// Carries out the queued commands. A command on the whole table runs after the commands before it have ended.
 class ExecRun : public std::enable_shared_from_this<ExecRun> {
  public:
   ExecRun(const CommandCall& call, Replier replier)
-      : service_(call.service), queued_(*std::move(call.client.queued)), replier_(std::move(replier)) {
+      : context_(call.context()), queued_(*std::move(call.client.queued)), replier_(std::move(replier)) {
     add_stage().job.watched = std::move(call.client.watched);
     call.client.end_transaction();
     ReplyWriter(result_.replies, replier_.version()).array(queued_.items.size());
     for (const QueuedCommands::Item& item : queued_.items) {
-      if (prepared_bytes_ <= service_.limits.max_batch_bytes)
-        prepare({*item.command, item.arguments.get(), call.client, service_, call.host});
+      if (prepared_bytes_ <= kMostPreparedBytes)
+        prepare({*item.command, item.arguments.get(), call.client, call.service, call.host, call.account});
     }
   }
 
   void start() {
     // The first stage checks itself. The others must be checked before the first one writes.
     const bool is_too_large =
-        prepared_bytes_ > service_.limits.max_batch_bytes ||
+        prepared_bytes_ > kMostPreparedBytes ||
         std::any_of(stages_.begin() + 1, stages_.end(), [](Stage& stage) { return stage.job.is_too_large(); });
     is_too_large ? take({.error = dht::Errc::too_large}) : run_next_stage();
   }
@@ -52,7 +55,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   }
 
   void prepare(const CommandCall& call) try {
-    check_allowed(call);
+    check_database(call);
     if (call.command.translate != nullptr) return add(checked_translation(call));
     if (call.command.walk != nullptr) return stages_.push_back({.walk = call.command.walk(call)});
     std::string reply;
@@ -69,7 +72,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     stages_.pop_front();
     JobHandler handler = [self = shared_from_this()](const JobResult& result) { self->take(result); };
     if (stage.walk) return stage.walk->start(std::move(handler));
-    run_key_job(service_, replier_.host(), std::move(stage.job), std::move(handler));
+    run_key_job(context_, std::move(stage.job), std::move(handler));
   }
 
   void take(const JobResult& stage) {
@@ -77,7 +80,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     result_.has_written |= stage.has_written;
     result_.replies += stage.replies;
     result_.error = stage.error;
-    if (!stages_.empty() && result_.replies.size() > service_.limits.max_batch_bytes)
+    if (!stages_.empty() && result_.replies.size() > context_.service.limits.max_batch_bytes)
       result_.error = dht::Errc::too_large;
     if (result_.error) return fail(std::move(result_).to_reply());
     stages_.empty() ? replier_.send_raw(result_.replies) : run_next_stage();
@@ -92,7 +95,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     });
   }
 
-  RedisService& service_;
+  const JobContext context_;
   const QueuedCommands queued_;
   Replier replier_;
   std::deque<Stage> stages_;
@@ -124,6 +127,9 @@ bool exec(const CommandCall& call, Replier& replier) {
   if (!client.queued) throw CommandError("ERR EXEC without MULTI");
   if (client.queued->has_error) throw CommandError("EXECABORT Transaction discarded because of previous errors.");
   if (!client.watch_error.empty()) throw CommandError(client.watch_error);
+  // The token may have lost rights since the commands were queued.
+  for (const QueuedCommands::Item& item : client.queued->items)
+    check_access({*item.command, item.arguments.get(), call.client, call.service, call.host, call.account});
   const bool needs_one_slot = call.service.exec_needs_one_slot || !client.watched.empty();
   if (needs_one_slot && slots_of_exec(call).is_several()) throw CommandError(kCrossSlot);
   std::make_shared<ExecRun>(call, std::move(replier))->start();
@@ -144,13 +150,13 @@ bool watch(const CommandCall& call, Replier& replier) {
   std::vector<Step> steps;
   for (const std::string_view key : keys.get())
     steps.push_back(read_without_value(key));
-  call.service.table.transact(
+  call.table().transact(
       steps, {kDeadline},
       listener::on_thread_of(call.host, [&client, keys = std::move(keys), replier = std::move(replier)](
                                             std::error_code error, const dht::TransactionResult& result) mutable {
         if (error) client.watch_error = error_text(error);
         for (std::size_t i = 0; i < result.steps.size(); ++i)
-          client.watched.emplace(keys.get()[i], result.steps[i].version);
+          client.watch(keys.get()[i], result.steps[i].version);
         replier.send([&](ReplyWriter& out) { error ? out.error(client.watch_error) : out.ok(); });
       }));
   return true;

@@ -14,6 +14,7 @@
 #include <string>
 
 #include <dht/log.h>
+#include <dht/metrics.h>
 #include <dht/storage.h>
 
 namespace dht {
@@ -33,6 +34,8 @@ struct RocksdbOptions {
   int max_open_files = 256;
   /// Gets a line when no file descriptor is free. Reads and writes then wait until some are free.
   LogSink log{};
+  /// If this is set, it gets the duration of each sync. It must outlive the storage.
+  DurationHistogram* sync_durations = nullptr;
 };
 
 /// Opens the storage, or creates it in an empty directory. Throws std::system_error, whose what() says what happened,

@@ -41,6 +41,7 @@ DefaultParts::DefaultParts(const NodeOptions& options, const NodeParts& given) {
     TcpTransportOptions tcp;
     tcp.listen = parse_listen_address(options.listen);
     tcp.max_queue_bytes = queue_bytes_for(options.max_value_bytes);
+    tcp.security = options.security;
     tcp.log = options.log;
     transport_ = make_tcp_transport(threads_->loops(), std::move(tcp));
   }

@@ -145,7 +145,24 @@ void ClusterSession::send_ack(LinkId link, const wire::StreamAck& ack) {
       parts_.transport->reply(link, {static_cast<std::uint16_t>(wire::MessageType::stream_ack), payload}));
 }
 
+void ClusterSession::add_to_metrics(const replica::ReplicaActions& effects) {
+  NodeMetrics& metrics = *parts_.metrics;
+  if (effects.expired != 0) metrics.expired += effects.expired;
+  if (effects.evicted != 0) metrics.evicted += effects.evicted;
+  std::optional<Instant> now;
+  const auto add_waits = [&](const auto& answers) {
+    for (const auto& answered : answers) {
+      if (!answered.waited_since) continue;
+      if (!now) now = parts_.scheduler->now();
+      metrics.replication_wait.add(*now - *answered.waited_since);
+    }
+  };
+  add_waits(effects.writes);
+  add_waits(effects.transactions);
+}
+
 void ClusterSession::answer(replica::ReplicaActions& effects) {
+  add_to_metrics(effects);
   for (auto& read : effects.reads)
     read.handler(read.outcome.error, std::move(read.outcome.entry));
   for (auto& write : effects.writes)

@@ -66,6 +66,7 @@ struct SessionParts {
   OperationTable* operations = nullptr;
   MemoryLimit* memory = nullptr;
   RequestMemory* request_memory = nullptr;
+  NodeMetrics* metrics = nullptr;
   const LogSink* log = nullptr;
   /// Called after this session was retired. Routes an operation in the node's current session.
   Function<void(OperationId)>* route_elsewhere = nullptr;
@@ -199,7 +200,7 @@ class ClusterSession final : public replica::ReplicaRunner {
   /// Ends this session and drops its data. Parked operations continue in the node's current session.
   void retire();
 
-  // For listings of keys, and for `JoinUpload`.
+  // For `JoinUpload`.
 
   /// Like replica::Replica::scan. Returns no entries if this node has no copy. If the scan completes later, calls
   /// `handler` on the strand.
@@ -331,7 +332,7 @@ class ClusterSession final : public replica::ReplicaRunner {
   bool is_late_merge(const LinkInfo& from, std::uint16_t type, Revision asker) const;
   GetHandler get_replier(LinkId link, std::uint64_t request);
   WriteHandler write_replier(LinkId link, std::uint64_t request);
-  TransactionHandler transact_replier(LinkId link, std::uint64_t request);
+  TransactionHandler transact_replier(LinkId link, std::uint64_t request, bool only_reads);
   PageHandler list_replier(LinkId link, std::uint64_t request);
   replica::DoneHandler done_replier(LinkId link, std::uint64_t request);
 
@@ -399,6 +400,7 @@ class ClusterSession final : public replica::ReplicaRunner {
   void send_ack(LinkId link, const wire::StreamAck& ack);
   /// Calls the handlers in `effects`. The slot must be unlocked.
   void answer(replica::ReplicaActions& effects);
+  void add_to_metrics(const replica::ReplicaActions& effects);
   /// Like `answer`. If the replica has just taken over as primary, also runs the parked operations.
   void finish(PartitionId partition, replica::ReplicaActions& effects);
   void let_go_on(PartitionId partition);

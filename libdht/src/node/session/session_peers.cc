@@ -69,6 +69,12 @@ bool is_request(std::uint16_t type) {
   return is_from_client || (type >= type_number(MessageType::get) && type <= type_number(MessageType::drop_copies));
 }
 
+/// See Transport::has_room_for_reply. A small reply is not much larger than a refusal.
+bool must_refuse_reply(Transport& transport, LinkId link, std::size_t bytes) {
+  constexpr std::size_t kSmallReplyBytes = 512;
+  return bytes > kSmallReplyBytes && !transport.has_room_for_reply(link, bytes);
+}
+
 }  // namespace
 
 void ClusterSession::on_request(const LinkInfo& from, Frame frame) {
@@ -188,7 +194,9 @@ bool ClusterSession::run_request(PartitionSlot& slot, const LinkInfo& from, std:
         return partition_of(step.key) == message->header.partition;
       };
       if (!steps || !std::ranges::all_of(*steps, is_here)) return false;
-      TransactionHandler handler = transact_replier(from.link, message->header.request);
+      const bool only_reads =
+          std::ranges::count(*steps, TransactionStep::Action::read, &TransactionStep::action) == std::ssize(*steps);
+      TransactionHandler handler = transact_replier(from.link, message->header.request, only_reads);
       effects.answer(handler, transact_in(slot, *steps, now, handler, effects));
       return true;
     }
@@ -223,6 +231,10 @@ bool ClusterSession::run_request(PartitionSlot& slot, const LinkInfo& from, std:
 
 GetHandler ClusterSession::get_replier(LinkId link, std::uint64_t request) {
   return [transport = parts_.transport, link, request](std::error_code error, std::optional<Entry> entry) {
+    if (entry && must_refuse_reply(*transport, link, entry->value.size())) {
+      error = Errc::overloaded;
+      entry.reset();
+    }
     wire::GetReply reply{.header = reply_header(request, error)};
     if (entry) {
       reply.found = true;
@@ -249,18 +261,21 @@ WriteHandler ClusterSession::write_replier(LinkId link, std::uint64_t request) {
   };
 }
 
-TransactionHandler ClusterSession::transact_replier(LinkId link, std::uint64_t request) {
-  return [transport = parts_.transport, link, request](std::error_code error, TransactionResult result) {
-    const std::string_view payload =
+TransactionHandler ClusterSession::transact_replier(LinkId link, std::uint64_t request, bool only_reads) {
+  return [transport = parts_.transport, link, request, only_reads](std::error_code error, TransactionResult result) {
+    std::string_view payload =
         wire::encode_briefly(wire::TransactReply{reply_header(request, error), std::move(result)});
+    if (only_reads && must_refuse_reply(*transport, link, payload.size()))
+      payload = wire::encode_briefly(wire::TransactReply{reply_header(request, Errc::overloaded), {}});
     static_cast<void>(transport->reply(link, {type_number(MessageType::transact_reply), payload}));
   };
 }
 
 ClusterSession::PageHandler ClusterSession::list_replier(LinkId link, std::uint64_t request) {
   return [transport = parts_.transport, link, request](std::error_code error, wire::PartitionPage page) {
-    const std::string_view payload =
-        wire::encode_briefly(wire::ListReply{reply_header(request, error), std::move(page)});
+    std::string_view payload = wire::encode_briefly(wire::ListReply{reply_header(request, error), std::move(page)});
+    if (must_refuse_reply(*transport, link, payload.size()))
+      payload = wire::encode_briefly(wire::ListReply{reply_header(request, Errc::overloaded), {}});
     static_cast<void>(transport->reply(link, {type_number(MessageType::list_reply), payload}));
   };
 }

@@ -72,6 +72,7 @@ std::error_code ClusterSession::send_under_lock(const Destination& way, Partitio
   };
   const SendResult sent = send_encoded(operation, header, send);
   if (sent.error) return sent.error;
+  parts_.metrics->forwarded.fetch_add(1, std::memory_order_relaxed);
   operation.state = Operation::State::sent;
   operation.sent_to = way.peer.node;
   operation.sent_by = way.revision;
@@ -205,7 +206,8 @@ void ClusterSession::on_wrong_node(const wire::ReplyHeader& header) {
 void ClusterSession::on_broken(const Peer& peer, Lane lane, ConnectionId connection, std::error_code reason) {
   if (lane == Lane::replication) return lose_streams(peer.node);
   // A connection that was never established delivered nothing.
-  const bool delivered_nothing = reason == Errc::unreachable || reason == Errc::incompatible;
+  const bool delivered_nothing =
+      reason == Errc::unreachable || reason == Errc::incompatible || reason == Errc::access_denied;
   std::vector<OperationId> again;
   const std::vector<OperationPtr> unknown = parts_.operations->take_sent(
       connection, [&](const Operation& operation) { return !delivered_nothing && !operation.is_repeatable(); }, again);

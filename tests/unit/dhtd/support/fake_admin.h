@@ -43,27 +43,6 @@ class FakeAdmin final : public ClusterAdmin {
   dht::ClusterMapPtr map() const override { return node_status.map; }
   bool is_ready() const override { return node_status.ready; }
   std::vector<std::string> peers() const override { return peer_names; }
-  /// Gives one key a page, with its index as the cursor. Calls the handler at once, or holds the page if `hold_pages`.
-  void list_keys(dht::KeyCursor from, std::size_t, dht::KeyPageHandler handler) const override {
-    ++pages_asked;
-    const auto index = static_cast<std::size_t>(from.partition);
-    dht::KeyPage page;
-    if (index < keys.size()) page.keys.push_back(keys[index]);
-    page.next.partition = from.partition + 1;
-    page.next.at_end = index + 1 >= keys.size();
-    const bool fails = index >= fail_from;
-    if (hold_pages) {
-      held_pages.push_back({std::move(handler), fails ? dht::KeyPage{} : std::move(page), fails});
-      return;
-    }
-    handler(fails ? make_error_code(dht::Errc::stopped) : std::error_code(), fails ? dht::KeyPage{} : std::move(page));
-  }
-  void release_page() const {
-    auto held = std::move(held_pages.front());
-    held_pages.erase(held_pages.begin());
-    held.handler(held.fails ? make_error_code(dht::Errc::stopped) : std::error_code(), std::move(held.page));
-  }
-
   std::vector<std::string> joins;
   std::vector<dht::JoinGoal> goals;
   std::vector<dht::StatusHandler> join_handlers;
@@ -75,17 +54,6 @@ class FakeAdmin final : public ClusterAdmin {
   std::vector<dht::StatusHandler> recover_handlers;
   dht::NodeStatus node_status;
   std::vector<std::string> peer_names{"this"};
-  std::vector<std::string> keys;
-  std::size_t fail_from = static_cast<std::size_t>(-1);  ///< the page that fails
-  bool hold_pages = false;
-
-  struct HeldPage {
-    dht::KeyPageHandler handler;
-    dht::KeyPage page;
-    bool fails = false;
-  };
-  mutable std::vector<HeldPage> held_pages;
-  mutable std::size_t pages_asked = 0;
 };
 
 }  // namespace dhtd::testing

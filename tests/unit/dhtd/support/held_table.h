@@ -36,6 +36,12 @@ class HeldTable final : public dht::Table {
     handler({}, dht::Entry{dht::Value(value), version});
   }
 
+  /// Completes the newest listing with a page of one key.
+  void answer_page(const std::string& key, bool is_last = false) {
+    std::exchange(lists.back(), nullptr)({}, {.entries = {{key}}, .next = is_last ? 0 : lists.size()});
+  }
+  void fail_page() { std::exchange(lists.back(), nullptr)(dht::Errc::stopped, {}); }
+
   std::vector<HeldGet> gets;
   std::vector<HeldWrite> writes;
   std::vector<dht::TransactionHandler> transactions;

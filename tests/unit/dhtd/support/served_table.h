@@ -28,6 +28,7 @@ inline constexpr std::chrono::seconds kLongEnough{10};
 
 struct ServedOptions : listener::ListenerOptions {
   http::Limits limits;
+  SharedOptions shared;
 };
 
 enum class Workers : std::uint8_t { one, two };
@@ -35,7 +36,7 @@ enum class Workers : std::uint8_t { one, two };
 /// A router over `Table`, behind a Listener on a free port of 127.0.0.1.
 template <typename Table>
 struct Served {
-  explicit Served(ServedOptions options = {}, Workers workers = Workers::one) {
+  explicit Served(ServedOptions options = {}, Workers workers = Workers::one) : shared(table, options.shared) {
     std::vector<asio::io_context*> loops{&loop};
     if (workers == Workers::two) loops.push_back(&second_loop);
     auto bound = listener::bind_all("127.0.0.1", 0, loops);
@@ -43,11 +44,13 @@ struct Served {
     limits = options.limits;
     options.log = [this](dht::LogLevel, std::string_view line) { lines.emplace_back(line); };
     std::vector<listener::ListenerPort> ports;
-    ports.push_back({std::move(bound), {[this] { return std::make_unique<http::HttpProtocol>(router, limits); }}});
-    listener = std::make_unique<listener::Listener>(loops, std::move(ports), options,
-                                                    [this](asio::ip::tcp::socket socket, std::string_view leftover) {
-                                                      adopted.emplace_back(std::move(socket), leftover);
-                                                    });
+    ports.push_back(
+        {std::move(bound), {[this] { return std::make_unique<http::HttpProtocol>(router, limits, requests); }}});
+    listener =
+        std::make_unique<listener::Listener>(loops, std::move(ports), options, shared.control,
+                                             [this](asio::ip::tcp::socket socket, std::string_view leftover, auto) {
+                                               adopted.emplace_back(std::move(socket), leftover);
+                                             });
     listener->start();
   }
   Served(const Served&) = delete;
@@ -73,7 +76,9 @@ struct Served {
   SharedServiceState state{ServiceState::serving};
   Table table;
   FakeAdmin admin;
-  HttpRouter router{table, admin, limits, state, http::AllowedHosts("a")};
+  SharedParts shared;
+  metrics::RequestMetrics requests{"http", http_operation_labels(), {.now = [] { return dht::Instant{}; }}};
+  HttpRouter router{{admin, limits, state, shared.audit, no_metrics, http::AllowedHosts("a")}};
   std::vector<std::string> lines;
   std::vector<std::pair<asio::ip::tcp::socket, std::string>> adopted;
 };

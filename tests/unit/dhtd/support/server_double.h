@@ -12,21 +12,29 @@
 
 #include "fake_admin.h"
 #include "handlers/http_router.h"
+#include "handlers/key_listing.h"
 #include "held_table.h"
 #include "wire.h"
 
 namespace dhtd::testing {
 
+inline std::string no_metrics() { return {}; }
+
+/// A key that fills a piece of the answer to `GET /db`.
+inline const std::string kLongKey(KeyListSource::kLeastPieceBytes - 2, 'k');
+
 template <typename TestTable>
 struct ServerOver {
-  explicit ServerOver(http::Limits its_limits = {}) : limits(its_limits) {}
+  explicit ServerOver(http::Limits its_limits = {}, const SharedOptions& options = {})
+      : limits(its_limits), shared(table, options) {}
 
   http::Limits limits;
   SharedServiceState state{ServiceState::serving};
   TestTable table;
   FakeAdmin admin;
-  HttpRouter router{table, admin, limits, state};
-  Wire wire{router, limits};
+  SharedParts shared;
+  HttpRouter router{{admin, limits, state, shared.audit, no_metrics, http::AllowedHosts("a")}};
+  Wire wire{router, shared, limits};
 
   std::string exchange(std::string_view bytes) { return wire.exchange(bytes); }
 };

@@ -8,19 +8,25 @@
 #include <string_view>
 #include <utility>
 
+#include "handlers/routes.h"
 #include "http/request_batch.h"
 #include "http/session.h"
+#include "shared_parts.h"
 
 namespace dhtd::testing {
 
 class Wire {
  public:
-  explicit Wire(http::RequestHandler& handler, http::Limits limits = {}, bool over_loopback = false)
-      : Wire(std::make_shared<http::RequestBatch>(handler), limits, over_loopback) {}
+  Wire(http::RequestHandler& handler, SharedParts& shared, http::Limits limits = {}, bool over_loopback = false)
+      : Wire(std::make_shared<http::RequestBatch>(handler), shared, limits, over_loopback) {}
   /// One of several wires whose requests are handled together.
-  explicit Wire(std::shared_ptr<http::RequestBatch> batch, http::Limits limits = {}, bool over_loopback = false)
+  Wire(std::shared_ptr<http::RequestBatch> batch, SharedParts& shared, http::Limits limits = {},
+       bool over_loopback = false)
       : limits_(limits),
-        session_(limits_, over_loopback),
+        login_(shared.control, {over_loopback ? "127.0.0.1" : "10.0.0.7", over_loopback}),
+        memory_(shared.memory),
+        meter_("http", http_operation_labels(), shared.meter_options()),
+        session_(limits_, login_, memory_, meter_),
         batch_(std::move(batch)),
         sink_(std::make_shared<Sink>(&session_)) {}
   ~Wire() { sink_->close(); }
@@ -67,6 +73,7 @@ class Wire {
   }
 
   http::HttpSession& session() noexcept { return session_; }
+  metrics::RequestMeter& meter() noexcept { return meter_; }
   std::size_t unread() const noexcept { return unread_.size(); }
 
  private:
@@ -101,12 +108,17 @@ class Wire {
       const std::string input = std::exchange(unread_, {});
       const auto taken = session_.take(input, sink_, *batch_);
       batch_->handle();
+      session_.release_handled_request();
       unread_ = input.substr(taken) + unread_;
     }
+    memory_.hold(session_.held_bytes());
     if (session_.finished()) unread_.clear();
   }
 
   http::Limits limits_;
+  access::Login login_;
+  listener::MemoryShare memory_;
+  metrics::RequestMeter meter_;
   http::HttpSession session_;
   std::shared_ptr<http::RequestBatch> batch_;
   std::shared_ptr<Sink> sink_;

@@ -11,15 +11,37 @@
 #include <string_view>
 #include <utility>
 
+#include "redis/command_table.h"
 #include "redis/redis_session.h"
 #include "support/fake_admin.h"
+#include "support/shared_parts.h"
 
 namespace dhtd::testing {
 
+struct RedisSharedParts : SharedParts {
+  using SharedParts::SharedParts;
+  metrics::RequestMetrics counted{"redis", redis::command_labels(), meter_options()};
+};
+
+/// A RedisService whose clocks stand still, with the parts that its connections need.
+struct TestService : RedisSharedParts, redis::RedisService {
+  TestService(dht::Table& table, const ClusterAdmin& its_admin, const listener::ConnectionLimits& its_limits,
+              const SharedOptions& options = {}, std::uint16_t its_cluster_port = 0)
+      : RedisSharedParts(table, options),
+        RedisService({.unchecked_table = table,
+                      .admin = its_admin,
+                      .limits = its_limits,
+                      .cluster_port = its_cluster_port,
+                      .now = [] { return dht::Instant{}; },
+                      .wall_ms = [] { return std::int64_t{1'800'000'000'000}; },
+                      .process_facts = [] { return redis::ProcessFacts{}; },
+                      .requests = counted}) {}
+};
+
 class RedisWire {
  public:
-  explicit RedisWire(redis::RedisService& service, redis::View view = redis::View::one_redis)
-      : protocol_(service, view) {
+  explicit RedisWire(TestService& service, redis::View view = redis::View::one_redis)
+      : protocol_(service, view), host_(std::make_shared<FakeHost>(service)) {
     host_->session = protocol_.open(*host_);
   }
   ~RedisWire() {
@@ -53,12 +75,14 @@ class RedisWire {
   }
   void close() {
     session().on_closed();
+    host_->memory().close();
     is_open_ = false;
   }
   /// Does what a worker does, until nothing is left to do.
   void run() {
     for (;;) {
       if (is_open_) session().resume();
+      if (is_open_) host_->memory().hold(session().held_bytes());
       if (!host_->tasks.empty()) {
         for (dht::Function<void()>& task : std::exchange(host_->tasks, {}))
           task();
@@ -73,44 +97,38 @@ class RedisWire {
 
  private:
   struct FakeHost final : listener::SessionHost {
+    explicit FakeHost(SharedParts& shared) : its_login(shared.control, {"10.0.0.7"}), its_memory(shared.memory) {}
+
     bool runs_here() const noexcept override { return true; }
     void post(dht::Function<void()> task) override {
       if (takes_tasks) tasks.push_back(std::move(task));
     }
     void wake() override {}
     bool admit_client() override { return true; }
-    bool is_client() const noexcept override { return true; }
-    bool is_over_loopback() const override { return true; }
+    access::Login& login() noexcept override { return its_login; }
+    listener::MemoryShare& memory() noexcept override { return its_memory; }
     void log_refusal(std::string_view) override {}
 
+    access::Login its_login;
+    listener::MemoryShare its_memory;
     std::unique_ptr<listener::ProtocolSession> session;
     std::deque<dht::Function<void()>> tasks;
     bool takes_tasks = true;
   };
 
   redis::RedisProtocol protocol_;
-  std::shared_ptr<FakeHost> host_ = std::make_shared<FakeHost>();
+  std::shared_ptr<FakeHost> host_;
   std::string unread_;
   bool is_open_ = true;
 };
 
-/// The parts of a service whose clocks stand still.
-inline redis::RedisParts still_parts(dht::Table& table, const ClusterAdmin& admin,
-                                     const listener::ConnectionLimits& limits) {
-  return {.table = table,
-          .admin = admin,
-          .limits = limits,
-          .now = [] { return dht::Instant{}; },
-          .wall_ms = [] { return std::int64_t{1'800'000'000'000}; },
-          .process_facts = [] { return redis::ProcessFacts{}; }};
-}
-
 template <typename TestTable>
 struct ServiceOver {
   listener::ConnectionLimits limits{};
+  SharedOptions options{};
   FakeAdmin admin{};
   TestTable table = TestTable();
-  redis::RedisService service{still_parts(table, admin, limits)};
+  TestService service{table, admin, limits, options};
   RedisWire wire{service};
 };
 

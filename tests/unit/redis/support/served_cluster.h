@@ -14,6 +14,10 @@
 namespace dhtd::testing {
 
 struct ServedCluster {
+  ServedCluster() {
+    service.now = [this] { return cluster.timeline().now(); };
+  }
+
   /// Sends inline commands, and lets time pass until all are answered.
   std::string ask(RedisWire& wire, std::string_view lines) {
     std::string replies = wire.ask(lines);
@@ -33,13 +37,6 @@ struct ServedCluster {
       stem += 'x';
     return stem;
   }
-  redis::RedisParts parts() {
-    redis::RedisParts made = still_parts(cluster.node(1), admin, limits);
-    made.cluster_port = 7001;
-    made.now = [this] { return cluster.timeline().now(); };
-    return made;
-  }
-
   dht::testing::Cluster cluster{
       {.node = {.partitions = 16}, .on_new_process = [](const dht::testing::NewProcess& process) {
          process.options.metadata = redis::metadata_for(static_cast<std::uint16_t>(7000 + process.node));
@@ -47,7 +44,7 @@ struct ServedCluster {
        }}};
   NodeClusterAdmin admin{cluster.node(1), ""};
   listener::ConnectionLimits limits;
-  redis::RedisService service{parts()};
+  TestService service{cluster.node(1), admin, limits, {}, 7001};
   RedisWire plain{service};
   RedisWire routed{service, redis::View::cluster};
 };

@@ -1,0 +1,34 @@
+#include "access/access_control.h"
+
+#include <mutex>
+#include <unordered_map>
+
+namespace dhtd::access {
+
+void AccessControl::set_tokens(const std::vector<Token>& tokens) {
+  const std::lock_guard lock(mutex_);
+  std::unordered_map<std::string_view, Account*> newest;
+  for (Account& account : accounts_)
+    newest[account.token().sha256] = &account;
+  valid_.clear();
+  for (const Token& token : tokens) {
+    Account* const known = newest[token.sha256];
+    valid_.push_back(known != nullptr && known->token() == token ? known
+                                                                 : &accounts_.emplace_back(table_, audit_, token));
+  }
+  ++revision_;
+}
+
+Account& AccessControl::account_for(const ClientOrigin& origin, const std::optional<PresentedToken>& presented) {
+  if (policy_.requires_tls && !origin.has_tls) return tls_required_;
+  if (!policy_.has_tokens) return origin.is_loopback || policy_.insecure ? unrestricted_ : not_loopback_;
+  if (!presented) return no_token_;
+  const std::shared_lock lock(mutex_);
+  Account* found = &unknown_token_;
+  for (Account* account : valid_) {
+    if (equal_in_constant_time(account->token().sha256, presented->sha256)) found = account;
+  }
+  return presented->name.empty() || presented->name == found->token().name ? *found : unknown_token_;
+}
+
+}  // namespace dhtd::access

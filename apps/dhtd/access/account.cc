@@ -1,0 +1,70 @@
+#include "access/account.h"
+
+namespace dhtd::access {
+namespace {
+
+template <typename Result>
+dht::OperationId deny(dht::Function<void(std::error_code, Result)>& handler, Result result = {}) {
+  handler(dht::Errc::access_denied, std::move(result));
+  return 0;
+}
+
+}  // namespace
+
+std::string Account::explain_refusal(Role needed) const {
+  switch (reason_) {
+    case RefusalReason::not_loopback:
+      return "this node has no tokens, so it serves only clients on its own machine, over loopback. Start it with "
+             "--tokens FILE (dhtd make-token writes the file), or with --insecure if everybody who reaches the port "
+             "may do everything.";
+    case RefusalReason::tls_required:
+      return "this node requires TLS. Connect to the same port with https:// or rediss://.";
+    case RefusalReason::no_token:
+      return "this node requires a token. Send it as 'Authorization: Bearer TOKEN', or as the password.";
+    case RefusalReason::unknown_token:
+      return "this node does not know the token, or the token has another name. Ask the operator for a valid token.";
+    default:
+      return "the token '" + token_.name + "' has the role " + std::string(to_string(token_.role)) +
+             ". Use a token with the role " + std::string(to_string(needed)) + ".";
+  }
+}
+
+std::string Account::client_name(std::string_view address) const {
+  std::string name = token_.name.empty() ? "a client" : "token \"" + token_.name + '"';
+  return address.empty() ? name : name.append(" at ").append(address);
+}
+
+/// Returns false, and logs the refusal, if the token lacks the role or may not use `key`.
+bool Account::authorize(Role needed, std::string_view key) const {
+  if (has_role(needed) && may_use(key)) return true;
+  audit_.log_refusal(has_role(needed) ? RefusalReason::prefix : reason_, client_name({}),
+                     needed == Role::read ? "a read" : "a write");
+  return false;
+}
+
+dht::OperationId Account::do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) {
+  return authorize(Role::read, key) ? table_.get(key, options, std::move(handler)) : deny(handler);
+}
+
+dht::OperationId Account::do_write(const dht::WriteRequest& request, const dht::WriteOptions& options,
+                                   dht::WriteHandler handler) {
+  return authorize(Role::write, request.key) ? table_.write(request, options, std::move(handler)) : deny(handler);
+}
+
+dht::OperationId Account::do_transact(std::span<const dht::TransactionStep> steps,
+                                      const dht::TransactionOptions& options, dht::TransactionHandler handler) {
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    const Role needed = steps[i].action == dht::TransactionStep::Action::read ? Role::read : Role::write;
+    if (!authorize(needed, steps[i].key)) return deny(handler, {.failed_step = i});
+  }
+  return table_.transact(steps, options, std::move(handler));
+}
+
+dht::OperationId Account::do_list(dht::TableCursor from, const dht::ListOptions& options,
+                                  dht::TablePageHandler handler) {
+  dht::ListOptions narrowed = options;
+  if (token_.prefix.starts_with(options.prefix)) narrowed.prefix = token_.prefix;
+  return authorize(Role::read, narrowed.prefix) ? table_.list(from, narrowed, std::move(handler)) : deny(handler);
+}
+
+}  // namespace dhtd::access

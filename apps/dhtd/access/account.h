@@ -1,0 +1,59 @@
+// Account: what a client may do, and the table as this client may use it. Routes and commands get their table only from
+// here, so none of them can forget to check the role or the prefix.
+//
+// Thread rule: immutable; the table is used as any dht::Table.
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <dht/table.h>
+
+#include "access/audit_log.h"
+#include "access/token.h"
+
+namespace dhtd::access {
+
+class Account final : private dht::Table {
+ public:
+  /// `table` and `audit` must outlive this object. For `reason` see `refusal_reason`.
+  Account(dht::Table& table, AuditLog& audit, Token token, RefusalReason reason = RefusalReason::role)
+      : table_(table), audit_(audit), token_(std::move(token)), reason_(reason) {}
+
+  const Token& token() const noexcept { return token_; }
+  bool is_authenticated() const noexcept { return token_.role != Role::nobody; }
+  bool has_role(Role role) const noexcept { return token_.role >= role; }
+  bool may_use(std::string_view key) const noexcept { return key.starts_with(token_.prefix); }
+
+  /// An operation that is not allowed fails with Errc::access_denied. A listing has only the allowed keys.
+  dht::Table& table() noexcept { return has_role(Role::write) && token_.prefix.empty() ? table_ : *this; }
+
+  /// Why a request is refused if `has_role` is false.
+  RefusalReason refusal_reason() const noexcept { return reason_; }
+  /// Tells the client why the request is refused and what to do. The text begins in lower case.
+  std::string explain_refusal(Role needed) const;
+  /// Names a client of this account for the log. `address` may be empty.
+  std::string client_name(std::string_view address) const;
+
+ private:
+  dht::OperationId do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) override;
+  dht::OperationId do_write(const dht::WriteRequest& request, const dht::WriteOptions& options,
+                            dht::WriteHandler handler) override;
+  dht::OperationId do_transact(std::span<const dht::TransactionStep> steps, const dht::TransactionOptions& options,
+                               dht::TransactionHandler handler) override;
+  dht::OperationId do_list(dht::TableCursor from, const dht::ListOptions& options,
+                           dht::TablePageHandler handler) override;
+  void do_cancel(dht::OperationId operation) override { table_.cancel(operation); }
+  void do_expect(std::span<const std::string_view> keys) override { table_.expect(keys); }
+
+  bool authorize(Role needed, std::string_view key) const;
+
+  dht::Table& table_;
+  AuditLog& audit_;
+  const Token token_;
+  const RefusalReason reason_;
+};
+
+}  // namespace dhtd::access

@@ -1,0 +1,94 @@
+#include "access/token.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <iterator>
+#include <set>
+#include <sstream>
+#include <stdexcept>
+
+#include <gnutls/crypto.h>
+
+namespace dhtd::access {
+namespace {
+
+constexpr std::array<std::string_view, 4> kRoleNames{"nobody", "read", "write", "operate"};
+constexpr std::string_view kHexDigits = "0123456789abcdef";
+constexpr std::size_t kLongestTokenName = 64;
+
+using Bits256 = std::array<unsigned char, 32>;
+
+std::string to_hex(const Bits256& bytes) {
+  std::string text;
+  for (const unsigned char byte : bytes)
+    text.append({kHexDigits[byte / 16], kHexDigits[byte % 16]});
+  return text;
+}
+
+bool is_token_name(std::string_view name) {
+  return name.size() <= kLongestTokenName && std::ranges::all_of(name, [](unsigned char c) {
+           return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.' || c == '@';
+         });
+}
+
+Token to_token(const std::vector<std::string>& words) {
+  if (words.size() != 4) throw std::invalid_argument("a line must have four words: NAME ROLE PREFIX SHA256");
+  const auto role = std::find(kRoleNames.begin() + 1, kRoleNames.end(), words[1]);
+  if (role == kRoleNames.end()) throw std::invalid_argument("the role must be read, write or operate");
+  Token token{words[0], static_cast<Role>(role - kRoleNames.begin()), words[2] == "*" ? "" : words[2], words[3]};
+  if (!is_token_name(token.name))
+    throw std::invalid_argument("a name has up to 64 letters, digits and characters of -_.@");
+  if (token.prefix.find('*') != std::string::npos)
+    throw std::invalid_argument(
+        "wildcards are not allowed in a prefix: write the beginning of the keys without *, or only * for all keys");
+  if (token.sha256.size() != 2 * sizeof(Bits256) || token.sha256.find_first_not_of(kHexDigits) != std::string::npos)
+    throw std::invalid_argument(
+        "the last word must be the SHA-256 of the token, as 64 hexadecimal digits in lower case");
+  if (token.sha256 == sha256_of("")) throw std::invalid_argument("this is the SHA-256 of an empty token");
+  return token;
+}
+
+}  // namespace
+
+std::string_view to_string(Role role) noexcept { return kRoleNames[static_cast<std::size_t>(role)]; }
+
+std::vector<Token> parse_tokens(std::string_view text) {
+  std::vector<Token> tokens;
+  std::set<std::string> hashes;
+  std::istringstream lines{std::string(text)};
+  std::string line;
+  for (int number = 1; std::getline(lines, line); ++number) {
+    std::istringstream stream(line);
+    const std::vector<std::string> words(std::istream_iterator<std::string>(stream), {});
+    if (words.empty() || words.front().starts_with('#')) continue;
+    try {
+      tokens.push_back(to_token(words));
+      if (!hashes.insert(tokens.back().sha256).second)
+        throw std::invalid_argument("an earlier line has the same token");
+    } catch (const std::invalid_argument& error) {
+      throw std::invalid_argument("line " + std::to_string(number) + ": " + error.what());
+    }
+  }
+  return tokens;
+}
+
+std::string sha256_of(std::string_view text) {
+  Bits256 hash{};
+  if (gnutls_hash_fast(GNUTLS_DIG_SHA256, text.data(), text.size(), hash.data()) < 0)
+    throw std::runtime_error("GnuTLS cannot compute SHA-256");
+  return to_hex(hash);
+}
+
+std::string random_secret() {
+  Bits256 bytes{};
+  if (gnutls_rnd(GNUTLS_RND_KEY, bytes.data(), sizeof bytes) < 0)
+    throw std::runtime_error("GnuTLS has no random numbers");
+  return to_hex(bytes);
+}
+
+bool equal_in_constant_time(std::string_view a, std::string_view b) noexcept {
+  return a.size() == b.size() && gnutls_memcmp(a.data(), b.data(), a.size()) == 0;
+}
+
+}  // namespace dhtd::access

@@ -1,0 +1,38 @@
+// Token: one line of the file of --tokens: `NAME ROLE PREFIX SHA256`. The file has only hashes, so reading it gives no
+// access. A fast hash is enough, because a token is long and random.
+//
+// Thread rule: plain values and pure functions.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dhtd::access {
+
+/// Each role may do everything that the roles before it may do. `nobody` is a client that is not authenticated.
+enum class Role : std::uint8_t { nobody, read, write, operate };
+
+std::string_view to_string(Role role) noexcept;
+
+struct Token {
+  std::string name{};
+  Role role = Role::nobody;
+  std::string prefix{};  ///< of the keys that the token may use; empty for all keys
+  std::string sha256{};  ///< in hexadecimal digits
+
+  bool operator==(const Token&) const = default;
+};
+
+/// Throws std::invalid_argument with the number of the first malformed line. The error quotes nothing, because the line
+/// may contain a token by mistake.
+std::vector<Token> parse_tokens(std::string_view text);
+
+std::string sha256_of(std::string_view text);
+/// Returns 256 random bits in hexadecimal digits.
+std::string random_secret();
+/// The time of this comparison depends only on the lengths.
+bool equal_in_constant_time(std::string_view a, std::string_view b) noexcept;
+
+}  // namespace dhtd::access

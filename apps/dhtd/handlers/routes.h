@@ -1,0 +1,65 @@
+// Route: one path of the HTTP interface, with its methods and the role that it needs.
+//
+// Thread rule: immutable, usable from any thread.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "access/token.h"
+#include "handlers/path_methods.h"
+#include "metrics/request_metrics.h"
+
+namespace dhtd {
+
+/// What a request does. It selects the handler, and is the label `operation` of the metrics.
+enum class HttpOperation : std::uint8_t {
+  other,
+  get,
+  wait,
+  put,
+  post,
+  erase,
+  list,
+  list_own,
+  batch,
+  root,
+  healthz,
+  readyz,
+  metrics,
+  peers,
+  status,
+  safe_to_stop,
+  join,
+  leave,
+  forget,
+  recover,
+  peer
+};
+
+/// Has one label for each HttpOperation.
+std::span<const metrics::OperationLabel> http_operation_labels() noexcept;
+
+struct Route {
+  std::string_view path;
+  HttpOperation operation;  ///< `get` stands for all operations on one entry; its key follows `path`
+  access::Role role;        ///< the least role for any request
+  PathMethods methods;
+
+  bool has_key() const noexcept { return operation == HttpOperation::get; }
+  /// False for the routes of operators and other members.
+  bool is_for_clients() const noexcept { return operation <= HttpOperation::root; }
+  access::Role role_for(http::Method method) const noexcept {
+    return has_key() && methods.may_change(method) ? access::Role::write : role;
+  }
+  HttpOperation operation_of(const http::Request& request) const noexcept;
+};
+
+std::span<const Route> all_routes() noexcept;
+/// Stands for all paths that do not exist.
+inline constexpr Route kNoRoute{"an unknown path", HttpOperation::other, access::Role::read, {}};
+/// Returns one of `all_routes()`, or kNoRoute.
+const Route& find_route(std::string_view path) noexcept;
+
+}  // namespace dhtd

@@ -1,0 +1,43 @@
+// The answer to `GET /metrics`, in Prometheus' text format. No label has a key, a client or a token.
+//
+// Thread rule: a pure function.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <dht/node.h>
+
+#include "access/audit_log.h"
+#include "metrics/process_usage.h"
+#include "metrics/request_metrics.h"
+
+namespace dhtd::metrics {
+
+/// The help texts in metrics_page.cc explain the numbers.
+struct MetricsSources {
+  std::string_view version;
+  dht::NodeStatus status;
+  const dht::NodeMetrics& node;
+  const dht::DurationHistogram& storage_syncs;
+  const access::AuditLog& audit;
+  std::vector<const RequestMetrics*> protocols;
+  std::uint64_t unknown_scripts;
+  std::uint64_t memory_bytes;
+  std::uint64_t memory_limit_bytes;
+  std::uint64_t request_memory_bytes;
+  std::uint64_t request_memory_limit_bytes;
+  std::optional<std::uint64_t> storage_free_bytes;
+  std::optional<std::chrono::sys_seconds> certificate_expiry;
+  bool has_refused_file;
+  ProcessUsage process;
+  std::uint64_t open_descriptors;
+  std::chrono::system_clock::time_point started;
+};
+
+std::string metrics_page(const MetricsSources& sources);
+
+}  // namespace dhtd::metrics

@@ -1,0 +1,56 @@
+// NodeMetrics: what a node has counted since its start. DurationHistogram: counts durations in buckets.
+//
+// Thread rule: everything here may be used from any thread. The numbers change while they are read.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+namespace dht {
+
+class DurationHistogram {
+ public:
+  /// The longest duration of each bucket. One further bucket has all longer durations.
+  static constexpr std::array<std::int64_t, 16> kBoundsUs{50,      100,       250,       500,      1'000,   2'500,
+                                                          5'000,   10'000,    25'000,    50'000,   100'000, 250'000,
+                                                          500'000, 1'000'000, 2'500'000, 5'000'000};
+  static constexpr std::size_t kBuckets = kBoundsUs.size() + 1;
+
+  void add(std::chrono::nanoseconds duration, std::uint64_t times = 1) noexcept {
+    std::size_t bucket = 0;
+    while (bucket < kBoundsUs.size() && duration > std::chrono::microseconds(kBoundsUs[bucket]))
+      ++bucket;
+    counts_[bucket].fetch_add(times, std::memory_order_relaxed);
+    const auto duration_us = static_cast<std::uint64_t>(duration.count() + 500) / 1000;
+    sum_us_.fetch_add(duration_us * times, std::memory_order_relaxed);
+  }
+  void add(const DurationHistogram& other) noexcept {
+    for (std::size_t bucket = 0; bucket < kBuckets; ++bucket)
+      counts_[bucket] += other.count_in(bucket);
+    sum_us_ += other.sum_us();
+  }
+
+  /// Each duration is in exactly one bucket.
+  std::uint64_t count_in(std::size_t bucket) const noexcept { return counts_[bucket].load(std::memory_order_relaxed); }
+  std::uint64_t sum_us() const noexcept { return sum_us_.load(std::memory_order_relaxed); }
+
+ private:
+  std::array<std::atomic<std::uint64_t>, kBuckets> counts_{};
+  std::atomic<std::uint64_t> sum_us_ = 0;
+};
+
+struct NodeMetrics {
+  std::atomic<std::uint64_t> forwarded = 0;       ///< requests that this node has sent to a primary
+  std::atomic<std::uint64_t> expired = 0;         ///< entries that have expired while this node was their primary
+  std::atomic<std::uint64_t> evicted = 0;         ///< entries that this node has evicted as their primary
+  std::atomic<std::uint64_t> leader_changes = 0;  ///< maps that named another leader than the map before
+  /// From the arrival of a write at this primary until all copies have it. Only writes that have to wait count.
+  DurationHistogram replication_wait{};
+  /// From a heartbeat to the leader's answer. The leader itself measures none.
+  DurationHistogram peer_round_trip{};
+};
+
+}  // namespace dht

@@ -1,0 +1,159 @@
+# For "promtool test rules". A series has one value a minute. The name of a job or an instance says which case it is.
+# Each test lists all alerts that fire, so the other cases and the other rules must be silent.
+
+rule_files: [../../examples/deploy/alerts.yaml]
+
+tests:
+  - name: DhtdNoLeader
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_has_leader{job="no-majority"}', values: 0+0x20}
+      - {series: 'dhtd_has_leader{job="election"}', values: 1 0 1+0x18}
+      - {series: 'dhtd_has_leader{job="one-cut-off", instance="a"}', values: 0+0x20}
+      - {series: 'dhtd_has_leader{job="one-cut-off", instance="b"}', values: 1+0x20}
+    promql_expr_test:
+      - expr: group by (alertname, job) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdNoLeader", job="no-majority"}', value: 1}
+
+  - name: DhtdPartitionsUnserved
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_partitions{job="copies-lost", state="unserved"}', values: 300+0x20}
+      - {series: 'dhtd_lease_held{job="copies-lost"}', values: 1+0x20}
+      - {series: 'dhtd_partitions{job="takeover", state="unserved"}', values: 0 300 0+0x18}
+      - {series: 'dhtd_lease_held{job="takeover"}', values: 1+0x20}
+      - {series: 'dhtd_partitions{job="cut-off", state="unserved"}', values: 1024+0x20}
+      - {series: 'dhtd_lease_held{job="cut-off"}', values: 0+0x20}
+      - {series: 'dhtd_partitions{job="takeover", state="healthy"}', values: 700+0x20}
+    promql_expr_test:
+      - expr: group by (alertname, job) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdPartitionsUnserved", job="copies-lost"}', value: 1}
+
+  - name: DhtdRequestsFailing
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_requests_total{instance="2-percent", operation="put", result="ok"}', values: 0+980x20}
+      - {series: 'dhtd_requests_total{instance="2-percent", operation="put", result="unavailable"}', values: 0+20x20}
+      - {series: 'dhtd_requests_total{instance="2-percent", operation="healthz", result="ok"}', values: 0+9000x20}
+      - {series: 'dhtd_requests_total{instance="full", operation="put", result="full"}', values: 0+9x20}
+      - {series: 'dhtd_requests_total{instance="unknown", operation="put", result="outcome_unknown"}', values: 0+9x20}
+      - {series: 'dhtd_requests_total{instance="rare", operation="put", result="ok"}', values: 0+995x20}
+      - {series: 'dhtd_requests_total{instance="rare", operation="put", result="unavailable"}', values: 0+5x20}
+      - series: 'dhtd_requests_total{instance="one-burst", operation="put", result="unavailable"}'
+        values: 0+0x5 900+0x14
+      - {series: 'dhtd_requests_total{instance="idle", operation="put", result="unavailable"}', values: 0+0x20}
+      - {series: 'dhtd_requests_total{instance="wrong-client", operation="put", result="denied"}', values: 0+9x20}
+      - {series: 'dhtd_requests_total{instance="wrong-client", operation="put", result="rejected"}', values: 0+9x20}
+      - {series: 'dhtd_requests_total{instance="probed", operation="put", result="ok"}', values: 0+9x20}
+      - {series: 'dhtd_requests_total{instance="probed", operation="readyz", result="unavailable"}', values: 0+9x20}
+      - series: 'dhtd_requests_total{instance="probed", operation="safe_to_stop", result="unavailable"}'
+        values: 0+9x20
+    promql_expr_test:
+      - expr: group by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdRequestsFailing", instance="2-percent"}', value: 1}
+          - {labels: '{alertname="DhtdRequestsFailing", instance="full"}', value: 1}
+          - {labels: '{alertname="DhtdRequestsFailing", instance="unknown"}', value: 1}
+
+  - name: DhtdNodeDown
+    interval: 1m
+    input_series:
+      - {series: 'up{job="dhtd", instance="dead"}', values: 0+0x20}
+      - {series: 'up{job="dhtd", instance="not-ready"}', values: 1+0x20}
+      - {series: 'dhtd_ready{job="dhtd", instance="not-ready"}', values: 0+0x20}
+      - {series: 'up{job="dhtd", instance="restarted"}', values: 1 0 0 1+0x17}
+      - {series: 'dhtd_ready{job="dhtd", instance="restarted"}', values: 1 stale _ 0 1+0x16}
+      - {series: 'up{job="web", instance="no-dhtd"}', values: 0+0x20}
+    promql_expr_test:
+      - expr: group by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdNodeDown", instance="dead"}', value: 1}
+          - {labels: '{alertname="DhtdNodeDown", instance="not-ready"}', value: 1}
+
+  - name: DhtdRedundancyLow
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_partitions{job="few-copies", state="under_replicated"}', values: 600+0x20}
+      - {series: 'dhtd_voters{job="few-copies"}', values: 3+0x20}
+      - {series: 'dhtd_voters_reachable{job="few-copies"}', values: 3+0x20}
+      - {series: 'dhtd_lease_held{job="few-copies"}', values: 1+0x20}
+      - {series: 'dhtd_partitions{job="voter-down", state="under_replicated"}', values: 0+0x20}
+      - {series: 'dhtd_voters{job="voter-down"}', values: 3+0x20}
+      - {series: 'dhtd_voters_reachable{job="voter-down"}', values: 2+0x20}
+      - {series: 'dhtd_lease_held{job="voter-down"}', values: 1+0x20}
+      - {series: 'dhtd_partitions{job="repaired", state="under_replicated"}', values: 600+0x7 0+0x12}
+      - {series: 'dhtd_voters{job="repaired"}', values: 3+0x20}
+      - {series: 'dhtd_voters_reachable{job="repaired"}', values: 2+0x3 3+0x16}
+      - {series: 'dhtd_lease_held{job="repaired"}', values: 1+0x20}
+      - {series: 'dhtd_partitions{job="cut-off", state="under_replicated"}', values: 0+0x20}
+      - {series: 'dhtd_voters{job="cut-off"}', values: 3+0x20}
+      - {series: 'dhtd_voters_reachable{job="cut-off"}', values: 0+0x20}
+      - {series: 'dhtd_lease_held{job="cut-off"}', values: 0+0x20}
+    promql_expr_test:
+      - expr: group by (alertname, job) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdRedundancyLow", job="few-copies"}', value: 1}
+          - {labels: '{alertname="DhtdRedundancyLow", job="voter-down"}', value: 1}
+
+  - name: DhtdRequestsSlow
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_request_duration_seconds_bucket{instance="2-percent", le="0.25"}', values: 0+980x20}
+      - {series: 'dhtd_request_duration_seconds_bucket{instance="2-percent", le="0.5"}', values: 0+1000x20}
+      - {series: 'dhtd_request_duration_seconds_bucket{instance="2-percent", le="+Inf"}', values: 0+1000x20}
+      - {series: 'dhtd_request_duration_seconds_bucket{instance="rare", le="0.25"}', values: 0+995x20}
+      - {series: 'dhtd_request_duration_seconds_bucket{instance="rare", le="0.5"}', values: 0+1000x20}
+      - {series: 'dhtd_request_duration_seconds_bucket{instance="rare", le="+Inf"}', values: 0+1000x20}
+      - {series: 'dhtd_request_duration_seconds_bucket{instance="one-burst", le="0.25"}', values: 0+0x20}
+      - {series: 'dhtd_request_duration_seconds_bucket{instance="one-burst", le="0.5"}', values: 0+0x3 900+0x16}
+      - {series: 'dhtd_request_duration_seconds_bucket{instance="one-burst", le="+Inf"}', values: 0+0x3 900+0x16}
+    promql_expr_test:
+      - expr: group by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdRequestsSlow", instance="2-percent"}', value: 1}
+
+  - name: DhtdSpaceLow
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_memory_bytes{job="memory-low"}', values: 85+0x20}
+      - {series: 'dhtd_memory_limit_bytes{job="memory-low"}', values: 100+0x20}
+      - {series: 'dhtd_memory_bytes{job="memory-free"}', values: 75+0x20}
+      - {series: 'dhtd_memory_limit_bytes{job="memory-free"}', values: 100+0x20}
+      - {series: 'dhtd_memory_bytes{job="no-limit"}', values: 85+0x20}
+      - {series: 'dhtd_memory_limit_bytes{job="no-limit"}', values: 0+0x20}
+      - {series: 'dhtd_memory_bytes{job="cache"}', values: 90+0x20}
+      - {series: 'dhtd_memory_limit_bytes{job="cache"}', values: 100+0x20}
+      - {series: 'dhtd_evicted_total{job="cache"}', values: 7+0x20}
+      - {series: 'dhtd_evicted_total{job="memory-low"}', values: 0+0x20}
+      - {series: 'dhtd_storage_free_bytes{job="disk-low"}', values: 1000000000+0x20}
+      - {series: 'dhtd_storage_free_bytes{job="compaction"}', values: 2e9 1e9 2e9+0x18}
+    promql_expr_test:
+      - expr: group by (alertname, job) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdSpaceLow", job="memory-low"}', value: 1}
+          - {labels: '{alertname="DhtdSpaceLow", job="disk-low"}', value: 1}
+
+  - name: DhtdCredentialsAtRisk
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_certificate_expiry_timestamp_seconds{instance="expired"}', values: 1+0x20}
+      - {series: 'dhtd_certificate_expiry_timestamp_seconds{instance="13-days"}', values: 1123200+0x20}
+      - {series: 'dhtd_certificate_expiry_timestamp_seconds{instance="15-days"}', values: 1296000+0x20}
+      - {series: 'dhtd_credentials_refused{instance="bad-file"}', values: 1+0x20}
+      - {series: 'dhtd_credentials_refused{instance="corrected"}', values: 0 1 0+0x18}
+    promql_expr_test:
+      - expr: group by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdCredentialsAtRisk", instance="expired"}', value: 1}
+          - {labels: '{alertname="DhtdCredentialsAtRisk", instance="13-days"}', value: 1}
+          - {labels: '{alertname="DhtdCredentialsAtRisk", instance="bad-file"}', value: 1}

@@ -1,0 +1,95 @@
+"""What the tests of this directory share: the credentials of a recipe, requests, processes and waiting."""
+import contextlib
+import dataclasses
+import http.client
+import os
+import pathlib
+import random
+import re
+import socket
+import ssl
+import subprocess
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+RECIPES = ROOT / "examples" / "deploy"
+
+
+def require(condition, text):
+    if not condition:
+        raise SystemExit(f"FAILED: {text}")
+
+
+def wait_for(what, condition, seconds=60):
+    """Returns the first true result of `condition`."""
+    give_up = time.monotonic() + seconds
+    while not (result := condition()):
+        require(time.monotonic() < give_up, f"{what}: not within {seconds} s")
+        time.sleep(0.05)
+    return result
+
+
+def free_ports(count):
+    """Free ports below the range from which the system takes the ports of outgoing connections."""
+    with contextlib.ExitStack() as stack:
+        ports = []
+        while len(ports) < count:
+            probe = stack.enter_context(socket.socket())
+            port = random.randrange(10000, 32000)
+            with contextlib.suppress(OSError):
+                probe.bind(("127.0.0.1", port))
+                ports.append(port)
+        return ports
+
+
+def start(command, log_path, environment=None):
+    with open(log_path, "ab") as output:
+        return subprocess.Popen(command, stdout=output, stderr=output, env=environment)
+
+
+def commands_of(recipe):
+    """The indented lines in the comments of a recipe."""
+    return "".join(re.findall(r"^#   (.*\n)", (RECIPES / recipe).read_text(encoding="utf-8"), re.M))
+
+
+@dataclasses.dataclass
+class Login:
+    context: ssl.SSLContext
+    headers: dict
+
+
+class Credentials:
+    """Runs those commands of a recipe that make its credentials. `environment` has the variables that they set."""
+
+    def __init__(self, recipe, dhtd, parent):
+        self.dhtd = dhtd
+        self.directory = parent / "credentials"
+        self.environment = {**os.environ, "CREDENTIALS": str(self.directory)}
+        self.run("\n".join(re.findall(r"^(?:.*dhtd make-|ln |export DHTD_).*", commands_of(recipe), re.M)))
+
+    def run(self, commands):
+        script = f'dhtd() {{ command "$0" "$@"; }}\n{{ {commands}\n}} >/dev/null; env -0'
+        output = subprocess.check_output(["sh", "-aec", script, self.dhtd], env=self.environment, text=True)
+        self.environment = dict(entry.split("=", 1) for entry in output.split("\0") if entry)
+
+    def login(self, token):
+        """`token` is the name of a variable, or None. The host is not checked: tests connect to IP addresses."""
+        context = ssl.create_default_context(cafile=self.directory / "authority.pem")
+        context.check_hostname = False
+        return Login(context, {"Authorization": f"Bearer {self.environment[token]}"} if token else {})
+
+
+def get(address, port, path, method="GET", body=None, login=None):
+    """Returns the status and the body; the status is None if there was no answer. Uses TLS if there is a login."""
+    if login:
+        connection = http.client.HTTPSConnection(address, port, timeout=30, context=login.context)
+    else:
+        connection = http.client.HTTPConnection(address, port, timeout=30)
+    try:
+        connection.request(method, path, body, login.headers if login else {})
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+    except OSError as error:
+        return None, str(error)
+    finally:
+        connection.close()
