@@ -9,8 +9,9 @@
 #   tsan        the tests with several threads, under the thread sanitizer
 #   fuzz        each fuzz target for some seconds, with clang
 #   bench       the benchmarks that take longer than the tests may, once
-#   deploy      checks the recipes in examples/deploy, and restarts nodes behind HAProxy; uses the release build
+#   deploy      checks the recipes in examples/deploy, the metrics, and restarts behind HAProxy; uses the release build
 #   redis       compares answers with redis-server, and runs real Redis clients; uses the release build
+#   security    attacks and overloads real nodes, and changes their credentials; uses the release build
 #   quickstart  runs apps/quickstart.sh twice, then stops its nodes
 #   all         everything above
 #   planted     looks for each planted bug with the simulators, for up to 20,000 seeds; takes some minutes
@@ -187,6 +188,12 @@ step_redis() {
   count 'redis' $?
 }
 
+step_security() {
+  [ -x build/release/apps/dhtd/dhtd ] || step_release
+  sh tests/security/check.sh </dev/null
+  count 'security' $?
+}
+
 step_quickstart() {
   sh apps/quickstart.sh </dev/null
   count 'quickstart' $?
@@ -206,16 +213,16 @@ step_planted() {
 [ $# -gt 0 ] || set -- release
 builds_ahead=
 if [ "$*" = all ]; then
-  set -- format release deploy redis quickstart bench asan tsan fuzz
+  set -- format release deploy redis security quickstart bench asan tsan fuzz
   builds_ahead=yes
   needs_clang && build_ahead asan ''
 fi
 for step in "$@"; do
   case $step in
-    format | release | asan | tsan | fuzz | bench | deploy | redis | quickstart | planted) ;;
+    format | release | asan | tsan | fuzz | bench | deploy | redis | security | quickstart | planted) ;;
     *)
       echo "tests/run.sh: '$step' is not a step." \
-        'Steps: format release asan tsan fuzz bench deploy redis quickstart all planted' >&2
+        'Steps: format release asan tsan fuzz bench deploy redis security quickstart all planted' >&2
       exit 2
       ;;
   esac

@@ -1,0 +1,66 @@
+"""Poses as a node. Its proofs are valid only without TLS. The format is in libdht/doc/wire_format.md."""
+import contextlib
+import hmac
+import struct
+
+from .clients import CONNECTION_ENDED, HttpClient
+
+HELLO, CONFIRM, PROOF, CALL, ANSWER = 0xFF01, 0xFF03, 0xFF04, 32, 33
+ACCEPTED, NEEDS_SECRET, ONLY_LOOPBACK = 0, 5, 7
+_NODE_ID = 42
+# Three fields of tag, length and bytes: the id, the kind, and the caller.
+_CALL_OF_KIND_HELLO = bytes([1, 1, 1] + [2, 1, 1] + [3, 3, 1, 1, _NODE_ID])
+
+
+def _crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = (crc >> 1) ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF
+
+
+def _with_length(data):
+    return struct.pack("<I", len(data)) + data
+
+
+class Peer(HttpClient):
+    """Goes through the handshake up to the proof, and ignores a refusal."""
+
+    def __init__(self, connected_socket, claims_secret=True):
+        super().__init__(connected_socket, token=None)
+        answer = self.request("GET", "/dht/peer", fields={"Connection": "Upgrade", "Upgrade": "dht/1"})
+        assert answer.status == 101, answer
+        version, control_lane, anybody, port, nonce = 1, 0, 0, 1, int(claims_secret)
+        self._hello = (struct.pack("<HHBQQQQH", version, version, control_lane, _NODE_ID, *[anybody] * 3, port)
+                       + _with_length(b"127.0.0.1") + struct.pack("<Q", nonce))
+        self.send_frame(HELLO, self._hello)
+        _, self._reply = self.read_frame()
+        _, self.verdict, _, _, number = struct.unpack_from("<HBQQ8s", self._reply)
+        self.send_frame(CONFIRM, number)
+
+    def proof(self, secret, side=b"dht opener"):
+        message = b"".join(map(_with_length, (side, self._hello, self._reply, b"")))
+        return hmac.digest(secret.encode(), message, "sha256")
+
+    def send_frame(self, frame_type, payload):
+        length, rest = struct.pack("<I", len(payload)), struct.pack("<HBB", frame_type, 0, 0) + payload
+        self.try_send(length + struct.pack("<I", _crc32c(length + rest)) + rest)
+
+    def read_frame(self):
+        head = self.stream.read(12)
+        if not head:
+            raise ConnectionError("The node has ended the connection")
+        length, _, frame_type = struct.unpack_from("<IIH", head)
+        return frame_type, self.stream.read(length)
+
+    def ask_for_map(self):
+        """Returns the encoded answer, or None if the node ends the connection."""
+        self.send_frame(CALL, _CALL_OF_KIND_HELLO)
+        with contextlib.suppress(*CONNECTION_ENDED):
+            while True:
+                frame_type, payload = self.read_frame()
+                if frame_type == ANSWER:
+                    return payload
+        return None
