@@ -16,6 +16,7 @@ import moves
 import one_node
 import peers
 import redis_protocol
+import security
 from mixed import MixedLoad, percentile
 from programs import Programs
 from servers import Failed
@@ -35,6 +36,8 @@ class Bench:
         self.tail_seconds = 2 if brief else 10
         self.ending_seconds = 0.5 if brief else 10
         self.redis_requests = 1_000 if brief else 80_000
+        self.tls_pipelines = (1,) if brief else (1, 16)
+        self.tls_seconds = 0.05 if brief else 2
         self.pairs = 1 if brief else 7
         self.quiet_seconds = 1 if brief else 10
         self.connections = 100 if brief else 10_000
@@ -78,7 +81,8 @@ def to_reach(goal):
     return f"  (to reach: {goal})" if goal else ""
 
 
-PARTS = {name[5:].replace("_", "-"): part for module in (one_node, durable, peers, moves, redis_protocol, ends)
+PARTS = {name[5:].replace("_", "-"): part
+         for module in (one_node, durable, peers, moves, redis_protocol, ends, security)
          for name, part in vars(module).items() if name.startswith("part_")}
 
 

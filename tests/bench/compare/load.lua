@@ -1,7 +1,7 @@
 -- What wrk sends: GETs or PUTs of random keys, several at a time.
 --   wrk ... -s load.lua URL -- METHOD TOGETHER KEYS VALUE_BYTES [KEY_FILE]
 -- Keys are "key:" and a number of twelve digits below KEYS, or lines of KEY_FILE. The requests are made before the
--- measurement begins, so that making them does not slow it down. With wrk -H 'Connection: close' they have that header.
+-- measurement begins, so that making them does not slow it down. wrk -H can add Connection and Authorization.
 local requests, last = {}, 0
 
 local function some_key(keys, listed)
@@ -19,7 +19,9 @@ init = function(args)
   local method, together, keys, value = args[1], tonumber(args[2]), tonumber(args[3]), string.rep("v", tonumber(args[4]))
   local listed = args[5] and lines_of(args[5])
   local tail = " HTTP/1.1\r\nHost: localhost\r\n"
-  if wrk.headers["Connection"] then tail = tail .. "Connection: " .. wrk.headers["Connection"] .. "\r\n" end
+  for _, name in ipairs({"Connection", "Authorization"}) do
+    if wrk.headers[name] then tail = tail .. name .. ": " .. wrk.headers[name] .. "\r\n" end
+  end
   tail = tail .. (method == "PUT" and "Content-Length: " .. #value .. "\r\n\r\n" .. value or "\r\n")
   math.randomseed(os.time())
   for number = 1, math.floor(400000 / together) do

@@ -68,19 +68,19 @@ def redis_requests(server, port, command, together, count, keys, cluster=False):
     return (server.cpu_seconds() - before) / count * 1e6
 
 
-def fill(port, first, last):
+def fill(port, first, last, headers=""):
     """Puts the keys from `first` to `last` - 1, a hundred at a time."""
     with socket.create_connection(("127.0.0.1", port)) as connection:
         answers = connection.makefile("rb")
         for start in range(first, last, 100):
             numbers = range(start, min(start + 100, last))
-            connection.sendall(b"".join(put_request(number) for number in numbers))
+            connection.sendall(b"".join(put_request(number, headers) for number in numbers))
             for _ in numbers:
                 read_ok(answers)
 
 
-def put_request(number):
-    head = f"PUT /db/key:{number:012} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {VALUE_BYTES}\r\n\r\n"
+def put_request(number, headers=""):
+    head = f"PUT /db/key:{number:012} HTTP/1.1\r\nHost: localhost\r\n{headers}Content-Length: {VALUE_BYTES}\r\n\r\n"
     return head.encode() + b"v" * VALUE_BYTES
 
 

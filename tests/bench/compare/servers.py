@@ -108,10 +108,10 @@ def status(pid, field):
         return int(re.search(rf"{field}:\s+(\d+) kB", file.read()).group(1)) * 1024
 
 
-def http(port, method, path, body=b""):
+def http(port, method, path, body=b"", headers=""):
     """Sends one request and returns the body of the answer."""
     with socket.create_connection(("127.0.0.1", port)) as connection:
-        head = f"{method} {path} HTTP/1.0\r\nContent-Length: {len(body)}\r\n\r\n"
+        head = f"{method} {path} HTTP/1.0\r\n{headers}Content-Length: {len(body)}\r\n\r\n"
         connection.sendall(head.encode() + body)
         answer = b"".join(iter(lambda: connection.recv(1 << 16), b""))
     head, _, body = answer.partition(b"\r\n\r\n")
