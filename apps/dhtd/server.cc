@@ -16,6 +16,7 @@
 #include <dht/types.h>
 
 #include "data_dir.h"
+#include "handlers/readiness.h"
 #include "http/http_protocol.h"
 #include "metrics/metrics_page.h"
 #include "redis/command_table.h"
@@ -254,12 +255,10 @@ redis::RedisParts Server::redis_parts(std::uint16_t cluster_port) {
 }
 
 std::string Server::metrics_page() const {
-  dht::NodeStatus status = admin_->status();
-  status.ready = status.ready && state_ == ServiceState::serving;
   std::error_code has_no_disk;
   const std::uint64_t free_bytes = std::filesystem::space(options_.data_dir, has_no_disk).available;
   return metrics::metrics_page({.version = DHTD_VERSION,
-                                .status = std::move(status),
+                                .status = current_status(*admin_, state_),
                                 .node = node_->metrics(),
                                 .storage_syncs = storage_syncs_,
                                 .audit = audit_,

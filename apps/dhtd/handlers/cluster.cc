@@ -145,21 +145,14 @@ void ClusterHandler::peers(Responder responder) {
   responder.send({200, ContentType::text, 0, {}, text});
 }
 
-/// Returns the node's status. `ready` is false while the process stops.
-dht::NodeStatus ClusterHandler::current_status() const {
-  auto status = admin_.status();
-  status.ready = status.ready && state_.load(std::memory_order_acquire) == ServiceState::serving;
-  return status;
-}
-
 void ClusterHandler::safe_to_stop(Responder responder) {
-  const std::string reason = why_not_safe_to_stop(current_status());
+  const std::string reason = why_not_safe_to_stop(current_status(admin_, state_));
   if (!reason.empty()) return responder.fail({503, "not_safe_to_stop", reason});
   responder.send({200, ContentType::text, 0, {}, "safe\n"});
 }
 
 void ClusterHandler::status(Responder responder) {
-  responder.send({200, ContentType::json, 0, {}, to_json(current_status())});
+  responder.send({200, ContentType::json, 0, {}, to_json(current_status(admin_, state_))});
 }
 
 }  // namespace dhtd

@@ -26,7 +26,6 @@ class ClusterHandler {
 
  private:
   dht::StatusHandler audited(const std::string& change, const http::Request& request, dht::StatusHandler handler);
-  dht::NodeStatus current_status() const;
   void peers(http::Responder responder);
   void status(http::Responder responder);
   void safe_to_stop(http::Responder responder);

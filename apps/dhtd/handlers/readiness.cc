@@ -24,6 +24,12 @@ std::uint32_t only_copies(const dht::NodeStatus& status) {
 
 }  // namespace
 
+dht::NodeStatus current_status(const ClusterAdmin& admin, const SharedServiceState& state) {
+  dht::NodeStatus status = admin.status();
+  status.ready = status.ready && state.load(std::memory_order_acquire) == ServiceState::serving;
+  return status;
+}
+
 std::string why_not_ready(const ClusterAdmin& admin, const SharedServiceState& state) {
   if (state.load(std::memory_order_acquire) != ServiceState::serving) {
     return "Not ready: this node is stopping, and hands its data over to the other members.";

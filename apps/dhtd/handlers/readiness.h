@@ -11,6 +11,9 @@
 
 namespace dhtd {
 
+/// Returns the node's status. `ready` is false while the process stops.
+dht::NodeStatus current_status(const ClusterAdmin& admin, const SharedServiceState& state);
+
 /// Returns a sentence that says why this node does not serve now. Empty if the node serves: it is an active member,
 /// holds its lease and is not stopping.
 std::string why_not_ready(const ClusterAdmin& admin, const SharedServiceState& state);

@@ -221,7 +221,7 @@ bool Worker::take_place(ConnectionQuota& places) {
 /// Closes the longest idle connection of this worker that `places` counts. Returns false if none was found.
 bool Worker::close_longest_idle(const ConnectionQuota& places) {
   const bool only_clients = &places == &service_.clients;
-  // Connections that are not authenticated must not displace those that are.
+  // An unauthenticated connection is closed first, so that a flood cannot displace authenticated clients.
   if (!only_clients && !unauthenticated_.empty()) return close_oldest_unauthenticated();
   unsigned examined = 0;
   for (auto at = connections_.rbegin(); at != connections_.rend() && examined < kMostExamined; ++at, ++examined) {

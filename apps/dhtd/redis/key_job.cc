@@ -67,14 +67,16 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   }
 
   void send(SlotTransaction& transaction, dht::Instant give_up_at) {
-    context_.table.transact(transaction.steps(), {kDeadline},
-                            [self = shared_from_this(), host = context_.host.shared_from_this(), &transaction,
-                             give_up_at](std::error_code error, dht::TransactionResult result) {
-                              self->arrived_bytes_ += value_bytes_in(result);
-                              host->post([self, &transaction, give_up_at, error, result = std::move(result)]() mutable {
-                                self->take(transaction, give_up_at, error, std::move(result));
-                              });
-                            });
+    auto take_later = listener::on_thread_of(context_.host, [self = shared_from_this(), &transaction, give_up_at](
+                                                                std::error_code error, dht::TransactionResult result) {
+      self->take(transaction, give_up_at, error, std::move(result));
+    });
+    context_.table.transact(
+        transaction.steps(), {kDeadline},
+        [this, take_later = std::move(take_later)](std::error_code error, dht::TransactionResult result) mutable {
+          arrived_bytes_ += value_bytes_in(result);
+          take_later(error, std::move(result));
+        });
   }
 
   /// A job with small results always ends, so that it is not left half done.

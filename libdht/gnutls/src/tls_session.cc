@@ -13,7 +13,7 @@ constexpr std::size_t kLargestRecord = 16 * 1024;
 // No resumption: a cache is memory that anybody can fill, and a key for tickets would have to be changed regularly.
 constexpr unsigned kSessionFlags = GNUTLS_NONBLOCK | GNUTLS_NO_TICKETS | GNUTLS_KEY_SHARE_TOP;
 
-/// Returns what is wrong with the server's certificate, or nullopt if it is valid for one of the hosts.
+/// Returns the reason to refuse the server's certificate; nullopt if the certificate is valid for one of the hosts.
 std::optional<std::string> certificate_fault(gnutls_session_t session, const std::vector<std::string>& hosts) {
   std::string names;
   for (std::string host : hosts) {
