@@ -82,10 +82,12 @@ void MemorySwitch::detach(Connection& connection, Side side) {
   const LinkId id = connection.info.link;
   const auto opened = opened_.find({transport, connection.peer, connection.info.lane});
   if (opened != opened_.end() && opened->second == id) opened_.erase(opened);
-  const auto next = std::find_if(connections_.upper_bound(id), connections_.end(), [&](const auto& later) {
-    return later.second.is_opened_by(*transport, connection.peer, connection.info.lane) && later.second.is_waiting();
+  const std::set<LinkId>& all = by_opener_[end.address];
+  const auto next = std::find_if(all.upper_bound(id), all.end(), [&](LinkId link) {
+    const Connection& later = connections_.at(link);
+    return later.is_opened_by(*transport, connection.peer, connection.info.lane) && later.is_waiting();
   });
-  if (next != connections_.end()) knock(next->second);
+  if (next != all.end()) knock(connections_.at(*next));
 }
 
 void MemorySwitch::for_each_end_of(const MemoryTransport& transport, Function<void(Connection&, Side)> action) {
@@ -104,7 +106,10 @@ void MemorySwitch::for_each_end_of(const MemoryTransport& transport, Function<vo
 
 void MemorySwitch::erase_if_done(LinkId id) {
   const auto found = connections_.find(id);
-  if (found != connections_.end() && !found->second.has_ends()) connections_.erase(found);
+  if (found == connections_.end() || found->second.has_ends()) return;
+  by_opener_[found->second.at(Side::opener).address].erase(id);
+  by_acceptor_[found->second.at(Side::acceptor).address].erase(id);
+  connections_.erase(found);
 }
 
 }  // namespace dht::testing

@@ -141,16 +141,19 @@ bool MemorySwitch::passes_filter(const Connection& connection, Side to, const Fr
 }
 
 void MemorySwitch::retry_stalled() {
-  for (auto& [id, connection] : connections_) {
-    for (const Side to : {Side::opener, Side::acceptor}) {
-      Stream& stream = connection.at(to).incoming;
-      if (!stream.patience || is_blocked(connection.at(other(to)).address, connection.at(to).address)) continue;
-      stream.patience.reset();
-      const Instant soonest = scheduler_.now() + latency();
-      for (Packet& packet : stream.packets)
-        packet.due = std::max(packet.due, soonest);
-      arm(connection, to);
-    }
+  for (auto& [id, connection] : connections_)
+    retry_stalled(connection);
+}
+
+void MemorySwitch::retry_stalled(Connection& connection) {
+  for (const Side to : {Side::opener, Side::acceptor}) {
+    Stream& stream = connection.at(to).incoming;
+    if (!stream.patience || is_blocked(connection.at(other(to)).address, connection.at(to).address)) continue;
+    stream.patience.reset();
+    const Instant soonest = scheduler_.now() + latency();
+    for (Packet& packet : stream.packets)
+      packet.due = std::max(packet.due, soonest);
+    arm(connection, to);
   }
 }
 

@@ -56,7 +56,8 @@ void MemorySwitch::heal(const Address& a, const Address& b) {
   cuts_.erase({b, a});
   slow_.erase({a, b});
   slow_.erase({b, a});
-  retry_stalled();
+  for (const LinkId id : between(a, b))
+    retry_stalled(connections_.at(id));
 }
 
 void MemorySwitch::heal() {
@@ -66,14 +67,15 @@ void MemorySwitch::heal() {
 }
 
 void MemorySwitch::break_connections(const Address& a, const Address& b) {
-  std::vector<LinkId> between;
-  for (auto& [id, connection] : connections_) {
-    const Address& from = connection.at(Side::opener).address;
-    const Address& to = connection.at(Side::acceptor).address;
-    if ((from == a && to == b) || (from == b && to == a)) between.push_back(id);
-  }
-  for (const LinkId id : between)
+  for (const LinkId id : between(a, b))
     break_up(connections_.at(id), Errc::outcome_unknown);
+}
+
+std::vector<LinkId> MemorySwitch::between(const Address& a, const Address& b) {
+  std::vector<LinkId> links;
+  std::ranges::set_intersection(by_opener_[a], by_acceptor_[b], std::back_inserter(links));
+  if (a != b) std::ranges::set_intersection(by_opener_[b], by_acceptor_[a], std::back_inserter(links));
+  return links;
 }
 
 }  // namespace dht::testing

@@ -89,9 +89,11 @@ Connection& MemorySwitch::open(MemoryTransport& from, const Peer& peer, Lane lan
   connection.at(Side::acceptor).address = resolved.empty() ? peer.address : resolved.front();
   opened_.emplace(OpenedKey{&from, peer, lane}, id);
   // Wait until an older connection has delivered its last packets: a new one would supersede it.
-  const bool must_wait = std::any_of(connections_.begin(), connections_.find(id), [&](const auto& earlier) {
-    return earlier.second.is_opened_by(from, peer, lane);
+  const bool must_wait = std::ranges::any_of(by_opener_[from.address()], [&](LinkId earlier) {
+    return connections_.at(earlier).is_opened_by(from, peer, lane);
   });
+  by_opener_[from.address()].insert(id);
+  by_acceptor_[connection.at(Side::acceptor).address].insert(id);
   if (!must_wait) knock(connection);
   return connection;
 }
@@ -149,7 +151,8 @@ void MemorySwitch::give_up_later(Connection& connection) {
 void MemorySwitch::supersede(const LinkInfo& newer, const MemoryTransport& listener) {
   if (!newer.cluster) return;  // a guest may ask at several addresses at the same time
   std::vector<LinkId> older;
-  for (auto& [id, connection] : connections_) {
+  for (const LinkId id : by_acceptor_[listener.address()]) {
+    Connection& connection = connections_.at(id);
     const LinkInfo& info = connection.info;
     if (id != newer.link && connection.at(Side::acceptor).transport == &listener && info.node == newer.node &&
         info.lane == newer.lane && info.cluster) {

@@ -82,6 +82,9 @@ class MemorySwitch {
   bool passes_filter(const Connection& connection, Side to, const Frame& frame);
   bool is_blocked(const Address& from, const Address& to) const;
   void retry_stalled();
+  void retry_stalled(Connection& connection);
+  /// The connections that were opened from either address to the other.
+  std::vector<LinkId> between(const Address& a, const Address& b);
 
   // A paused process takes no step of a handshake and no packet, and is not told of breaks.
   static bool is_paused(const End& end);
@@ -115,6 +118,9 @@ class MemorySwitch {
   std::map<Address, MemoryTransport*> listeners_;
   std::map<Address, std::vector<Address>> names_;
   std::map<LinkId, Connection> connections_;
+  // Two indexes of `connections_`, by the addresses of their ends.
+  std::map<Address, std::set<LinkId>> by_opener_;
+  std::map<Address, std::set<LinkId>> by_acceptor_;
   std::map<OpenedKey, LinkId> opened_;  ///< the connection by which a transport sends
   std::set<std::pair<Address, Address>> cuts_;
   std::map<std::pair<Address, Address>, Duration> slow_;
