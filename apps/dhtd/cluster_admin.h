@@ -25,6 +25,7 @@ class ClusterAdmin {
   virtual void step_aside(dht::StatusHandler handler) = 0;
   virtual void forget(std::string_view name, dht::StatusHandler handler) = 0;
   virtual void recover(dht::StatusHandler handler) = 0;
+  virtual void fetch_statistics(dht::StatisticsHandler handler) = 0;
   virtual dht::NodeId id() const = 0;
   virtual dht::NodeStatus status() const = 0;
   virtual dht::ClusterMapPtr map() const = 0;

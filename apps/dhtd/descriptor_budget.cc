@@ -25,7 +25,8 @@ constexpr std::size_t kMostTableFiles = 256;
 /// Two nodes have up to six connections: each node opens one for each of the three lanes.
 constexpr std::size_t kEachMember = 6;
 constexpr std::size_t kLeastMembers = 5;
-constexpr std::size_t kMostMembers = 100;
+constexpr std::size_t kReservedMembers = 100;
+constexpr std::size_t kMostMembers = 1000;
 
 constexpr std::size_t kLeastClients = 16;
 
@@ -45,11 +46,12 @@ std::optional<DescriptorBudget> divide_descriptors(std::size_t limit, const Desc
   const std::size_t rest = limit - own_descriptors(needs);
   std::size_t storage = 0;
   if (needs.is_durable) storage = std::clamp(rest / 4, kStorageOwn + kLeastTableFiles, kStorageOwn + kMostTableFiles);
-  const std::size_t members = std::clamp(rest / 4, kLeastMembers * kEachMember, kMostMembers * kEachMember);
-  return DescriptorBudget{.clients = std::min(needs.max_connections, rest - storage - members),
+  const std::size_t members = std::clamp(rest / 4, kLeastMembers * kEachMember, kReservedMembers * kEachMember);
+  const std::size_t clients = std::min(needs.max_connections, rest - storage - members);
+  return DescriptorBudget{.clients = clients,
                           .spare = kSpare,
                           .table_files = needs.is_durable ? storage - kStorageOwn : 0,
-                          .peers = members};
+                          .peers = std::min(rest - storage - clients, kMostMembers * kEachMember)};
 }
 
 }  // namespace dhtd

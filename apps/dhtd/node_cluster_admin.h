@@ -25,6 +25,7 @@ class NodeClusterAdmin final : public ClusterAdmin {
   void step_aside(dht::StatusHandler handler) override { node_.step_aside(std::move(handler)); }
   void forget(std::string_view name, dht::StatusHandler handler) override { node_.forget(name, std::move(handler)); }
   void recover(dht::StatusHandler handler) override { node_.recover(std::move(handler)); }
+  void fetch_statistics(dht::StatisticsHandler handler) override { node_.fetch_statistics(std::move(handler)); }
   dht::NodeId id() const override { return node_.id(); }
   dht::NodeStatus status() const override { return node_.status(); }
   dht::ClusterMapPtr map() const override { return node_.map(); }

@@ -62,7 +62,8 @@ std::string check_name(const std::string& name) {
   if (name.empty() || name.size() > 255) return "a name must have 1 to 255 bytes";
   const bool printable = std::none_of(
       name.begin(), name.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f || c == ','; });
-  return printable ? "" : "a name must not have control characters or commas";
+  if (!printable) return "a name must not have control characters or commas";
+  return dht::is_valid_name(name) ? "" : "a name must not begin or end with a blank or a colon";
 }
 
 std::string check_address(const std::string& text) {
@@ -228,6 +229,10 @@ void CommandLineParser::add_identity() {
       "Where other members reach this node (default: host:port);\nneeded in containers, behind NAT and with a wildcard "
       "as --host")
       ->check(check_advertised);
+  add("--zone", options_.zone, "NAME",
+      "The machine, rack or data centre of this node. Copies and voters are\nspread over the zones (default: the "
+      "advertised host)")
+      ->check(check_name);
   add("--allowed-hosts", options_.allowed_hosts, "LIST",
       "Names of this node that web pages, and clients on its machine, may use\nbesides localhost, IP addresses, the "
       "machine's name and the names in\n--name, --host, --advertise and --join. Separated by commas; *.NAME: all\n"

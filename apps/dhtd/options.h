@@ -28,6 +28,7 @@ struct Options {
   std::string advertise;  ///< empty: host:port
   std::string join;       ///< addresses of the cluster's nodes; empty: the node founds a new cluster
   std::uint32_t expect = 0;
+  std::string zone;           ///< empty: the advertised host
   std::string allowed_hosts;  ///< host names that clients may use besides those in the options above
   bool insecure = false;
   std::string tokens_file;  ///< this path and the paths below are empty if not given

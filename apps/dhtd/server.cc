@@ -299,6 +299,7 @@ dht::NodeOptions Server::node_options(std::uint16_t port, std::uint16_t cluster_
   if (cluster_port != 0) node.metadata = redis::metadata_for(cluster_port);
   node.join = options_.join;
   node.expect = options_.expect;
+  node.zone = options_.zone;
   node.partitions = options_.partitions;
   node.replicas = options_.replicas;
   node.when_full = options_.when_full;

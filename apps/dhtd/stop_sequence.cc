@@ -135,7 +135,7 @@ void StopSequence::on_timeout() {
   parts_.log(dht::LogLevel::error,
              fmt::format("not everything was handed over within {} ms (option --stop-timeout): {} partitions with {} "
                          "entries ({} bytes) stayed behind and are {}{}{}",
-                         timeout_.count(), own.primary, own.entries, own.bytes,
+                         timeout_.count(), own.primary, status.statistics.entries, status.statistics.bytes,
                          parts_.comes_back ? "not served until this node is started again; nothing is lost"
                                            : "lost, unless other members have copies",
                          last_.message.empty() ? "" : "; ", last_.message));

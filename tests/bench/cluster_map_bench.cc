@@ -31,7 +31,7 @@ ClusterMap even_map(const benchmark::State& state) {
     map.nodes.push_back({next_id(), "localhost:" + std::to_string(port), {"localhost", port}, NodeState::active});
   }
   for (std::size_t p = 0; p < map.partitions.size(); ++p)
-    map.partitions[p].primary = map.nodes[p % nodes].id;
+    map.partitions.edit(p).primary = map.nodes[p % nodes].id;
   return map;
 }
 

@@ -55,6 +55,7 @@ class NoAdmin final : public ClusterAdmin {
   void step_aside(dht::StatusHandler handler) override { handler({}); }
   void forget(std::string_view, dht::StatusHandler handler) override { handler({}); }
   void recover(dht::StatusHandler handler) override { handler({}); }
+  void fetch_statistics(dht::StatisticsHandler handler) override { handler(dht::Errc::stopped, nullptr); }
   dht::NodeId id() const override { return {}; }
   dht::NodeStatus status() const override { return {}; }
   dht::ClusterMapPtr map() const override { return {}; }

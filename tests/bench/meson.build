@@ -20,9 +20,9 @@ if benchmark_dep.found()
     test('bench_rocksdb', bench_rocksdb, suite: 'bench', args: bench_args, timeout: 120)
   endif
 
-  foreach name : ['cluster_map', 'planner', 'wire']
+  foreach name : ['cluster_map', 'wire']
     bench_cluster = executable('bench_' + name, name + '_bench.cc', include_directories: [dht_include, dht_src],
-                               link_with: [dht_wire_lib, dht_plan_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
+                               link_with: [dht_wire_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
                                dependencies: [benchmark_dep, fmt_dep])
     test('bench_' + name, bench_cluster, suite: 'bench', args: bench_args, timeout: 120)
   endforeach

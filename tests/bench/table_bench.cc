@@ -184,7 +184,7 @@ void measure_expiry(std::uint64_t count) {
   dht::Node node{{.listen = "localhost:0", .replicas = 1}};
   constexpr double kPerSecond = 5000;
   const double quiet_us = percentile_us(node, kPerSecond, 3s);
-  const std::uint64_t without_end = node.status().members.front().entries;
+  const std::uint64_t without_end = node.status().statistics.entries;
   const auto start = Clock::now();
   constexpr std::uint64_t kSpanMs = 10'000;
   std::vector<std::uint32_t> ended_by_ms(60'000);  // the number of entries that end in each millisecond
@@ -201,7 +201,7 @@ void measure_expiry(std::uint64_t count) {
   std::thread client([&] { busy_us = percentile_us(node, kPerSecond, 8s); });
   std::uint64_t latest_ms = 0;
   while (!is_over) {
-    const std::uint64_t kept = node.status().members.front().entries - without_end;
+    const std::uint64_t kept = node.status().statistics.entries - without_end;
     const auto now_ms = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - start).count();
     // Of the entries, those with the latest ends are kept. The first of them that is over is the oldest.
     std::uint64_t later = 0;

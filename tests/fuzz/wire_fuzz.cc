@@ -10,6 +10,7 @@
 #include <dht/peer_protocol.h>
 
 #include "codec/tagged.h"
+#include "map/map_difference.h"
 #include "wire/control.h"
 #include "wire/data.h"
 #include "wire/fragment.h"
@@ -135,6 +136,14 @@ void fuzz_map(std::string_view bytes) {
   if (const auto map = decode_cluster_map(bytes)) {
     require(!violation(*map));
     require(decode_cluster_map(encode(*map)) == *map);
+  }
+  static const ClusterMap kBase = found_cluster(ClusterId{7}, {.partitions = 4}, NodeId{3}, "n3", {"host", 1});
+  // Begin with a valid difference, which the fuzzer would hardly find.
+  ClusterMap next = kBase;
+  ++next.revision;
+  if (const auto map = cluster::apply_difference(kBase, cluster::encode_difference(kBase, next).append(bytes))) {
+    require(!violation(*map));
+    require(cluster::digest_of(kBase) + cluster::change_of_digest(kBase, *map) == cluster::digest_of(*map));
   }
 }
 

@@ -131,8 +131,8 @@ TEST_CASE("a full backup makes the primaries of its copies evict, and all its en
   CHECK(cache.memory(1) > kEvictionLimit * 3 / 4);
   const dht::NodeStatus status = cache.cluster.node(0).status();
   REQUIRE(status.members.size() == 2);
-  const std::uint64_t fewer = std::min(status.members[0].entries, status.members[1].entries);
-  const std::uint64_t more = std::max(status.members[0].entries, status.members[1].entries);
+  const std::uint64_t fewer = std::min(status.statistics.entries, status.entries_elsewhere);
+  const std::uint64_t more = std::max(status.statistics.entries, status.entries_elsewhere);
   CHECK(fewer * 2 > more);
 }
 

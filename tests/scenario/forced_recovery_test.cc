@@ -144,6 +144,7 @@ TEST_CASE("members with a newer map than the recovered one come back as new memb
     unknown += map->partitions[p].primary == cluster.node(newcomer).id() ? 1 : 0;
   }
   CHECK(unknown > 0);
+  cluster.run_for(30ms);  // until the newest map is on the disks
   for (const std::size_t i : {std::size_t{0}, std::size_t{1}, newcomer})
     cluster.crash(i);
   cluster.restart(2);

@@ -1,5 +1,5 @@
 scenario_names = ['clock', 'join', 'leave', 'founding', 'deployment', 'failure', 'crash', 'eviction', 'lease', 'takeover', 'standing_alone', 'churn', 'late_storage',
-                  'memory', 'operations', 'replication', 'storage_failure']
+                  'memory', 'operations', 'replication', 'storage_failure', 'growth', 'zones']
 # Tests of durable clusters share helpers. They are a library of their own, because tests of planted bugs use it, too.
 durable_names = ['restart', 'forced_recovery', 'old_directory']
 scenario_include = include_directories('.')
@@ -18,7 +18,7 @@ foreach name : scenario_names
 endforeach
 
 # One program for all tests, so that several of its files are compiled together. Each file is a Meson test.
-scenario_exe = executable('scenario', scenario_sources, include_directories: scenario_include,
+scenario_exe = executable('scenario', scenario_sources, include_directories: [scenario_include, dht_src],
                           link_with: scenario_support, link_whole: scenario_restart,
                           dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], override_options: in_units)
 foreach name : scenario_names + durable_names

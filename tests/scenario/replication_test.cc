@@ -180,13 +180,8 @@ TEST_CASE("each partition has the configured number of copies, and each entry is
     await_whole(cluster, 0);
     put_all(cluster, 0, "1");
     std::size_t entries = 0;
-    for (const auto& member : cluster.node(0).status().members)
-      entries += member.name == "node0" ? member.entries : 0;
-    for (std::size_t i = 1; i < 3; ++i) {
-      for (const auto& member : cluster.node(i).status().members) {
-        if (member.name == "node" + std::to_string(i)) entries += member.entries;
-      }
-    }
+    for (std::size_t i = 0; i < 3; ++i)
+      entries += cluster.node(i).status().statistics.entries;
     CHECK(entries == kKeys);
     for (const auto& partition : cluster.node(0).status().map->partitions)
       CHECK(partition.backups.size() == replicas - 1);

@@ -12,6 +12,8 @@
 
 #include "../seeds.h"
 #include "support/cluster_checks.h"
+#include "wire/control.h"
+#include "wire/message_type.h"
 
 namespace {
 
@@ -32,9 +34,9 @@ std::ptrdiff_t down_members(Cluster& cluster, std::size_t seen_by) {
 /// Whether the frame is a call with a cluster map: one that a voter is to accept, or one that a leader tells its
 /// members.
 bool is_proposal(Lane lane, const Frame& frame) {
-  constexpr std::uint16_t kCall = 32;       // type of calls, see wire_format.md
-  constexpr std::size_t kCarriesMap = 300;  // no other call between members is as long
-  return lane == Lane::control && frame.type == kCall && frame.payload.size() > kCarriesMap;
+  if (lane != Lane::control || frame.type != static_cast<std::uint16_t>(dht::wire::MessageType::call)) return false;
+  const dht::wire::Call call = dht::wire::decode_call(frame.payload).value();
+  return call.map || call.map_update;
 }
 
 /// Runs until a node asks a voter to accept a map, and returns that node. Without a leader, this is a node that stands

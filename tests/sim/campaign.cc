@@ -20,7 +20,7 @@ using Clock = std::chrono::steady_clock;
 
 /// Seeds per process: enough to make its start cheap, and few enough that all jobs end at about the same time.
 constexpr std::uint64_t kChunk = 50;
-/// A seed takes milliseconds. One that takes longer than this hangs.
+/// A seed takes milliseconds. One that takes longer than this, for each 50 nodes, hangs.
 constexpr auto kHang = std::chrono::minutes(2);
 
 struct Sums {
@@ -62,7 +62,7 @@ class Campaign {
 
   std::unique_ptr<Worker> start(Range range) const {
     return std::make_unique<Worker>(range, [this](std::uint64_t seed) {
-      return dht::testing::simulate({.seed = seed, .faults = options_.faults});
+      return dht::testing::simulate({.seed = seed, .faults = options_.faults, .nodes = options_.nodes});
     });
   }
 
@@ -76,7 +76,7 @@ class Campaign {
       if (ready[i].revents != 0) {
         for (Outcome& outcome : workers_[i]->read())
           add(std::move(outcome));
-      } else if (workers_[i]->age() > kHang) {
+      } else if (workers_[i]->age() > kHang * static_cast<int>(1 + options_.nodes / 50)) {
         add(workers_[i]->give_up());
       }
       if (workers_[i]->is_done()) replace(workers_[i]);

@@ -14,10 +14,11 @@ const std::string_view kUsage =
     "  sim --list-faults                       the faults by name\n"
     "\n"
     "  --until-failure    ends a campaign at the first seed that fails\n"
+    "  --nodes N          begins with N members, up to 1000 (default: 1 to 5)\n"
     "  --only FAULTS      injects none but these, a list separated by commas\n"
     "  --without FAULTS   injects all but these\n"
     "\n"
-    "The last two change what a seed does: replay a seed with the options of its campaign.\n"
+    "The last three change what a seed does: replay a seed with the options of its campaign.\n"
     "Exit codes: 0 clean, 1 a wrong answer, 2 bad usage, 3 a stall, 4 a crash (of several, the first that is named\n"
     "here).\n";
 
@@ -68,6 +69,8 @@ std::string set(Options& options, std::string_view flag, std::string_view value)
     options.runs = *number;
   } else if (flag == "--jobs" && *number >= 1 && *number <= 256) {
     options.jobs = static_cast<unsigned>(*number);
+  } else if (flag == "--nodes" && *number >= 1 && *number <= 1000) {
+    options.nodes = static_cast<std::size_t>(*number);
   } else if (flag == "--first") {
     options.seed = *number;
   } else if (flag == "--seed") {
@@ -80,7 +83,7 @@ std::string set(Options& options, std::string_view flag, std::string_view value)
 }
 
 bool takes_value(std::string_view flag) {
-  for (const std::string_view known : {"--runs", "--jobs", "--first", "--seed", "--only", "--without"}) {
+  for (const std::string_view known : {"--runs", "--jobs", "--nodes", "--first", "--seed", "--only", "--without"}) {
     if (flag == known) return true;
   }
   return false;

@@ -152,7 +152,13 @@ void ClusterHandler::safe_to_stop(Responder responder) {
 }
 
 void ClusterHandler::status(Responder responder) {
-  responder.send({200, ContentType::json, 0, {}, to_json(current_status(admin_, state_))});
+  admin_.fetch_statistics([this, responder = std::move(responder)](
+                              std::error_code error, const dht::ClusterStatisticsPtr& statistics) mutable {
+    if (error == dht::Errc::stopped) return;  // the responder's destructor answers
+    const dht::ClusterStatistics none;
+    responder.send(
+        {200, ContentType::json, 0, {}, to_json(current_status(admin_, state_), statistics ? *statistics : none)});
+  });
 }
 
 }  // namespace dhtd

@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include <dht/zones.h>
+
 namespace dhtd {
 namespace {
 
@@ -13,26 +15,39 @@ std::string name_of(const dht::ClusterMap& map, dht::NodeId id) {
   return node == nullptr ? to_string(id) : node->name;
 }
 
-Json to_json(const dht::MemberStatus& member) {
-  return {{"name", member.name},
-          {"id", to_string(member.id)},
-          {"address", to_string(member.address)},
-          {"state", to_string(member.state)},
-          {"lease", member.lease},
-          {"primary", member.primary},
-          {"backup", member.backup},
-          {"only_copy", member.only_copy},
-          {"entries", member.entries},
-          {"bytes", member.bytes}};
+dht::StorageStatistics statistics_of(dht::NodeId node, const dht::ClusterStatistics& statistics) {
+  const auto found = std::ranges::lower_bound(statistics.members, node, {}, &dht::MemberStatistics::node);
+  return found != statistics.members.end() && found->node == node ? found->statistics : dht::StorageStatistics{};
 }
 
-Json to_json(const dht::JoinLeaveStatus& operation) {
-  return {{"kind", operation.kind},
-          {"node", operation.node},
+Json to_json(const dht::ZoneReport& report) {
+  Json list = Json::array();
+  for (const dht::ZoneStatus& zone : report.zones) {
+    list.push_back({{"name", zone.name},
+                    {"members", zone.members},
+                    {"down", zone.down},
+                    {"voters", zone.voters},
+                    {"several_copies", zone.several_copies},
+                    {"all_copies", zone.all_copies},
+                    {"needed_for_majority", zone.is_needed_for_majority}});
+  }
+  return {{"survives_loss", report.survives_loss}, {"advice", report.advice}, {"list", list}};
+}
+
+Json to_json(const dht::MemberStatus& member, const dht::StorageStatistics& statistics) {
+  return {{"name", member.name},           {"id", to_string(member.id)},       {"address", to_string(member.address)},
+          {"zone", member.zone},           {"state", to_string(member.state)}, {"lease", member.lease},
+          {"primary", member.primary},     {"backup", member.backup},          {"only_copy", member.only_copy},
+          {"entries", statistics.entries}, {"bytes", statistics.bytes}};
+}
+
+Json to_json(const dht::JoinLeaveProgress& operation) {
+  return {{"kind", operation.is_join ? "join" : "leave"},
+          {"node", operation.name},
           {"done", operation.done},
           {"total", operation.total},
           {"bytes_done", operation.bytes_done},
-          {"seconds", operation.seconds}};
+          {"seconds", static_cast<double>(operation.age_ms) / 1000}};
 }
 
 Json to_json(const dht::SearchView& search) {
@@ -44,7 +59,7 @@ Json to_json(const dht::SearchView& search) {
 
 }  // namespace
 
-std::string to_json(const dht::NodeStatus& status) {
+std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics) {
   Json json;
   json["name"] = status.name;
   json["id"] = to_string(status.id);
@@ -68,11 +83,14 @@ std::string to_json(const dht::NodeStatus& status) {
                         {"under_replicated", status.under_replicated},
                         {"unserved", status.unserved},
                         {"moving", status.moving}};
+  if (status.map != nullptr) json["zones"] = to_json(dht::report_zones(*status.map));
+  json["has_statistics"] = !statistics.members.empty();
   json["members"] = Json::array();
   for (const auto& member : status.members)
-    json["members"].push_back(to_json(member));
+    json["members"].push_back(
+        to_json(member, member.id == status.id ? status.statistics : statistics_of(member.id, statistics)));
   json["operations"] = Json::array();
-  for (const auto& operation : status.operations)
+  for (const auto& operation : statistics.operations)
     json["operations"].push_back(to_json(operation));
   return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
 }

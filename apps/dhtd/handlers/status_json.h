@@ -9,6 +9,7 @@
 
 namespace dhtd {
 
-std::string to_json(const dht::NodeStatus& status);
+/// `statistics` is empty if the leader has not answered.
+std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics);
 
 }  // namespace dhtd

@@ -112,9 +112,7 @@ void write_clients(PageWriter& page, const MetricsSources& sources) {
 }
 
 void write_room(PageWriter& page, const MetricsSources& sources) {
-  const auto self = std::ranges::find(sources.status.members, sources.status.id, &dht::MemberStatus::id);
-  page.gauge("dhtd_entries", "Entries of which this node is the primary.")
-      .value(self == sources.status.members.end() ? 0 : self->entries);
+  page.gauge("dhtd_entries", "Entries of which this node is the primary.").value(sources.status.statistics.entries);
   page.gauge("dhtd_memory_bytes", "Memory of this node's entries and their index. 0 with --data-dir.")
       .value(sources.memory_bytes);
   page.gauge("dhtd_memory_limit_bytes", "The option --max-memory. 0 if there is no limit.")

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include <dht/partitioner.h>
+#include <dht/shared_list.h>
 #include <dht/types.h>
 
 namespace dht {
@@ -62,8 +63,11 @@ struct NodeRecord {
   NodeState state = NodeState::joining;
   bool is_durable = false;  ///< true if the node has durable storage: after a restart it has the same id and data
   std::string metadata{};   ///< see `NodeOptions::metadata`
+  std::string zone{};       ///< see `NodeOptions::zone`; empty for the default
 
   bool operator==(const NodeRecord&) const = default;
+
+  std::string_view zone_name() const noexcept { return zone.empty() ? address.host : zone; }
 };
 
 struct LearnerRecord {
@@ -116,12 +120,14 @@ struct ClusterMap {
   /// The new voters while the list of voters is being changed; otherwise empty. During the change a map is chosen only
   /// when a majority of `voters` and a majority of `next_voters` have accepted it.
   std::vector<NodeId> next_voters{};
-  std::vector<NodeRecord> nodes{};  ///< in ascending order of their ids
-  std::vector<PartitionRecord> partitions{};
+  SharedList<NodeRecord> nodes{};  ///< in ascending order of their ids
+  SharedList<PartitionRecord> partitions{};
 
   bool operator==(const ClusterMap&) const = default;
 
   const NodeRecord* find(NodeId id) const noexcept;
+  /// Returns the node's index in `nodes`. If the map lacks the node, returns the index at which it would be inserted.
+  std::size_t index_of(NodeId id) const noexcept;
   /// Returns the node with this name, or null. If a node that is down has the same name as its successor, returns the
   /// successor.
   const NodeRecord* find_name(std::string_view name) const noexcept;
@@ -142,11 +148,19 @@ using ClusterMapPtr = std::shared_ptr<const ClusterMap>;
 /// Returns the first invariant that the map breaks, as a sentence, or nullopt if the map is sound. The invariants:
 /// - The settings are valid. Revision and cluster id are not zero. Former ids are neither zero nor the present id.
 /// - Nodes are in ascending order of their ids. Each node is listed once and has a valid name (`is_valid_name`).
+///   Its zone is empty or a valid name, too.
 /// - The leader is a voter. All present and next voters are in the map and not joining.
 /// - There is one record for each partition, with 0 < `empty_from` <= `primary_term` <= `epoch`.
 /// - The primary, the backups and the learners of a partition are different nodes. All are in the map and not joining.
 /// - No learner's `since` is greater than the map's revision.
-std::optional<std::string> violation(const ClusterMap& map);
+///
+/// `sound` only saves work. It is null, or a map that has passed this check. Records that are the same in both maps
+/// need not be checked again.
+std::optional<std::string> violation(const ClusterMap& map, const ClusterMap* sound = nullptr);
+
+/// True if both maps are of the same cluster, and `map` is the later one. False if the settings differ, because the
+/// settings of a cluster never change.
+bool is_newer(const ClusterMap& map, const ClusterMap& than) noexcept;
 
 /// Makes the map of a new cluster of one node, at revision 1 and epoch 1. The node is active, leads, is the only voter,
 /// and is primary of all partitions.

@@ -145,19 +145,40 @@ class MembershipCallbacks {
 struct MemberView {
   NodeId node{};
   bool alive = false;
-  StorageStatistics statistics{};
   bool is_full = false;            ///< true if the member had no room for clients' puts in its last report
-  std::uint32_t eviction_ppm = 0;  ///< see NodeReport::eviction_ppm
+  std::uint32_t eviction_ppm = 0;  ///< see NodeReport::eviction_ppm; only for the backups of this node's partitions
 };
 
-struct JoinLeaveView {
-  bool is_join = true;
-  std::string name{};
-  std::uint64_t done = 0;        ///< partitions moved
-  std::uint64_t total = 0;       ///< partitions to move
-  std::uint64_t bytes_done = 0;  ///< bytes of keys and values in the partitions that were moved
-  std::chrono::milliseconds age{};
+struct MemberStatistics {
+  NodeId node{};
+  StorageStatistics statistics{};  ///< of the partitions for which the member is the primary
+
+  bool operator==(const MemberStatistics&) const = default;
 };
+
+struct JoinLeaveProgress {
+  bool is_join = true;
+  NodeId node{};
+  std::string name{};
+  std::uint64_t done = 0;   ///< partitions moved
+  std::uint64_t total = 0;  ///< partitions to move
+  std::uint64_t age_ms = 0;
+  std::uint64_t bytes_done = 0;  ///< bytes of keys and values in the partitions that were moved
+
+  bool operator==(const JoinLeaveProgress&) const = default;
+};
+
+/// What the leader knows from the members' last heartbeats.
+struct ClusterStatistics {
+  std::vector<MemberStatistics> members{};      ///< in ascending order of id
+  std::vector<JoinLeaveProgress> operations{};  ///< the joins and leaves under way
+
+  bool operator==(const ClusterStatistics&) const = default;
+};
+
+using ClusterStatisticsPtr = std::shared_ptr<const ClusterStatistics>;
+/// The statistics are null after an error.
+using StatisticsHandler = Function<void(std::error_code, ClusterStatisticsPtr)>;
 
 struct SearchedAddress {
   Address address{};
@@ -174,11 +195,12 @@ struct SearchView {
   std::string summary{};  ///< a sentence that says what the node waits for, and what to do
 };
 
-/// The leader's newest information about the members, and about the joins and leaves under way.
+/// The leader's newest information about the members.
 struct MembershipView {
+  /// The members that are silent, are full or must evict. Any other member is alive, unless it is down in the map.
   std::vector<MemberView> members{};
-  std::vector<JoinLeaveView> operations{};
-  std::optional<SearchView> search{};  ///< set while the node has no cluster
+  std::uint64_t entries_elsewhere = 0;  ///< the number of entries of which other members are the primaries
+  std::optional<SearchView> search{};   ///< set while the node has no cluster
   /// Tells an operator what to do if a node of the `join` list is in another cluster that has entries. Otherwise empty.
   std::string other_cluster{};
 };
@@ -239,6 +261,7 @@ class Membership {
   virtual void step_aside(StatusHandler handler) = 0;
   virtual void forget(std::string names, StatusHandler handler) = 0;
   virtual void recover(StatusHandler handler) = 0;
+  virtual void fetch_statistics(StatisticsHandler handler) { handler({}, std::make_shared<ClusterStatistics>()); }
 
   // Events of the control lane, as in TransportReceiver.
 

@@ -55,6 +55,9 @@ struct NodeOptions {
   /// "host:port" at which other nodes reach this node. By default it is the listening address. Set this if the node
   /// listens on a wildcard such as 0.0.0.0.
   std::string advertise{};
+  /// The name of the machine, rack or data centre that may fail as a whole. The copies of a partition, and the voters,
+  /// are in different zones where that is possible (see dht/zones.h). By default the zone is the advertised host.
+  std::string zone{};
   /// Up to kMaxMetadataBytes that the program tells all members, such as the port of another service. The members find
   /// them in this node's record in the cluster map. libdht does not interpret them.
   std::string metadata{};
@@ -92,8 +95,9 @@ struct NodeOptions {
   std::optional<std::chrono::milliseconds> lease{};  ///< default 1 s; 10 ms to 60 s
   /// How long each step of a join or leave, such as a call to a peer, may wait for an answer.
   std::chrono::milliseconds join_step_timeout{10000};
-  /// The limit for partitions that move to one node, or away from one node, at the same time.
-  std::uint32_t max_moves_per_node = 64;
+  /// The limit for partitions that move to one node, or away from one node, at the same time. By default it is
+  /// 1/32 of the partitions, but at least 128. Only the leader's limit counts.
+  std::optional<std::uint32_t> max_moves_per_node{};
   /// With durable storage: how long a member may be down before other nodes get its copies. If a restart takes less
   /// time, no data moves. But during the restart the member's entries have one copy less.
   std::chrono::milliseconds return_patience{20000};
@@ -139,26 +143,16 @@ struct MemberStatus {
   NodeId id{};
   std::string name{};
   Address address{};
+  std::string zone{};
   NodeState state = NodeState::active;
   /// True if the leader has heard from the member within the time of a lease. Always false if this node itself has no
   /// lease.
   bool lease = false;
   std::uint32_t primary = 0;
   std::uint32_t backup = 0;
-  std::uint64_t entries = 0;
-  std::uint64_t bytes = 0;
   /// The number of partitions for which this member is the primary and no living member is a backup. Zero if this
   /// member is not alive.
   std::uint32_t only_copy = 0;
-};
-
-struct JoinLeaveStatus {
-  std::string kind{};  ///< "join" or "leave"
-  std::string node{};
-  std::uint64_t done = 0;   ///< partitions moved
-  std::uint64_t total = 0;  ///< partitions to move
-  std::uint64_t bytes_done = 0;
-  double seconds = 0;
 };
 
 struct NodeStatus {
@@ -179,9 +173,10 @@ struct NodeStatus {
   std::uint32_t unserved = 0;
   std::uint32_t moving = 0;
   std::vector<MemberStatus> members{};
-  std::vector<JoinLeaveStatus> operations{};
-  std::optional<SearchView> search{};  ///< set while the node has no cluster
-  std::string other_cluster{};         ///< see `MembershipView::other_cluster`
+  StorageStatistics statistics{};       ///< of the partitions for which this node is the primary
+  std::uint64_t entries_elsewhere = 0;  ///< see `MembershipView::entries_elsewhere`
+  std::optional<SearchView> search{};   ///< set while the node has no cluster
+  std::string other_cluster{};          ///< see `MembershipView::other_cluster`
 };
 
 class Node final : public Table {
@@ -241,6 +236,10 @@ class Node final : public Table {
   Address address() const;
   /// Describes the node and its cluster. Slow, because it looks at every partition. `map` and `is_ready` are cheap.
   NodeStatus status() const;
+  /// Asks the leader how many entries and bytes each member has, and for the progress of joins and leaves. `handler`
+  /// may be called inside this call. Errors: unreachable (this node has no lease, or the leader did not answer within
+  /// 500 ms), stopped.
+  void fetch_statistics(StatisticsHandler handler);
   /// Returns the newest map of this node's cluster.
   ClusterMapPtr map() const;
   /// True if this node is an active member and holds a lease at this moment.

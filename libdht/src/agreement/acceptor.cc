@@ -57,7 +57,8 @@ wire::Answer Acceptor::accept(const wire::VoterRequest& request, const ClusterMa
   if (map == nullptr) return refusal(Errc::corrupt, "there is no map to accept");
   if (map->cluster != state_.cluster) return refuse_other();
   if (state_.map != nullptr && map->settings != state_.map->settings) return refuse_other();
-  if (const auto broken = violation(*map)) return refusal(Errc::corrupt, "the proposed map is unsound: " + *broken);
+  if (const auto broken = violation(*map, state_.map.get()))
+    return refusal(Errc::corrupt, "the proposed map is unsound: " + *broken);
   if (map->revision <= state_.since) return refuse_outdated(map->revision);
   const bool yes = request.ballot && request.ballot >= state_.promised;
   if (yes) {

@@ -69,7 +69,7 @@ void QuorumRegister::read(ReadHandler handler) {
 void QuorumRegister::compare_and_set(Revision expected, ClusterMapPtr next, WriteHandler handler) {
   auto change = [expected, next = std::move(next)](const ClusterMapPtr& newest) -> ClusterMapPtr {
     if (newest->revision != expected || next == nullptr) return nullptr;
-    return may_follow(*newest, *next) && !violation(*next) ? next : nullptr;
+    return may_follow(*newest, *next) && !violation(*next, newest.get()) ? next : nullptr;
   };
   submit(false, std::move(change), [expected, handler = std::move(handler)](const RegisterOutcome& outcome) mutable {
     const bool refused = outcome.error == Errc::conflict && outcome.newest->revision == expected;

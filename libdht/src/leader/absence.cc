@@ -1,6 +1,7 @@
 #include "leader/absence.h"
 
 #include <algorithm>
+#include <unordered_set>
 
 #include "leader/leader_context.h"
 
@@ -28,12 +29,6 @@ Absence& absence_of(NodeId node, const MoveInputs& inputs) {
   return *absence;
 }
 
-/// True if another member has the node's name now. Then the node will not come back.
-bool is_replaced(NodeId node, const ClusterMap& map) {
-  const NodeRecord* holder = map.find_name(map.find(node)->name);
-  return is_member(holder) && holder->id != node;
-}
-
 }  // namespace
 
 void note_absences(const ClusterMap& chosen, const ClusterMap& next, const MoveInputs& inputs,
@@ -46,9 +41,9 @@ void note_absences(const ClusterMap& chosen, const ClusterMap& next, const MoveI
   for (const NodeRecord& node : next.nodes) {
     if (node.state == NodeState::down && node.is_durable) absence_of(node.id, inputs).was_down = true;
   }
-  for (PartitionId p = 0; p < chosen.partitions.size(); ++p) {
+  for (const std::size_t changed : next.partitions.differing_indices(chosen.partitions)) {
+    const auto p = static_cast<PartitionId>(changed);
     const PartitionRecord& before = chosen.partitions[p];
-    if (before == next.partitions[p]) continue;
     for (const NodeId node : everybody({before.primary, before.backups})) {
       if (next.partitions[p].is_held_by(node) || !next.is_durable(node)) continue;
       const bool goes =
@@ -58,30 +53,41 @@ void note_absences(const ClusterMap& chosen, const ClusterMap& next, const MoveI
   }
 }
 
-std::vector<AbsentMember> awaited_members(const ClusterMap& map, const MoveInputs& inputs,
-                                          const AbsenceLimits& limits) {
-  static const std::set<PartitionId> kNone;
-  std::vector<AbsentMember> awaited;
-  if (limits.patience == Duration{0}) return awaited;
+AwaitedMembers::AwaitedMembers(const ClusterMap& map, const MoveInputs& inputs, const AbsenceLimits& limits) {
+  if (limits.patience == Duration{0}) return;
+  const std::set<NodeId> replaced = replaced_nodes(map);
   for (const auto& [node, member] : inputs.members.all()) {
-    if (inputs.is_stepping_aside(node)) awaited.push_back({node, inputs.now + limits.patience, kNone});
-  }
-  for (const auto& [node, member] : inputs.members.all()) {
-    if (!member.absence || map.find(node) == nullptr || is_replaced(node, map)) continue;
+    if (is_stepping_aside(member, inputs.now)) by_node_.emplace(node, inputs.now + limits.patience);
+    if (!member.absence || map.find(node) == nullptr || replaced.contains(node)) continue;
     if (is_back(node, *member.absence, map, inputs, limits)) continue;
-    const Duration patience = is_target(map, node, inputs) ? limits.lease : limits.patience;
-    const Instant until = member.absence->since + patience;
-    if (until > inputs.now) awaited.push_back({node, until, member.absence->partitions});
+    const Instant until = member.absence->since + (is_target(map, node, inputs) ? limits.lease : limits.patience);
+    if (until <= inputs.now) continue;
+    by_node_.emplace(node, until);
+    for (const PartitionId partition : member.absence->partitions)
+      by_former_partition_.emplace(partition, until);
   }
-  return awaited;
 }
 
-std::optional<Instant> awaited_until(PartitionId partition, const PartitionRecord& record,
-                                     std::span<const AbsentMember> awaited) {
-  const auto found = std::ranges::find_if(awaited, [&](const AbsentMember& member) {
-    return record.is_held_by(member.node) || member.removed_from.contains(partition);
-  });
-  return found != awaited.end() ? std::optional(found->until) : std::nullopt;
+std::optional<Instant> AwaitedMembers::until(PartitionId partition, const PartitionRecord& record) const {
+  if (by_node_.empty()) return std::nullopt;
+  for (const NodeId holder : everybody({record.primary, record.backups})) {
+    if (const auto found = by_node_.find(holder); found != by_node_.end()) return found->second;
+  }
+  const auto found = by_former_partition_.find(partition);
+  return found != by_former_partition_.end() ? std::optional(found->second) : std::nullopt;
+}
+
+std::set<NodeId> replaced_nodes(const ClusterMap& map) {
+  std::set<NodeId> replaced;
+  if (std::ranges::count(map.nodes, NodeState::down, &NodeRecord::state) == 0) return replaced;
+  std::unordered_set<std::string_view> living;
+  for (const NodeRecord& node : map.nodes) {
+    if (is_member(&node)) living.insert(node.name);
+  }
+  for (const NodeRecord& node : map.nodes) {
+    if (node.state == NodeState::down && living.contains(node.name)) replaced.insert(node.id);
+  }
+  return replaced;
 }
 
 }  // namespace dht::cluster

@@ -4,6 +4,7 @@
 // Thread rule: pure functions, called by the leader.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -25,16 +26,21 @@ struct AbsenceLimits {
 void note_absences(const ClusterMap& chosen, const ClusterMap& next, const MoveInputs& inputs,
                    const AbsenceLimits& limits);
 
-/// A member that is absent or about to stop. The leader does not replace its copies before `until`.
-struct AbsentMember {
-  NodeId node{};
-  Instant until{};
-  const std::set<PartitionId>& removed_from;  ///< the partitions from which the absent member was removed
+/// The members that are absent or about to stop, and until when the leader waits for each.
+class AwaitedMembers {
+ public:
+  AwaitedMembers(const ClusterMap& map, const MoveInputs& inputs, const AbsenceLimits& limits);
+
+  /// Returns the time until which the partition gets no new copies, because the leader waits for a member that holds it
+  /// or held it before its absence. Returns nullopt if there is no such member.
+  std::optional<Instant> until(PartitionId partition, const PartitionRecord& record) const;
+
+ private:
+  std::map<NodeId, Instant> by_node_;
+  std::map<PartitionId, Instant> by_former_partition_;
 };
-std::vector<AbsentMember> awaited_members(const ClusterMap& map, const MoveInputs& inputs, const AbsenceLimits& limits);
-/// Returns the time until which the partition gets no new copies, because the leader waits for a member that holds it
-/// or held it before its absence. Returns nullopt if there is no such member.
-std::optional<Instant> awaited_until(PartitionId partition, const PartitionRecord& record,
-                                     std::span<const AbsentMember> awaited);
+
+/// Returns the nodes that are down and will not come back, because a living member has their name.
+std::set<NodeId> replaced_nodes(const ClusterMap& map);
 
 }  // namespace dht::cluster

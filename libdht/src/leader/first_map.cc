@@ -22,11 +22,14 @@ ClusterMap first_map(ClusterId cluster, const ClusterSettings& settings, NodeId 
   ClusterMap map = found_cluster(cluster, settings, leader, first->name, first->address);
   map.nodes = std::move(founders);
   map.voters = plan_voters(map, ids);
+  std::vector<ZonedMember> members;
+  for (const NodeRecord& node : map.nodes)
+    members.push_back({node.id, node.zone_name()});
   const std::vector<PartitionHolders> now(settings.partitions, {.primary = leader});
-  const std::vector<PartitionHolders> planned = plan_layout(now, ids, {}, settings.replicas);
+  const std::vector<PartitionHolders> planned = plan_layout(now, members, {}, settings.replicas);
   for (PartitionId partition = 0; partition < settings.partitions; ++partition) {
-    map.partitions[partition].primary = planned[partition].primary;
-    map.partitions[partition].backups = planned[partition].backups;
+    map.partitions.edit(partition).primary = planned[partition].primary;
+    map.partitions.edit(partition).backups = planned[partition].backups;
   }
   DHT_ASSERT(!violation(map));
   return map;

@@ -9,7 +9,7 @@
 
 namespace dht::cluster {
 
-/// Makes a map in which all `founders` are active members with even shares of the partitions. All partitions begin
+/// Makes a map in which all `founders` are active members with planned shares of the partitions. All partitions begin
 /// empty. `leader` must be one of the founders.
 ClusterMap first_map(ClusterId cluster, const ClusterSettings& settings, NodeId leader,
                      std::vector<NodeRecord> founders);

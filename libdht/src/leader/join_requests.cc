@@ -16,10 +16,9 @@ using wire::CallKind;
 
 namespace {
 
-/// The number of moves to the node that are running or have yet to begin.
-std::uint64_t moves_to(NodeId node, const ClusterMap& map, const std::vector<Move>& waiting) {
-  return learners_of(map, node) + static_cast<std::uint64_t>(std::count_if(
-                                      waiting.begin(), waiting.end(), [node](const Move& m) { return m.to == node; }));
+std::uint64_t moves_to(NodeId node, const std::map<NodeId, std::uint64_t>& moves_left) {
+  const auto found = moves_left.find(node);
+  return found != moves_left.end() ? found->second : 0;
 }
 
 bool is_joining(const NodeRecord* node) { return node != nullptr && node->state == NodeState::joining; }
@@ -128,9 +127,9 @@ std::set<NodeId> JoinRequests::starting_over(const ClusterMap& map) const {
   return nodes;
 }
 
-void JoinRequests::count_moves(const ClusterMap& next, const std::vector<Move>& waiting) {
+void JoinRequests::count_moves(const ClusterMap& next, const std::map<NodeId, std::uint64_t>& moves_left) {
   for (auto& [id, join] : joins_) {
-    if (join.total == 0 && is_member(next.find(id))) join.total = moves_to(id, next, waiting);
+    if (join.total == 0 && is_member(next.find(id))) join.total = moves_to(id, moves_left);
   }
 }
 
@@ -214,17 +213,17 @@ void JoinRequests::forget_finished(const LeaderContext& context, bool quiet) {
   });
 }
 
-void JoinRequests::report(const ClusterMap& map, const std::vector<Move>& waiting, Instant now,
-                          std::vector<wire::JoinLeaveReport>& reports) const {
+void JoinRequests::report(const std::map<NodeId, std::uint64_t>& moves_left, Instant now,
+                          std::vector<JoinLeaveProgress>& reports) const {
   for (const auto& [id, join] : joins_) {
-    const std::uint64_t left = std::min(join.total, moves_to(id, map, waiting));
+    const std::uint64_t left = std::min(join.total, moves_to(id, moves_left));
     const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(now - join.begun);
     reports.push_back({.is_join = true,
                        .node = id,
                        .name = join.node.name,
                        .done = join.total - left,
                        .total = join.total,
-                       .milliseconds = static_cast<std::uint64_t>(age.count())});
+                       .age_ms = static_cast<std::uint64_t>(age.count())});
   }
 }
 

@@ -15,7 +15,6 @@
 
 #include "leader/leader_context.h"
 #include "map/map_change.h"
-#include "plan/planner.h"
 
 namespace dht::cluster {
 
@@ -50,15 +49,15 @@ class JoinRequests {
   /// remember it. Such a member gets no partition. It is removed from the map before it can join again.
   std::set<NodeId> starting_over(const ClusterMap& map) const;
   /// Notes for each new member how many partitions it will get by the plan. Does this once for each member.
-  void count_moves(const ClusterMap& next, const std::vector<Move>& waiting);
+  void count_moves(const ClusterMap& next, const std::map<NodeId, std::uint64_t>& moves_left);
 
   /// True if the next `answer` depends on its argument `quiet`.
   bool awaits_quiet(const WaitingCalls& waiting) const;
   /// Answers the calls that are due. `quiet` means: no move is planned or running, and all living members have the
   /// newest map.
   void answer(const LeaderContext& context, bool quiet);
-  void report(const ClusterMap& map, const std::vector<Move>& waiting, Instant now,
-              std::vector<wire::JoinLeaveReport>& reports) const;
+  void report(const std::map<NodeId, std::uint64_t>& moves_left, Instant now,
+              std::vector<JoinLeaveProgress>& reports) const;
 
  private:
   struct Join {

@@ -20,6 +20,16 @@ using wire::CallKind;
 
 namespace {
 
+/// After `advance` the leader pauses and only collects events. Each node and each unsettled partition adds this time to
+/// the pause. Without the pause, a message from each of N nodes would cause N passes over N nodes.
+constexpr Duration kPausePerItem = std::chrono::microseconds(3);
+/// A shorter pause is skipped: it would delay hand-overs and save little work.
+constexpr Duration kShortestLeaderPause = std::chrono::milliseconds(2);
+
+std::uint32_t default_moves_per_node(const ClusterSettings& settings) {
+  return std::max(128U, settings.partitions / 32);
+}
+
 wire::Answer no_majority() {
   return refusal_for_now(Errc::not_applied, "the leader does not reach a majority of the voters");
 }
@@ -32,10 +42,12 @@ Leader::Leader(NodeId self, ClusterMapPtr map, LeaderOptions options, Instant no
       map_(std::move(map)),
       grants_(self, options.lease, *map_, now, wait),
       members_(self, *map_),
+      conditions_(options.seed),
       joins_(options.max_clock_skew_ms),
-      moves_(options.max_moves_per_node, options.return_patience, options.lease) {
+      moves_(options.max_moves_per_node.value_or(default_moves_per_node(map_->settings)), options.return_patience,
+             options.lease) {
   DHT_ASSERT(map_->leader == self && !violation(*map_));
-  DHT_ASSERT(options.lease > Duration{0} && options.max_moves_per_node > 0);
+  DHT_ASSERT(options.lease > Duration{0} && options.max_moves_per_node != 0U);
   joins_.adopt(*map_, now);
   leaves_.adopt(*map_, now);
 }
@@ -82,13 +94,15 @@ void Leader::on_leave(Ticket ticket, NodeId node, Instant now, LeaderActions& ef
 void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects) {
   advance_clock(now);
   if (TrackedMember* member = members_.find(call.node.id)) take_report(call, *member);
-  if (forgets_.await_reports()) has_news_ = true;
+  if (forgets_.await_reports()) note_news();
   // A leader without a lease may have been replaced. The error makes the caller look for another leader.
   wire::Answer answer = holds_lease(now) ? wire::Answer{} : no_majority();
   if (call.revision < map_->revision) answer.map = map_;
-  answer.members = members(now);
-  answer.operations = operations(now);
   if (call.lease_ask) answer.grant = grant(call.node.id, *call.lease_ask, now);
+  if (const NodeRecord* node = map_->find(call.node.id)) note_condition(*node, now);
+  answer.conditions = conditions_.changes_since(call.conditions_version);
+  answer.eviction_ppm = members_.evicting_backups(call.node.id, *map_);
+  answer.entries_elsewhere = members_.entries_besides(call.node.id);
   effects.replies.push_back({ticket, std::move(answer)});
   advance(now, effects);
 }
@@ -97,15 +111,15 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member) {
   const NodeRecord& listed = *map_->find(call.node.id);
   // Ignore a joining node's report: it is about the node's own cluster.
   if (is_member(&listed)) {
-    if (member.acknowledge(call.revision)) has_news_ = true;
-    if (member.take(call.report, call.revision)) has_news_ = true;
+    if (member.acknowledge(call.revision)) note_news();
+    if (members_.take_report(member, call.report, call.revision)) note_news();
   }
-  if (note_address(call.node, listed, member)) has_news_ = true;
+  if (note_address(call.node, listed, member)) note_news();
   if (member.returned_at && call.revision >= *member.returned_at) {
     member.returned_at.reset();
-    has_news_ = true;
+    note_news();
   }
-  if (call.lease_ask && end_step_aside(member, call.lease_ask->boot)) has_news_ = true;
+  if (call.lease_ask && end_step_aside(member, call.lease_ask->boot)) note_news();
 }
 
 void Leader::on_step_aside(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects) {
@@ -132,22 +146,22 @@ void Leader::on_lease(Instant until, Instant now, LeaderActions& effects) {
   advance_clock(now);
   const bool had_ended = !holds_lease(now) && lease_until_.since_start != Duration::min();
   if (had_ended) grants_ = lease::LeaseTable(self_, lease_, *map_, now, lease_);
-  if (!holds_lease(now)) has_news_ = true;
+  if (!holds_lease(now)) note_news();
   lease_until_ = until;
   advance(now, effects);
 }
 
 void Leader::set_closed(bool closed) {
   joins_.set_closed(closed);
-  has_news_ = true;
+  note_news();
 }
 
 void Leader::on_acknowledged(NodeId node, Revision adopted, Instant now, LeaderActions& effects) {
   advance_clock(now);
   // The node has acknowledged a map that this leader sent. So the node hears this leader.
-  if (is_known(node) && grants_.note_heard(node, now)) has_news_ = true;
+  if (is_known(node) && grants_.note_heard(node, now)) note_news();
   TrackedMember* member = members_.find(node);
-  if (is_member(map_->find(node)) && member->acknowledge(adopted)) has_news_ = true;
+  if (is_member(map_->find(node)) && member->acknowledge(adopted)) note_news();
   advance(now, effects);
 }
 
@@ -162,7 +176,7 @@ void Leader::on_chosen(ClusterMapPtr map, Instant now, LeaderActions& effects) {
 void Leader::on_refused(ClusterMapPtr newest, Instant now, LeaderActions& effects) {
   advance_clock(now);
   proposal_ = nullptr;
-  has_news_ = true;
+  note_news();
   // If there is no newer map, do not propose again now: the new proposal could be refused, too. The next event makes
   // the leader propose again.
   if (newest == nullptr || newest->revision <= map_->revision) return;
@@ -173,19 +187,21 @@ void Leader::on_refused(ClusterMapPtr newest, Instant now, LeaderActions& effect
 void Leader::on_tick(Instant now, LeaderActions& effects) {
   advance_clock(now);
   push_map_again(context(now, effects));
+  for (const NodeRecord& node : map_->nodes)
+    note_condition(node, now);
+  has_news_for_orders_ = true;
   advance(now, effects);
-  order(now, effects);
 }
 
 void Leader::resign() {
   resigned_ = true;
-  has_news_ = true;
+  note_news();
 }
 
 void Leader::resume(Instant now, LeaderActions& effects) {
   advance_clock(now);
   resigned_ = false;
-  has_news_ = true;
+  note_news();
   advance(now, effects);
 }
 
@@ -220,26 +236,27 @@ void Leader::stop(LeaderActions& effects) {
   waiting_.answer_all(refusal_for_now(Errc::not_applied, "the cluster's leader has changed; ask again"), effects);
 }
 
-std::vector<wire::MemberReport> Leader::members(Instant now) const {
-  std::vector<wire::MemberReport> result;
-  for (const NodeRecord& node : map_->nodes) {
-    const NodeReport& report = members_.of(node.id).report;
-    result.push_back({.node = node.id,
-                      .alive = grants_.is_alive(node.id, now),
-                      .statistics = report.statistics,
-                      .is_full = report.is_full,
-                      .eviction_ppm = report.eviction_ppm});
-  }
+void Leader::note_condition(const NodeRecord& node, Instant now) {
+  using enum wire::MemberCondition;
+  if (node.state == NodeState::down) return conditions_.set(node.id, normal);
+  if (!grants_.is_alive(node.id, now)) return conditions_.set(node.id, silent);
+  conditions_.set(node.id, members_.of(node.id).report.is_full ? full : normal);
+}
+
+ClusterStatistics Leader::statistics(Instant now) const {
+  ClusterStatistics result{.operations = operations(now)};
+  for (const auto& [node, member] : members_.all())
+    result.members.push_back({node, member.report.statistics});
   return result;
 }
 
-std::vector<wire::JoinLeaveReport> Leader::operations(Instant now) const {
+std::vector<JoinLeaveProgress> Leader::operations(Instant now) const {
   const ClusterMap& newest = proposal_ ? *proposal_ : *map_;
-  std::vector<wire::JoinLeaveReport> result;
-  joins_.report(newest, moves_.waiting(), now, result);
+  std::vector<JoinLeaveProgress> result;
+  joins_.report(moves_.moves_left(), now, result);
   leaves_.report(newest, now, result);
   // `bytes_done` is what a joining node holds now, or what a leaving node has given away.
-  for (wire::JoinLeaveReport& operation : result) {
+  for (JoinLeaveProgress& operation : result) {
     const TrackedMember& member = members_.of(operation.node);
     const std::uint64_t held = member.report.statistics.bytes;
     const std::uint64_t at_leave = member.bytes_at_leave.value_or(held);
@@ -251,8 +268,8 @@ std::vector<wire::JoinLeaveReport> Leader::operations(Instant now) const {
 /// Notes which nodes have become silent, and whether a retry is due. Every event handler calls this first, and
 /// `advance` last.
 void Leader::advance_clock(Instant now) {
-  if (grants_.advance_to(now)) has_news_ = true;
-  if (const auto retry_at = moves_.retry_at(); retry_at && now >= *retry_at) has_news_ = true;
+  if (grants_.advance_to(now)) note_news();
+  if (const auto retry_at = moves_.retry_at(); retry_at && now >= *retry_at) note_news();
 }
 
 LeaderContext Leader::context(Instant now, LeaderActions& effects) {
@@ -266,7 +283,7 @@ LeaderContext Leader::begin_call(CallKind kind, Ticket ticket, NodeId node, Inst
   // The call of a joining node is enough to count it as alive. The call of a member is not enough, because it does not
   // prove that the member hears this leader.
   if (record == nullptr || record->state == NodeState::joining) grants_.note_heard(node, now);
-  has_news_ = true;
+  note_news();
   waiting_.add(kind, node, ticket, effects);
   return context(now, effects);
 }
@@ -281,7 +298,7 @@ bool Leader::is_down_in_proposal(NodeId node) const {
 
 wire::LeaseGrant Leader::grant(NodeId node, const wire::LeaseRequest& ask, Instant now) {
   if (!is_known(node)) return lease::LeaseTable::nothing(ask);
-  if (grants_.on_ask(node, ask, now)) has_news_ = true;
+  if (grants_.on_ask(node, ask, now)) note_news();
   return is_down_in_proposal(node) ? lease::LeaseTable::nothing(ask) : grants_.grant(node, ask, now, lease_until_);
 }
 
@@ -289,17 +306,21 @@ wire::LeaseGrant Leader::grant(NodeId node, const wire::LeaseRequest& ask, Insta
 void Leader::adopt(ClusterMapPtr map, Instant now, LeaderActions& effects) {
   members_.adopt(*map_, *map);
   map_ = std::move(map);
-  has_news_ = true;
+  note_news();
   grants_.adopt(*map_, now);
+  conditions_.keep_only(*map_);
   joins_.adopt(*map_, now);
   leaves_.adopt(*map_, now);
   push_new_map(context(now, effects));
 }
 
-/// Proposes a map change if one is needed. Then sends the orders and answers that are due.
+/// Proposes a map change if one is needed. Then sends the orders and answers that are due. Before `next_advance_`, only
+/// notes that this work is pending.
 void Leader::advance(Instant now, LeaderActions& effects) {
+  is_advance_deferred_ = now < next_advance_;
+  if (is_advance_deferred_) return;
   const LeaderContext at = context(now, effects);
-  const bool had_news = has_news_;
+  const bool is_busy = has_news_ || !waiting_.empty();
   joins_.close_abandoned(at);
   if (has_news_ && may_propose(now)) propose(at);
   joins_.answer(at, joins_.awaits_quiet(waiting_) && is_quiet(at));
@@ -309,7 +330,9 @@ void Leader::advance(Instant now, LeaderActions& effects) {
     leaves_.answer(at);
     forgets_.answer(at);
   }
-  if (had_news) order(now, effects);
+  if (std::exchange(has_news_for_orders_, false)) order(now, effects);
+  const Duration pause = kPausePerItem * static_cast<Duration::rep>(map_->nodes.size() + moves_.unsettled());
+  if (is_busy && pause >= kShortestLeaderPause) next_advance_ = now + pause;
 }
 
 /// Returns the active nodes that must not get a partition, a vote or the leadership.
@@ -330,6 +353,7 @@ bool Leader::may_propose(Instant now) const noexcept {
 /// Proposes one map change with everything that is ready.
 void Leader::propose(const LeaderContext& at) {
   has_news_ = false;
+  has_news_for_orders_ = true;  // the plan may change
   MapChange change(*map_);
   change_all(at, change);
   if (change.empty()) return;
@@ -364,7 +388,7 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
   remove_replaced(change);
   joins_.admit(at, change);
   moves_.begin(*map_, inputs, change);
-  joins_.count_moves(change.map(), moves_.waiting());
+  joins_.count_moves(change.map(), moves_.moves_left());
 }
 
 /// Marks silent members as down. Marks members that were down and are alive again as active.
@@ -381,11 +405,8 @@ void Leader::change_states(const LeaderContext& at, MapChange& change) const {
 
 /// Removes each down member that has no role if another member has its name: the down member will not return.
 void Leader::remove_replaced(MapChange& change) const {
-  for (const NodeRecord& node : map_->nodes) {
-    const NodeRecord* still = change.map().find(node.id);
-    if (still == nullptr || still->state != NodeState::down || !is_removable(change.map(), node.id)) continue;
-    const NodeRecord* holder = change.map().find_name(node.name);
-    if (is_member(holder) && holder->id != node.id) change.remove_node(node.id);
+  for (const NodeId node : replaced_nodes(change.map())) {
+    if (is_removable(change.map(), node)) change.remove_node(node);
   }
 }
 
@@ -394,9 +415,10 @@ void Leader::remove_replaced(MapChange& change) const {
 /// the map.
 bool Leader::keeps_vote(const NodeRecord& node, const ClusterMap& next) const {
   const bool has_vote = node.is_durable && map_->is_voter(node.id) && node.state != NodeState::leaving;
+  if (!has_vote) return false;
   const NodeRecord* holder = next.find_name(node.name);
   const bool is_replaced = holder->id != node.id && is_member(holder);
-  return has_vote && !is_replaced && !forgets_.concerns(node.id) && !joins_.starting_over(*map_).contains(node.id);
+  return !is_replaced && !forgets_.concerns(node.id) && !joins_.starting_over(*map_).contains(node.id);
 }
 
 /// Begins a change of voters, or completes the change that the chosen map has begun.
@@ -429,9 +451,8 @@ void Leader::order(Instant now, LeaderActions& effects) {
 
 /// True if no move is planned or running and all living members have the map.
 bool Leader::is_quiet(const LeaderContext& at) const {
-  const auto is_settled = [](const PartitionRecord& record) { return record.learners.empty(); };
-  return may_propose(at.now) && !has_news_ && !moves_.holds_back() && moves_.waiting().empty() &&
-         everybody_has(map_->revision, at) && std::all_of(map_->partitions.begin(), map_->partitions.end(), is_settled);
+  return may_propose(at.now) && !has_news_ && !moves_.holds_back() && moves_.moves_left().empty() &&
+         everybody_has(map_->revision, at);
 }
 
 }  // namespace dht::cluster

@@ -7,7 +7,7 @@
 // After every event the leader compares the newest chosen map and the newest reports with the plan. It puts everything
 // that is ready into *one* map change. Only one map change is under way at a time. Later events go into the next
 // change. A new leader needs only the map to be safe, because nodes repeat their reports, and callers repeat their
-// calls.
+// calls. With hundreds of nodes or moves, the leader collects the events of a few milliseconds before it compares.
 //
 // Example: partition p moves from A to B, with one copy of each entry. B becomes a learner. A reports that B has every
 // change. The leader orders A to hand over. A reports that it has stopped. One map change makes B the primary in the
@@ -23,6 +23,7 @@
 #include <dht/cluster_map.h>
 #include <dht/scheduler.h>
 
+#include "leader/condition_list.h"
 #include "leader/forget_requests.h"
 #include "leader/join_requests.h"
 #include "leader/leader_actions.h"
@@ -83,7 +84,9 @@ class Leader {
   void resume(Instant now, LeaderActions& effects);
   bool is_proposing() const noexcept;
   /// The time at which `on_tick` may have work, even without a new event.
-  std::optional<Instant> look_again_at() const noexcept { return moves_.retry_at(); }
+  std::optional<Instant> look_again_at() const noexcept {
+    return is_advance_deferred_ ? next_advance_ : moves_.retry_at();
+  }
   /// True if another living member is leaving or asks to leave.
   bool has_leaves(Instant now) const;
   /// The other members that can become the leader, the best first. Voters come before other members. Among equals,
@@ -93,11 +96,13 @@ class Leader {
   /// Answers every waiting call with Errc::not_applied and `try_later`.
   void stop(LeaderActions& effects);
 
-  std::vector<wire::MemberReport> members(Instant now) const;
-  std::vector<wire::JoinLeaveReport> operations(Instant now) const;
+  ClusterStatistics statistics(Instant now) const;
 
  private:
+  std::vector<JoinLeaveProgress> operations(Instant now) const;
   void advance_clock(Instant now);
+  void note_condition(const NodeRecord& node, Instant now);
+  void note_news() noexcept { has_news_ = has_news_for_orders_ = true; }
   LeaderContext context(Instant now, LeaderActions& effects);
   /// Handles the report in a heartbeat.
   void take_report(const wire::Call& call, TrackedMember& member);
@@ -127,10 +132,14 @@ class Leader {
   ClusterMapPtr map_;       ///< the newest chosen map
   ClusterMapPtr proposal_;  ///< the proposed map, or null
   bool resigned_ = false;
-  bool has_news_ = true;                  ///< something has changed since the last proposal; a new one may be due
+  bool has_news_ = true;              ///< something has changed since the last proposal; a new one may be due
+  bool has_news_for_orders_ = true;   ///< something has changed since the last orders
+  bool is_advance_deferred_ = false;  ///< `advance` was skipped, and must run at `next_advance_`
+  Instant next_advance_{Duration::min()};
   Instant lease_until_{Duration::min()};  ///< the end of the leader's own lease
   lease::LeaseTable grants_;
   MemberTracker members_;
+  ConditionList conditions_;
   WaitingCalls waiting_;
   JoinRequests joins_;
   LeaveRequests leaves_;

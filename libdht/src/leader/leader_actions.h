@@ -17,12 +17,13 @@ namespace dht::cluster {
 using Ticket = std::uint64_t;
 
 struct LeaderOptions {
-  Duration lease{};                       ///< the length of a lease, from the cluster's settings
-  std::uint32_t max_moves_per_node = 64;  ///< the most moves to or from one node at a time
+  Duration lease{};                                   ///< the length of a lease, from the cluster's settings
+  std::optional<std::uint32_t> max_moves_per_node{};  ///< see NodeOptions
   /// How long to wait for an absent durable member before its copies are replaced. It may return with these copies.
   Duration return_patience{0};
   /// The leader refuses a joining node whose clock is further ahead than this: its entries would replace newer entries.
   std::uint64_t max_clock_skew_ms = 60'000;
+  std::uint64_t seed = 0;  ///< a new random number for each Leader
 };
 
 struct LeaderActions {

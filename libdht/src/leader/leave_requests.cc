@@ -116,7 +116,7 @@ void LeaveRequests::answer(const LeaderContext& context) {
   });
 }
 
-void LeaveRequests::report(const ClusterMap& map, Instant now, std::vector<wire::JoinLeaveReport>& reports) const {
+void LeaveRequests::report(const ClusterMap& map, Instant now, std::vector<JoinLeaveProgress>& reports) const {
   for (const Leave& leave : queue_) {
     if (leave.removed_at) continue;
     const std::uint64_t left = std::min(leave.total, primaries_of(map, leave.node));
@@ -126,7 +126,7 @@ void LeaveRequests::report(const ClusterMap& map, Instant now, std::vector<wire:
                        .name = leave.name,
                        .done = leave.total - left,
                        .total = leave.total,
-                       .milliseconds = static_cast<std::uint64_t>(age.count())});
+                       .age_ms = static_cast<std::uint64_t>(age.count())});
   }
 }
 

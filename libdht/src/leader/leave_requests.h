@@ -27,7 +27,7 @@ class LeaveRequests {
   void remove(const LeaderContext& context, MapChange& change) const;
 
   void answer(const LeaderContext& context);
-  void report(const ClusterMap& map, Instant now, std::vector<wire::JoinLeaveReport>& reports) const;
+  void report(const ClusterMap& map, Instant now, std::vector<JoinLeaveProgress>& reports) const;
 
  private:
   struct Leave {

@@ -7,7 +7,7 @@
 namespace dht::cluster {
 
 bool has_same_address(const NodeRecord& a, const NodeRecord& b) {
-  return a.name == b.name && a.address == b.address && a.metadata == b.metadata;
+  return a.name == b.name && a.address == b.address && a.metadata == b.metadata && a.zone == b.zone;
 }
 
 bool note_address(const NodeRecord& reported, const NodeRecord& listed, TrackedMember& member) {
@@ -20,8 +20,8 @@ bool note_address(const NodeRecord& reported, const NodeRecord& listed, TrackedM
 
 void change_addresses(const MemberTracker& members, MapChange& change) {
   for (const auto& [id, member] : members.all()) {
-    const NodeRecord* node = change.map().find(id);
-    if (!member.moved_to || node == nullptr || node->state == NodeState::down) continue;
+    const NodeRecord* node = member.moved_to ? change.map().find(id) : nullptr;
+    if (node == nullptr || node->state == NodeState::down) continue;
     const NodeRecord& reported = *member.moved_to;
     const NodeRecord* holder = change.map().find_name(reported.name);
     const bool is_free = holder == nullptr || holder->id == id || holder->state == NodeState::down;
@@ -29,6 +29,7 @@ void change_addresses(const MemberTracker& members, MapChange& change) {
     if (name != node->name || reported.address != node->address || reported.metadata != node->metadata) {
       change.rename(id, name, reported.address, reported.metadata);
     }
+    if (reported.zone != change.map().find(id)->zone) change.set_zone(id, reported.zone);
   }
 }
 

@@ -1,5 +1,5 @@
 // Keeps the names and addresses of members in the map up to date. A node keeps its id, but its name and address may
-// change when it restarts. The node reports them to the leader. Its metadata counts as a part of its address.
+// change when it restarts. The node reports them to the leader. Its zone and metadata count as parts of its address.
 //
 // Thread rule: pure functions, called by the leader.
 #pragma once

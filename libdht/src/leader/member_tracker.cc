@@ -1,19 +1,13 @@
 #include "leader/member_tracker.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "leader/member_addresses.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
-
-bool TrackedMember::take(NodeReport next, Revision revision) {
-  const bool has_news = !reported_at || report.partitions != next.partitions || report.old_copies != next.old_copies;
-  report = std::move(next);
-  reported_at = revision;
-  return has_news;
-}
 
 bool TrackedMember::acknowledge(Revision revision) {
   acknowledged = std::max(acknowledged, revision);
@@ -51,6 +45,49 @@ void MemberTracker::adopt(const ClusterMap& before, const ClusterMap& map) {
   std::erase_if(records_, [&](const auto& item) { return map.find(item.first) == nullptr; });
   for (const NodeRecord& node : map.nodes)
     follow(before.find(node.id), node, map.revision);
+  backups_of_.clear();
+  count_entries(map);
+}
+
+/// Computes `entries_` again. Clears the statistics of each member that is down and is primary of no partition. The new
+/// primaries report the same entries, which must not count twice.
+void MemberTracker::count_entries(const ClusterMap& map) {
+  std::set<NodeId> failed_over;
+  for (const NodeRecord& node : map.nodes) {
+    if (node.state == NodeState::down && of(node.id).report.statistics.entries > 0) failed_over.insert(node.id);
+  }
+  for (PartitionId p = 0; !failed_over.empty() && p < map.partitions.size(); ++p)
+    failed_over.erase(map.partitions[p].primary);
+  entries_ = 0;
+  for (auto& [node, member] : records_) {
+    if (failed_over.contains(node)) member.report.statistics = {};
+    entries_ += member.report.statistics.entries;
+  }
+}
+
+bool MemberTracker::take_report(TrackedMember& member, NodeReport report, Revision revision) {
+  const bool has_news = !member.reported_at || member.report.partitions != report.partitions ||
+                        member.report.old_copies != report.old_copies;
+  entries_ += report.statistics.entries - member.report.statistics.entries;
+  member.report = std::move(report);
+  member.reported_at = revision;
+  return has_news;
+}
+
+wire::NodeNumbers MemberTracker::evicting_backups(NodeId primary, const ClusterMap& map) {
+  wire::NodeNumbers evicting;
+  if (map.settings.when_full != WhenFull::evict) return evicting;
+  if (backups_of_.empty()) {
+    for (const PartitionRecord& record : map.partitions)
+      backups_of_[record.primary].insert(record.backups.begin(), record.backups.end());
+  }
+  const auto backups = backups_of_.find(primary);
+  if (backups == backups_of_.end()) return evicting;
+  for (const NodeId backup : backups->second) {
+    const std::uint32_t ppm = of(backup).report.eviction_ppm;
+    if (ppm != 0 && !is_down(map, backup)) evicting.emplace_back(backup, ppm);
+  }
+  return evicting;
 }
 
 void MemberTracker::follow(const NodeRecord* before, const NodeRecord& node, Revision revision) {
@@ -66,8 +103,8 @@ void MemberTracker::follow(const NodeRecord* before, const NodeRecord& node, Rev
   if (member.moved_to && has_same_address(*member.moved_to, node)) member.moved_to.reset();
 }
 
-std::vector<const PartitionReport*> MemberTracker::reports_of_primaries(const ClusterMap& map) const {
-  std::vector<const PartitionReport*> by_partition(map.partitions.size(), nullptr);
+std::map<PartitionId, const PartitionReport*> MemberTracker::reports_of_primaries(const ClusterMap& map) const {
+  std::map<PartitionId, const PartitionReport*> by_partition;
   for (const auto& [node, member] : records_) {
     for (const PartitionReport& report : member.report.partitions) {
       if (report.partition >= map.partitions.size()) continue;

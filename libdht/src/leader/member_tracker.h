@@ -14,6 +14,8 @@
 #include <dht/membership.h>
 #include <dht/scheduler.h>
 
+#include "wire/report.h"
+
 namespace dht::cluster {
 
 struct TrackedMember {
@@ -51,8 +53,6 @@ struct TrackedMember {
   std::optional<Absence> absence{};
   std::optional<std::uint64_t> bytes_at_leave{};  ///< how many bytes the node held when it asked to leave
 
-  /// Stores a newer report. Returns true if it is the first report, or has news about partitions or old copies.
-  bool take(NodeReport next, Revision revision);
   /// Notes that the node has the map of `revision`. Returns true if this map tells the node that it is a member.
   bool acknowledge(Revision revision);
   /// The node's report about the partition, or null.
@@ -76,8 +76,16 @@ class MemberTracker {
   /// Updates the records to a newer map; `before` is the previous map. Drops the records of nodes that left the map.
   void adopt(const ClusterMap& before, const ClusterMap& map);
 
-  /// For each partition: its primary's report about the present epoch, or null. Valid until the next report.
-  std::vector<const PartitionReport*> reports_of_primaries(const ClusterMap& map) const;
+  /// Stores the member's newer report, which it has made with the map of `revision`. Returns true if it is the first
+  /// report, or has news about partitions or old copies.
+  bool take_report(TrackedMember& member, NodeReport report, Revision revision);
+  /// The number of entries of all members except `node`.
+  std::uint64_t entries_besides(NodeId node) const { return entries_ - of(node).report.statistics.entries; }
+  /// The `eviction_ppm` of the members that must evict and are backups of `primary`. `map` is the last adopted map.
+  wire::NodeNumbers evicting_backups(NodeId primary, const ClusterMap& map);
+
+  /// The primaries' reports about the present epochs, by partition. Valid until the next report.
+  std::map<PartitionId, const PartitionReport*> reports_of_primaries(const ClusterMap& map) const;
   /// A backup that takes no more changes in the present epoch, because its primary is down.
   struct SealedBackup {
     NodeId backup{};
@@ -87,10 +95,14 @@ class MemberTracker {
   std::map<PartitionId, std::vector<SealedBackup>> sealed_backups(const ClusterMap& map) const;
 
  private:
+  void count_entries(const ClusterMap& map);
   void follow(const NodeRecord* before, const NodeRecord& node, Revision revision);
 
   NodeId self_;
   std::map<NodeId, TrackedMember> records_;
+  std::uint64_t entries_ = 0;  ///< the number of entries, summed over all reports
+  /// By primary: the backups of its partitions. Made when it is first needed after a new map.
+  std::map<NodeId, std::set<NodeId>> backups_of_;
 };
 
 }  // namespace dht::cluster

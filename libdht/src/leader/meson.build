@@ -2,6 +2,7 @@ dht_leader_lib = static_library('dht_leader',
   files(
     'absence.cc',
     'admission.cc',
+    'condition_list.cc',
     'failover.cc',
     'first_map.cc',
     'forget_requests.cc',

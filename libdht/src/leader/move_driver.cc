@@ -12,12 +12,19 @@ using std::chrono::milliseconds;
 
 constexpr Duration kOrderAgain = milliseconds(250);
 constexpr Duration kBetweenBatches = milliseconds(20);
+/// The longest time for which promotions wait until all learners are level. Used only if no backup is missing.
+constexpr Duration kLongestBatch = milliseconds(500);
 constexpr Duration kFirstBackOff = milliseconds(200);
 constexpr Duration kLongestBackOff = milliseconds(2000);
 
 bool is_complete(const PartitionRecord& record, const PartitionHolders& target) {
-  const std::vector<NodeId> wanted = everybody(target);
-  return std::all_of(wanted.begin(), wanted.end(), [&](NodeId node) { return record.is_held_by(node); });
+  const auto holds = [&](NodeId node) { return record.is_held_by(node); };
+  return holds(target.primary) && std::ranges::all_of(target.backups, holds);
+}
+
+const PartitionReport* report_on(PartitionId p, const std::map<PartitionId, const PartitionReport*>& reports) {
+  const auto found = reports.find(p);
+  return found != reports.end() ? found->second : nullptr;
 }
 
 }  // namespace
@@ -61,16 +68,35 @@ MoveDriver::PartitionStatus MoveDriver::look_at(PartitionId p, const PartitionRe
 }
 
 void MoveDriver::finish(const ClusterMap& chosen, const MoveInputs& inputs, MapChange& change) {
-  is_batch_ = inputs.now >= next_batch_;
   std::erase_if(last_orders_,
                 [&](const auto& entry) { return chosen.partitions[entry.first].epoch != entry.second.epoch; });
   std::erase_if(back_offs_, [&](const auto& entry) { return chosen.find(entry.first) == nullptr; });
-  plan_.update(change.map(), inputs);
-  const std::vector<const PartitionReport*> reports = inputs.members.reports_of_primaries(chosen);
-  for (PartitionId p = 0; p < chosen.partitions.size(); ++p) {
+  if (plan_.update(change.map(), inputs)) is_only_rebalancing_ = false;
+  const auto reports = inputs.members.reports_of_primaries(chosen);
+  const auto is_being_copied = [&](PartitionId p) {
+    const PartitionReport* report = report_on(p, reports);
+    const auto is_reported = [&](const LearnerRecord& learner) {
+      return report != nullptr && (contains(report->level, learner) || contains(report->lost, learner));
+    };
+    return !std::ranges::all_of(chosen.partitions[p].learners, is_reported);
+  };
+  const bool awaits_copies = is_only_rebalancing_ && std::ranges::any_of(plan_.unsettled(), is_being_copied);
+  next_batch_ = last_batch_ + (awaits_copies ? kLongestBatch : kBetweenBatches);
+  is_batch_ = inputs.now >= next_batch_;
+  std::set<PartitionId> concerned;
+  for (const PartitionId p : plan_.unsettled()) {
+    // A partition whose copy has not begun has nothing to finish.
+    const PartitionRecord& record = chosen.partitions[p];
+    if (!record.learners.empty() || is_complete(record, plan_.target()[p])) concerned.insert(concerned.end(), p);
+  }
+  for (const auto& [p, report] : reports)
+    concerned.insert(p);
+  for (const auto& [p, order] : last_orders_)
+    concerned.insert(p);
+  for (const PartitionId p : concerned) {
     // Skip a partition that `change` already changes. It is handled again when the changed map is chosen.
     if (change.map().partitions[p] != chosen.partitions[p]) continue;
-    finish_partition(look_at(p, reports[p], inputs, change.map()), inputs, change);
+    finish_partition(look_at(p, report_on(p, reports), inputs, change.map()), inputs, change);
   }
 }
 
@@ -147,7 +173,9 @@ NodeId MoveDriver::successor_of(const PartitionStatus& at, const MoveInputs& inp
 void MoveDriver::take_out_lost(const PartitionStatus& at, MapChange& change) {
   if (at.report == nullptr) return;
   for (const NodeId backup : at.report->lost_backups) {
-    if (at.record.has_backup(backup)) change.remove_backup(at.partition, backup);
+    if (!at.record.has_backup(backup)) continue;
+    change.remove_backup(at.partition, backup);
+    is_only_rebalancing_ = false;
   }
 }
 
@@ -156,7 +184,7 @@ void MoveDriver::promote(const PartitionStatus& at, const MoveInputs& inputs, Ma
   if (at.is_direct()) return;
   for (const LearnerRecord& learner : at.level) {
     change.promote(at.partition, learner.node);
-    next_batch_ = inputs.now + kBetweenBatches;
+    last_batch_ = inputs.now;
   }
 }
 
@@ -181,33 +209,37 @@ void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapCh
 void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapChange& change) {
   note_absences(chosen, change.map(), inputs, absence_limits_);
   if (!is_batch_) return;
-  const std::vector<const PartitionReport*> reports = inputs.members.reports_of_primaries(chosen);
+  const auto reports = inputs.members.reports_of_primaries(chosen);
+  moves_left_.clear();
+  is_only_rebalancing_ = change.map().settings.replicas > 1;
+  retry_at_.reset();
+  plan_.update(change.map(), inputs);
   std::map<NodeId, std::uint32_t> under_way;
-  for (const PartitionRecord& record : change.map().partitions) {
+  for (const PartitionId p : plan_.unsettled()) {
+    const PartitionRecord& record = change.map().partitions[p];
     for (const LearnerRecord& learner : record.learners) {
       ++under_way[record.primary];
       ++under_way[learner.node];
+      ++moves_left_[learner.node];
     }
   }
-  waiting_.clear();
-  retry_at_.reset();
-  plan_.update(change.map(), inputs);
-  const std::vector<AbsentMember> awaited = awaited_members(change.map(), inputs, absence_limits_);
+  const AwaitedMembers awaited(change.map(), inputs, absence_limits_);
   std::vector<PartitionId> others;
-  for (PartitionId p = 0; p < chosen.partitions.size(); ++p) {
+  for (const PartitionId p : plan_.unsettled()) {
     const PartitionRecord& record = change.map().partitions[p];
     if (!is_alive(change.map(), record.primary, inputs)) continue;
-    if (const auto until = awaited_until(p, record, awaited)) {
+    if (const auto until = awaited.until(p, record)) {
       retry_at_ = std::min(retry_at_.value_or(*until), *until);
       continue;
     }
     const auto living = std::count_if(record.backups.begin(), record.backups.end(),
                                       [&](NodeId backup) { return is_alive(change.map(), backup, inputs); });
     const bool is_short = static_cast<std::size_t>(living) < plan_.target()[p].backups.size();
-    is_short ? begin_partition(p, reports[p], inputs, change, under_way) : others.push_back(p);
+    if (is_short) is_only_rebalancing_ = false;
+    is_short ? begin_partition(p, report_on(p, reports), inputs, change, under_way) : others.push_back(p);
   }
   for (const PartitionId p : others)
-    begin_partition(p, reports[p], inputs, change, under_way);
+    begin_partition(p, report_on(p, reports), inputs, change, under_way);
 }
 
 void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, const MoveInputs& inputs,
@@ -218,24 +250,23 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
   std::vector<NodeId> wanted = everybody(target);
   std::erase_if(wanted, [&](NodeId node) { return !is_missing(node); });
   if (wanted.empty()) {
-    if (record.primary != target.primary && record.is_held_by(target.primary))
-      waiting_.push_back({p, record.primary, target.primary});
+    if (record.primary != target.primary && record.is_held_by(target.primary)) ++moves_left_[target.primary];
     return;
   }
   // Begin no copy while another copy of this partition runs, or while its stopped primary waits for the leader's
   // decision.
   const bool is_busy = !record.learners.empty() || (report != nullptr && report->stopped);
   for (const NodeId node : wanted) {
+    ++moves_left_[node];
     std::uint32_t& from = under_way[record.primary];
     std::uint32_t& to = under_way[node];
     const bool is_first = node == wanted.front();
     if (is_held_off(node, inputs.now) || is_busy || !is_first || from >= max_moves_per_node_ ||
         to >= max_moves_per_node_) {
-      waiting_.push_back({p, record.primary, node});
       continue;
     }
     change.add_learner(p, node, inputs.members.of(node).old_copy(p).has_value());
-    next_batch_ = inputs.now + kBetweenBatches;
+    last_batch_ = inputs.now;
     ++from;
     ++to;
   }
@@ -250,16 +281,17 @@ bool MoveDriver::is_held_off(NodeId target, Instant now) {
 
 void MoveDriver::order(const ClusterMap& chosen, const ClusterMap* proposal, const MoveInputs& inputs,
                        LeaderActions& effects) {
-  if (plan_.target().size() != chosen.partitions.size()) return;
+  if (plan_.unsettled().empty()) return;
   std::map<NodeId, std::vector<wire::HandOverOrder>> due;
-  const std::vector<const PartitionReport*> reports = inputs.members.reports_of_primaries(chosen);
-  for (PartitionId p = 0; p < chosen.partitions.size(); ++p) {
+  const auto reports = inputs.members.reports_of_primaries(chosen);
+  for (const PartitionId p : plan_.unsettled()) {
     const PartitionRecord& record = chosen.partitions[p];
     const PartitionHolders& target = plan_.target()[p];
     if (proposal != nullptr && proposal->partitions[p] != record) continue;
     const bool has_successor = target.primary != record.primary || inputs.is_stepping_aside(record.primary);
     if (record.learners.empty() && (!has_successor || record.backups.empty())) continue;
-    const PartitionStatus at = look_at(p, reports[p], inputs, chosen);
+    if (record.learners.empty() && !is_complete(record, target) && !inputs.is_stepping_aside(record.primary)) continue;
+    const PartitionStatus at = look_at(p, report_on(p, reports), inputs, chosen);
     if (at.has_stopped || !at.is_served) continue;
     const bool is_ready = at.is_direct()
                               ? !at.level.empty()

@@ -12,7 +12,7 @@
 //   stopped   A has completed its writes and never serves this epoch again    (report)
 //   finish    B becomes the primary in the next epoch; A may become a backup  (map)
 //
-// - The driver first makes missing copies, and then gives every member an even share.
+// - The driver first makes missing copies, and then gives every member its planned share.
 // - Each map change costs every node some work. So the driver collects promotions for a short time. It puts them into
 //   one change with the moves that can begin then. It does not delay a change for which a node waits.
 // - A learner that fails is removed. If A may have been ordered to hand over, A stays the primary, but in a new epoch.
@@ -36,7 +36,6 @@
 #include "leader/move_inputs.h"
 #include "leader/target_layout.h"
 #include "map/map_change.h"
-#include "plan/planner.h"
 
 namespace dht::cluster {
 
@@ -55,8 +54,10 @@ class MoveDriver {
   /// map, or null. A partition that `proposal` changes gets no order.
   void order(const ClusterMap& chosen, const ClusterMap* proposal, const MoveInputs& inputs, LeaderActions& effects);
 
-  /// The moves that the plan needs, but that the last `begin` did not begin.
-  const std::vector<Move>& waiting() const noexcept { return waiting_; }
+  /// By receiving node: the number of moves that run or have yet to begin, at the last `begin`.
+  const std::map<NodeId, std::uint64_t>& moves_left() const noexcept { return moves_left_; }
+  /// The number of partitions that are not as planned. The driver's work grows with this number.
+  std::size_t unsettled() const noexcept { return plan_.unsettled().size(); }
   /// True if the last `finish` and `begin` made only urgent changes. Other changes may wait for the next batch.
   bool holds_back() const noexcept { return !is_batch_; }
   /// The time at which `finish` and `begin` may have work again, even without a new event.
@@ -78,7 +79,7 @@ class MoveDriver {
                           const ClusterMap& map) const;
   void finish_partition(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
   void finish_stopped(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
-  static void take_out_lost(const PartitionStatus& at, MapChange& change);
+  void take_out_lost(const PartitionStatus& at, MapChange& change);
   void promote(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
   static void trim(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
   void begin_partition(PartitionId partition, const PartitionReport* report, const MoveInputs& inputs,
@@ -93,8 +94,10 @@ class MoveDriver {
   std::map<PartitionId, LastOrder> last_orders_;  ///< by partition: the last order to hand over
   std::map<NodeId, BackOff> back_offs_;           ///< by node: when it may get a copy again after a failure
   TargetLayout plan_;
-  std::vector<Move> waiting_;
+  std::map<NodeId, std::uint64_t> moves_left_;
   std::optional<Instant> retry_at_;
+  bool is_only_rebalancing_ = false;  ///< true if the cluster uses backups, and no partition that is to move lacks one
+  Instant last_batch_{Duration::min()};
   Instant next_batch_{Duration::min()};
   bool is_batch_ = true;  ///< true: the present map change may also promote learners and begin moves
 };

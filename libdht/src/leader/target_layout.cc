@@ -44,60 +44,75 @@ bool has_no_more(const std::vector<std::vector<PartitionId>>& now,
 
 }  // namespace
 
-void TargetLayout::update(const ClusterMap& map, const MoveInputs& inputs) {
-  std::vector<NodeId> members;
+bool TargetLayout::update(const ClusterMap& map, const MoveInputs& inputs) {
+  std::vector<ZonedMember> members;
   std::vector<NodeId> pinned;
   for (const NodeRecord& node : map.nodes) {
     if (is_target(map, node.id, inputs)) {
-      members.push_back(node.id);
+      members.push_back({node.id, node.zone_name()});
     } else if (node.state != NodeState::joining && !is_alive(map, node.id, inputs)) {
       pinned.push_back(node.id);
     }
   }
   std::vector<std::vector<PartitionId>> old_copies;
-  for (const NodeId member : members) {
+  for (const ZonedMember& member : members) {
     std::vector<PartitionId>& partitions = old_copies.emplace_back();
-    for (const RetainedCopy& copy : inputs.members.of(member).report.old_copies)
+    for (const RetainedCopy& copy : inputs.members.of(member.id).report.old_copies)
       partitions.push_back(copy.partition);
   }
   const bool is_same = members == members_ && pinned == pinned_ && has_no_more(old_copies, old_copies_);
-  if (is_same && leads_to_target(map)) return;
+  if (is_same && follow(map)) return false;
   std::vector<PartitionHolders> now;
   now.reserve(map.partitions.size());
   for (const PartitionRecord& record : map.partitions)
     now.push_back(holding(record, map.settings.replicas));
   for (std::size_t i = 0; i < members.size(); ++i)
-    add_old_copies(members[i], old_copies[i], map, now);
-  target_ = plan_layout(now, members, pinned, map.settings.replicas);
-  begin_ = map.partitions;
+    add_old_copies(members[i].id, old_copies[i], map, now);
+  target_ = plan_layout(std::move(now), members, pinned, map.settings.replicas);
+  unsettled_.clear();
+  for (PartitionId p = 0; p < target_.size(); ++p) {
+    if (!is_settled(p, map.partitions[p])) unsettled_.insert(unsettled_.end(), p);
+  }
+  begin_ = map;
+  last_seen_ = map.partitions;
   members_ = std::move(members);
   pinned_ = std::move(pinned);
   old_copies_ = std::move(old_copies);
+  return true;
 }
 
-/// True if each partition is between its state when the plan was made and its planned state. Its primary must be the
-/// primary in one of these two states. Each backup and learner must have a role in one of them.
-bool TargetLayout::leads_to_target(const ClusterMap& map) const {
+/// Looks at the partitions that have changed since the last `update`. Returns false if a new plan is needed.
+bool TargetLayout::follow(const ClusterMap& map) {
   // If no node could hold partitions, the plan only repeats the state at that time. Do not keep such a plan.
-  if (members_.empty() || target_.size() != map.partitions.size()) return false;
-  for (PartitionId p = 0; p < map.partitions.size(); ++p) {
-    const PartitionRecord& record = map.partitions[p];
-    const PartitionRecord& begin = begin_[p];
-    const PartitionHolders& target = target_[p];
-    if (record.primary != begin.primary && record.primary != target.primary) return false;
-    // The plan leaves out each partition whose primary is silent (`pinned_`). If such a partition has changed, make a
-    // new plan.
-    if (contains(pinned_, target.primary) && record != begin) return false;
-    const auto is_expected = [&](NodeId node) {
-      return begin.is_held_by(node) || begin.has_learner(node) || target.primary == node ||
-             contains(target.backups, node);
-    };
-    if (!std::all_of(record.backups.begin(), record.backups.end(), is_expected)) return false;
-    for (const LearnerRecord& learner : record.learners) {
-      if (!is_expected(learner.node)) return false;
-    }
+  if (members_.empty()) return false;
+  for (const std::size_t changed : map.partitions.differing_indices(last_seen_)) {
+    const auto p = static_cast<PartitionId>(changed);
+    if (!leads_to_target(p, map.partitions[p])) return false;
+    unsettled_.erase(p);
+    if (!is_settled(p, map.partitions[p])) unsettled_.insert(p);
   }
+  last_seen_ = map.partitions;
   return true;
+}
+
+/// True if the partition is between its state when the plan was made and its planned state. Its primary must be the
+/// primary in one of these two states. Each backup and learner must have a role in one of them.
+bool TargetLayout::leads_to_target(PartitionId p, const PartitionRecord& record) const {
+  const PartitionRecord& begin = begin_.partitions[p];
+  const PartitionHolders& target = target_[p];
+  if (record.primary != begin.primary && record.primary != target.primary) return false;
+  // The plan leaves out each partition whose primary is silent. If such a partition has changed, make a new plan.
+  if (std::ranges::binary_search(pinned_, target.primary) && record != begin) return false;
+  const auto is_expected = [&](NodeId node) {
+    return begin.is_held_by(node) || begin.has_learner(node) || target.primary == node ||
+           contains(target.backups, node);
+  };
+  return std::ranges::all_of(record.backups, is_expected) &&
+         std::ranges::all_of(record.learners, is_expected, &LearnerRecord::node);
+}
+
+bool TargetLayout::is_settled(PartitionId p, const PartitionRecord& record) const {
+  return record.learners.empty() && record.primary == target_[p].primary && record.backups == target_[p].backups;
 }
 
 }  // namespace dht::cluster

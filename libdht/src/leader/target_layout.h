@@ -13,17 +13,23 @@ namespace dht::cluster {
 
 class TargetLayout {
  public:
-  /// Makes a new plan if moves from `map` cannot reach the present plan, if other nodes can hold partitions now, or if
-  /// members report additional old copies.
-  void update(const ClusterMap& map, const MoveInputs& inputs);
+  /// Makes a new plan if moves from `map` cannot reach the present plan, if other nodes can hold partitions now, if a
+  /// zone has changed, or if members report additional old copies. Returns true if the plan is new.
+  bool update(const ClusterMap& map, const MoveInputs& inputs);
   /// The planned nodes of each partition. Empty before the first `update`.
   const std::vector<PartitionHolders>& target() const noexcept { return target_; }
+  /// The partitions that have learners, or other holders than planned, in the map of the last `update`.
+  const std::set<PartitionId>& unsettled() const noexcept { return unsettled_; }
 
  private:
-  bool leads_to_target(const ClusterMap& map) const;
+  bool follow(const ClusterMap& map);
+  bool leads_to_target(PartitionId p, const PartitionRecord& record) const;
+  bool is_settled(PartitionId p, const PartitionRecord& record) const;
 
-  std::vector<PartitionRecord> begin_;  ///< the state of the partitions when the plan was made
-  std::vector<NodeId> members_;
+  ClusterMap begin_;                       ///< the map for which the plan was made
+  SharedList<PartitionRecord> last_seen_;  ///< the partitions at the last `update`
+  std::set<PartitionId> unsettled_;
+  std::vector<ZonedMember> members_;  ///< the names of the zones point into `begin_`
   std::vector<NodeId> pinned_;
   std::vector<std::vector<PartitionId>> old_copies_;  ///< for each member: the partitions that it has an old copy of
   std::vector<PartitionHolders> target_;

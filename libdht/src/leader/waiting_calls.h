@@ -20,6 +20,7 @@ class WaitingCalls {
   void answer(wire::CallKind kind, NodeId node, wire::Answer answer, LeaderActions& effects);
   void answer_all(const wire::Answer& answer, LeaderActions& effects);
 
+  bool empty() const noexcept { return tickets_.empty(); }
   bool has(wire::CallKind kind, NodeId node) const { return tickets_.contains({kind, node}); }
   std::vector<NodeId> nodes(wire::CallKind kind) const;
 

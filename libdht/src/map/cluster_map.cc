@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/hybrid_clock.h"
+#include "map/map_difference.h"
 
 namespace dht {
 
@@ -26,6 +27,23 @@ class MapChecker {
     if (!broken) broken = check_leadership();
     for (std::size_t p = 0; p < map_.partitions.size() && !broken; ++p)
       broken = check_partition(p);
+    return broken;
+  }
+
+  /// Like `run`, but skips what is the same as in `sound`.
+  std::optional<std::string> run_on_changes(const ClusterMap& sound) {
+    const auto changed = cluster::changed_nodes(sound, map_);
+    const auto must_lose_roles = [](const cluster::ChangedNode& node) {
+      return node.before != nullptr && (node.after == nullptr || node.after->state == NodeState::joining);
+    };
+    if (!is_newer(map_, sound) || std::ranges::any_of(changed, must_lose_roles)) return run();
+    auto broken = check_settings();
+    if (!broken && !changed.empty()) broken = check_nodes();
+    if (!broken) broken = check_leadership();
+    if (broken) return broken;
+    for (const std::size_t p : map_.partitions.differing_indices(sound.partitions)) {
+      if (!broken) broken = check_partition(p);
+    }
     return broken;
   }
 
@@ -63,6 +81,7 @@ class MapChecker {
       if (!node.id) return "a node has no id";
       if (node.id <= before) return fmt::format("node {} is not in ascending order", to_string(node.id));
       if (!is_valid_name(node.name)) return fmt::format("node {} has no valid name", to_string(node.id));
+      if (!node.zone.empty() && !is_valid_name(node.zone)) return fmt::format("{} has an invalid zone name", node.name);
       before = node.id;
     }
     return std::nullopt;
@@ -84,8 +103,8 @@ class MapChecker {
       const NodeRecord* node = map_.find(voter);
       if (node == nullptr) return fmt::format("the voter {} is no member", to_string(voter));
       if (node->state == NodeState::joining) return fmt::format("the voter {} is still joining", node->name);
-      if (last_seen(*node) == mark) return fmt::format("{} is a voter twice", node->name);
-      last_seen(*node) = mark;
+      if (std::exchange(last_seen_[map_.index_of(voter)], mark) == mark)
+        return fmt::format("{} is a voter twice", node->name);
     }
     return std::nullopt;
   }
@@ -116,18 +135,13 @@ class MapChecker {
   }
 
   Violation check_role(std::size_t p, NodeId id) {
-    const NodeRecord* node = map_.find(id);
-    if (node == nullptr) return fmt::format("partition {}: {} is no member", p, to_string(id));
-    if (node->state == NodeState::joining) {
-      return fmt::format("partition {}: {} is still joining", p, node->name);
-    }
-    if (last_seen(*node) == p) return fmt::format("partition {}: {} has two roles", p, node->name);
-    last_seen(*node) = p;
+    const std::size_t index = map_.index_of(id);
+    if (index == last_seen_.size() || map_.nodes[index].id != id)
+      return fmt::format("partition {}: {} is no member", p, to_string(id));
+    const NodeRecord& node = map_.nodes[index];
+    if (node.state == NodeState::joining) return fmt::format("partition {}: {} is still joining", p, node.name);
+    if (std::exchange(last_seen_[index], p) == p) return fmt::format("partition {}: {} has two roles", p, node.name);
     return std::nullopt;
-  }
-
-  std::size_t& last_seen(const NodeRecord& node) {
-    return last_seen_[static_cast<std::size_t>(&node - map_.nodes.data())];
   }
 
   const ClusterMap& map_;
@@ -170,9 +184,25 @@ std::string_view to_string(NodeState state) noexcept {
 }
 
 const NodeRecord* ClusterMap::find(NodeId id) const noexcept {
-  const auto found = std::lower_bound(nodes.begin(), nodes.end(), id,
-                                      [](const NodeRecord& node, NodeId wanted) { return node.id < wanted; });
-  return found != nodes.end() && found->id == id ? &*found : nullptr;
+  const std::size_t index = index_of(id);
+  return index < nodes.size() && nodes[index].id == id ? &nodes[index] : nullptr;
+}
+
+std::size_t ClusterMap::index_of(NodeId id) const noexcept {
+  // Ids are random and sorted. So estimate the index from the id, and search nearby before a binary search.
+  constexpr std::size_t kMostSteps = 48;
+  const std::size_t size = nodes.size();
+  auto index = static_cast<std::size_t>((id.value >> 32) * size >> 32);
+  for (std::size_t step = 0; step < kMostSteps; ++step) {
+    if (index < size && nodes[index].id < id) {
+      ++index;
+    } else if (index > 0 && nodes[index - 1].id >= id) {
+      --index;
+    } else {
+      return index;
+    }
+  }
+  return static_cast<std::size_t>(std::ranges::lower_bound(nodes, id, {}, &NodeRecord::id) - nodes.begin());
 }
 
 const NodeRecord* ClusterMap::find_name(std::string_view name) const noexcept {
@@ -197,7 +227,13 @@ bool ClusterMap::is_durable(NodeId id) const noexcept {
   return node != nullptr && node->is_durable;
 }
 
-std::optional<std::string> violation(const ClusterMap& map) { return MapChecker(map).run(); }
+std::optional<std::string> violation(const ClusterMap& map, const ClusterMap* sound) {
+  return sound != nullptr ? MapChecker(map).run_on_changes(*sound) : MapChecker(map).run();
+}
+
+bool is_newer(const ClusterMap& map, const ClusterMap& than) noexcept {
+  return map.cluster == than.cluster && map.settings == than.settings && map.revision > than.revision;
+}
 
 ClusterMap found_cluster(ClusterId cluster, const ClusterSettings& settings, NodeId founder, std::string name,
                          Address address, bool is_durable) {
@@ -208,7 +244,8 @@ ClusterMap found_cluster(ClusterId cluster, const ClusterSettings& settings, Nod
                  .leader_term = 1,
                  .voters = {founder},
                  .nodes = {{founder, std::move(name), std::move(address), NodeState::active, is_durable}}};
-  map.partitions.assign(settings.partitions, {.epoch = 1, .primary_term = 1, .empty_from = 1, .primary = founder});
+  map.partitions = std::vector<PartitionRecord>(settings.partitions,
+                                                {.epoch = 1, .primary_term = 1, .empty_from = 1, .primary = founder});
   DHT_ASSERT(!violation(map));
   return map;
 }
@@ -224,8 +261,9 @@ std::string to_string(const ClusterMap& map) {
     text += ' ' + name_of(map, voter);
   text += '\n';
   for (const NodeRecord& node : map.nodes) {
-    text += fmt::format("node {}: {}, {}, {}{}\n", node.name, to_string(node.id), to_string(node.address),
-                        to_string(node.state), node.is_durable ? ", durable" : "");
+    text += fmt::format("node {}: {}, {}, {}{}{}\n", node.name, to_string(node.id), to_string(node.address),
+                        to_string(node.state), node.is_durable ? ", durable" : "",
+                        node.zone.empty() ? "" : ", zone " + node.zone);
   }
   for (std::size_t first = 0, last = 0; first < map.partitions.size(); first = last + 1) {
     last = first;

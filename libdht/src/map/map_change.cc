@@ -21,7 +21,7 @@ bool has_role(const PartitionRecord& partition, NodeId node) {
 
 }  // namespace
 
-MapChange::MapChange(const ClusterMap& base) : map_(base) { ++map_.revision; }
+MapChange::MapChange(const ClusterMap& base) : base_(base), map_(base) { ++map_.revision; }
 
 void MapChange::add_joining(NodeRecord node) {
   DHT_ASSERT(node.id);
@@ -29,19 +29,18 @@ void MapChange::add_joining(NodeRecord node) {
   const NodeRecord* namesake = map_.find_name(node.name);
   DHT_ASSERT(namesake == nullptr || namesake->state == NodeState::down);
   node.state = NodeState::joining;
-  const auto place = std::upper_bound(map_.nodes.begin(), map_.nodes.end(), node.id,
-                                      [](NodeId id, const NodeRecord& other) { return id < other.id; });
+  const std::size_t place = map_.index_of(node.id);
   map_.nodes.insert(place, std::move(node));
   changed_ = true;
 }
 
 void MapChange::remove_node(NodeId id) {
-  const NodeRecord& node = member(id);
-  DHT_ASSERT(map_.leader != id);
+  DHT_ASSERT(map_.find(id) != nullptr && map_.leader != id);
   DHT_ASSERT(!map_.is_voter(id));
   DHT_ASSERT(std::none_of(map_.partitions.begin(), map_.partitions.end(),
                           [id](const PartitionRecord& partition) { return has_role(partition, id); }));
-  map_.nodes.erase(map_.nodes.begin() + (&node - map_.nodes.data()));
+  map_.nodes.erase(map_.index_of(id));
+  changed_ = true;
 }
 
 void MapChange::activate(NodeId id) {
@@ -114,10 +113,11 @@ void MapChange::rename(NodeId id, std::string name, Address address, std::string
   node.metadata = std::move(metadata);
 }
 
+void MapChange::set_zone(NodeId id, std::string zone) { member(id).zone = std::move(zone); }
+
 void MapChange::add_learner(PartitionId partition, NodeId node, bool has_old_copy) {
   PartitionRecord& record = partition_record(partition);
-  const NodeRecord& learner = member(node);
-  DHT_ASSERT(learner.state == NodeState::active);
+  DHT_ASSERT(state_of(node) == NodeState::active);
   DHT_ASSERT(!has_role(record, node));
   record.learners.push_back({node, map_.revision, has_old_copy});
 }
@@ -145,14 +145,14 @@ void MapChange::remove_backup(PartitionId partition, NodeId node) {
 
 void MapChange::hand_over(PartitionId partition, NodeId to, std::vector<NodeId> backups) {
   PartitionRecord& record = partition_record(partition);
-  DHT_ASSERT(member(to).state == NodeState::active);
+  DHT_ASSERT(state_of(to) == NodeState::active);
   DHT_ASSERT(record.primary != to && has_role(record, to));
   take_over(record, to, std::move(backups));
 }
 
 void MapChange::fail_over(PartitionId partition, NodeId to, std::vector<NodeId> backups) {
   PartitionRecord& record = partition_record(partition);
-  DHT_ASSERT(member(record.primary).state == NodeState::down);
+  DHT_ASSERT(state_of(record.primary) == NodeState::down);
   DHT_ASSERT(record.has_backup(to));
   take_over(record, to, std::move(backups));
 }
@@ -179,32 +179,36 @@ void MapChange::begin_empty(PartitionId partition, NodeId to, Version floor) {
 
 void MapChange::reopen_from_copy(PartitionId partition, NodeId to, Version floor) {
   PartitionRecord& record = partition_record(partition);
-  const NodeRecord& primary = member(to);
-  DHT_ASSERT(primary.state == NodeState::active && !has_role(record, to));
-  DHT_ASSERT(member(record.primary).state == NodeState::down && record.backups.empty() && record.learners.empty());
+  DHT_ASSERT(state_of(to) == NodeState::active && !has_role(record, to));
+  DHT_ASSERT(state_of(record.primary) == NodeState::down && record.backups.empty() && record.learners.empty());
   take_over(record, to, {});
   DHT_ASSERT(floor >= record.floor);
   record.floor = floor;
 }
 
 ClusterMap MapChange::finish() && {
-  DHT_ASSERT(!violation(map_));
+  DHT_ASSERT(!violation(map_, &base_));
   return std::move(map_);
 }
 
 /// Returns the record of a member, for an operation that changes it.
 NodeRecord& MapChange::member(NodeId id) {
   changed_ = true;
-  const NodeRecord* found = map_.find(id);
-  DHT_ASSERT(found != nullptr);
-  return map_.nodes[static_cast<std::size_t>(found - map_.nodes.data())];
+  DHT_ASSERT(map_.find(id) != nullptr);
+  return map_.nodes.edit(map_.index_of(id));
+}
+
+NodeState MapChange::state_of(NodeId id) const {
+  const NodeRecord* node = map_.find(id);
+  DHT_ASSERT(node != nullptr);
+  return node->state;
 }
 
 /// Returns the record of a partition, for an operation that changes it.
 PartitionRecord& MapChange::partition_record(PartitionId partition) {
   changed_ = true;
   DHT_ASSERT(partition < map_.partitions.size());
-  return map_.partitions[partition];
+  return map_.partitions.edit(partition);
 }
 
 /// A forced recovery adds this number to the revision and to all epochs. Missing members may have newer maps than the
@@ -221,10 +225,14 @@ ClusterMap recover_cluster(const ClusterMap& base, ClusterId cluster, NodeId sur
   map.leader = survivor;
   map.voters = {survivor};
   map.next_voters.clear();
-  std::erase_if(map.nodes, [](const NodeRecord& node) { return node.state == NodeState::joining; });
-  for (NodeRecord& node : map.nodes)
+  map.nodes = {};
+  for (NodeRecord node : base.nodes) {
+    if (node.state == NodeState::joining) continue;
     node.state = node.id == survivor ? NodeState::active : NodeState::down;
-  for (PartitionRecord& record : map.partitions) {
+    map.nodes.push_back(std::move(node));
+  }
+  for (PartitionId p = 0; p < map.partitions.size(); ++p) {
+    PartitionRecord& record = map.partitions.edit(p);
     record.learners.clear();
     record.floor = floor_above(record, wall_ms);
     record.primary_term = record.epoch += kUnknownChanges;

@@ -1,5 +1,5 @@
-// MapChange: one change of the cluster map. It copies a map, applies operations to the copy, and returns the copy as
-// the map of the next revision. Pure: no clock, no I/O.
+// MapChange: one change of the cluster map. It applies operations to a map, and returns the map of the next revision.
+// Both maps share the records that no operation has touched. Pure: no clock, no I/O.
 //
 //   MapChange change(*map);
 //   change.activate(node);
@@ -18,7 +18,7 @@ namespace dht::cluster {
 
 class MapChange {
  public:
-  /// Copies `base`, which must be a valid map (`violation` finds nothing).
+  /// `base` must be a valid map (`violation` finds nothing).
   explicit MapChange(const ClusterMap& base);
 
   // Members.
@@ -48,6 +48,7 @@ class MapChange {
 
   /// Sets a node's name, address and metadata. Another member may have the same name only if it is down.
   void rename(NodeId id, std::string name, Address address, std::string metadata);
+  void set_zone(NodeId id, std::string zone);
 
   // Roles.
 
@@ -82,7 +83,7 @@ class MapChange {
 
   /// True if no operation was made.
   bool empty() const noexcept { return !changed_; }
-  /// The map with all operations so far.
+  /// The map with all operations so far. Look a record up again after an operation has changed it.
   const ClusterMap& map() const noexcept { return map_; }
 
   /// Returns the changed map. Its revision is one higher than the revision of `base`. Asserts that the map is valid.
@@ -90,9 +91,11 @@ class MapChange {
 
  private:
   NodeRecord& member(NodeId id);
+  NodeState state_of(NodeId id) const;
   PartitionRecord& partition_record(PartitionId partition);
   static void take_over(PartitionRecord& record, NodeId primary, std::vector<NodeId> backups);
 
+  ClusterMap base_;
   ClusterMap map_;
   bool changed_ = false;
 };

@@ -7,7 +7,7 @@ namespace dht::wire {
 namespace {
 
 namespace node_tag {
-enum : std::uint32_t { id = 1, name, host, port, state, is_durable, metadata };
+enum : std::uint32_t { id = 1, name, host, port, state, is_durable, metadata, zone };
 }
 
 }  // namespace
@@ -21,6 +21,7 @@ TaggedWriter write(const NodeRecord& node) {
   w.put_enum(node_tag::state, node.state);
   if (node.is_durable) w.put_bool(node_tag::is_durable, true);
   if (!node.metadata.empty()) w.put_bytes(node_tag::metadata, node.metadata);
+  if (!node.zone.empty()) w.put_bytes(node_tag::zone, node.zone);
   return w;
 }
 
@@ -48,9 +49,19 @@ bool read(TaggedReader r, NodeRecord& node) {
       case node_tag::metadata:
         node.metadata = r.string();
         break;
+      case node_tag::zone:
+        node.zone = r.string();
+        break;
     }
   }
-  return r.ok() && node.metadata.size() <= kMaxMetadataBytes;
+  return r.ok() && node.metadata.size() <= kMaxMetadataBytes && (node.zone.empty() || is_valid_name(node.zone));
+}
+
+void append_in_order(TaggedReader& r, std::vector<NodeRecord>& nodes) {
+  NodeRecord node;
+  // An empty record has id 0, so it fails here, and a flood of empty records takes no memory.
+  if (!read(r.message(), node) || node.id <= (nodes.empty() ? NodeId{} : nodes.back().id)) return r.fail();
+  nodes.push_back(std::move(node));
 }
 
 }  // namespace dht::wire

@@ -26,6 +26,11 @@ inline bool has_joined(const ClusterMap& map, NodeId id) {
 /// another node.
 inline bool is_alone(const ClusterMap& map, NodeId id) { return map.nodes.size() == 1 && map.nodes.front().id == id; }
 
+inline bool is_active(const ClusterMap& map, NodeId id) {
+  const NodeRecord* node = map.find(id);
+  return node != nullptr && node->state == NodeState::active;
+}
+
 inline bool is_down(const ClusterMap& map, NodeId id) {
   const NodeRecord* node = map.find(id);
   return node != nullptr && node->state == NodeState::down;
@@ -34,14 +39,6 @@ inline bool is_down(const ClusterMap& map, NodeId id) {
 /// Counts the partitions whose primary is the node.
 inline std::uint64_t primaries_of(const ClusterMap& map, NodeId node) {
   return static_cast<std::uint64_t>(std::ranges::count(map.partitions, node, &PartitionRecord::primary));
-}
-
-/// Counts the partitions that have the node as a learner.
-inline std::uint64_t learners_of(const ClusterMap& map, NodeId node) {
-  std::uint64_t count = 0;
-  for (const PartitionRecord& record : map.partitions)
-    count += static_cast<std::uint64_t>(std::ranges::count(record.learners, node, &LearnerRecord::node));
-  return count;
 }
 
 /// True if the node can be removed from the map: it has no role in any partition, and no vote.

@@ -1,12 +1,21 @@
 #include "map/voters.h"
 
 #include <algorithm>
+#include <map>
 #include <tuple>
 
 #include "base/assert.h"
 
 namespace dht::cluster {
 namespace {
+
+/// Three voters in three zones survive the loss of a zone.
+constexpr std::size_t kFewestSafeVoters = 3;
+
+struct RankedVoter {
+  NodeId node{};
+  std::size_t place_in_zone = 0;  ///< 1 for the first candidate of its zone
+};
 
 bool contains(const std::vector<NodeId>& list, NodeId node) {
   return std::find(list.begin(), list.end(), node) != list.end();
@@ -16,11 +25,27 @@ bool contains(const std::vector<NodeId>& list, NodeId node) {
 
 std::vector<NodeId> plan_voters(const ClusterMap& map, std::vector<NodeId> candidates) {
   DHT_ASSERT(contains(candidates, map.leader));
-  const auto rank = [&map](NodeId node) { return std::tuple(node != map.leader, !contains(map.voters, node), node); };
-  std::sort(candidates.begin(), candidates.end(), [&](NodeId a, NodeId b) { return rank(a) < rank(b); });
-  const std::size_t most = std::min(candidates.size(), kMostVoters);
-  candidates.resize(most % 2 == 0 ? most - 1 : most);
-  return candidates;
+  std::ranges::sort(candidates);
+  std::stable_partition(candidates.begin(), candidates.end(), [&](NodeId node) { return contains(map.voters, node); });
+  std::stable_partition(candidates.begin(), candidates.end(), [&](NodeId node) { return node == map.leader; });
+
+  // Take the first candidate of each zone, then the second of each zone, and so on.
+  std::map<std::string_view, std::size_t> counts;
+  std::vector<RankedVoter> ranked;
+  for (const NodeId node : candidates) {
+    ranked.push_back({node, ++counts[map.find(node)->zone_name()]});
+    if (counts.size() == kMostVoters) break;
+  }
+  std::ranges::stable_sort(ranked, {}, &RankedVoter::place_in_zone);
+
+  std::size_t count = std::min(ranked.size(), kMostVoters);
+  if (count % 2 == 0) --count;
+  const bool one_zone_has_majority = 2 * ranked[count - 1].place_in_zone > count;
+  if (one_zone_has_majority && counts.size() >= kFewestSafeVoters) count = kFewestSafeVoters;
+  std::vector<NodeId> voters;
+  for (std::size_t i = 0; i < count; ++i)
+    voters.push_back(ranked[i].node);
+  return voters;
 }
 
 bool same_voters(std::vector<NodeId> a, std::vector<NodeId> b) {

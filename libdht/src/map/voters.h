@@ -13,8 +13,9 @@ namespace dht::cluster {
 inline constexpr std::size_t kMostVoters = 5;
 
 /// Chooses the voters that the cluster of `map` should have: an odd number of `candidates`, at most `kMostVoters`. The
-/// leader must be a candidate, and comes first. Present voters come next, then other candidates in ascending order of
-/// id.
+/// leader must be a candidate, and comes first. The voters are spread over the zones as evenly as possible. Among
+/// equals, present voters are preferred, and then lower ids. If one of three zones would have three of five voters,
+/// chooses only three voters: one in each zone.
 std::vector<NodeId> plan_voters(const ClusterMap& map, std::vector<NodeId> candidates);
 
 /// True if both lists hold the same nodes, in any order.

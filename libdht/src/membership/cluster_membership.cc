@@ -26,6 +26,7 @@ constexpr Duration kLongestTick = std::chrono::milliseconds(125);
 void ClusterMembership::stop() {
   stopped_ = true;
   end_requests({Errc::stopped, "the node is being stopped"});
+  statistics_.stop();
   member_.stop();
   heartbeats_.stop();
   tick_timer_.reset();
@@ -229,8 +230,10 @@ void ClusterMembership::on_request(const LinkInfo& from, std::uint16_t type, std
     return member_.transport().close_link(from.link);
   }
   const std::uint64_t id = call->id;
-  answer_call(from, std::move(*call), [this, link = from.link, id](wire::Answer answer) {
+  const std::uint64_t known_digest = call->known_digest;
+  answer_call(from, std::move(*call), [this, link = from.link, id, known_digest](wire::Answer answer) {
     answer.id = id;
+    member_.shorten_map(answer, known_digest);
     const std::string bytes = wire::encode(answer);
     static_cast<void>(member_.transport().reply(link, {static_cast<std::uint16_t>(wire::MessageType::answer), bytes}));
   });
@@ -247,7 +250,7 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
     // a second process of a member.
     const bool has_leader = may_serve(member_.scheduler().now());
     if (!has_leader && call.node.id != member_.id()) member_.note_address(call.node.id, call.node.address);
-    return answer(greet(call.node.id));
+    return answer(greet(call));
   }
   // Refuse for now: after a forced recovery, this node's vote could give a former leader its lease back.
   if (check_.is_running() || is_renewing_ || recovery_.is_following()) {
@@ -260,7 +263,7 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   }
   const bool is_founding = call.voter && !call.voter->cluster;
   if (search_.is_seeking()) {
-    if (is_founding || call.kind == push_map) return search_.on_call(call, std::move(answer));
+    if ((is_founding || call.kind == push_map) && !call.map_update) return search_.on_call(call, std::move(answer));
     return answer(refusal_for_now(Errc::no_cluster, "the node has no cluster yet"));
   }
   if (is_founding) return answer(refusal(Errc::conflict, "the node has a cluster already"));
@@ -269,6 +272,7 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
     return answer(refusal(Errc::incompatible, "the node belongs to another cluster"));
   }
   member_.note_address(call.node.id, call.node.address);
+  if (auto refused = member_.expand_map(call)) return answer(*std::move(refused));
   switch (call.kind) {
     case push_map:
       return answer(on_push(call));
@@ -304,21 +308,22 @@ void ClusterMembership::admit(wire::Call join, LeaderDriver::Answerer answer) {
       });
 }
 
-wire::Answer ClusterMembership::greet(NodeId caller) {
+wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   wire::Answer greeting;
   greeting.who = member_.id();
   greeting.boot = member_.boot();
+  if (hello.wants_no_map) return greeting;
   if (search_.is_seeking()) {
     greeting.seeker = search_.record();
     return greeting;
   }
   greeting.map = member_.map();
   greeting.claims = member_.rollbacks().claims();
-  greeting.remembered = member_.rollbacks().remembered(caller);
+  greeting.remembered = member_.rollbacks().remembered(hello.node.id);
   greeting.recovers = recovery_.is_running();
   greeting.try_later = !join_handlers_.empty();
   greeting.holds_lease = may_serve(member_.scheduler().now());
-  greeting.has_entries = has_entries(member_.view());
+  greeting.has_entries = heartbeats_.cluster_has_entries();
   // Send this voter's accepted map, too: a forced recovery needs it, and perhaps no other node has it.
   const ClusterMapPtr& accepted = voter_.accepted_map();
   if (accepted && is_newer(*accepted, *greeting.map)) greeting.reply.emplace().map = accepted;

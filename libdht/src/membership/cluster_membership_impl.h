@@ -23,6 +23,7 @@
 #include "membership/local_member.h"
 #include "membership/majority_loss_recovery.h"
 #include "membership/rejoin_procedure.h"
+#include "membership/statistics_requests.h"
 #include "membership/voter_driver.h"
 #include "wire/message_type.h"
 
@@ -105,6 +106,11 @@ class ClusterMembership final : public Membership {
     request({.kind = Request::Kind::recover, .handler = std::move(handler)});
   }
 
+  void fetch_statistics(StatisticsHandler handler) override {
+    if (!may_serve(member_.scheduler().now())) return handler(Errc::unreachable, nullptr);
+    statistics_.add(std::move(handler));
+  }
+
   void on_request(const LinkInfo& from, std::uint16_t type, std::string payload) override;
   void on_reply(const Peer&, std::uint16_t type, std::string payload) override {
     if (!is_silent_ && type == static_cast<std::uint16_t>(wire::MessageType::answer))
@@ -185,13 +191,14 @@ class ClusterMembership final : public Membership {
   void go_alone(std::string_view reason);
   void answer_call(const LinkInfo& from, wire::Call call, LeaderDriver::Answerer answer);
   void admit(wire::Call join, LeaderDriver::Answerer answer);
-  wire::Answer greet(NodeId caller);
+  wire::Answer greet(const wire::Call& hello);
   wire::Answer on_push(const wire::Call& call);
 
   LocalMember member_;
   VoterDriver voter_;
   LeaderDriver leader_;
   Heartbeats heartbeats_;
+  StatisticsRequests statistics_{member_, leader_};
   JoinProcedure join_;
   LeaveProcedure leave_;
   MajorityLossRecovery recovery_;

@@ -9,6 +9,7 @@
 #include <dht/error.h>
 
 #include "base/random_id.h"
+#include "base/sip_hash.h"
 #include "leader/first_map.h"
 #include "leader/refusal.h"
 #include "lease/rules.h"
@@ -91,10 +92,27 @@ void ClusterSearch::look() {
   } else if (!peers_.addresses().empty()) {
     consider();  // decide now, without waiting for silent addresses
   }
+  const bool has_found_cluster =
+      std::ranges::any_of(peers_.members(), [](const auto& item) { return item.second->holds_lease; });
+  greets_all_ = !is_served && !has_found_cluster && !peers_.addresses().empty();
   for (const Address& name : peers_.names())
     resolve(name);
-  for (const Address& address : peers_.addresses())
-    greet(address);
+  const std::set<Address> addresses = peers_.addresses();
+  greet_sample({addresses.begin(), addresses.end()});
+}
+
+/// Greets each address that is in this node's sample of the `join` list. Different nodes have different samples. Greets
+/// all `addresses` if the list is short, or if `greets_all_` is set.
+void ClusterSearch::greet_sample(const std::vector<Address>& addresses) {
+  const std::size_t listed = peers_.address_count();
+  for (const Address& address : addresses) {
+    const std::uint64_t hash = base::sip_hash(member_.id().value, address.port, address.host);
+    if (greets_all_ || listed <= kSmallCluster || hash % listed < kSmallCluster) {
+      greet(address);
+    } else {
+      peers_.on_silence(address, "not asked in this round");
+    }
+  }
 }
 
 void ClusterSearch::resolve(const Address& name) {
@@ -104,8 +122,7 @@ void ClusterSearch::resolve(const Address& name) {
       resolving_.erase(name);
       if (is_stopped_) return;
       peers_.on_resolved(name, error ? std::vector<Address>{} : addresses, error ? "the name does not resolve" : "");
-      for (const Address& address : addresses)
-        greet(address);
+      greet_sample(addresses);
       if (greeting_.empty()) consider();
     });
   });
@@ -180,7 +197,7 @@ void ClusterSearch::consider_as_member() {
   const Instant now = member_.scheduler().now();
   const ClusterMapPtr own = member_.map();
   if (now > brings_entries_until_) brings_entries_ = false;
-  const bool is_empty = !has_entries(member_.view());
+  const bool is_empty = !parts_.heartbeats.cluster_has_entries();
   // The `join` list tells to which cluster a restarted node belongs. So if the node is alone, it joins that cluster
   // even if both have entries.
   const bool was_alone = member_.has_past() && is_alone(*own, member_.id()) && now < began_ + kBringingTime;

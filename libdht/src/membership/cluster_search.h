@@ -1,10 +1,11 @@
 // ClusterSearch: looks for the cluster of a node that was started with a `join` list. Until the node has a cluster, it
 // is a *seeker* and refuses its clients.
 //
-// Each second the seeker asks every address behind every name of the list. It joins a cluster in which a majority of
-// the voters runs. If there is no cluster, the seekers create one together: they agree on its first map
+// Each second the seeker asks the addresses behind the names of the list. It joins a cluster in which a majority of the
+// voters runs. If there is no cluster, the seekers create one together: they agree on its first map
 // (agreement/founding.h). If there is only a cluster without such a majority, the seekers wait for it and create no
-// other, because its members have data.
+// other, because its members have data. If the list is long, a node asks only a sample of the addresses, unless it
+// finds no working cluster there.
 //
 // Internally, a seeker is alone in a cluster that nobody uses. So it joins another cluster like any other node.
 //
@@ -65,6 +66,7 @@ class ClusterSearch {
  private:
   void look();
   void resolve(const Address& name);
+  void greet_sample(const std::vector<Address>& addresses);
   void greet(const Address& address);
   /// Says hello to the found seeker again, at the address that the seeker advertises.
   void greet_where_advertised(const Address& found_at, FoundPeer seeker);
@@ -108,6 +110,7 @@ class ClusterSearch {
   bool is_joining_ = false;
   bool is_entering_ = false;
   bool is_looking_ = false;
+  bool greets_all_ = false;      ///< greet all addresses, because the sample has shown no working cluster
   bool brings_entries_ = false;  ///< this node's cluster was over, so the node takes its entries into another one
   Instant brings_entries_until_{};
   bool is_evidence_fresh_ = false;      ///< all answers came after this node lost its leader

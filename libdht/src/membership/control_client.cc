@@ -9,28 +9,25 @@
 
 namespace dht::cluster {
 
-ControlClient::ControlClient(Scheduler& scheduler, Transport& transport, Function<void(const Peer&)> on_silence)
-    : scheduler_(scheduler), transport_(transport), on_silence_(std::move(on_silence)) {}
+ControlClient::ControlClient(Scheduler& scheduler, Transport& transport, Function<void(const Peer&)> on_silence,
+                             Function<MapHistory&(const Peer&)> history_for)
+    : scheduler_(scheduler),
+      transport_(transport),
+      on_silence_(std::move(on_silence)),
+      history_for_(std::move(history_for)) {}
 
 ControlClient::~ControlClient() = default;
 
 void ControlClient::call(const Peer& peer, wire::Call call, Duration timeout, Handler handler) {
-  call.id = ++last_id_;
-  send(peer, call.id, wire::encode(call), timeout, std::move(handler));
-}
-
-void ControlClient::call(const Peer& peer, wire::Call call, MapCallEncoder& writer, Duration timeout, Handler handler) {
-  const std::uint64_t id = ++last_id_;
-  call.id = id;
-  send(peer, id, writer.encode(std::move(call)), timeout, std::move(handler));
-}
-
-void ControlClient::send(const Peer& peer, std::uint64_t id, std::string_view payload, Duration timeout,
-                         Handler handler) {
+  const std::uint64_t id = call.id = ++last_id_;
+  const MapWithDigest& known = history_for_(peer).newest();
+  call.known_digest = known.digest;
+  const std::string payload = wire::encode(call);
   const SendResult sent =
       transport_.send(peer, Lane::control, {static_cast<std::uint16_t>(wire::MessageType::call), payload});
   Pending& pending = pending_[id];
   pending.peer = peer;
+  pending.known = known;
   pending.connection = sent.connection;
   pending.handler = std::move(handler);
   // If the send failed, a timer passes the error to `handler`, which must never run inside `call`.
@@ -38,10 +35,36 @@ void ControlClient::send(const Peer& peer, std::uint64_t id, std::string_view pa
   pending.timer = scheduler_.call_later(sent.error ? Duration{} : timeout, [this, id, error] { end(id, error, {}); });
 }
 
+void ControlClient::send_map_from(std::optional<std::uint64_t> base, const Peer& peer, wire::Call whole,
+                                  Duration timeout, Handler handler) {
+  wire::Call brief = whole;
+  MapHistory& history = history_for_(peer);
+  // Send an old proposal as a whole map. The history finds old maps by revision, and a proposal may differ from the
+  // chosen map of its revision.
+  const bool is_old_proposal = whole.kind == wire::CallKind::accept && !is_newer(*whole.map, *history.newest().map);
+  if (!is_old_proposal) brief.map_update = history.make_update(std::exchange(brief.map, nullptr), base);
+  if (!brief.map_update) return call(peer, std::move(whole), timeout, std::move(handler));
+  auto on_first_answer = [this, base, peer, whole = std::move(whole), timeout, handler = std::move(handler)](
+                             std::error_code error, wire::Answer answer) mutable {
+    if (error || !answer.known_digest) return handler(error, std::move(answer));
+    if (base) return call(peer, std::move(whole), timeout, std::move(handler));
+    send_map_from(answer.known_digest, peer, std::move(whole), timeout, std::move(handler));
+  };
+  call(peer, std::move(brief), timeout, std::move(on_first_answer));
+}
+
+bool ControlClient::is_calling(const Peer& peer) const {
+  return std::ranges::any_of(pending_, [&](const auto& item) { return item.second.peer == peer; });
+}
+
 void ControlClient::on_answer(std::string_view payload) {
   auto answer = wire::decode_answer(payload);
   if (!answer) return;
   const std::uint64_t id = answer->id;
+  if (const auto found = pending_.find(id); found != pending_.end() && answer->map_update) {
+    answer->map = history_for_(found->second.peer).apply(*answer->map_update, found->second.known);
+    if (!answer->map) return;  // malformed; a lease in this answer must not count without its map
+  }
   end(id, {}, std::move(*answer));
 }
 

@@ -1,4 +1,5 @@
-// ControlClient: sends control messages that need an answer, and passes each answer to its handler.
+// ControlClient: sends control messages that need an answer, and passes each answer to its handler. Maps travel
+// as differences where that is possible, but callers and handlers see only whole maps.
 //
 // Thread rule: one strand.
 #pragma once
@@ -13,7 +14,7 @@
 #include <dht/scheduler.h>
 #include <dht/transport.h>
 
-#include "membership/map_call_encoder.h"
+#include "membership/map_history.h"
 #include "wire/control.h"
 
 namespace dht::cluster {
@@ -24,15 +25,21 @@ class ControlClient {
   /// outcome_unknown (the connection broke, or no answer came in time), overloaded, too_large, stopped.
   using Handler = Function<void(std::error_code, wire::Answer)>;
 
-  /// `on_silence` gets the peer when a call fails (except by `stop`).
-  ControlClient(Scheduler& scheduler, Transport& transport, Function<void(const Peer&)> on_silence);
+  /// `on_silence` gets the peer when a call fails (except by `stop`). `history_for` returns this node's history of the
+  /// peer's cluster. If there is none, it returns the history of this node's own cluster.
+  ControlClient(Scheduler& scheduler, Transport& transport, Function<void(const Peer&)> on_silence,
+                Function<MapHistory&(const Peer&)> history_for);
   ~ControlClient();
 
   /// Sends `call`. Calls `handler` exactly once, after this function has returned, unless this object is destroyed
   /// first.
   void call(const Peer& peer, wire::Call call, Duration timeout, Handler handler);
-  /// Sends a call whose map also goes to other peers. `writer` encodes the map only once for all of them.
-  void call(const Peer& peer, wire::Call call, MapCallEncoder& writer, Duration timeout, Handler handler);
+  /// Like `call`, for `push_map` and `accept` to a member of this node's cluster. Sends only the last difference.
+  /// If the peer cannot apply it, sends all differences from the peer's map. If that fails, too, sends the whole map.
+  void send_map(const Peer& peer, wire::Call call, Duration timeout, Handler handler) {
+    send_map_from(std::nullopt, peer, std::move(call), timeout, std::move(handler));
+  }
+  bool is_calling(const Peer& peer) const;
   void on_answer(std::string_view payload);
   void on_broken(ConnectionId connection, std::error_code reason);
   /// Ends every call with Errc::stopped.
@@ -42,15 +49,18 @@ class ControlClient {
   struct Pending {
     Peer peer{};
     ConnectionId connection = 0;
+    MapWithDigest known{};  ///< this node's map at the time of the call; the answer may have differences from it
     Handler handler{};
     std::unique_ptr<Scheduler::Timer> timer{};
   };
-  void send(const Peer& peer, std::uint64_t id, std::string_view payload, Duration timeout, Handler handler);
+  void send_map_from(std::optional<std::uint64_t> base, const Peer& peer, wire::Call whole, Duration timeout,
+                     Handler handler);
   void end(std::uint64_t id, std::error_code error, wire::Answer answer);
 
   Scheduler& scheduler_;
   Transport& transport_;
   Function<void(const Peer&)> on_silence_;
+  Function<MapHistory&(const Peer&)> history_for_;
   std::uint64_t last_id_ = 0;
   std::map<std::uint64_t, Pending> pending_;
 };

@@ -52,7 +52,13 @@ void DirectoryCheck::ask_all() {
   std::set<Address> addresses(also_.begin(), also_.end());
   // Also ask at this node's former address: another process of this node may run there. Also ask joining nodes: they
   // may be members now.
+  // In a large cluster ask the voters and a sample of the others. Each round adds another sample until a majority is
+  // found.
+  const std::size_t size = newest_->nodes.size();
+  const bool needs_sample = !majority_seen_ && !has_quorum();
   for (const NodeRecord& node : newest_->nodes) {
+    const bool is_needed = size <= kSmallCluster || node.id == member_.id() || newest_->is_voter(node.id);
+    if (!is_needed && !(needs_sample && member_.scheduler().random() % size < kSmallCluster)) continue;
     addresses.insert(node.id == member_.id() ? node.address : member_.peer_of(*newest_, node.id).address);
   }
   // Ask again at all addresses asked before: a node that has left may be a member again, or know the members.

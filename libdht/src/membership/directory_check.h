@@ -2,9 +2,9 @@
 // another process may use a copy of it. So the node neither votes nor serves until it has compared its count of claims
 // (RollbackDetector) with the counts that a majority of the voters remembers. The node may be one of these voters.
 //
-// Each quarter of a lease the node asks every member how many claims of this node the member remembers. A claim is in
-// the directory before any member is told of it. So if a member remembers more claims, the directory lacks some. The
-// count that the leader remembers shows the reason:
+// Each quarter of a lease the node asks the members how many claims of this node they remember. In a large cluster it
+// asks only the voters and a sample of the others. A claim is in the directory before any member is told of it. So if a
+// member remembers more claims, the directory lacks some. The count that the leader remembers shows the reason:
 // - If this count grows, another process of this node runs, and this process ends.
 // - If this count stays the same, the directory is old.
 //

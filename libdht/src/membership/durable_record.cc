@@ -25,15 +25,23 @@ void DurableRecord::when_durable(Function<void()> then) {
   waiting_.emplace_back(version_, std::move(then));
 }
 
-void DurableRecord::note_change() {
+void DurableRecord::note_change(Duration delay) {
   if (!is_durable()) return;
   ++version_;
-  if (!is_writing_) write();
+  if (delay == Duration{0}) return end_delay();
+  if (!delay_) delay_ = strand_.call_later(delay, [this] { end_delay(); });
+}
+
+void DurableRecord::end_delay() {
+  delay_.reset();
+  due_ = version_;
+  if (!is_writing_ && due_ > durable_) write();
 }
 
 void DurableRecord::stop() {
   waiting_.clear();
   try_again_.reset();
+  delay_.reset();
 }
 
 /// Writes the newest bytes. `sync` waits for the `apply`, too. An error that comes later is ignored here: then the
@@ -55,7 +63,7 @@ void DurableRecord::write() {
 void DurableRecord::on_written(std::uint64_t version) {
   durable_ = version;
   is_writing_ = false;
-  if (version_ > durable_) write();
+  if (due_ > durable_) write();
   while (!waiting_.empty() && waiting_.front().first <= durable_) {
     auto then = std::move(waiting_.front().second);
     waiting_.pop_front();

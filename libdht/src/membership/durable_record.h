@@ -1,7 +1,7 @@
 // DurableRecord: a few bytes that a node keeps on disk about itself.
 //
-// A change is written at once. Changes that come during a write are written together after it. If the storage is not
-// durable, every change counts as durable at once.
+// A change is written at once, unless the caller allows a delay. Changes that come during a write are written together
+// after it. If the storage is not durable, every change counts as durable at once.
 //
 // Thread rule: the membership's strand. The strand outlives the record, and runs no task of a destroyed record.
 #pragma once
@@ -31,24 +31,28 @@ class DurableRecord {
   /// The bytes that an earlier process of the node has stored; empty if there are none.
   std::string stored() const { return stored_ ? stored_->state() : std::string(); }
 
-  void note_change();
+  /// The write may wait for up to `delay`, so that it covers further changes.
+  void note_change(Duration delay = {});
   /// Calls `then` when all changes so far are on disk, perhaps before this function returns.
   void when_durable(Function<void()> then);
   /// Drops the functions that wait in `when_durable`. Does not repeat a write that has failed.
   void stop();
 
  private:
+  void end_delay();
   void write();
   void on_written(std::uint64_t version);
 
   Scheduler& strand_;
   Function<std::string()> encode_;
   std::uint64_t version_ = 0;  ///< the number of changes so far
+  std::uint64_t due_ = 0;      ///< the changes up to this number must be written without further delay
   std::uint64_t durable_ = 0;
   bool is_writing_ = false;
   /// Functions that wait until a version is on disk, in the order of these versions.
   std::deque<std::pair<std::uint64_t, Function<void()>>> waiting_;
   std::unique_ptr<Scheduler::Timer> try_again_;
+  std::unique_ptr<Scheduler::Timer> delay_;  ///< set while a change waits for further changes
   /// Null if nothing is stored. This must be the last field: its destructor runs first, and waits for handlers that use
   /// the other fields.
   const std::unique_ptr<PartitionStorage> stored_;

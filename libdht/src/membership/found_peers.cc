@@ -28,7 +28,8 @@ std::set<Address> FoundPeers::addresses() const {
 }
 
 void FoundPeers::on_resolved(const Address& name, std::vector<Address> addresses, std::string fault) {
-  names_[name] = {.addresses = {addresses.begin(), addresses.end()}, .fault = std::move(fault)};
+  const Name resolved{.addresses = {addresses.begin(), addresses.end()}, .fault = std::move(fault)};
+  if (std::exchange(names_[name], resolved).addresses == resolved.addresses) return;
   std::map<Address, AddressResult> places;
   for (const auto& [other, found] : names_) {
     for (const Address& address : found.addresses) {

@@ -47,6 +47,7 @@ class FoundPeers {
 
   std::vector<Address> names() const;
   std::set<Address> addresses() const;
+  std::size_t address_count() const noexcept { return places_.size(); }
 
   /// Takes the addresses behind `name`. If the name does not resolve, `addresses` is empty and `fault` says why.
   void on_resolved(const Address& name, std::vector<Address> addresses, std::string fault);

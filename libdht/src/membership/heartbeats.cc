@@ -133,6 +133,8 @@ void Heartbeats::send_own(const ClusterMapPtr& map) {
   wire::Call call = member_.make_call(wire::CallKind::heartbeat);
   call.revision = map->revision;
   call.report = member_.client().report();
+  call.conditions_version = conditions_.version();
+  has_own_entries_ = call.report.statistics.entries > 0;
   leader_id_ = map->leader;
   if (has_given_lease_back_) return send_call(map, std::move(call), 0);
   // Make the request now: the lease counts from this moment, not from the moment when the claim is on disk.
@@ -198,12 +200,9 @@ void Heartbeats::on_answer(const ClusterMapPtr& map, Instant asked, std::error_c
 
 void Heartbeats::on_own_answer(const wire::Answer& answer) {
   if (!answer.error) {
-    for (const wire::MemberReport& member : answer.members) {
-      if (member.node != member_.id()) member_.rollbacks().remember(member.node, member.claims);
-    }
-    MembershipView view = make_view(answer.members, answer.operations);
-    member_.client().on_view(view);
-    member_.set_view(std::move(view));
+    for (const auto& [node, claims] : answer.member_claims)
+      member_.rollbacks().remember(node, claims);
+    update_view(answer);
   }
   if (!answer.grant || has_given_lease_back_) return;
   const Instant now = member_.scheduler().now();
@@ -217,6 +216,23 @@ void Heartbeats::on_own_answer(const wire::Answer& answer) {
   if (now - leader_since_ > member_.lease()) return;
   // A new leader may not be able to grant leases yet: ask again soon.
   member_.later(lease::ask_interval(member_.lease()) / 5, [this] { send_soon(); });
+}
+
+void Heartbeats::update_view(const wire::Answer& answer) {
+  if (answer.conditions) conditions_.apply(*answer.conditions);
+  std::map<NodeId, MemberView> members;
+  for (const auto& [node, ppm] : answer.eviction_ppm)
+    members[node] = {.node = node, .alive = true, .eviction_ppm = static_cast<std::uint32_t>(ppm)};
+  for (const auto& [node, condition] : conditions_.members()) {
+    MemberView& member = members.try_emplace(node, MemberView{.node = node}).first->second;
+    member.alive = condition != wire::MemberCondition::silent;
+    member.is_full = condition == wire::MemberCondition::full;
+  }
+  MembershipView view{.entries_elsewhere = answer.entries_elsewhere};
+  for (const auto& [node, member] : members)
+    view.members.push_back(member);
+  member_.client().on_view(view);
+  member_.set_view(std::move(view));
 }
 
 void Heartbeats::publish(Instant until) { lease_until_ns_.store(until.since_start.count(), std::memory_order_release); }

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 
+#include "leader/condition_list.h"
 #include "lease/node_lease.h"
 #include "membership/leader_driver.h"
 #include "membership/local_member.h"
@@ -43,6 +44,9 @@ class Heartbeats {
   void give_lease_back();
   bool has_given_lease_back() const noexcept { return has_given_lease_back_; }
 
+  /// True if any member had entries at its last heartbeat.
+  bool cluster_has_entries() const { return has_own_entries_ || member_.view().entries_elsewhere > 0; }
+
   /// True if the node holds its lease at `now`.
   bool may_serve(Instant now) const {
     return now.since_start.count() < lease_until_ns_.load(std::memory_order_acquire);
@@ -64,6 +68,7 @@ class Heartbeats {
   /// `map` is the map by which this node has sent the heartbeat, at the moment `asked`.
   void on_answer(const ClusterMapPtr& map, Instant asked, std::error_code error, const wire::Answer& answer);
   void on_own_answer(const wire::Answer& answer);
+  void update_view(const wire::Answer& answer);
   void publish(Instant until);
 
   LocalMember& member_;
@@ -79,6 +84,8 @@ class Heartbeats {
   lease::NodeLease target_lease_;  ///< only echoes the grants of the target's leader; gives no right to serve
   std::optional<Instant> due_;     ///< when the next extra heartbeat is due
   Instant last_beat_{Duration::min() / 2};
+  ConditionCopy conditions_;
+  bool has_own_entries_ = false;
   bool is_running_ = false;
   bool logged_loss_ = false;
   bool has_given_lease_back_ = false;

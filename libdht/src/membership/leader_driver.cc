@@ -46,7 +46,8 @@ void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait) {
   const Instant now = member_.scheduler().now();
   const LeaderOptions options{.lease = member_.lease(),
                               .max_moves_per_node = member_.options().max_moves_per_node,
-                              .return_patience = member_.options().return_patience};
+                              .return_patience = member_.options().return_patience,
+                              .seed = member_.scheduler().random()};
   leads_since_ = now;
   is_looking_ = false;
   lease_.emplace(options.lease);
@@ -66,7 +67,6 @@ void LeaderDriver::stop_leading() {
   carry_out(std::move(effects));
   leader_.reset();
   lease_.reset();
-  map_writer_.forget();
 }
 
 void LeaderDriver::learn(ClusterMapPtr map) {
@@ -91,6 +91,9 @@ void LeaderDriver::on_call(wire::Call call, Answerer answer) {
     wire::Answer later = refusal_for_now(Errc::not_applied, "this node does not lead its cluster");
     later.map = member_.map();
     return answer(std::move(later));
+  }
+  if (call.kind == wire::CallKind::statistics) {
+    return answer({.statistics = std::make_shared<ClusterStatistics>(leader_->statistics(member_.scheduler().now()))});
   }
   if (!is_for_leader(call.kind)) {
     return answer(refusal(Errc::invalid_argument, "this call is not one that a leader answers"));
@@ -150,18 +153,31 @@ bool LeaderDriver::is_superseded(const wire::Call& heartbeat) {
          claims <= member_.rollbacks().remembered(heartbeat.node.id);
 }
 
-/// Stores the caller's number of claims before the caller gets its lease. Also adds the number of claims of each member
-/// to the answer.
+/// Stores the caller's number of claims before the caller gets its lease. Also adds the claims of other members to the
+/// answer.
 LeaderDriver::Answerer LeaderDriver::remembering(const wire::Call& heartbeat, Answerer answer) {
   if (heartbeat.node.id != member_.id()) member_.rollbacks().remember(heartbeat.node.id, heartbeat.lease_ask->claims);
-  return [this, answer = std::move(answer)](wire::Answer given) mutable {
-    for (wire::MemberReport& member : given.members) {
-      member.claims =
-          member.node == member_.id() ? member_.rollbacks().claims() : member_.rollbacks().remembered(member.node);
-    }
+  return [this, caller = heartbeat.node.id, answer = std::move(answer)](wire::Answer given) mutable {
+    given.member_claims = claims_to_store(caller);
     member_.rollbacks().when_durable(
         [given = std::move(given), answer = std::move(answer)]() mutable { answer(std::move(given)); });
   };
+}
+
+/// Returns the counts of claims that `caller` must store. In a large cluster only the voters store all counts, because
+/// a restarted node needs only their answers. The other members store only the leader's count.
+wire::NodeNumbers LeaderDriver::claims_to_store(NodeId caller) {
+  wire::NodeNumbers counts;
+  const RollbackDetector& rollbacks = member_.rollbacks();
+  const ClusterMapPtr map = member_.map();
+  if (caller == member_.id()) return counts;
+  if (rollbacks.claims() != 0) counts.emplace_back(member_.id(), rollbacks.claims());
+  if (map->nodes.size() > kSmallCluster && !map->is_voter(caller)) return counts;
+  for (const NodeRecord& node : map->nodes) {
+    const std::uint64_t claims = rollbacks.remembered(node.id);
+    if (claims != 0 && node.id != caller) counts.emplace_back(node.id, claims);
+  }
+  return counts;
 }
 
 LeaderDriver::Answerer LeaderDriver::logged(const NodeRecord& joiner, Answerer answer) {
@@ -180,7 +196,6 @@ void LeaderDriver::on_tick() {
   LeaderActions effects;
   leader_->on_tick(member_.scheduler().now(), effects);
   carry_out(std::move(effects));
-  refresh_view();
 }
 
 void LeaderDriver::carry_out(LeaderActions effects) {
@@ -250,14 +265,14 @@ void LeaderDriver::push(const ClusterMapPtr& map, const std::vector<NodeId>& nod
   for (const NodeId node : nodes) {
     wire::Call call = member_.make_call(wire::CallKind::push_map);
     call.map = map;
-    member_.calls().call(member_.peer_of(*map, node), std::move(call), map_writer_, member_.options().step_timeout,
-                         [this, node, revision = map->revision, times_led = times_led_](std::error_code error,
-                                                                                        const wire::Answer& answer) {
-                           if (error || answer.error || !leader_ || times_led != times_led_) return;
-                           LeaderActions effects;
-                           leader_->on_acknowledged(node, revision, member_.scheduler().now(), effects);
-                           carry_out(std::move(effects));
-                         });
+    member_.calls().send_map(member_.peer_of(*map, node), std::move(call), member_.options().step_timeout,
+                             [this, node, revision = map->revision, times_led = times_led_](
+                                 std::error_code error, const wire::Answer& answer) {
+                               if (error || answer.error || !leader_ || times_led != times_led_) return;
+                               LeaderActions effects;
+                               leader_->on_acknowledged(node, revision, member_.scheduler().now(), effects);
+                               carry_out(std::move(effects));
+                             });
   }
 }
 
@@ -385,11 +400,6 @@ void LeaderDriver::look_for_newest() {
     is_looking_ = false;
     if (newest) member_.adopt(newest);
   });
-}
-
-void LeaderDriver::refresh_view() {
-  const Instant now = member_.scheduler().now();
-  member_.set_view(make_view(leader_->members(now), leader_->operations(now)));
 }
 
 }  // namespace dht::cluster

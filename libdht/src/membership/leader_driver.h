@@ -11,7 +11,6 @@
 #include "leader/leader.h"
 #include "lease/leader_lease.h"
 #include "membership/local_member.h"
-#include "membership/map_call_encoder.h"
 #include "membership/voter_driver.h"
 
 namespace dht::cluster {
@@ -55,6 +54,7 @@ class LeaderDriver {
   /// True if this leader knows a later process, or a later heartbeat, of the calling node.
   bool is_superseded(const wire::Call& heartbeat);
   Answerer remembering(const wire::Call& heartbeat, Answerer answer);
+  wire::NodeNumbers claims_to_store(NodeId caller);
   /// Returns a function that passes an answer on to `answer`. The function first logs a join that is refused for good.
   Answerer logged(const NodeRecord& joiner, Answerer answer);
   void dispatch(const wire::Call& call, Ticket ticket, LeaderActions& effects);
@@ -71,7 +71,6 @@ class LeaderDriver {
   void propose_successor(ClusterMapPtr map, StatusHandler done);
   void hand_over_again(const ClusterMapPtr& newest, StatusHandler done);
   void look_for_newest();
-  void refresh_view();
   /// Sets a timer for the leader's next work, which may be due before the next tick.
   void arm();
 
@@ -87,7 +86,6 @@ class LeaderDriver {
   bool closed_for_good_ = false;
   Ticket last_ticket_ = 0;
   std::map<Ticket, Answerer> waiting_;
-  MapCallEncoder map_writer_;  ///< encodes the map that is being pushed
 };
 
 }  // namespace dht::cluster

@@ -32,48 +32,21 @@ ClusterMapPtr founded(const MemberOptions& options, Scheduler& scheduler) {
 
 }  // namespace
 
-bool is_newer(const ClusterMap& map, const ClusterMap& than) noexcept {
-  return map.cluster == than.cluster && map.settings == than.settings && map.revision > than.revision;
-}
-
-MembershipView make_view(const std::vector<wire::MemberReport>& members,
-                         const std::vector<wire::JoinLeaveReport>& operations) {
-  MembershipView view;
-  for (const wire::MemberReport& member : members) {
-    view.members.push_back({.node = member.node,
-                            .alive = member.alive,
-                            .statistics = member.statistics,
-                            .is_full = member.is_full,
-                            .eviction_ppm = member.eviction_ppm});
-  }
-  for (const wire::JoinLeaveReport& operation : operations) {
-    view.operations.push_back({.is_join = operation.is_join,
-                               .name = operation.name,
-                               .done = operation.done,
-                               .total = operation.total,
-                               .bytes_done = operation.bytes_done,
-                               .age = std::chrono::milliseconds(operation.milliseconds)});
-  }
-  return view;
-}
-
-bool has_entries(const MembershipView& view) {
-  return std::ranges::any_of(view.members, [](const MemberView& member) { return member.statistics.entries > 0; });
-}
-
 LocalMember::LocalMember(MemberOptions options, Scheduler& scheduler, Transport& transport)
     : options_(std::move(options)),
       scheduler_(scheduler),
       transport_(transport),
-      calls_(scheduler, transport, [this](const Peer& peer) { on_silence(peer); }),
+      calls_(
+          scheduler, transport, [this](const Peer& peer) { on_silence(peer); },
+          [this](const Peer& peer) -> MapHistory& { return history_for(peer); }),
       store_(options_.storage, scheduler),
       rollbacks_(options_.storage, scheduler),
       boot_(scheduler.random() | 1),
       clock_(scheduler.now(), std::chrono::milliseconds(scheduler.wall_ms()) +
                                   (options_.past ? options_.past->time_ahead_of_wall : std::chrono::milliseconds(0))),
-      map_(options_.past ? options_.past->map : founded(options_, scheduler)) {
+      map_(options_.past ? options_.past->map : founded(options_, scheduler)),
+      history_(map_) {
   if (options_.past) store_.keep(*options_.past);
-  view_.members.push_back({.node = options_.id, .alive = true});
 }
 
 LocalMember::~LocalMember() = default;
@@ -108,6 +81,7 @@ bool LocalMember::adopt(const ClusterMapPtr& map) {
     std::lock_guard lock(mutex_);
     map_ = map;
   }
+  history_.add(map);
   // A leader that has changed an address has heard from that node later than this node.
   std::erase_if(moved_, [&](const auto& item) {
     const NodeRecord* record = map->find(item.first);
@@ -115,8 +89,10 @@ bool LocalMember::adopt(const ClusterMapPtr& map) {
   });
   store_.keep_map(map);
   rollbacks_.keep_only(*map);
-  for (const MapLogLine& item : describe_changes(*before, *map, id()))
-    log(item.level, item.line);
+  if (options_.log) {
+    for (const MapLogLine& item : describe_changes(*before, *map, id()))
+      log(item.level, item.line);
+  }
   client_->on_map(map);
   on_adopted_();
   return true;
@@ -150,6 +126,7 @@ void LocalMember::become(const ClusterMapPtr& map) {
     const Instant now = scheduler_.now();
     clock_.set(now, clock_.at(now) + target_time_ahead_.value_or(Duration{0}));
   }
+  history_.add(map);
   heard_.clear();
   note_leader_heard(map->cluster);
   // Forget the addresses of nodes outside the new cluster: nobody corrects these addresses any more, and other nodes
@@ -157,6 +134,34 @@ void LocalMember::become(const ClusterMapPtr& map) {
   std::erase_if(moved_, [&](const auto& item) { return map->find(item.first) == nullptr; });
   std::lock_guard lock(mutex_);
   map_ = map;
+}
+
+void LocalMember::set_target(ClusterMapPtr map) {
+  if (!map) {
+    target_history_.reset();
+  } else if (target_) {
+    target_history_->add(map);
+  } else {
+    target_history_.emplace(map);
+    target_time_ahead_.reset();
+  }
+  target_ = std::move(map);
+}
+
+std::optional<wire::Answer> LocalMember::expand_map(wire::Call& call) {
+  if (!call.map_update) return std::nullopt;
+  const MapWithDigest& newest = history_.newest();
+  const bool is_outdated = call.kind == wire::CallKind::push_map && call.map_update->revision <= newest.map->revision;
+  call.map = is_outdated ? newest.map : history_.apply(*call.map_update, newest);
+  if (call.map) return std::nullopt;
+  wire::Answer refused = refusal_for_now(Errc::not_applied, "the differences do not apply to this node's map");
+  refused.known_digest = newest.digest;
+  return refused;
+}
+
+void LocalMember::shorten_map(wire::Answer& answer, std::uint64_t callers_digest) {
+  if (answer.map) answer.map_update = history_.make_update(answer.map, callers_digest);
+  if (answer.map_update) answer.map = nullptr;
 }
 
 MembershipView LocalMember::view() const {
@@ -177,7 +182,8 @@ wire::Call LocalMember::make_call(wire::CallKind kind) const {
                .address = options_.address,
                .state = NodeState::joining,
                .is_durable = store_.is_durable(),
-               .metadata = options_.metadata};
+               .metadata = options_.metadata,
+               .zone = options_.zone};
   call.wall_ms = scheduler_.wall_ms();
   return call;
 }
@@ -220,13 +226,16 @@ struct LocalMember::RetriedCall {
 void LocalMember::check_address(const NodeRecord& node, Duration timeout,
                                 Function<void(std::optional<wire::Answer> refused)> handler) {
   const Peer advertised{.address = node.address};
-  calls_.call(advertised, make_call(wire::CallKind::hello), timeout,
+  wire::Call hello = make_call(wire::CallKind::hello);
+  hello.wants_no_map = true;
+  calls_.call(advertised, std::move(hello), timeout,
               [this, advertised, node, handler = std::move(handler)](std::error_code error,
                                                                      const wire::Answer& answer) mutable {
                 if (error == Errc::stopped) return handler(refusal_for_now(Errc::stopped, "the node is being stopped"));
                 auto refused = judge_address(node, error ? NodeId{} : answer.who);
-                // Disconnect, so that the next check resolves the name again: it may lead to the right node later.
-                if (refused) transport_.disconnect(advertised);
+                // After a refusal disconnect, so that the next check resolves the name again: it may lead to the right
+                // node later. Also close an idle connection: a large cluster would use too many descriptors.
+                if (refused || !calls_.is_calling(advertised)) transport_.disconnect(advertised);
                 handler(std::move(refused));
               });
 }

@@ -31,12 +31,13 @@ struct MemberOptions {
   NodeId id{};
   std::string name{};
   Address address{};
+  std::string zone{};
   std::string metadata{};
   /// True if other nodes can connect to `address`. If false, the node stays a cluster of one.
   bool is_reachable = true;
   wire::RequestedSettings requested{};
   Duration step_timeout{};  ///< the time limit for one step of a join or leave
-  std::uint32_t max_moves_per_node = 64;
+  std::optional<std::uint32_t> max_moves_per_node{};
   Duration return_patience{};  ///< see LeaderOptions
   LogSink log{};
   /// Stores the membership, so that it survives a restart. If null, nothing is stored. Must outlive the LocalMember.
@@ -50,16 +51,9 @@ struct MemberOptions {
   agreement::FoundingVoterState founding{};
 };
 
-/// True if both maps are of the same cluster, and `map` is the later one. False if the settings differ, because the
-/// settings of a cluster never change.
-bool is_newer(const ClusterMap& map, const ClusterMap& than) noexcept;
-
-/// Converts the leader's reports to the view that `Membership` gives.
-MembershipView make_view(const std::vector<wire::MemberReport>& members,
-                         const std::vector<wire::JoinLeaveReport>& operations);
-
-/// True if any member has reported entries.
-bool has_entries(const MembershipView& view);
+/// Up to this number of nodes, a node greets all others and stores the claims of all. In a larger cluster a node greets
+/// a sample of about this size, and only the voters store all claims.
+inline constexpr std::size_t kSmallCluster = 16;
 
 class LocalMember {
  public:
@@ -102,10 +96,13 @@ class LocalMember {
 
   /// The newest known map of the cluster that this node is joining, or null.
   const ClusterMapPtr& target() const noexcept { return target_; }
-  void set_target(ClusterMapPtr map) {
-    if (!target_) target_time_ahead_.reset();
-    target_ = std::move(map);
-  }
+  void set_target(ClusterMapPtr map);
+
+  /// If a received call has its map as differences, sets `call.map`. If that is not possible, returns a refusal that
+  /// names this node's map.
+  std::optional<wire::Answer> expand_map(wire::Call& call);
+  /// Replaces the answer's map by differences from the caller's map, if this node has these differences.
+  void shorten_map(wire::Answer& answer, std::uint64_t callers_digest);
 
   MembershipView view() const;
   void set_view(MembershipView view);
@@ -162,6 +159,9 @@ class LocalMember {
 
  private:
   struct RetriedCall;
+  MapHistory& history_for(const Peer& peer) {
+    return target_ && peer.cluster == target_->cluster ? *target_history_ : history_;
+  }
   void ask(std::shared_ptr<RetriedCall> question);
   ClusterMapPtr newest_of(const ClusterMapPtr& known) const;
   void on_word(std::shared_ptr<RetriedCall> question, std::error_code error, wire::Answer answer);
@@ -195,6 +195,9 @@ class LocalMember {
   mutable std::mutex mutex_;
   ClusterMapPtr map_;
   MembershipView view_;
+
+  MapHistory history_;                        ///< ends with `map_`
+  std::optional<MapHistory> target_history_;  ///< ends with `target_`
 };
 
 }  // namespace dht::cluster

@@ -34,7 +34,7 @@ void MajorityLossRecovery::start(StatusHandler done) {
   newest_ = member_.map();
   asked_at_ = newest_->revision;
   consider(parts_.voter.accepted_map());
-  std::vector<NodeRecord> others = newest_->nodes;
+  std::vector<NodeRecord> others(newest_->nodes.begin(), newest_->nodes.end());
   std::erase_if(others,
                 [this](const NodeRecord& node) { return node.id == member_.id() || node.state == NodeState::joining; });
   outstanding_ = others.size() + 1;
@@ -115,7 +115,7 @@ bool MajorityLossRecovery::should_follow(const ClusterMap& map) const {
 
 bool MajorityLossRecovery::names_missing_partitions(const ClusterMap& map) const {
   const NodeId self = member_.id();
-  const std::vector<PartitionRecord>& known = member_.map()->partitions;
+  const SharedList<PartitionRecord>& known = member_.map()->partitions;
   return !std::equal(known.begin(), known.end(), map.partitions.begin(), map.partitions.end(),
                      [self](const PartitionRecord& ours, const PartitionRecord& theirs) {
                        return theirs.primary != self || ours.is_held_by(self) || ours.has_learner(self);

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "map/map_difference.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
@@ -13,10 +14,7 @@ auto count_members(const ClusterMap& map) {
   return std::count_if(map.nodes.begin(), map.nodes.end(), [](const NodeRecord& node) { return is_member(&node); });
 }
 
-auto count_moving(const ClusterMap& map) {
-  return std::count_if(map.partitions.begin(), map.partitions.end(),
-                       [](const PartitionRecord& partition) { return !partition.learners.empty(); });
-}
+bool has_learners(const PartitionRecord& partition) { return !partition.learners.empty(); }
 
 /// Describes what happens to the partitions of a primary that is down.
 std::string fate_of_partitions(NodeId primary, const ClusterMap& map) {
@@ -49,21 +47,21 @@ MapLogLine event_of(const NodeRecord& node, const NodeRecord* before, const Clus
 
 std::vector<MapLogLine> describe_changes(const ClusterMap& before, const ClusterMap& after, NodeId self) {
   std::vector<MapLogLine> events;
-  for (const NodeRecord& node : after.nodes) {
-    MapLogLine of_node = event_of(node, before.find(node.id), after);
-    if (!of_node.line.empty() && node.id != self) events.push_back(std::move(of_node));
-  }
-  for (const NodeRecord& node : before.nodes) {
-    const bool has_left = node.state != NodeState::joining && after.find(node.id) == nullptr;
-    if (has_left && node.id != self) {
-      events.push_back({.line = fmt::format("{} has left: {} members", node.name, count_members(after))});
+  for (const ChangedNode& node : changed_nodes(before, after)) {
+    if (node.after != nullptr) {
+      MapLogLine of_node = event_of(*node.after, node.before, after);
+      if (!of_node.line.empty() && node.after->id != self) events.push_back(std::move(of_node));
+    } else if (node.before->state != NodeState::joining && node.before->id != self) {
+      events.push_back({.line = fmt::format("{} has left: {} members", node.before->name, count_members(after))});
     }
   }
   if (after.leader != before.leader)
     events.push_back({.line = fmt::format("{} leads the cluster", after.find(after.leader)->name)});
-  const auto moving = count_moving(after);
-  if (moving > 0 && count_moving(before) == 0) events.push_back({.line = "partitions begin to move"});
-  if (moving == 0 && count_moving(before) > 0) {
+  if (after.partitions == before.partitions) return events;
+  const bool was_moving = std::ranges::any_of(before.partitions, has_learners);
+  const bool is_moving = std::ranges::any_of(after.partitions, has_learners);
+  if (is_moving && !was_moving) events.push_back({.line = "partitions begin to move"});
+  if (was_moving && !is_moving) {
     events.push_back({.line = fmt::format("partitions have moved: this node is primary for {} of {}",
                                           primaries_of(after, self), after.partitions.size())});
   }

@@ -58,7 +58,9 @@ void RollbackDetector::remember(NodeId node, std::uint64_t claims) {
   std::uint64_t& highest = claims_.remembered[node];
   if (claims <= highest) return;
   highest = claims;
-  record_.note_change();
+  // Each write stores the counts of all members. So in a large cluster delay the write, to cover many heartbeats.
+  constexpr std::size_t kMembersPerMs = 50;
+  record_.note_change(std::chrono::milliseconds(claims_.remembered.size() / kMembersPerMs));
 }
 
 void RollbackDetector::keep_only(const ClusterMap& map) {

@@ -22,7 +22,7 @@ ClusterMap even_map(ClusterId cluster, const ClusterSettings& settings, std::vec
   map.nodes = std::move(nodes);
   // Assign partitions in turn: the nodes' shares differ by one at most.
   for (PartitionId partition = 0; partition < settings.partitions; ++partition) {
-    map.partitions[partition].primary = map.nodes[partition % map.nodes.size()].id;
+    map.partitions.edit(partition).primary = map.nodes[partition % map.nodes.size()].id;
   }
   DHT_ASSERT(!violation(map));
   return map;
@@ -35,12 +35,7 @@ class StaticMembership final : public Membership {
   void start(MembershipCallbacks&) override {}
   void stop() override {}
   ClusterMapPtr map() const override { return map_; }
-  MembershipView view() const override {
-    MembershipView view;
-    for (const NodeRecord& node : map_->nodes)
-      view.members.push_back({.node = node.id, .alive = true});
-    return view;
-  }
+  MembershipView view() const override { return {}; }
   bool may_serve(Instant) const override { return true; }
   void report_within(Duration) override {}
   void heard_of(ClusterId, Revision) override {}

@@ -74,7 +74,9 @@ void VoterDriver::ask(const ClusterMap& map, NodeId voter, wire::Call call, Answ
               [handler = std::move(handler)](wire::Answer answer) mutable { handler({}, std::move(answer)); });
     });
   }
-  member_.calls().call(member_.peer_of(map, voter), std::move(call), member_.lease(), std::move(handler));
+  const Peer peer = member_.peer_of(map, voter);
+  if (call.map) return member_.calls().send_map(peer, std::move(call), member_.lease(), std::move(handler));
+  member_.calls().call(peer, std::move(call), member_.lease(), std::move(handler));
 }
 
 void VoterDriver::on_call(const wire::Call& call, bool leads, Answerer answer) {

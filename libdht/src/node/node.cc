@@ -62,6 +62,7 @@ Address Node::address() const { return impl_->address(); }
 
 NodeStatus Node::status() const { return impl_->status(); }
 
+void Node::fetch_statistics(StatisticsHandler handler) { impl_->fetch_statistics(std::move(handler)); }
 ClusterMapPtr Node::map() const { return impl_->map(); }
 
 bool Node::is_ready() const { return impl_->is_ready(*impl_->map()); }

@@ -40,19 +40,24 @@ void check_limits(const NodeOptions& options) {
   check_bytes("max_value_bytes", options.max_value_bytes, kMaxValueBytes);
   if (!options.metadata.empty()) check_bytes("metadata", options.metadata.size(), kMaxMetadataBytes);
   check_least("max_requests_in_flight", options.max_requests_in_flight == 0 ? 0 : 1, 1);
-  check_least("max_moves_per_node", options.max_moves_per_node, 1);
+  check_least("max_moves_per_node", options.max_moves_per_node.value_or(1), 1);
   check_time("join_step_timeout", options.join_step_timeout, std::chrono::milliseconds(1));
   check_time("return_patience", options.return_patience, std::chrono::milliseconds(0));
 }
 
+/// `kind` is "node", "zone" or "partitioner".
+void check_name_of(std::string_view kind, std::string_view name) {
+  if (is_valid_name(name)) return;
+  throw std::invalid_argument(
+      fmt::format("\"{}\" cannot be a {}'s name; a name has 1 to {} bytes, no control characters, no comma, and no "
+                  "colon or blank at the ends",
+                  name, kind, kMaxNameBytes));
+}
+
 void check_options(const NodeOptions& options, const std::string& name) {
   check_limits(options);
-  if (!is_valid_name(name)) {
-    throw std::invalid_argument(
-        fmt::format("\"{}\" cannot be a node's name; a name has 1 to {} bytes, no control characters, no comma, and no "
-                    "colon or blank at the ends",
-                    name, kMaxNameBytes));
-  }
+  check_name_of("node", name);
+  if (!options.zone.empty()) check_name_of("zone", options.zone);
   if (options.partitions && !is_valid_partition_count(*options.partitions)) {
     throw std::invalid_argument(
         fmt::format("{} partitions are not possible; the number must be a power of two from 1 to {}",
@@ -79,12 +84,7 @@ NodeOptions completed(NodeOptions options, const Address& address, const Partiti
         "a node that keeps its entries on disk cannot ask for eviction: a delete frees no disk space at once. Start it "
         "without this option, or without the directory");
   }
-  if (!is_valid_name(partitioner.name())) {
-    throw std::invalid_argument(
-        fmt::format("\"{}\" cannot be a partitioner's name; a name has 1 to {} bytes, no control characters, no comma, "
-                    "and no colon or blank at the ends",
-                    partitioner.name(), kMaxNameBytes));
-  }
+  check_name_of("partitioner", partitioner.name());
   return options;
 }
 
@@ -147,6 +147,7 @@ cluster::MemberOptions member_options(const NodeOptions& options, NodeId id, con
   return {.id = id,
           .name = options.name,
           .address = address,
+          .zone = options.zone,
           .metadata = options.metadata,
           .is_reachable = !node::is_wildcard(address),
           .requested = requested_settings(options, partitioner),

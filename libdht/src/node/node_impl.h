@@ -56,6 +56,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   void forget(std::string name, StatusHandler handler);
   void recover(StatusHandler handler);
   NodeStatus status() const;
+  void fetch_statistics(StatisticsHandler handler) { membership_->fetch_statistics(std::move(handler)); }
   ClusterMapPtr map() const { return current()->map(); }
   /// True if this node holds a lease and is active in `map`, which must be the current map.
   bool is_ready(const ClusterMap& map) const;

@@ -35,33 +35,23 @@ NodeStatus Node::Impl::status() const {
                         std::chrono::milliseconds(membership_->cluster_time(now).now_ms);
 
   // The members have the order of the map's nodes.
-  const auto member_of = [&](NodeId node) -> MemberStatus& {
-    return status.members[static_cast<std::size_t>(map.find(node) - map.nodes.data())];
-  };
+  const auto member_of = [&](NodeId node) -> MemberStatus& { return status.members[map.index_of(node)]; };
   status.members.reserve(map.nodes.size());
   for (const NodeRecord& node : map.nodes) {
     MemberStatus& member = status.members.emplace_back();
     member.id = node.id;
     member.name = node.name;
     member.address = node.address;
+    member.zone = node.zone_name();
     member.state = node.state;
-    const auto seen = std::find_if(view.members.begin(), view.members.end(),
-                                   [&](const MemberView& other) { return other.node == node.id; });
-    if (seen == view.members.end()) {
-      // This member joined after the leader's last view. The leader heard from it then, so count it as alive.
-      member.lease = is_informed && node.state != NodeState::down;
-      continue;
-    }
-    member.lease = is_informed && seen->alive;
-    member.entries = seen->statistics.entries;
-    member.bytes = seen->statistics.bytes;
+    member.lease = is_informed && node.state != NodeState::down;
   }
-  // For this node itself, show the current numbers, not the numbers of its last report.
-  if (map.find(id_) != nullptr) {
-    const StorageStatistics own = session->statistics();
-    member_of(id_).entries = own.entries;
-    member_of(id_).bytes = own.bytes;
+  for (const MemberView& member : view.members) {
+    if (!member.alive && map.find(member.node) != nullptr) member_of(member.node).lease = false;
   }
+  status.statistics = session->statistics();
+  status.entries_elsewhere = view.entries_elsewhere;
+
   const auto lives = [](const MemberStatus& member) { return member.lease && member.state != NodeState::down; };
   const auto can_hold = static_cast<std::size_t>(
       std::count_if(status.members.begin(), status.members.end(),
@@ -86,14 +76,6 @@ NodeStatus Node::Impl::status() const {
   }
   status.ready = is_ready(map);
   status.other_cluster = view.other_cluster;
-  for (const JoinLeaveView& operation : view.operations) {
-    status.operations.push_back({.kind = operation.is_join ? "join" : "leave",
-                                 .node = operation.name,
-                                 .done = operation.done,
-                                 .total = operation.total,
-                                 .bytes_done = operation.bytes_done,
-                                 .seconds = std::chrono::duration<double>(operation.age).count()});
-  }
   return status;
 }
 

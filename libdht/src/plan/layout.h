@@ -1,30 +1,31 @@
-// plan_layout: plans which nodes hold each partition, as primary and as backups. All members get even shares of both
-// roles, and as little as possible is copied. The order of nodes in the lists does not matter, so every node computes
-// the same result.
+// plan_layout: plans which nodes hold each partition, as primary and as backups. The result does not depend on the
+// order of nodes in the lists.
 //
-// planner.h explains members, pinned nodes and leaving nodes. If the primary of a partition is pinned, the partition is
-// not planned: it keeps its nodes and counts in no share. For the planned partitions:
-// - Primaries: each member gets an even share, rounded down or up. There are as few changes of primary as in
-//   `plan_moves`. As many of these changes as possible are promotions: a backup becomes the primary, so nothing is
-//   copied. For this reason the larger shares may go to other members than in `plan_moves`. Without backups the result
-//   is exactly that of `plan_moves`.
-// - Backups: each partition gets the wanted number of backups, or all other members if there are fewer. Each member
-//   gets an even share, rounded down or up. For the chosen primaries there are as few *new holders* as possible. A new
-//   holder is a node that was neither primary nor backup of the partition before.
+// There are three kinds of nodes:
+// - *Members* share the partitions.
+// - *Pinned* nodes are silent. A partition whose primary is pinned keeps its nodes, and counts in no share.
+// - All other nodes give their copies away.
 //
-// Limits: primaries are chosen before backups. In rare cases another choice of primaries, with equally few changes,
-// would need fewer new holders. For the same reason a plan that is made after some of the moves may differ from the
-// first plan, and may need an additional new holder. To get exactly the first plan, keep it while the members, the
-// pinned nodes and the number of copies stay the same. After all moves of a plan, a new plan changes nothing.
+// The rules, the most important first:
+// 1. A partition has the wanted number of copies, or a copy on each member if there are fewer members.
+// 2. The copies of a partition are spread over the zones as evenly as possible.
+// 3. The members' numbers of copies are as even as possible. Inside a zone they differ by one at most. The same holds
+//    across zones if no zone has more than 1/`copies` of the members.
+// 4. As few new copies as possible are made.
 //
-// Effort, for P partitions, N nodes and few copies: O(P log P + N) if nothing is to be done, and O(N) for each missing
-// backup. Uneven shares are then balanced in a few rounds, each of which looks at every partition a few times.
+// Then one holder of each partition is chosen as its primary:
+// 5. The members' numbers of primaries are as even as possible. They differ by one at most if the numbers of copies do.
+//    Among such choices, the numbers of backups are as even as possible.
+// 6. As few primaries as possible change, for the chosen holders. Another choice of holders might need fewer changes.
+//
+// After all moves of a plan, a new plan changes nothing.
 //
 // Thread rule: a pure function.
 #pragma once
 
 #include <cstddef>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include <dht/types.h>
@@ -38,10 +39,17 @@ struct PartitionHolders {
   bool operator==(const PartitionHolders&) const = default;
 };
 
-/// Returns the nodes that should hold each partition; `now` has the present nodes. `copies` is the wanted number of
-/// copies of each entry, including the primary's copy; at least 1. The backups of planned partitions are in ascending
-/// order of id. If there is no member, or all members are pinned, the result is `now`.
-std::vector<PartitionHolders> plan_layout(std::span<const PartitionHolders> now, std::span<const NodeId> members,
+struct ZonedMember {
+  NodeId id{};
+  std::string_view zone{};
+
+  bool operator==(const ZonedMember&) const = default;
+};
+
+/// Takes the present holders of each partition, and returns the planned ones. `copies` includes the primary's copy,
+/// and is at least 1. No node may be in `members` twice, or in both lists. The backups of planned partitions are in
+/// ascending order of id. Without members nothing changes.
+std::vector<PartitionHolders> plan_layout(std::vector<PartitionHolders> layout, std::vector<ZonedMember> members,
                                           std::span<const NodeId> pinned, std::size_t copies);
 
 }  // namespace dht::cluster

@@ -76,10 +76,10 @@
 namespace dht::replica {
 
 struct ReplicaOptions {
-  std::size_t chunk_bytes = 64 * 1024;  ///< size of the keys and values in one chunk of a scan
+  std::size_t chunk_bytes = 16 * 1024;  ///< size of the keys and values in one chunk of a scan
   /// The limit of unacknowledged bytes to one learner. At the limit the primary reads no further chunk for this
   /// learner. All streams to one node share a connection, whose queue holds 64 MiB. 64 copies at the same time take
-  /// about 36 MiB: each of them may exceed the limit by one chunk. The other 28 MiB are for live writes, which have no
+  /// about 33 MiB: each of them may exceed the limit by one chunk. The other 31 MiB are for live writes, which have no
   /// such limit.
   std::size_t window_bytes = 512 * 1024;
   /// The size of one range when a learner's old copy is compared with the primary's entries. Each range has one digest.
@@ -245,6 +245,8 @@ class Replica {
   /// Reads the next chunk of entries for a learner. Call it once for each item of `ReplicaActions::chunk_asks`, at any
   /// time. The caller can delay the call to slow the copies down. Does nothing if the stream has ended.
   void give_chunk(const ReplicaActions::ChunkRequest& ask, ReplicaActions& effects);
+  /// True if this primary has a learner that is neither level nor lost.
+  bool is_sending_copy() const noexcept;
   /// Call it when the connection to `follower` breaks, since sent pieces may be lost. Ends the stream to a learner.
   /// `check_followers` begins the stream to a backup again.
   void on_follower_unreachable(NodeId follower, ReplicaActions& effects);

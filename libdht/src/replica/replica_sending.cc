@@ -129,6 +129,12 @@ void Replica::give_chunk(const ReplicaActions::ChunkRequest& ask, ReplicaActions
       kWholePartition, [this, ask](ReplicaActions& later) { read_chunk(ask.learner, ask.stream, later); }, effects);
 }
 
+bool Replica::is_sending_copy() const noexcept {
+  return std::ranges::any_of(streams_, [](const StreamSender& stream) {
+    return !stream.is_backup() && !stream.is_level() && !stream.is_lost();
+  });
+}
+
 void Replica::read_chunk(NodeId learner, const wire::StreamId& id, ReplicaActions& effects) {
   StreamSender* stream = find_stream(learner, id);
   if (stream == nullptr || stream->is_lost()) return;

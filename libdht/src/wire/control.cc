@@ -35,6 +35,10 @@ enum : std::uint32_t {
   boot,
   is_trial,
   when_full,
+  map_update,
+  known_digest,
+  wants_no_map,
+  conditions_version,
 };
 }
 namespace answer_tag {
@@ -45,9 +49,7 @@ enum : std::uint32_t {
   message,
   drop_copies,
   map,
-  member,
-  operation,
-  reply,
+  reply = 9,  // never use 7 and 8 again
   grant,
   who,
   holds_lease,
@@ -60,6 +62,13 @@ enum : std::uint32_t {
   seeker,
   has_entries,
   cluster_time_ns,
+  map_update,
+  known_digest,
+  conditions,
+  eviction_ppm,
+  member_claims,
+  entries_elsewhere,
+  statistics,
 };
 }
 namespace hand_over_tag {
@@ -147,6 +156,18 @@ bool read(TaggedReader r, Call& call) {
       case call_tag::boot:
         call.boot = r.u64();
         break;
+      case call_tag::map_update:
+        if (!read(r.message(), call.map_update.emplace())) r.fail();
+        break;
+      case call_tag::known_digest:
+        call.known_digest = r.u64();
+        break;
+      case call_tag::wants_no_map:
+        call.wants_no_map = r.boolean();
+        break;
+      case call_tag::conditions_version:
+        call.conditions_version = r.u64();
+        break;
     }
   }
   return r.ok();
@@ -174,12 +195,30 @@ bool read(TaggedReader r, Answer& answer) {
       case answer_tag::map:
         answer.map = read_map(r);
         break;
-      case answer_tag::member:
-        append(r, answer.members, wire::read);
+      case answer_tag::map_update:
+        if (!read(r.message(), answer.map_update.emplace())) r.fail();
         break;
-      case answer_tag::operation:
-        append(r, answer.operations, wire::read);
+      case answer_tag::known_digest:
+        answer.known_digest = r.u64();
         break;
+      case answer_tag::conditions:
+        if (!read(r.message(), answer.conditions.emplace())) r.fail();
+        break;
+      case answer_tag::eviction_ppm:
+        if (!unpack(r.bytes(), answer.eviction_ppm)) r.fail();
+        break;
+      case answer_tag::member_claims:
+        if (!unpack(r.bytes(), answer.member_claims)) r.fail();
+        break;
+      case answer_tag::entries_elsewhere:
+        answer.entries_elsewhere = r.u64();
+        break;
+      case answer_tag::statistics: {
+        const auto statistics = std::make_shared<ClusterStatistics>();
+        if (!read(r.message(), *statistics)) r.fail();
+        answer.statistics = statistics;
+        break;
+      }
       case answer_tag::reply:
         if (!read(r.message(), answer.reply.emplace())) r.fail();
         break;
@@ -254,6 +293,10 @@ std::string encode(const Call& call) {
   if (!call.name.empty()) w.put_bytes(call_tag::name, call.name);
   if (call.boot != 0) w.put_u64(call_tag::boot, call.boot);
   if (call.is_trial) w.put_bool(call_tag::is_trial, true);
+  if (call.map_update) w.put_message(call_tag::map_update, write(*call.map_update));
+  if (call.known_digest != 0) w.put_u64(call_tag::known_digest, call.known_digest);
+  if (call.wants_no_map) w.put_bool(call_tag::wants_no_map, true);
+  if (call.conditions_version != 0) w.put_u64(call_tag::conditions_version, call.conditions_version);
   return std::move(w).take();
 }
 
@@ -265,10 +308,13 @@ std::string encode(const Answer& answer) {
   if (!answer.message.empty()) w.put_bytes(answer_tag::message, answer.message);
   if (answer.drop_copies) w.put_bool(answer_tag::drop_copies, true);
   if (answer.map) w.put_bytes(answer_tag::map, encode(*answer.map));
-  for (const MemberReport& member : answer.members)
-    w.put_message(answer_tag::member, write(member));
-  for (const JoinLeaveReport& operation : answer.operations)
-    w.put_message(answer_tag::operation, write(operation));
+  if (answer.map_update) w.put_message(answer_tag::map_update, write(*answer.map_update));
+  if (answer.known_digest) w.put_u64(answer_tag::known_digest, *answer.known_digest);
+  if (answer.conditions) w.put_message(answer_tag::conditions, write(*answer.conditions));
+  if (!answer.eviction_ppm.empty()) w.put_bytes(answer_tag::eviction_ppm, pack(answer.eviction_ppm));
+  if (!answer.member_claims.empty()) w.put_bytes(answer_tag::member_claims, pack(answer.member_claims));
+  if (answer.entries_elsewhere != 0) w.put_u64(answer_tag::entries_elsewhere, answer.entries_elsewhere);
+  if (answer.statistics) w.put_message(answer_tag::statistics, write(*answer.statistics));
   if (answer.reply) w.put_message(answer_tag::reply, write(*answer.reply));
   if (answer.grant) w.put_message(answer_tag::grant, write(*answer.grant));
   if (answer.who) w.put_id(answer_tag::who, answer.who);
@@ -289,7 +335,8 @@ std::optional<Call> decode_call(std::string_view bytes) {
   Call call;
   call.kind = CallKind{};
   if (!read(TaggedReader(bytes), call)) return std::nullopt;
-  if (call.kind == CallKind{} || !call.node.id || (carries_map(call.kind) && !call.map)) return std::nullopt;
+  if (call.kind == CallKind{} || !call.node.id) return std::nullopt;
+  if (carries_map(call.kind) && !call.map && !call.map_update) return std::nullopt;
   if (is_for_voter(call.kind) && !call.voter) return std::nullopt;
   return call;
 }

@@ -17,6 +17,7 @@
 #include <dht/types.h>
 
 #include "wire/agreement.h"
+#include "wire/map_update.h"
 #include "wire/report.h"
 #include "wire/requested_settings.h"
 
@@ -30,11 +31,12 @@ struct HandOverOrder {
 };
 
 /// The kinds of calls, with the fields of each call and its answer. Every call also has `id` and `node.id` (the
-/// caller).
+/// caller). A call or an answer may carry `map_update` instead of `map`.
 enum class CallKind : std::uint8_t {
   /// Asks a node who it is. A guest may make only this call, `join`, and calls to a node without a cluster. Answer: map
   /// or seeker, who, boot, claims, remembered, holds_lease, has_entries, recovers. `try_later` is true while the node
-  /// joins another cluster. `reply` is set if the node has accepted a newer map.
+  /// joins another cluster. `reply` is set if the node has accepted a newer map. With `wants_no_map` the answer has
+  /// only who and boot.
   hello = 1,
   /// Asks to join the cluster. Call: node, from, requested, wall_ms. Answer: drop_copies, and map, which lists the
   /// caller as joining.
@@ -42,9 +44,11 @@ enum class CallKind : std::uint8_t {
   activate,  ///< the caller has copied its entries into the cluster. Answer: map, which lists the caller as active
   /// The answer comes when the caller has its partitions, and all living members have the newest map.
   settle,
-  abandon,    ///< the caller cancels its join
-  leave,      ///< the answer comes when all living members have a map without the caller
-  heartbeat,  ///< call: revision, report, lease_ask. Answer: map (if it is newer), members, operations, grant
+  abandon,  ///< the caller cancels its join
+  leave,    ///< the answer comes when all living members have a map without the caller
+  /// Call: revision, report, lease_ask, conditions_version. Answer: map (if it is newer), grant, conditions,
+  /// eviction_ppm, member_claims, entries_elsewhere
+  heartbeat,
   /// Sends a newer map. Call: map. The answer comes when the receiver has adopted the map. If the receiver has no
   /// cluster, `map` is the first map of a new cluster. The receiver enters this cluster if the map lists it.
   push_map,
@@ -61,8 +65,9 @@ enum class CallKind : std::uint8_t {
   /// all that they can.
   step_aside,
   goodbye,  ///< the caller has given its lease back and stops. The answer comes when the map marks the caller as down
+  statistics,  ///< Answer: statistics
 };
-inline constexpr CallKind kLastCallKind = CallKind::goodbye;
+inline constexpr CallKind kLastCallKind = CallKind::statistics;
 
 struct Call {
   std::uint64_t id = 0;  ///< the caller's number for this call; the answer repeats it
@@ -80,6 +85,11 @@ struct Call {
   std::optional<LeaseRequest> lease_ask{};
   std::string name{};
   std::uint64_t boot = 0;  ///< random id of the calling process
+  std::optional<MapUpdate> map_update{};
+  /// The digest of the caller's map. A map in the answer may be sent as differences from this map.
+  std::uint64_t known_digest = 0;
+  bool wants_no_map = false;             ///< for `hello`: the caller only checks who answers
+  std::uint64_t conditions_version = 0;  ///< of the caller's copy of the leader's ConditionList
 };
 
 struct Answer {
@@ -92,8 +102,14 @@ struct Answer {
   /// joining node must remove these entries before it becomes active.
   bool drop_copies = false;
   ClusterMapPtr map{};  ///< a map that is known to be chosen
-  std::vector<MemberReport> members{};
-  std::vector<JoinLeaveReport> operations{};
+  std::optional<MapUpdate> map_update{};
+  /// Set if the `map_update` of the call could not be applied: the digest of the answering node's map.
+  std::optional<std::uint64_t> known_digest{};
+  std::optional<ConditionUpdate> conditions{};
+  NodeNumbers eviction_ppm{};           ///< of the members that must evict and are backups of the caller's partitions
+  NodeNumbers member_claims{};          ///< the counts that the caller must store (membership/rollback_detector.h)
+  std::uint64_t entries_elsewhere = 0;  ///< the number of entries of all members except the caller
+  ClusterStatisticsPtr statistics{};
   std::optional<VoterReply> reply{};
   std::optional<LeaseGrant> grant{};
   std::uint64_t cluster_time_ns = 0;  ///< from a leader: the cluster's time; zero from other nodes

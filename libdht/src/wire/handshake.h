@@ -22,8 +22,8 @@
 namespace dht::wire {
 
 /// The newest version of the wire format. A node also speaks the version before it, if there is one.
-inline constexpr std::uint16_t kProtocolVersion = 1;
-inline constexpr std::uint16_t kMinProtocolVersion = 1;
+inline constexpr std::uint16_t kProtocolVersion = 2;
+inline constexpr std::uint16_t kMinProtocolVersion = 2;
 
 inline constexpr std::uint16_t kHelloType = kFirstTransportType + 1;
 inline constexpr std::uint16_t kHelloReplyType = kFirstTransportType + 2;

@@ -8,6 +8,7 @@
 #include <dht/storage.h>
 
 #include "codec/list.h"
+#include "codec/varint.h"
 
 namespace dht::wire {
 
@@ -36,10 +37,19 @@ namespace learner_tag {
 enum : std::uint32_t { node = 1, since, has_old_copy };
 }
 namespace member_tag {
-enum : std::uint32_t { node = 1, alive, statistics, is_full, claims, eviction_ppm };
+enum : std::uint32_t { node = 1, statistics };
+}
+namespace cluster_statistics_tag {
+enum : std::uint32_t { member = 1, operation };
+}
+namespace conditions_tag {
+enum : std::uint32_t { base = 1, version, change };
+}
+namespace condition_tag {
+enum : std::uint32_t { node = 1, condition };
 }
 namespace operation_tag {
-enum : std::uint32_t { is_join = 1, node, name, done, total, milliseconds, bytes_done };
+enum : std::uint32_t { is_join = 1, node, name, done, total, age_ms, bytes_done };
 }
 
 /// Returns `report.sealed_at`, and sets it first if it is empty. The two fields of this position are read separately,
@@ -169,6 +179,63 @@ bool read(TaggedReader r, PartitionReport& report) {
   return r.ok();
 }
 
+TaggedWriter write(const JoinLeaveProgress& operation) {
+  TaggedWriter w;
+  w.put_bool(operation_tag::is_join, operation.is_join);
+  w.put_id(operation_tag::node, operation.node);
+  w.put_bytes(operation_tag::name, operation.name);
+  w.put_u64(operation_tag::done, operation.done);
+  w.put_u64(operation_tag::total, operation.total);
+  w.put_u64(operation_tag::age_ms, operation.age_ms);
+  w.put_u64(operation_tag::bytes_done, operation.bytes_done);
+  return w;
+}
+
+bool read(TaggedReader r, JoinLeaveProgress& operation) {
+  while (r.next()) {
+    switch (r.tag()) {
+      case operation_tag::is_join:
+        operation.is_join = r.boolean();
+        break;
+      case operation_tag::node:
+        operation.node = r.id<NodeId>();
+        break;
+      case operation_tag::name:
+        operation.name = r.string();
+        break;
+      case operation_tag::done:
+        operation.done = r.u64();
+        break;
+      case operation_tag::total:
+        operation.total = r.u64();
+        break;
+      case operation_tag::age_ms:
+        operation.age_ms = r.u64();
+        break;
+      case operation_tag::bytes_done:
+        operation.bytes_done = r.u64();
+        break;
+    }
+  }
+  return r.ok();
+}
+
+bool read(TaggedReader r, MemberStatistics& member) {
+  while (r.next()) {
+    if (r.tag() == member_tag::node) member.node = r.id<NodeId>();
+    if (r.tag() == member_tag::statistics && !read(r.message(), member.statistics)) r.fail();
+  }
+  return r.ok();
+}
+
+bool read(TaggedReader r, ConditionChange& change) {
+  while (r.next()) {
+    if (r.tag() == condition_tag::node) change.node = r.id<NodeId>();
+    if (r.tag() == condition_tag::condition) change.condition = r.enumeration(MemberCondition::full);
+  }
+  return r.ok();
+}
+
 }  // namespace
 
 TaggedWriter write(const NodeReport& report) {
@@ -211,82 +278,64 @@ bool read(TaggedReader r, NodeReport& report) {
   return r.ok();
 }
 
-TaggedWriter write(const MemberReport& member) {
+TaggedWriter write(const ConditionUpdate& update) {
   TaggedWriter w;
-  w.put_id(member_tag::node, member.node);
-  w.put_bool(member_tag::alive, member.alive);
-  w.put_message(member_tag::statistics, write(member.statistics));
-  if (member.is_full) w.put_bool(member_tag::is_full, true);
-  if (member.claims != 0) w.put_u64(member_tag::claims, member.claims);
-  if (member.eviction_ppm != 0) w.put_u64(member_tag::eviction_ppm, member.eviction_ppm);
+  w.put_u64(conditions_tag::base, update.base);
+  w.put_u64(conditions_tag::version, update.version);
+  for (const ConditionChange& change : update.changes) {
+    TaggedWriter one;
+    one.put_id(condition_tag::node, change.node);
+    one.put_enum(condition_tag::condition, change.condition);
+    w.put_message(conditions_tag::change, one);
+  }
   return w;
 }
 
-bool read(TaggedReader r, MemberReport& member) {
+bool read(TaggedReader r, ConditionUpdate& update) {
   while (r.next()) {
-    switch (r.tag()) {
-      case member_tag::node:
-        member.node = r.id<NodeId>();
-        break;
-      case member_tag::alive:
-        member.alive = r.boolean();
-        break;
-      case member_tag::statistics:
-        if (!read(r.message(), member.statistics)) r.fail();
-        break;
-      case member_tag::is_full:
-        member.is_full = r.boolean();
-        break;
-      case member_tag::claims:
-        member.claims = r.u64();
-        break;
-      case member_tag::eviction_ppm:
-        member.eviction_ppm = r.u32();
-        break;
-    }
+    if (r.tag() == conditions_tag::base) update.base = r.u64();
+    if (r.tag() == conditions_tag::version) update.version = r.u64();
+    if (r.tag() == conditions_tag::change) append(r, update.changes, read);
   }
   return r.ok();
 }
 
-TaggedWriter write(const JoinLeaveReport& operation) {
+TaggedWriter write(const ClusterStatistics& statistics) {
   TaggedWriter w;
-  w.put_bool(operation_tag::is_join, operation.is_join);
-  w.put_id(operation_tag::node, operation.node);
-  w.put_bytes(operation_tag::name, operation.name);
-  w.put_u64(operation_tag::done, operation.done);
-  w.put_u64(operation_tag::total, operation.total);
-  w.put_u64(operation_tag::milliseconds, operation.milliseconds);
-  w.put_u64(operation_tag::bytes_done, operation.bytes_done);
+  for (const MemberStatistics& member : statistics.members) {
+    TaggedWriter one;
+    one.put_id(member_tag::node, member.node);
+    one.put_message(member_tag::statistics, write(member.statistics));
+    w.put_message(cluster_statistics_tag::member, one);
+  }
+  for (const JoinLeaveProgress& operation : statistics.operations)
+    w.put_message(cluster_statistics_tag::operation, write(operation));
   return w;
 }
 
-bool read(TaggedReader r, JoinLeaveReport& operation) {
+bool read(TaggedReader r, ClusterStatistics& statistics) {
   while (r.next()) {
-    switch (r.tag()) {
-      case operation_tag::is_join:
-        operation.is_join = r.boolean();
-        break;
-      case operation_tag::node:
-        operation.node = r.id<NodeId>();
-        break;
-      case operation_tag::name:
-        operation.name = r.string();
-        break;
-      case operation_tag::done:
-        operation.done = r.u64();
-        break;
-      case operation_tag::total:
-        operation.total = r.u64();
-        break;
-      case operation_tag::milliseconds:
-        operation.milliseconds = r.u64();
-        break;
-      case operation_tag::bytes_done:
-        operation.bytes_done = r.u64();
-        break;
-    }
+    if (r.tag() == cluster_statistics_tag::member) append(r, statistics.members, read);
+    if (r.tag() == cluster_statistics_tag::operation) append(r, statistics.operations, read);
   }
   return r.ok();
+}
+
+std::string pack(const NodeNumbers& numbers) {
+  std::string bytes;
+  for (const auto& [node, number] : numbers) {
+    append_varint(bytes, node.value);
+    append_varint(bytes, number);
+  }
+  return bytes;
+}
+
+bool unpack(std::string_view bytes, NodeNumbers& numbers) {
+  while (!bytes.empty() && numbers.size() < kMaxListed) {
+    auto& [node, number] = numbers.emplace_back();
+    if (!take_varint(bytes, node.value) || !take_varint(bytes, number)) return false;
+  }
+  return bytes.empty();
 }
 
 }  // namespace dht::wire

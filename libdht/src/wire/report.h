@@ -1,5 +1,5 @@
-// The reports in heartbeats. Each node reports on itself (NodeReport). The leader reports on each member (MemberReport)
-// and on each join or leave (JoinLeaveReport). Control messages (wire/control.h) carry these reports.
+// The reports in heartbeats and their answers, and the statistics that the leader sends on request. Control messages
+// (wire/control.h) carry them.
 //
 // Thread rule: plain values.
 #pragma once
@@ -15,35 +15,40 @@
 
 namespace dht::wire {
 
-struct MemberReport {
-  NodeId node{};
-  bool alive = false;
-  StorageStatistics statistics{};
-  bool is_full = false;
-  std::uint64_t claims = 0;  ///< see `LeaseRequest::claims`
-  std::uint32_t eviction_ppm = 0;
-
-  bool operator==(const MemberReport&) const = default;
+enum class MemberCondition : std::uint8_t {
+  normal,  ///< alive and not full, or already down in the map
+  silent,  ///< does not answer, but is not down in the map yet
+  full,    ///< has no room for clients' puts
 };
 
-struct JoinLeaveReport {
-  bool is_join = true;
+struct ConditionChange {
   NodeId node{};
-  std::string name{};
-  std::uint64_t done = 0;
-  std::uint64_t total = 0;
-  std::uint64_t milliseconds = 0;
-  std::uint64_t bytes_done = 0;
+  MemberCondition condition = MemberCondition::normal;
 
-  bool operator==(const JoinLeaveReport&) const = default;
+  bool operator==(const ConditionChange&) const = default;
 };
+
+/// The changes of the leader's list between two versions (leader/condition_list.h).
+struct ConditionUpdate {
+  std::uint64_t base = 0;  ///< zero if `changes` is the whole list
+  std::uint64_t version = 0;
+  std::vector<ConditionChange> changes{};
+
+  bool operator==(const ConditionUpdate&) const = default;
+};
+
+/// Pairs of a node and a number, such as the node's count of claims.
+using NodeNumbers = std::vector<std::pair<NodeId, std::uint64_t>>;
 
 TaggedWriter write(const NodeReport& report);
-TaggedWriter write(const MemberReport& member);
-TaggedWriter write(const JoinLeaveReport& operation);
+TaggedWriter write(const ConditionUpdate& update);
+TaggedWriter write(const ClusterStatistics& statistics);
+std::string pack(const NodeNumbers& numbers);
+
 /// Reads one report. Returns false if the bytes are malformed.
 bool read(TaggedReader r, NodeReport& report);
-bool read(TaggedReader r, MemberReport& member);
-bool read(TaggedReader r, JoinLeaveReport& operation);
+bool read(TaggedReader r, ConditionUpdate& update);
+bool read(TaggedReader r, ClusterStatistics& statistics);
+bool unpack(std::string_view bytes, NodeNumbers& numbers);
 
 }  // namespace dht::wire

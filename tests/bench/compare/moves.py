@@ -40,7 +40,7 @@ def part_move(bench):
             steady = {"keys": bench.moved_keys, "puts": SHARE_OF_PUTS, "ports": nodes.ports[:3]}
             rate = int(bench.mixed.most(nodes, seconds=bench.seconds, **steady) / 10)
             with bench.mixed.beside(nodes, rate=rate, seconds=bench.tail_seconds, **steady) as times:
-                time.sleep(bench.tail_seconds / 2)
+                time.sleep(bench.tail_seconds / 3)
                 begun = time.monotonic()
                 loaded.append(nodes.join_newest())
             usual += times.between(0, begun)

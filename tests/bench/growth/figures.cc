@@ -13,25 +13,33 @@ double processor_seconds() {
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) * 1e-9;
 }
 
+std::string zone_of(std::size_t number) { return "zone" + std::to_string(number % 3); }
+
 NodeRecord make_node(std::size_t number, NodeState state) {
   const std::string name = "node" + std::to_string(number);
-  return {.id = {(number + 1) * 0x9e37'79b9'7f4a'7c15U}, .name = name, .address = {name, 9876}, .state = state};
+  return {.id = {(number + 1) * 0x9e37'79b9'7f4a'7c15U},
+          .name = name,
+          .address = {name, 9876},
+          .state = state,
+          .zone = zone_of(number)};
 }
 
 ClusterMap make_map(std::size_t nodes, std::uint32_t partitions, std::uint32_t copies) {
   const NodeRecord founder = make_node(0, NodeState::active);
   ClusterMap map = found_cluster(ClusterId{7}, {.partitions = partitions, .replicas = copies}, founder.id, founder.name,
                                  founder.address);
-  for (std::size_t i = 1; i < nodes; ++i)
-    map.nodes.push_back(make_node(i, NodeState::active));
+  std::vector<NodeRecord> records;
+  for (std::size_t i = 0; i < nodes; ++i)
+    records.push_back(make_node(i, NodeState::active));
   const std::size_t most = std::min<std::size_t>(nodes, 5);
   for (std::size_t i = 1; i < most - (most + 1) % 2; ++i)
-    map.voters.push_back(map.nodes[i].id);
-  std::ranges::sort(map.nodes, {}, &NodeRecord::id);
+    map.voters.push_back(records[i].id);
+  std::ranges::sort(records, {}, &NodeRecord::id);
+  map.nodes = std::move(records);
   const std::vector<cluster::PartitionHolders> layout = cluster::plan_layout(holdings(map), members(map), {}, copies);
   for (std::size_t p = 0; p < layout.size(); ++p) {
-    map.partitions[p].primary = layout[p].primary;
-    map.partitions[p].backups = layout[p].backups;
+    map.partitions.edit(p).primary = layout[p].primary;
+    map.partitions.edit(p).backups = layout[p].backups;
   }
   return map;
 }
@@ -53,10 +61,10 @@ std::vector<cluster::PartitionHolders> holdings(const ClusterMap& map) {
   return result;
 }
 
-std::vector<NodeId> members(const ClusterMap& map) {
-  std::vector<NodeId> result;
+std::vector<cluster::ZonedMember> members(const ClusterMap& map) {
+  std::vector<cluster::ZonedMember> result;
   for (const NodeRecord& node : map.nodes)
-    result.push_back(node.id);
+    result.push_back({node.id, node.zone});
   return result;
 }
 

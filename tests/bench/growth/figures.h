@@ -15,6 +15,9 @@ namespace dht::growth {
 /// The processor time that this process has used so far.
 double processor_seconds();
 
+/// Nodes are put into three zones in turn.
+std::string zone_of(std::size_t number);
+
 /// The ids are spread over all 64 bits, as random ones are, and are the same in every run.
 NodeRecord make_node(std::size_t number, NodeState state);
 
@@ -26,6 +29,7 @@ ClusterMap make_map(std::size_t nodes, std::uint32_t partitions, std::uint32_t c
 std::uint64_t learners_added_by(const ClusterMap& map);
 
 std::vector<cluster::PartitionHolders> holdings(const ClusterMap& map);
-std::vector<NodeId> members(const ClusterMap& map);
+/// The zones point into `map`.
+std::vector<cluster::ZonedMember> members(const ClusterMap& map);
 
 }  // namespace dht::growth

@@ -1,7 +1,7 @@
 // bench_growth: what grows with the size of a cluster: the cluster map, the messages between idle nodes, the work of
 // the leader and of the planner, and the cost of one more node.
 //
-//   bench_growth                     all figures: about five minutes
+//   bench_growth                     all figures: about a minute
 //   bench_growth NODES PARTITIONS    one size
 //   bench_growth --brief             a few seconds: checks that it runs and that no figure is far too large
 //
@@ -75,24 +75,24 @@ std::string describe(const Rest& rest) {
   const Traffic& traffic = rest.traffic;
   const auto rate = [&](std::uint64_t count) { return static_cast<double>(count) / seconds; };
   require(traffic.maps.messages == 0, "no maps are sent at rest");
-  return fmt::format("{:>8.0f} {:>8.0f} {:>9.1f} {:>9.1f} {:>8.0f}%", rate(traffic.all.messages),
-                     rate(traffic.leader.messages), rate(traffic.all.bytes) / 1e3, rate(traffic.leader.bytes) / 1e3,
-                     100.0 * static_cast<double>(traffic.member_lists.bytes) / static_cast<double>(traffic.all.bytes));
+  return fmt::format("{:>8.0f} {:>8.0f} {:>9.1f} {:>9.1f}", rate(traffic.all.messages), rate(traffic.leader.messages),
+                     rate(traffic.all.bytes) / 1e3, rate(traffic.leader.bytes) / 1e3);
 }
 
 std::string describe(const Join& join) {
   check_join(join.changes, join.copies, join.ideal);
-  return fmt::format("{:>8.0f} {:>7} {:>7} {:>7} {:>9} {:>8.1f} {:>7.1f}",
+  require(join.traffic.whole_maps.messages <= 3, "only the joining node gets whole maps");
+  return fmt::format("{:>8.0f} {:>7} {:>7} {:>7} {:>9} {:>6} {:>8.1f} {:>7.1f}",
                      std::chrono::duration<double, std::milli>(join.time).count(), join.changes, join.copies,
-                     join.ideal, join.traffic.maps.messages, static_cast<double>(join.traffic.maps.bytes) / 1e6,
-                     join.processor_seconds);
+                     join.ideal, join.traffic.maps.messages, join.traffic.whole_maps.messages,
+                     static_cast<double>(join.traffic.maps.bytes) / 1e6, join.processor_seconds);
 }
 
 void print_whole_nodes(const Sizes& sizes, Duration time) {
   say("\nWhole nodes on virtual time, a lease of 1 s: control messages at rest, then one more node joins");
-  say(fmt::format("{:>6} {:>10} | {:>8} {:>8} {:>9} {:>9} {:>9} | {:>8} {:>7} {:>7} {:>7} {:>9} {:>8} {:>7}", "nodes",
-                  "partitions", "msg/s", "leader", "kB/s", "leader", "members", "join ms", "changes", "copies", "ideal",
-                  "maps sent", "map MB", "CPU s"));
+  say(fmt::format("{:>6} {:>10} | {:>8} {:>8} {:>9} {:>9} | {:>8} {:>7} {:>7} {:>7} {:>9} {:>6} {:>8} {:>7}", "nodes",
+                  "partitions", "msg/s", "leader", "kB/s", "leader", "join ms", "changes", "copies", "ideal",
+                  "maps sent", "whole", "map MB", "CPU s"));
   for (const Size& size : sizes) {
     WholeNodes nodes(size.nodes, size.partitions);
     const std::string rest = describe(nodes.rest(time));

@@ -21,13 +21,15 @@ constexpr int kMostWaves = 100'000;
 }  // namespace
 
 LeaderAlone::LeaderAlone(const ClusterMap& map)
-    : leader_(map.leader, std::make_shared<const ClusterMap>(map), {.lease = kLease}, now_, kLease) {
+    : leader_(map.leader, std::make_shared<const ClusterMap>(map), {.lease = kLease, .seed = ~std::uint64_t{0} / 3},
+              now_, kLease) {
   for (int i = 0; i < 3; ++i)
     pass_time();
 }
 
 LedRest LeaderAlone::rest() {
-  constexpr int kRounds = 3;
+  constexpr int kRounds = 8;
+  constexpr int kTicksPerRound = 2;
   LedRest rest;
   double seconds = 0;
   for (int round = 0; round < kRounds; ++round) {
@@ -43,6 +45,10 @@ LedRest LeaderAlone::rest() {
       rest.answer_bytes = answer.size();
       carry_out(std::move(effects));
     }
+    const double before_ticks = join_.decide_seconds;
+    for (int tick = 0; tick < kTicksPerRound; ++tick)
+      at_leader([this](Effects& effects) { leader_.on_tick(now_, effects); });
+    seconds += join_.decide_seconds - before_ticks;
     pass_time();
   }
   rest.us_per_heartbeat = seconds * 1e6 / static_cast<double>(kRounds * leader_.map()->nodes.size());
@@ -81,11 +87,12 @@ void LeaderAlone::at_leader(Event event) {
 
 void LeaderAlone::carry_out(Effects effects) {
   for (const Effects::Reply& reply : effects.replies) {
+    if (reply.answer.conditions) conditions_version_ = reply.answer.conditions->version;
     if (reply.ticket != awaited_) continue;
     awaited_.reset();
     if (reply.answer.error) throw std::runtime_error("the leader refuses the join: " + reply.answer.message);
   }
-  push(effects.push);
+  if (!effects.push.empty()) push(effects.push);
   for (const Effects::Order& order : effects.orders) {
     for (const wire::HandOverOrder& one : order.hand_overs)
       stopped_.emplace(one.partition, one.epoch);
@@ -103,14 +110,18 @@ void LeaderAlone::carry_out(Effects effects) {
 void LeaderAlone::push(const std::vector<NodeId>& nodes) {
   wire::Call call;
   call.kind = wire::CallKind::push_map;
-  call.map = leader_.map();
+  const ClusterMapPtr& map = leader_.map();
+  call.node = *map->find(map->leader);
   const double begun = processor_seconds();
-  for (call.id = 1; call.id <= nodes.size(); ++call.id)
-    join_.map_bytes += map_writer_.encode(call).size();
+  if (map != history_.newest().map) history_.add(map);
+  for (call.id = 1; call.id <= nodes.size(); ++call.id) {
+    call.map_update = history_.make_update(map, std::nullopt).value();
+    join_.map_bytes += wire::encode(call).size();
+  }
   join_.encode_seconds += processor_seconds() - begun;
   join_.maps_sent += nodes.size();
   for (const NodeId node : nodes) {
-    on_their_way_.push_back([this, node, revision = call.map->revision](Effects& effects) {
+    on_their_way_.push_back([this, node, revision = map->revision](Effects& effects) {
       leader_.on_acknowledged(node, revision, now_, effects);
     });
   }
@@ -139,6 +150,8 @@ wire::Call LeaderAlone::heartbeat_of(NodeId node) {
   call.kind = wire::CallKind::heartbeat;
   call.node = *leader_.map()->find(node);
   call.revision = leader_.map()->revision;
+  call.known_digest = history_.newest().digest;
+  call.conditions_version = conditions_version_;
   if (const auto found = reports_.find(node); found != reports_.end()) call.report = found->second;
   // Each node reports some entries and echoes its last lease.
   call.report.statistics = {.entries = 1000, .bytes = 116'000};

@@ -17,12 +17,12 @@
 #include <dht/function.h>
 
 #include "leader/leader.h"
-#include "membership/map_call_encoder.h"
+#include "membership/map_history.h"
 
 namespace dht::growth {
 
 struct LedRest {
-  double us_per_heartbeat = 0;  ///< to decode the call, decide and encode the answer
+  double us_per_heartbeat = 0;  ///< to decode the call, decide and encode the answer; includes the ticks
   std::size_t answer_bytes = 0;
   std::size_t call_bytes = 0;
 };
@@ -65,7 +65,8 @@ class LeaderAlone {
 
   Instant now_{std::chrono::seconds(1)};
   cluster::Leader leader_;
-  cluster::MapCallEncoder map_writer_{};  ///< as LeaderDriver has one
+  cluster::MapHistory history_{leader_.map()};
+  std::uint64_t conditions_version_ = 0;  ///< the newest that any node has got
   std::vector<Event> on_their_way_{};
   std::map<NodeId, NodeReport> reports_{};
   std::set<std::pair<PartitionId, Epoch>> stopped_{};

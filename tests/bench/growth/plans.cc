@@ -51,9 +51,10 @@ Plans measure_plans(std::size_t nodes, std::uint32_t partitions) {
   const ClusterMap map = make_map(nodes, partitions);
   const std::size_t copies = map.settings.replicas;
   const Layout now = holdings(map);
-  std::vector<NodeId> with_another = members(map);
-  with_another.push_back(make_node(nodes, NodeState::active).id);
-  std::vector<NodeId> without_one = members(map);
+  const NodeRecord another = make_node(nodes, NodeState::active);
+  auto with_another = members(map);
+  with_another.push_back({another.id, another.zone});
+  auto without_one = members(map);
   without_one.erase(without_one.begin() + static_cast<std::ptrdiff_t>(nodes / 2));
 
   Plans plans;

@@ -21,12 +21,10 @@ struct Count {
 };
 
 struct Traffic {
-  Count all{};           ///< all control messages
-  Count leader{};        ///< control messages from or to the leader
-  Count heartbeats{};    ///< heartbeat calls
-  Count answers{};       ///< answers to heartbeats
-  Count member_lists{};  ///< records of members in these answers, and their bytes
-  Count maps{};          ///< whole cluster maps, sent to members and voters
+  Count all{};         ///< all control messages
+  Count leader{};      ///< control messages from or to the leader
+  Count maps{};        ///< messages with a cluster map, whole or as differences
+  Count whole_maps{};  ///< messages with a whole map
 };
 
 /// Counts into `traffic` until another filter is set.

@@ -9,17 +9,18 @@ namespace dht::growth {
 
 using testing::PendingStatus;
 
-WholeNodes::WholeNodes(std::size_t nodes, std::uint32_t partitions)
-    : cluster_({.nodes = 0, .node = {.partitions = partitions}}) {
-  cluster_.add_node({.partitions = partitions, .max_moves_per_node = partitions});
+WholeNodes::WholeNodes(std::size_t nodes, std::uint32_t partitions) : cluster_({.nodes = 0, .node = {}}) {
+  cluster_.add_node({.zone = zone_of(0), .partitions = partitions, .max_moves_per_node = partitions});
   std::vector<PendingStatus> joins;
   while (cluster_.size() <= nodes)
-    joins.push_back(cluster_.join(cluster_.add_node(), 0));
+    joins.push_back(cluster_.join(add_node(), 0));
   for (const PendingStatus& join : joins)
     wait_for(join);
   wait_for(cluster_.leave(0));
   cluster_.stop(0);
 }
+
+std::size_t WholeNodes::add_node() { return cluster_.add_node({.zone = zone_of(cluster_.size())}); }
 
 ClusterMapPtr WholeNodes::map() { return cluster_.node(1).map(); }
 
@@ -48,7 +49,7 @@ Join WholeNodes::join_one_more() {
   const Instant begun = cluster_.timeline().now();
   const double processor = processor_seconds();
   count(join.traffic);
-  const PendingStatus pending = cluster_.join(cluster_.add_node(), 1);
+  const PendingStatus pending = cluster_.join(add_node(), 1);
   cluster_.run_until([&] {
     const ClusterMapPtr newest = map();
     if (newest != seen) join.copies += learners_added_by(*newest);

@@ -41,6 +41,7 @@ class WholeNodes {
   ClusterMapPtr map();
 
  private:
+  std::size_t add_node();
   void wait_for(const testing::PendingStatus& pending);
   void count(Traffic& traffic);
 

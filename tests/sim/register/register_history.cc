@@ -22,7 +22,7 @@ RegisterHistory::OperationId RegisterHistory::begin() {
 }
 
 ClusterMapPtr RegisterHistory::propose(OperationId operation, const ClusterMapPtr& base, ClusterMap next) {
-  next.partitions[0].epoch = ++last_mark_;
+  next.partitions.edit(0).epoch = ++last_mark_;
   auto map = std::make_shared<const ClusterMap>(std::move(next));
   proposals_[last_mark_] = {base, map};
   running_.at(operation).marks.push_back(last_mark_);

@@ -124,7 +124,7 @@ TEST_CASE("other wrong results") {
   }
   SUBCASE("a read returns a map that nobody proposed") {
     ClusterMap nowhere = *next;
-    nowhere.partitions[0].epoch = 99;
+    nowhere.partitions.edit(0).epoch = 99;
     bench.read(std::make_shared<const ClusterMap>(nowhere));
   }
   CHECK_FALSE(bench.is_right());

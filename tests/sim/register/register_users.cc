@@ -53,7 +53,7 @@ void RegisterWorld::elect(Place place) {
     next.revision = newest->revision + 1;
     ++next.leader_term;
     if (next.is_voter(self)) next.leader = self;
-    next.partitions[0].primary = next.leader;
+    next.partitions.edit(0).primary = next.leader;
     const ClusterMapPtr map = history_->propose(operation, newest, std::move(next));
     say("place {}: proposal {} of operation {} is revision {}: {}", place, map->partitions[0].epoch, operation,
         map->revision, trace_ ? to_string(*map) : "");
@@ -76,18 +76,19 @@ ClusterMap RegisterWorld::next_of(const ClusterMap& base) {
     next.leader = next.voters[below(next.voters.size())];
     ++next.leader_term;
   }
-  next.partitions[0].primary = next.leader;
+  next.partitions.edit(0).primary = next.leader;
   return next;
 }
 
 /// Adds the nodes that are there. Removes nodes that are lost or want to leave, as soon as they have no vote.
 void RegisterWorld::change_members(ClusterMap& map) {
-  std::erase_if(map.nodes, [&](const NodeRecord& node) { return !map.is_voter(node.id) && is_going_or_gone(node.id); });
+  for (std::size_t i = map.nodes.size(); i-- > 0;) {
+    if (!map.is_voter(map.nodes[i].id) && is_going_or_gone(map.nodes[i].id)) map.nodes.erase(i);
+  }
   for (Place place = 0; place < hosts_.size(); ++place) {
     const NodeId id = hosts_[place].id;
     if (map.find(id) != nullptr || is_going_or_gone(id) || chance(10)) continue;
-    map.nodes.push_back({id, "n" + std::to_string(id.value), address_of(place), NodeState::active});
-    std::sort(map.nodes.begin(), map.nodes.end(), [](const NodeRecord& a, const NodeRecord& b) { return a.id < b.id; });
+    map.nodes.insert(map.index_of(id), {id, "n" + std::to_string(id.value), address_of(place), NodeState::active});
   }
 }
 

@@ -34,7 +34,7 @@ inline ClusterMapPtr map_of(Revision revision, const std::vector<std::uint64_t>&
   map.voters = ids(voters);
   map.next_voters = ids(next_voters);
   map.leader = map.voters.front();
-  map.partitions[0].epoch = mark;
+  map.partitions.edit(0).epoch = mark;
   return share(std::move(map));
 }
 

@@ -159,7 +159,7 @@ TEST_CASE("a map that may not follow the newest one is refused and changes nothi
   SUBCASE("of another cluster") { next.cluster = ClusterId{5}; }
   SUBCASE("of the same revision") { next.revision = 1; }
   SUBCASE("with other voters at once") { next.voters = ids({1, 4, 5}); }
-  SUBCASE("unsound") { next.partitions.clear(); }
+  SUBCASE("unsound") { next.partitions = {}; }
   bench.compare_and_set(2, 1, share(next));
   CHECK(bench.result().error == Errc::corrupt);
   bench.read(2);

@@ -100,7 +100,7 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   map.settings.replicas = 2;
   map.settings.lease_ms = 2500;
   map.leader = dht::NodeId{1};
-  map.voters = {dht::NodeId{1}, dht::NodeId{9}};
+  map.voters = {dht::NodeId{1}};
   map.nodes = {{dht::NodeId{1}, "a", {"localhost", 9876}, dht::NodeState::active}};
   auto& status = server.admin.node_status;
   status.name = "a";
@@ -112,23 +112,32 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   status.under_replicated = 1;
   status.unserved = 2;
   status.moving = 1;
-  status.members = {
-      {dht::NodeId{1}, "a", {"localhost", 9876}, dht::NodeState::active, true, 342, 341, 100012, 11601392, 5}};
-  status.operations = {{"join", "d", 80, 256, 900000, 0.5}};
+  status.members = {{dht::NodeId{1}, "a", {"localhost", 9876}, "localhost", dht::NodeState::active, true, 342, 341, 5}};
+  status.statistics = {.entries = 100012, .bytes = 11601392};
+  server.admin.statistics = std::make_shared<dht::ClusterStatistics>(
+      dht::ClusterStatistics{{{status.id}}, {{true, dht::NodeId{4}, "d", 80, 256, 500, 900000}}});
 
   const auto answer = server.exchange("GET /dht/status HTTP/1.1\r\nHost: a\r\n\r\n");
   CHECK(status_of(answer) == "200");
   CHECK(field_of(answer, "Content-Type") == "application/json");
   CHECK(nlohmann::json::parse(body_of(answer)) == nlohmann::json::parse(R"({
     "name": "a", "id": "0000000000000001", "address": "localhost:9876", "cluster": "000000000000004c", "revision": 17,
-    "leader": "a", "voters": ["a", "0000000000000009"], "replicas": 2,
+    "leader": "a", "voters": ["a"], "replicas": 2,
     "lease_ms": 2500, "ready": true,
     "partitions": {"total": 1024, "healthy": 1020, "under_replicated": 1, "unserved": 2, "moving": 1},
+    "zones": {"survives_loss": false, "advice": [
+      "All copies are in zone \"localhost\", so its loss would lose all entries. Start members in 2 more zones (--zone)."
+      ], "list": [{"name": "localhost", "members": 1, "down": 0, "voters": 1, "several_copies": 0, "all_copies": 0,
+                   "needed_for_majority": true}]},
+    "has_statistics": true,
     "members": [{"name": "a", "id": "0000000000000001", "address": "localhost:9876", "state": "active", "lease": true,
-                 "primary": 342, "backup": 341, "only_copy": 5, "entries": 100012, "bytes": 11601392}],
+                 "zone": "localhost", "primary": 342, "backup": 341, "only_copy": 5,
+                 "entries": 100012, "bytes": 11601392}],
     "operations": [{"kind": "join", "node": "d", "done": 80, "total": 256, "bytes_done": 900000, "seconds": 0.5}]})"));
 
+  server.admin.statistics = nullptr;
   server.state = ServiceState::leaving;
   const auto leaving = nlohmann::json::parse(body_of(server.exchange("GET /dht/status HTTP/1.1\r\nHost: a\r\n\r\n")));
   CHECK(leaving.at("ready") == false);
+  CHECK(leaving.at("has_statistics") == false);
 }

@@ -12,6 +12,7 @@ TEST_CASE("with many descriptors clients get what --max-connections says") {
   const auto budget = divide_descriptors(65'536, {.threads = 8, .is_durable = true});
   REQUIRE(budget);
   CHECK(budget->clients == 10'000);
+  CHECK(budget->peers == 6000);
   CHECK(budget->table_files == 256);
 }
 

@@ -26,14 +26,14 @@ void change_map(FakeAdmin& admin, const std::function<void(dht::ClusterMap&)>& c
 }
 
 void set_own_state(FakeAdmin& admin, dht::NodeState state) {
-  change_map(admin, [state](dht::ClusterMap& map) { map.nodes.at(0).state = state; });
+  change_map(admin, [state](dht::ClusterMap& map) { map.nodes.edit(0).state = state; });
 }
 
 /// Adds a second member, which has the only copy of the entries in the partition of `key`.
 void give_away(FakeAdmin& admin, std::string_view key, dht::NodeState holder, bool is_durable = true) {
   change_map(admin, [&](dht::ClusterMap& map) {
     map.nodes.push_back({dht::NodeId{2}, "b", {"there", 1}, holder, is_durable});
-    map.partitions.at(dht::HashSlotPartitioner().partition_of(key, map.settings.partitions)).primary = dht::NodeId{2};
+    map.partitions.edit(dht::HashSlotPartitioner().partition_of(key, map.settings.partitions)).primary = dht::NodeId{2};
   });
 }
 
@@ -221,9 +221,9 @@ TEST_CASE("a member is safe to stop only if the others have all data and could b
   CHECK(says("3 partitions are moving"));
   status.under_replicated = 4;
   CHECK(says("4 partitions have fewer copies"));
-  status.members = {{dht::NodeId{2}, "b", {}, dht::NodeState::down, false}};
+  status.members = {{dht::NodeId{2}, "b", {}, "", dht::NodeState::down, false}};
   CHECK(says("\"b\" is down"));
-  status.members[0] = {dht::NodeId{2}, "b", {}, dht::NodeState::active, false};
+  status.members[0] = {dht::NodeId{2}, "b", {}, "", dht::NodeState::active, false};
   CHECK(says("\"b\" is not answering"));
   server.state = ServiceState::leaving;
   CHECK(says("This node is not ready"));

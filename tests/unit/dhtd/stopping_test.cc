@@ -39,8 +39,8 @@ void set_cluster(FakeAdmin& admin, std::uint64_t cluster) {
 
 struct Stop {
   explicit Stop(bool comes_back = false) : comes_back_(comes_back) {
-    admin.node_status.members = {{admin.node_status.id, "this", {}, dht::NodeState::active, true, 1, 0, 2, 3},
-                                 {dht::NodeId{2}, "other", {}, dht::NodeState::active, true, 1, 0, 2, 3}};
+    admin.node_status.members = {{admin.node_status.id, "this", {}, "", dht::NodeState::active, true, 1},
+                                 {dht::NodeId{2}, "other", {}, "", dht::NodeState::active, true, 1}};
   }
 
   const bool comes_back_;
@@ -114,8 +114,9 @@ TEST_CASE("a leave that is refused is tried again") {
 TEST_CASE("past the stop time-out the exit code is 3, and the log names what stayed behind") {
   Stop stop;
   stop.admin.node_status.id = dht::NodeId{5};
-  stop.admin.node_status.members = {{dht::NodeId{4}, "b", {}, dht::NodeState::active, true, 1, 0, 2, 3},
-                                    {dht::NodeId{5}, "a", {}, dht::NodeState::leaving, true, 12, 0, 345, 6789}};
+  stop.admin.node_status.members = {{dht::NodeId{4}, "b", {}, "", dht::NodeState::active, true, 1},
+                                    {dht::NodeId{5}, "a", {}, "", dht::NodeState::leaving, true, 12}};
+  stop.admin.node_status.statistics = {.entries = 345, .bytes = 6789};
   stop.sequence.begin();
   stop.scheduler.run_for(9s);
   CHECK(stop.exits.empty());

@@ -319,6 +319,14 @@ class LeaderBench {
   std::map<std::uint64_t, std::uint64_t> heard_;
 };
 
+/// Counts the partitions that have the node as a learner.
+inline std::uint64_t learners_of(const ClusterMap& map, NodeId node) {
+  std::uint64_t count = 0;
+  for (const PartitionRecord& record : map.partitions)
+    count += static_cast<std::uint64_t>(std::ranges::count(record.learners, node, &LearnerRecord::node));
+  return count;
+}
+
 inline bool says(const wire::Answer& answer, std::string_view words) {
   return answer.message.find(words) != std::string::npos;
 }

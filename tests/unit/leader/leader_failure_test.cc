@@ -265,9 +265,8 @@ TEST_CASE("the answer to a heartbeat tells which members are alive, and grants a
   Bench bench;
   bench.let_die(3);
   const wire::Answer answer = bench.answer(bench.heartbeat(2));
-  REQUIRE(answer.members.size() == 3);
-  CHECK(answer.members[1].alive);
-  CHECK_FALSE(answer.members[2].alive);
+  CHECK(answer.conditions.value().changes ==
+        std::vector{wire::ConditionChange{NodeId{3}, wire::MemberCondition::silent}});
   REQUIRE(answer.grant.has_value());
   CHECK(answer.grant->length_ms == 900);
   CHECK_FALSE(answer.error);

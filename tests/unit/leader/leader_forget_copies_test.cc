@@ -66,8 +66,8 @@ TEST_CASE("a forget names one or several members, and removes all of them or non
 
 TEST_CASE("forgetting a name removes every dead member of that name") {
   ClusterMap map = even_map(5, 8);
-  map.nodes[3].state = map.nodes[4].state = NodeState::down;
-  map.nodes[4].name = "n4";
+  map.nodes.edit(3).state = map.nodes.edit(4).state = NodeState::down;
+  map.nodes.edit(4).name = "n4";
   CHECK(forgotten(map, {4, 5}, "n4") == Ids{4, 5});
 }
 
@@ -104,7 +104,7 @@ TEST_CASE("a forget is refused while another durable member is down, and the ans
 TEST_CASE("a member that is down does not block a forget if it cannot have the last copy") {
   SUBCASE("its storage is not durable") {
     ClusterMap map = durable(even_map(4, 8));
-    map.nodes[2].is_durable = false;
+    map.nodes.edit(2).is_durable = false;
     CopiesBench bench(map);
     bench.let_die(3);
     bench.let_die(4);

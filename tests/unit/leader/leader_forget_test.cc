@@ -161,7 +161,7 @@ TEST_CASE("the moves to a forgotten member are cancelled") {
   bench.choose_all();
   bench.activate(4);
   bench.choose_all();
-  REQUIRE(cluster::learners_of(bench.map(), NodeId{4}) == 1);
+  REQUIRE(learners_of(bench.map(), NodeId{4}) == 1);
   bench.let_die(4);
   const Ticket ticket = bench.forget(1, "n4");
   bench.choose_all();
@@ -173,7 +173,7 @@ TEST_CASE("the moves to a forgotten member are cancelled") {
 
 TEST_CASE("the partitions go only to living members that have acknowledged that they are active") {
   ClusterMap map = even_map(5, 16);
-  map.nodes[3].state = NodeState::leaving;
+  map.nodes.edit(3).state = NodeState::leaving;
   LeaderBench bench(map);
   bench.newcomers_know = false;
   bench.join(6);

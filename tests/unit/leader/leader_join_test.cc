@@ -123,14 +123,14 @@ TEST_CASE("a dead member with partitions stays in the map, and a newcomer may ta
 
 TEST_CASE("a member that is down becomes active again when it echoes a grant of this leader") {
   ClusterMap map = even_map(2, 8);
-  map.nodes[1].state = NodeState::down;
+  map.nodes.edit(1).state = NodeState::down;
   LeaderBench bench(map);
   CHECK(bench.proposed == nullptr);  // node 2 has asked, but echoed no grant yet
   bench.heartbeat(2);
   bench.choose_all();
   CHECK(bench.state(2) == NodeState::active);
   CHECK(bench.shares() == std::vector<std::uint64_t>{4, 4});
-  CHECK(cluster::learners_of(bench.map(), NodeId{1}) == 0);
+  CHECK(learners_of(bench.map(), NodeId{1}) == 0);
 }
 
 TEST_CASE("two newcomers of one name: the first is let in, the second refused") {
@@ -194,12 +194,12 @@ TEST_CASE("a node whose join failed after its activation is removed and let in a
   bench.choose_all();
   bench.activate(4);
   bench.choose_all();
-  REQUIRE(cluster::learners_of(bench.map(), NodeId{4}) > 0);
+  REQUIRE(learners_of(bench.map(), NodeId{4}) > 0);
   const Ticket ticket = bench.join(4);
   bench.choose_all();
   REQUIRE(bench.is_ok(ticket));
   CHECK(bench.answer(ticket).map->find(NodeId{4})->state == NodeState::joining);
-  CHECK(cluster::learners_of(bench.map(), NodeId{4}) == 0);
+  CHECK(learners_of(bench.map(), NodeId{4}) == 0);
 }
 
 TEST_CASE("a node that joins again and already has a vote loses the vote first") {
@@ -332,7 +332,7 @@ TEST_CASE("a new member gets no partitions before it has acknowledged that it is
   CHECK_FALSE(bench.is_answered(ticket));
   bench.acknowledge(3);
   bench.choose();
-  CHECK(cluster::learners_of(bench.map(), NodeId{3}) == 2);
+  CHECK(learners_of(bench.map(), NodeId{3}) == 2);
 }
 
 TEST_CASE("the activation of a node that the map does not list fails, and the message says to join again") {
@@ -351,7 +351,7 @@ TEST_CASE("a joining node that falls silent is taken out of the map") {
   bench.let_die(3);
   bench.choose_all();
   CHECK_FALSE(bench.lists(3));
-  CHECK(bench.leader.operations(bench.now).empty());
+  CHECK(bench.leader.statistics(bench.now).operations.empty());
   CHECK(bench.error(bench.activate(3)) == Errc::not_applied);
 }
 
@@ -414,10 +414,10 @@ TEST_CASE("a join has settled when no move is left and every alive member has ac
   bench.acknowledge(1);
   bench.acknowledge(2);
   CHECK_FALSE(bench.is_answered(ticket));
-  CHECK(bench.leader.operations(bench.now).size() == 1);
+  CHECK(bench.leader.statistics(bench.now).operations.size() == 1);
   bench.acknowledge(3);
   CHECK(bench.is_ok(ticket));
-  CHECK(bench.leader.operations(bench.now).empty());
+  CHECK(bench.leader.statistics(bench.now).operations.empty());
   CHECK(bench.is_ok(bench.settle(3)));
 }
 
@@ -466,14 +466,14 @@ TEST_CASE("the progress of a join is the number of moves done, of those planned 
   LeaderBench bench(even_map(2, 8), 1);
   const Instant begun = bench.now;
   bench.join(3);
-  CHECK(bench.leader.operations(bench.now).size() == 1);
+  CHECK(bench.leader.statistics(bench.now).operations.size() == 1);
   bench.choose_all();
   bench.activate(3);
   bench.choose_all();
   bench.now = begun + milliseconds(40);
-  auto operations = bench.leader.operations(bench.now);
+  auto operations = bench.leader.statistics(bench.now).operations;
   REQUIRE(operations.size() == 1);
-  CHECK(operations[0] == wire::JoinLeaveReport{true, NodeId{3}, "n3", 0, 2, 40});
+  CHECK(operations[0] == JoinLeaveProgress{true, NodeId{3}, "n3", 0, 2, 40});
   for (PartitionId p = 0; p < 8; ++p) {
     if (bench.partition(p).learners.empty()) continue;
     bench.report_level(p);
@@ -481,9 +481,9 @@ TEST_CASE("the progress of a join is the number of moves done, of those planned 
     bench.choose();
     break;
   }
-  operations = bench.leader.operations(bench.now);
+  operations = bench.leader.statistics(bench.now).operations;
   REQUIRE(operations.size() == 1);
-  CHECK(operations[0] == wire::JoinLeaveReport{true, NodeId{3}, "n3", 1, 2, 40});
+  CHECK(operations[0] == JoinLeaveProgress{true, NodeId{3}, "n3", 1, 2, 40});
 }
 
 TEST_CASE("several joins run at the same time, and each node gets its share") {
@@ -502,7 +502,7 @@ TEST_CASE("a new leader goes on with the joins that the map lists") {
   ClusterMap map = even_map(2, 8);
   map.nodes.push_back(node_record(3, NodeState::joining));
   LeaderBench bench(map);
-  CHECK(bench.leader.operations(bench.now).size() == 1);
+  CHECK(bench.leader.statistics(bench.now).operations.size() == 1);
   const Ticket ticket = bench.activate(3);
   bench.choose_all();
   CHECK(bench.is_ok(ticket));

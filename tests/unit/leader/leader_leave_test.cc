@@ -19,7 +19,7 @@ TEST_CASE("a leaving node is removed when its partitions have moved, and answere
   CHECK_FALSE(bench.is_answered(ticket));
   bench.acknowledge(2);
   CHECK(bench.is_ok(ticket));
-  CHECK(bench.leader.operations(bench.now).empty());
+  CHECK(bench.leader.statistics(bench.now).operations.empty());
 }
 
 TEST_CASE("the last map that lists a leaving node shows it without partitions") {
@@ -107,7 +107,7 @@ TEST_CASE("a joining node cannot leave, but it can give up its join") {
 
 TEST_CASE("a leave is refused, or called off, if no active member is left to take over") {
   ClusterMap map = even_map(3, 8);
-  map.nodes[2].state = NodeState::leaving;
+  map.nodes.edit(2).state = NodeState::leaving;
   map.leader = NodeId{3};
   map.voters = {NodeId{3}};
   SUBCASE("before it began") {
@@ -119,7 +119,7 @@ TEST_CASE("a leave is refused, or called off, if no active member is left to tak
     CHECK(bench.state(1) == NodeState::active);
   }
   SUBCASE("under way") {
-    map.nodes[0].state = NodeState::leaving;
+    map.nodes.edit(0).state = NodeState::leaving;
     LeaderBench bench(map);
     const Ticket ticket = bench.leave(1);
     bench.choose_all();
@@ -136,7 +136,7 @@ TEST_CASE("moves to a node that begins to leave are undone") {
   bench.choose_all();
   bench.activate(3);
   bench.choose_all();
-  REQUIRE(cluster::learners_of(bench.map(), NodeId{3}) == 2);
+  REQUIRE(learners_of(bench.map(), NodeId{3}) == 2);
   const Ticket ticket = bench.leave(3);
   bench.choose_all();
   CHECK_FALSE(bench.lists(3));
@@ -151,7 +151,8 @@ TEST_CASE("the progress of a leave is the number of moves done, of those planned
   bench.leave(2);
   bench.choose_all();
   bench.now = begun + milliseconds(70);
-  CHECK(bench.leader.operations(bench.now) == std::vector{wire::JoinLeaveReport{false, NodeId{2}, "n2", 0, 4, 70}});
+  CHECK(bench.leader.statistics(bench.now).operations ==
+        std::vector{JoinLeaveProgress{false, NodeId{2}, "n2", 0, 4, 70}});
   for (PartitionId p = 0; p < 8; ++p) {
     if (bench.partition(p).learners.empty()) continue;
     bench.report_level(p);
@@ -159,7 +160,8 @@ TEST_CASE("the progress of a leave is the number of moves done, of those planned
     bench.choose();
     break;
   }
-  CHECK(bench.leader.operations(bench.now) == std::vector{wire::JoinLeaveReport{false, NodeId{2}, "n2", 1, 4, 70}});
+  CHECK(bench.leader.statistics(bench.now).operations ==
+        std::vector{JoinLeaveProgress{false, NodeId{2}, "n2", 1, 4, 70}});
 }
 
 TEST_CASE("a node that has left and joined again leaves again") {
@@ -182,7 +184,7 @@ TEST_CASE("a node that has left and joined again leaves again") {
 
 TEST_CASE("a new leader goes on with the leaves that the map shows") {
   ClusterMap map = even_map(3, 8);
-  map.nodes[2].state = NodeState::leaving;
+  map.nodes.edit(2).state = NodeState::leaving;
   LeaderBench bench(map);
   bench.run_moves();
   CHECK_FALSE(bench.lists(3));

@@ -10,8 +10,8 @@ namespace {
 /// Two members. The first one holds all eight partitions, so four of them must move.
 ClusterMap uneven_map() {
   ClusterMap map = even_map(2, 8);
-  for (PartitionRecord& record : map.partitions)
-    record.primary = NodeId{1};
+  for (PartitionId p = 0; p < map.partitions.size(); ++p)
+    map.partitions.edit(p).primary = NodeId{1};
   return map;
 }
 
@@ -20,7 +20,7 @@ struct OneMove : LeaderBench {
   OneMove() : LeaderBench(uneven_map(), 1) {
     choose_all();
     REQUIRE(partition(0).learners == std::vector{LearnerRecord{NodeId{2}, 2}});
-    REQUIRE(cluster::learners_of(map(), NodeId{2}) == 1);
+    REQUIRE(learners_of(map(), NodeId{2}) == 1);
     ordered.clear();
   }
 };
@@ -192,8 +192,8 @@ TEST_CASE("a dead member keeps its partitions and gets no others") {
 
 TEST_CASE("if a primary dies, the level learner takes over only if the primary had stopped") {
   ClusterMap map = even_map(2, 8);
-  for (PartitionRecord& record : map.partitions)
-    record.primary = NodeId{2};
+  for (PartitionId p = 0; p < map.partitions.size(); ++p)
+    map.partitions.edit(p).primary = NodeId{2};
   LeaderBench bench(map, 1);
   bench.choose_all();
   REQUIRE(bench.partition(0).learners.size() == 1);
@@ -216,8 +216,8 @@ TEST_CASE("if a primary dies, the level learner takes over only if the primary h
 TEST_CASE("the number of moves under way to or from a node does not exceed the limit") {
   for (const std::uint32_t limit : {1u, 3u, 64u}) {
     ClusterMap map = even_map(4, 64);
-    for (PartitionRecord& record : map.partitions)
-      record.primary = NodeId{1 + record.primary.value % 2};
+    for (PartitionId p = 0; p < map.partitions.size(); ++p)
+      map.partitions.edit(p).primary = NodeId{1 + map.partitions[p].primary.value % 2};
     LeaderBench bench(map, limit);
     bench.choose();
     std::map<NodeId, std::uint32_t> under_way;
@@ -236,7 +236,7 @@ TEST_CASE("the number of moves under way to or from a node does not exceed the l
 TEST_CASE("one change contains all moves that are ready, and the orders to one primary are sent together") {
   LeaderBench bench(uneven_map());
   bench.choose_all();
-  REQUIRE(cluster::learners_of(bench.map(), NodeId{2}) == 4);
+  REQUIRE(learners_of(bench.map(), NodeId{2}) == 4);
   for (PartitionId p = 0; p < 4; ++p)
     bench.report_of(p).level = bench.partition(p).learners;
   bench.heartbeat(1);

@@ -167,10 +167,10 @@ TEST_CASE("a node without a whole copy never takes over, and the partition waits
   ClusterMap map = copied_map(3);
   const auto of_b = std::find_if(map.partitions.begin(), map.partitions.end(),
                                  [](const PartitionRecord& record) { return record.primary == kB; });
-  of_b->backups.clear();
-  of_b->learners = {{kC, 1}};
-  Replicated bench(map);
   const auto p = static_cast<PartitionId>(of_b - map.partitions.begin());
+  map.partitions.edit(p).backups.clear();
+  map.partitions.edit(p).learners = {{kC, 1}};
+  Replicated bench(map);
   bench.let_die(2);
   bench.report_sealed(3, p, {1, 5});
   bench.report_sealed(1, p, {1, 5});
@@ -253,7 +253,7 @@ TEST_CASE("a node that joins gets its share of both roles, and all partitions ke
 
 TEST_CASE("a learner becomes a backup only by a report that names the revision that added it") {
   ClusterMap map = copied_map(3);
-  map.partitions[0].backups.clear();
+  map.partitions.edit(0).backups.clear();
   Replicated bench(map);
   bench.choose_all();
   REQUIRE(bench.partition(0).learners.size() == 1);
@@ -341,11 +341,23 @@ struct Newcomer : Replicated {
 
 }  // namespace
 
-TEST_CASE("the first copy that is done becomes a backup at once, and those that follow soon do so together") {
+TEST_CASE("a copy that is done waits for a slow one, but not for long") {
+  Newcomer bench;
+  const PartitionId done = bench.learning().front();
+  bench.report_level(done);
+  bench.choose_all();
+  CHECK(bench.partition(done).has_learner(NodeId{3}));
+  bench.pass(milliseconds(500));
+  bench.choose_all();
+  CHECK(bench.partition(done).has_backup(NodeId{3}));
+}
+
+TEST_CASE("when all copies are done they become backups at once, and those that follow soon do so a moment later") {
   Newcomer bench;
   const std::vector<PartitionId> first = bench.learning();
   REQUIRE(first.size() == 2);
-  bench.report_level(first[0]);
+  for (const PartitionId p : first)
+    bench.report_level(p);
   bench.choose_now();
   CHECK(bench.partition(first[0]).learners.empty());
   const std::vector<PartitionId> second = bench.learning();
@@ -367,7 +379,9 @@ TEST_CASE("a partition whose primary has stopped gets its new primary at once, w
   Newcomer bench;
   while (bench.ordered.empty()) {
     bench.pass_moment();
-    bench.report_level(bench.learning().front());
+    REQUIRE_FALSE(bench.learning().empty());
+    for (const PartitionId p : bench.learning())
+      bench.report_level(p);
     bench.choose_now();
   }
   const PartitionId moving = bench.ordered.front().second;

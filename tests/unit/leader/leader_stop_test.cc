@@ -19,8 +19,8 @@ ClusterMap of_two() { return durable(copied_map(2, 2, 2)); }
 /// Three durable members. Node 2 has the only copy of partition 1, and node 3 is learner.
 ClusterMap with_learner() {
   ClusterMap map = durable(copied_map(3, 2, 2));
-  map.partitions[kPartition].backups.clear();
-  map.partitions[kPartition].learners = {{NodeId{3}, 1}};
+  map.partitions.edit(kPartition).backups.clear();
+  map.partitions.edit(kPartition).learners = {{NodeId{3}, 1}};
   return map;
 }
 
@@ -104,7 +104,7 @@ TEST_CASE("step_aside waits for a learner for at most five seconds, however ofte
 
 TEST_CASE("step_aside is answered at once where no other member can take over") {
   ClusterMap map = durable(copied_map(3));
-  SUBCASE("there is no backup") { map.partitions[kPartition].backups.clear(); }
+  SUBCASE("there is no backup") { map.partitions.edit(kPartition).backups.clear(); }
   SUBCASE("the only backup steps aside, too") {}
   LeaderBench bench(map);  // it proposes new learners, but the proposal is never chosen
   if (!map.partitions[kPartition].backups.empty()) bench.step_aside(3);

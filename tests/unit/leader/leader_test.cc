@@ -116,23 +116,33 @@ TEST_CASE("a member that is down is sent the newest map once a second, until it 
   CHECK(std::count(bench.pushed.begin(), bench.pushed.end(), NodeId{2}) >= 1);
 }
 
-TEST_CASE("if a member reports that it is full, all members are told so until it reports otherwise") {
+TEST_CASE("each member is told once that another member is full, and once that it has room again") {
   LeaderBench bench(even_map(3, 8));
-  auto call = heartbeat_call(2, bench.map().revision);
-  for (const bool is_full : {true, false}) {
-    call.report.is_full = is_full;
-    call.report.eviction_ppm = is_full ? 70 : 0;
-    answer_to(bench, call);
-    const wire::Answer answer = answer_to(bench, heartbeat_call(3, bench.map().revision));
-    REQUIRE(answer.members.size() == 3);
-    CHECK(answer.members[1].is_full == is_full);
-    CHECK(answer.members[1].eviction_ppm == call.report.eviction_ppm);
-    CHECK_FALSE(answer.members[0].is_full);
-    CHECK_FALSE(answer.members[2].is_full);
+  auto report = heartbeat_call(2, bench.map().revision);
+  auto question = heartbeat_call(3, bench.map().revision);
+  for (const auto condition : {wire::MemberCondition::full, wire::MemberCondition::normal}) {
+    report.report.is_full = condition == wire::MemberCondition::full;
+    answer_to(bench, report);
+    const wire::ConditionUpdate update = answer_to(bench, question).conditions.value();
+    CHECK(update.changes == std::vector{wire::ConditionChange{NodeId{2}, condition}});
+    question.conditions_version = update.version;
+    answer_to(bench, report);
+    CHECK_FALSE(answer_to(bench, question).conditions);
   }
 }
 
-TEST_CASE("the answer to a heartbeat has the members, the operations under way, and the map if it is newer") {
+TEST_CASE("only the primaries of a member's copies are told that it must evict") {
+  ClusterMap map = copied_map(4);
+  map.settings.when_full = WhenFull::evict;
+  LeaderBench bench(map);
+  auto call = heartbeat_call(3, map.revision);
+  call.report.eviction_ppm = 70;
+  answer_to(bench, call);
+  CHECK(answer_to(bench, heartbeat_call(2, map.revision)).eviction_ppm == wire::NodeNumbers{{NodeId{3}, 70}});
+  CHECK(answer_to(bench, heartbeat_call(4, map.revision)).eviction_ppm.empty());
+}
+
+TEST_CASE("the answer to a heartbeat has the other members' number of entries, and the map if it is newer") {
   LeaderBench bench(even_map(2, 8));
   bench.join(3);
   bench.choose_all();
@@ -140,16 +150,13 @@ TEST_CASE("the answer to a heartbeat has the members, the operations under way, 
   call.report.statistics = {.entries = 5, .bytes = 77};
   wire::Answer answer = answer_to(bench, call);
   CHECK(answer.map == nullptr);
-  REQUIRE(answer.members.size() == 3);
-  answer = answer_to(bench, heartbeat_call(3, 1));
-  CHECK(answer.map == bench.leader.map());
-  CHECK(answer.members[1] == wire::MemberReport{NodeId{2}, true, {.entries = 5, .bytes = 77}, false});
-  CHECK(answer.operations.size() == 1);
-  bench.let_die(2);
-  answer = answer_to(bench, heartbeat_call(99, 1));  // no member at all
-  CHECK(answer.map == bench.leader.map());
-  CHECK_FALSE(answer.members[1].alive);
-  CHECK(answer.members[0].alive);
+  CHECK(answer.entries_elsewhere == 0);
+  for (const std::uint64_t joining_or_unknown : {3, 99}) {
+    answer = answer_to(bench, heartbeat_call(joining_or_unknown, 1));
+    CHECK(answer.map == bench.leader.map());
+    CHECK(answer.entries_elsewhere == 5);
+  }
+  CHECK(bench.leader.statistics(bench.now).members.at(1) == MemberStatistics{NodeId{2}, call.report.statistics});
 }
 
 TEST_CASE("a member's heartbeat acknowledges a revision; that of a joining node is about its own cluster") {
@@ -176,7 +183,7 @@ TEST_CASE("heartbeats that bring no news cause no change") {
 
 TEST_CASE("a resigned leader makes no proposal until it resumes, and names alive, active successors") {
   ClusterMap map = even_map(5, 8);
-  map.nodes[1].state = NodeState::leaving;
+  map.nodes.edit(1).state = NodeState::leaving;
   LeaderBench bench(map);
   bench.choose_all();
   using Nodes = std::vector<NodeId>;

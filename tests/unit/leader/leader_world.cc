@@ -7,7 +7,7 @@
 #include "lease/rules.h"
 #include "map/map_change.h"
 #include "map/voters.h"
-#include "plan/planner.h"
+#include "plan/layout.h"
 
 namespace dht::testing {
 
@@ -91,16 +91,16 @@ bool LeaderWorld::is_quiet() const {
   if (handing_over_ || deposing_ || leader_->is_proposing()) return false;
   const auto is_over = [](const auto& entry) { return entry.second.step == Step::none; };
   if (!std::all_of(nodes_.begin(), nodes_.end(), is_over)) return false;
-  std::vector<NodeId> holders;
+  std::vector<cluster::PartitionHolders> holders;
   for (const PartitionRecord& record : chosen_->partitions) {
     if (!record.learners.empty()) return false;
-    holders.push_back(record.primary);
+    holders.push_back({record.primary, {}});
   }
-  std::vector<NodeId> members;
+  std::vector<cluster::ZonedMember> members;
   std::vector<NodeId> pinned;
-  for (const auto& member : leader_->members(timeline_.now()))
-    (member.alive ? members : pinned).push_back(member.node);
-  return cluster::plan_moves(holders, members, pinned).empty();
+  for (const NodeRecord& node : chosen_->nodes)
+    node.state == NodeState::down ? pinned.push_back(node.id) : members.push_back({node.id});
+  return cluster::plan_layout(holders, members, pinned, 1) == holders;
 }
 
 bool LeaderWorld::run_until_quiet(Duration limit) {

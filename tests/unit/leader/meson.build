@@ -1,6 +1,7 @@
 # unit tests of libdht/src/leader
 unit_leader = executable('unit_leader',
   files(
+    'condition_list_test.cc',
     'leader_failure_test.cc',
     'leader_forget_copies_test.cc',
     'leader_forget_test.cc',

@@ -132,7 +132,7 @@ TEST_CASE("a state that does not exist and an unsound map are refused") {
   CHECK_FALSE(decode_cluster_map("nonsense"));
 
   ClusterMap unsound = even_map(2, 2);
-  unsound.nodes[1].name.clear();
+  unsound.nodes.edit(1).name.clear();
   CHECK_FALSE(decode_cluster_map(encode(unsound)));
 }
 

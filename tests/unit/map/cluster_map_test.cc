@@ -62,12 +62,13 @@ TEST_CASE("every broken invariant is named") {
       {"6 partitions: not a power of two up to 16384", [](ClusterMap& m) { m.settings.partitions = 6; }},
       {"no copies are wanted", [](ClusterMap& m) { m.settings.replicas = 0; }},
       {"8 partition records for 16 partitions", [](ClusterMap& m) { m.settings.partitions = 16; }},
-      {"7 partition records for 8 partitions", [](ClusterMap& m) { m.partitions.pop_back(); }},
-      {"a node has no id", [](ClusterMap& m) { m.nodes[0].id = {}; }},
-      {"node 0000000000000002 is not in ascending order", [](ClusterMap& m) { std::swap(m.nodes[1], m.nodes[2]); }},
-      {"node 0000000000000002 is not in ascending order", [](ClusterMap& m) { m.nodes[2].id = {2}; }},
-      {"node 0000000000000003 has no valid name", [](ClusterMap& m) { m.nodes[2].name = "a\nb"; }},
-      {"node 0000000000000003 has no valid name", [](ClusterMap& m) { m.nodes[2].name.clear(); }},
+      {"7 partition records for 8 partitions", [](ClusterMap& m) { m.partitions.erase(m.partitions.size() - 1); }},
+      {"a node has no id", [](ClusterMap& m) { m.nodes.edit(0).id = {}; }},
+      {"node 0000000000000002 is not in ascending order",
+       [](ClusterMap& m) { std::swap(m.nodes.edit(1), m.nodes.edit(2)); }},
+      {"node 0000000000000002 is not in ascending order", [](ClusterMap& m) { m.nodes.edit(2).id = {2}; }},
+      {"node 0000000000000003 has no valid name", [](ClusterMap& m) { m.nodes.edit(2).name = "a\nb"; }},
+      {"node 0000000000000003 has no valid name", [](ClusterMap& m) { m.nodes.edit(2).name.clear(); }},
       {"the leader 0000000000000000 is no member", [](ClusterMap& m) { m.leader = {}; }},
       {"the leader 0000000000000009 is no member", [](ClusterMap& m) { m.leader = {9}; }},
       {"the leader n4 is no voter", [](ClusterMap& m) { m.leader = {4}; }},
@@ -86,45 +87,45 @@ TEST_CASE("every broken invariant is named") {
       {"a lease of 9 ms: not one of 10 to 60000 ms", [](ClusterMap& m) { m.settings.lease_ms = 9; }},
       {"a lease of 60001 ms: not one of 10 to 60000 ms", [](ClusterMap& m) { m.settings.lease_ms = 60'001; }},
       {"partition 3 was begun empty in epoch 0, but has a primary since epoch 1",
-       [](ClusterMap& m) { m.partitions[3].empty_from = 0; }},
+       [](ClusterMap& m) { m.partitions.edit(3).empty_from = 0; }},
       {"partition 3 was begun empty in epoch 2, but has a primary since epoch 1",
-       [](ClusterMap& m) { m.partitions[3].empty_from = 2; }},
+       [](ClusterMap& m) { m.partitions.edit(3).empty_from = 2; }},
       {"partition 3 has a primary since epoch 2, but is in epoch 1",
-       [](ClusterMap& m) { m.partitions[3].primary_term = 2; }},
+       [](ClusterMap& m) { m.partitions.edit(3).primary_term = 2; }},
       {"the partitioner has no valid name", [](ClusterMap& m) { m.settings.partitioner.clear(); }},
       {"8 copies are wanted: more than 7", [](ClusterMap& m) { m.settings.replicas = 8; }},
       {"the voter 0000000000000009 is no member", [](ClusterMap& m) { m.voters.push_back({9}); }},
       {"n1 is a voter twice", [](ClusterMap& m) { m.voters.push_back({1}); }},
-      {"partition 3 has no epoch", [](ClusterMap& m) { m.partitions[3].epoch = 0; }},
-      {"partition 3: 0000000000000000 is no member", [](ClusterMap& m) { m.partitions[3].primary = {}; }},
-      {"partition 3: 0000000000000009 is no member", [](ClusterMap& m) { m.partitions[3].backups = {{9}}; }},
+      {"partition 3 has no epoch", [](ClusterMap& m) { m.partitions.edit(3).epoch = 0; }},
+      {"partition 3: 0000000000000000 is no member", [](ClusterMap& m) { m.partitions.edit(3).primary = {}; }},
+      {"partition 3: 0000000000000009 is no member", [](ClusterMap& m) { m.partitions.edit(3).backups = {{9}}; }},
       {"partition 3: 0000000000000009 is no member",
        [](ClusterMap& m) {
-         m.partitions[3].learners = {{{9}, 1}};
+         m.partitions.edit(3).learners = {{{9}, 1}};
        }},
-      {"partition 3: n5 is still joining", [](ClusterMap& m) { m.partitions[3].primary = {5}; }},
-      {"partition 3: n5 is still joining", [](ClusterMap& m) { m.partitions[3].backups = {{5}}; }},
+      {"partition 3: n5 is still joining", [](ClusterMap& m) { m.partitions.edit(3).primary = {5}; }},
+      {"partition 3: n5 is still joining", [](ClusterMap& m) { m.partitions.edit(3).backups = {{5}}; }},
       {"partition 3: n5 is still joining",
        [](ClusterMap& m) {
-         m.partitions[3].learners = {{{5}, 1}};
+         m.partitions.edit(3).learners = {{{5}, 1}};
        }},
-      {"partition 3: n4 has two roles", [](ClusterMap& m) { m.partitions[3].backups = {{4}}; }},
+      {"partition 3: n4 has two roles", [](ClusterMap& m) { m.partitions.edit(3).backups = {{4}}; }},
       {"partition 3: n2 has two roles",
        [](ClusterMap& m) {
-         m.partitions[3].backups = {{2}, {3}, {2}};
+         m.partitions.edit(3).backups = {{2}, {3}, {2}};
        }},
       {"partition 3: n4 has two roles",
        [](ClusterMap& m) {
-         m.partitions[3].learners = {{{4}, 1}};
+         m.partitions.edit(3).learners = {{{4}, 1}};
        }},
       {"partition 3: n2 has two roles",
        [](ClusterMap& m) {
-         m.partitions[3].backups = {{2}};
-         m.partitions[3].learners = {{{2}, 1}};
+         m.partitions.edit(3).backups = {{2}};
+         m.partitions.edit(3).learners = {{{2}, 1}};
        }},
       {"partition 3: a learner of revision 2, which is yet to come",
        [](ClusterMap& m) {
-         m.partitions[3].learners = {{{2}, 2}};
+         m.partitions.edit(3).learners = {{{2}, 2}};
        }},
   };
   ClusterMap sound = even_map(4, 8);
@@ -141,18 +142,18 @@ TEST_CASE("every broken invariant is named") {
 TEST_CASE("a node that is leaving or down may keep its roles") {
   for (const NodeState state : {NodeState::active, NodeState::leaving, NodeState::down}) {
     ClusterMap map = even_map(2, 4);
-    map.nodes[1].state = state;
+    map.nodes.edit(1).state = state;
     CHECK(violation(map) == std::nullopt);
   }
 }
 
 TEST_CASE("a map prints its members and its partitions, and combines equal partitions") {
   ClusterMap map = even_map(2, 8);
-  for (auto& partition : map.partitions)
-    partition.primary = {1};
-  map.partitions[5] = {.epoch = 3, .primary = {2}, .backups = {{1}}, .learners = {}};
-  map.partitions[7].learners = {{{2}, 1}};
-  map.nodes[1].state = NodeState::leaving;
+  for (PartitionId p = 0; p < 8; ++p)
+    map.partitions.edit(p).primary = {1};
+  map.partitions.edit(5) = {.epoch = 3, .primary = {2}, .backups = {{1}}, .learners = {}};
+  map.partitions.edit(7).learners = {{{2}, 1}};
+  map.nodes.edit(1).state = NodeState::leaving;
   CHECK(to_string(map) ==
         "cluster 000000000000004d, revision 1, 8 partitions, 1 copies, leader n1 (leader term 1), voters n1\n"
         "node n1: 0000000000000001, host1:9876, active\n"
@@ -166,7 +167,7 @@ TEST_CASE("a map prints its members and its partitions, and combines equal parti
 TEST_CASE("an unsound map can be printed, too") {
   ClusterMap map = even_map(1, 1);
   map.leader = {0xbad};
-  map.partitions[0].primary = {0xbad};
+  map.partitions.edit(0).primary = {0xbad};
   CHECK(to_string(map).find("primary 0000000000000bad") != std::string::npos);
   CHECK_FALSE(to_string(ClusterMap{}).empty());
 }

@@ -37,7 +37,7 @@ ClusterMap sample() {
   map.nodes.push_back(node_record(3, NodeState::joining));
   map.nodes.push_back(node_record(4, NodeState::leaving));
   map.nodes.push_back(node_record(5, NodeState::down));
-  map.partitions[1].learners = {{{2}, 1}};
+  map.partitions.edit(1).learners = {{{2}, 1}};
   map.revision = 10;
   REQUIRE_FALSE(violation(map));
   return map;
@@ -81,13 +81,12 @@ TEST_CASE("a newcomer is inserted in the order of ids, and is joining whatever i
 }
 
 TEST_CASE("a member that holds nothing can be removed") {
-  check_effect([](MapChange& change) { change.remove_node({4}); },
-               [](ClusterMap& map) { map.nodes.erase(map.nodes.begin() + 3); });
+  check_effect([](MapChange& change) { change.remove_node({4}); }, [](ClusterMap& map) { map.nodes.erase(3); });
 }
 
 TEST_CASE("a change of state changes nothing but the state") {
   const auto to = [](std::size_t index, NodeState state) {
-    return [index, state](ClusterMap& map) { map.nodes[index].state = state; };
+    return [index, state](ClusterMap& map) { map.nodes.edit(index).state = state; };
   };
   check_effect([](MapChange& change) { change.activate({3}); }, to(2, NodeState::active));
   check_effect([](MapChange& change) { change.begin_leave({2}); }, to(1, NodeState::leaving));
@@ -109,7 +108,7 @@ TEST_CASE("a new leader has a new leader term") {
 
 TEST_CASE("a new leader that is no voter replaces the present leader among the next voters") {
   ClusterMap base = sample();
-  base.nodes[2].state = base.nodes[3].state = NodeState::active;
+  base.nodes.edit(2).state = base.nodes.edit(3).state = NodeState::active;
   base.voters = {{3}, {1}, {4}};
   const ClusterMap next = changed(base, [](MapChange& change) { change.set_leader({2}); });
   CHECK(next.leader == NodeId{2});
@@ -146,21 +145,21 @@ TEST_CASE("a voter may become leader while the voters change, if it stays a vote
 
 TEST_CASE("a partition whose loss is accepted begins empty, in a new epoch and at another node") {
   ClusterMap base = sample();
-  base.partitions[2] = {.epoch = 7, .primary_term = 4, .empty_from = 3, .primary = {5}};
+  base.partitions.edit(2) = {.epoch = 7, .primary_term = 4, .empty_from = 3, .primary = {5}};
   const ClusterMap next = changed(base, [](MapChange& change) { change.begin_empty(2, {1}, 90); });
   ClusterMap expected = base;
   expected.revision = 11;
-  expected.partitions[2] = {.epoch = 8, .primary_term = 8, .empty_from = 8, .floor = 90, .primary = {1}};
+  expected.partitions.edit(2) = {.epoch = 8, .primary_term = 8, .empty_from = 8, .floor = 90, .primary = {1}};
   CHECK(next == expected);
 }
 
 TEST_CASE("reopening a partition from an old copy gives it a new primary and epoch, and keeps `empty_from`") {
   ClusterMap base = sample();
-  base.partitions[2] = {.epoch = 7, .primary_term = 4, .empty_from = 3, .floor = 20, .primary = {5}};
+  base.partitions.edit(2) = {.epoch = 7, .primary_term = 4, .empty_from = 3, .floor = 20, .primary = {5}};
   const ClusterMap next = changed(base, [](MapChange& change) { change.reopen_from_copy(2, {1}, 90); });
   ClusterMap expected = base;
   expected.revision = 11;
-  expected.partitions[2] = {.epoch = 8, .primary_term = 8, .empty_from = 3, .floor = 90, .primary = {1}};
+  expected.partitions.edit(2) = {.epoch = 8, .primary_term = 8, .empty_from = 3, .floor = 90, .primary = {1}};
   CHECK(next == expected);
   CHECK(aborts([&] { MapChange(base).reopen_from_copy(2, {1}, 19); }));  // the floor must not sink
 }
@@ -168,52 +167,52 @@ TEST_CASE("reopening a partition from an old copy gives it a new primary and epo
 TEST_CASE("a learner has the revision that added it, and comes and goes without a new epoch") {
   check_effect([](MapChange& change) { change.add_learner(3, {2}); },
                [](ClusterMap& map) {
-                 map.partitions[3].learners = {{{2}, 11}};
+                 map.partitions.edit(3).learners = {{{2}, 11}};
                });
   check_effect([](MapChange& change) { change.remove_learner(1, {2}); },
-               [](ClusterMap& map) { map.partitions[1].learners.clear(); });
+               [](ClusterMap& map) { map.partitions.edit(1).learners.clear(); });
 }
 
 TEST_CASE("a hand-over begins a new epoch with the new primary, the given backups and no learners") {
   ClusterMap base = sample();
-  base.nodes[2].state = NodeState::active;
-  base.partitions[1] = {.epoch = 5, .primary = {1}, .backups = {{4}}, .learners = {{{2}, 1}, {{3}, 1}}};
+  base.nodes.edit(2).state = NodeState::active;
+  base.partitions.edit(1) = {.epoch = 5, .primary = {1}, .backups = {{4}}, .learners = {{{2}, 1}, {{3}, 1}}};
   ClusterMap next = changed(base, [](MapChange& change) { change.hand_over(1, {3}, {{4}, {1}}); });
   CHECK(next.partitions[1] ==
         PartitionRecord{.epoch = 6, .primary_term = 6, .primary = {3}, .backups = {{1}, {4}}, .learners = {}});
-  base.partitions[1].backups = {{2}, {4}};
-  base.partitions[1].learners.clear();
+  base.partitions.edit(1).backups = {{2}, {4}};
+  base.partitions.edit(1).learners.clear();
   next = changed(base, [](MapChange& change) { change.hand_over(1, {2}, {{4}}); });
   CHECK(next.partitions[1] == PartitionRecord{.epoch = 6, .primary_term = 6, .primary = {2}, .backups = {{4}}});
 }
 
 TEST_CASE("a primary that is opened again begins a new term, with its backups and without learners") {
   ClusterMap base = sample();
-  base.partitions[1].backups = {{4}};
+  base.partitions.edit(1).backups = {{4}};
   ClusterMap expected = base;
   expected.revision = 11;
-  expected.partitions[1].epoch = expected.partitions[1].primary_term = 2;
-  expected.partitions[1].learners.clear();
+  expected.partitions.edit(1).epoch = expected.partitions.edit(1).primary_term = 2;
+  expected.partitions.edit(1).learners.clear();
   CHECK(changed(base, [](MapChange& change) { change.reopen_primary(1); }) == expected);
 }
 
 TEST_CASE("a promoted learner becomes a backup of the same primary, in a new epoch") {
   ClusterMap base = sample();
-  base.partitions[1] = {.epoch = 5, .primary = {1}, .backups = {{4}}, .learners = {{{2}, 1}}};
+  base.partitions.edit(1) = {.epoch = 5, .primary = {1}, .backups = {{4}}, .learners = {{{2}, 1}}};
   const ClusterMap next = changed(base, [](MapChange& change) { change.promote(1, {2}); });
   CHECK(next.partitions[1] == PartitionRecord{.epoch = 6, .primary_term = 1, .primary = {1}, .backups = {{2}, {4}}});
 }
 
 TEST_CASE("removing a backup begins a new epoch with the same primary") {
   ClusterMap base = sample();
-  base.partitions[1] = {.epoch = 5, .primary = {1}, .backups = {{2}, {4}}};
+  base.partitions.edit(1) = {.epoch = 5, .primary = {1}, .backups = {{2}, {4}}};
   const ClusterMap next = changed(base, [](MapChange& change) { change.remove_backup(1, {2}); });
   CHECK(next.partitions[1] == PartitionRecord{.epoch = 6, .primary_term = 1, .primary = {1}, .backups = {{4}}});
 }
 
 TEST_CASE("a backup takes the place of a primary that is down") {
   ClusterMap base = sample();
-  base.partitions[1] = {.epoch = 5, .primary = {5}, .backups = {{2}, {4}}};
+  base.partitions.edit(1) = {.epoch = 5, .primary = {5}, .backups = {{2}, {4}}};
   const ClusterMap next = changed(base, [](MapChange& change) { change.fail_over(1, {4}, {{2}}); });
   CHECK(next.partitions[1] == PartitionRecord{.epoch = 6, .primary_term = 6, .primary = {4}, .backups = {{2}}});
 }
@@ -325,8 +324,8 @@ ClusterMap without_majority() {
   ClusterMap map = sample();
   map.voters = {{1}, {2}, {4}};
   map.next_voters = {{1}, {2}};
-  map.partitions[0] = {.epoch = 9, .primary_term = 7, .empty_from = 2, .primary = {1}, .backups = {{2}, {4}}};
-  map.partitions[3].floor =
+  map.partitions.edit(0) = {.epoch = 9, .primary_term = 7, .empty_from = 2, .primary = {1}, .backups = {{2}, {4}}};
+  map.partitions.edit(3).floor =
       floor_above(map.partitions[3], kWallMs + 3'600'000);  // set by a clock that is an hour ahead
   REQUIRE_FALSE(violation(map));
   return map;
@@ -399,9 +398,9 @@ TEST_CASE("floor_above() stays below the limit of versions") {
 }
 
 TEST_CASE("a change whose result is unsound ends the process") {
-  ClusterMap base = sample();
-  base.partitions[0].epoch = 0;
-  CHECK(aborts([&] { (void)MapChange(base).finish(); }));
+  MapChange change(sample());
+  change.hand_over(1, NodeId{2}, {NodeId{99}});  // the backup is no member
+  CHECK(aborts([&] { (void)std::move(change).finish(); }));
 }
 
 TEST_CASE("any sequence of allowed operations gives sound maps whose epochs only grow") {

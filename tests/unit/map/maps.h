@@ -27,7 +27,7 @@ inline ClusterMap even_map(std::uint32_t nodes, std::uint32_t partitions) {
   for (std::uint64_t k = 2; k <= (nodes % 2 == 1 ? nodes : nodes - 1) && k <= 5; ++k)
     map.voters.push_back(NodeId{k});
   for (std::uint32_t p = 0; p < partitions; ++p)
-    map.partitions[p].primary = NodeId{1 + p % nodes};
+    map.partitions.edit(p).primary = NodeId{1 + p % nodes};
   return map;
 }
 
@@ -37,7 +37,8 @@ inline ClusterMap copied_map(std::uint32_t members, std::uint32_t replicas = 2, 
   ClusterMap map = even_map(members, partitions);
   map.settings.replicas = replicas;
   map.voters = {NodeId{1}};
-  for (PartitionRecord& record : map.partitions) {
+  for (PartitionId p = 0; p < partitions; ++p) {
+    PartitionRecord& record = map.partitions.edit(p);
     for (std::uint64_t next = 1; next < std::min<std::uint64_t>(replicas, members); ++next)
       record.backups.push_back(NodeId{1 + (record.primary.value - 1 + next) % members});
     std::sort(record.backups.begin(), record.backups.end());
@@ -47,8 +48,15 @@ inline ClusterMap copied_map(std::uint32_t members, std::uint32_t replicas = 2, 
 
 /// The same map, with durable storage at every node.
 inline ClusterMap durable(ClusterMap map) {
-  for (NodeRecord& node : map.nodes)
-    node.is_durable = true;
+  for (std::size_t i = 0; i < map.nodes.size(); ++i)
+    map.nodes.edit(i).is_durable = true;
+  return map;
+}
+
+/// The same map with other zones. Each letter is the zone of one node.
+inline ClusterMap with_zones(ClusterMap map, std::string_view letters) {
+  for (std::size_t i = 0; i < letters.size(); ++i)
+    map.nodes.edit(i).zone = letters.substr(i, 1);
   return map;
 }
 
@@ -72,6 +80,7 @@ inline ClusterMap random_map(std::mt19937_64& random, std::size_t most_nodes = 1
     id += 1 + random() % (std::uint64_t{1} << (random() % 58));
     NodeRecord node = node_record(id, static_cast<NodeState>(random() % 4));
     node.is_durable = random() % 2 == 0;
+    if (random() % 2 == 0) node.zone = "zone" + std::to_string(random() % 3);
     if (holders.empty() && n == 1) node.state = NodeState::active;
     if (node.state != NodeState::joining) holders.push_back(node.id);
     map.nodes.push_back(std::move(node));
@@ -85,7 +94,8 @@ inline ClusterMap random_map(std::mt19937_64& random, std::size_t most_nodes = 1
   if (random() % 2 == 0) map.next_voters.assign(holders.begin(), some_of_them());
   for (std::uint32_t p = 0; p < map.settings.partitions; ++p) {
     const auto end = some_of_them();
-    PartitionRecord& partition = map.partitions.emplace_back();
+    map.partitions.push_back({});
+    PartitionRecord& partition = map.partitions.edit(p);
     partition.epoch = 1 + (random() >> (random() % 64));
     partition.primary_term = 1 + random() % partition.epoch;
     partition.empty_from = 1 + random() % partition.primary_term;

@@ -24,7 +24,7 @@ std::vector<NodeId> ids(const Ids& numbers) {
 }
 
 ClusterMap map_of(std::uint64_t leader, const Ids& voters, const Ids& next_voters = {}) {
-  ClusterMap map;
+  ClusterMap map = testing::even_map(20, 1);
   map.leader = NodeId{leader};
   map.voters = ids(voters);
   map.next_voters = ids(next_voters);
@@ -68,6 +68,7 @@ TEST_CASE("planning again gives the same voters, and no more voters are replaced
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     ClusterMap map = testing::random_map(random);
+    map = testing::with_zones(map, std::string(map.nodes.size(), 'a'));
     std::vector<NodeId> candidates;
     for (const NodeRecord& node : map.nodes) {
       if (node.id == map.leader || random() % 3 != 0) candidates.push_back(node.id);
@@ -111,6 +112,20 @@ TEST_CASE("only a voter that remains one after the change of voters under way ma
       CHECK(may_lead(map, NodeId{node}) == (std::count(may.begin(), may.end(), node) == 1));
     }
   }
+}
+
+TEST_CASE("the voters are spread over the zones, and are only three if one zone would have a majority of five") {
+  const auto voters_in = [](std::string_view zones, const Ids& present) {
+    std::vector<NodeId> candidates;
+    for (std::uint64_t k = 1; k <= zones.size(); ++k)
+      candidates.push_back(NodeId{k});
+    return plan_voters(testing::with_zones(map_of(1, present), zones), candidates);
+  };
+  CHECK(same_voters(voters_in("aaabbbccc", {1, 2, 3, 4, 5}), ids({1, 2, 4, 5, 7})));
+  CHECK(same_voters(voters_in("aaabbbccc", {1, 5, 6, 8, 9}), ids({1, 5, 6, 8, 9})));
+  CHECK(same_voters(voters_in("aabc", {1, 2, 3}), ids({1, 3, 4})));
+  CHECK(same_voters(voters_in("aaaabc", {1}), ids({1, 5, 6})));
+  CHECK(same_voters(voters_in("aaaaab", {1}), ids({1, 2, 3, 4, 6})));
 }
 
 }  // namespace dht::cluster

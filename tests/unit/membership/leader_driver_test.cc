@@ -98,13 +98,14 @@ class Seat final : TransportReceiver, MembershipCallbacks {
   }
 
   void on_request(const LinkInfo& from, Frame frame) override {
-    const auto call = wire::decode_call(frame.payload);
+    auto call = wire::decode_call(frame.payload);
     REQUIRE(call);
     const auto answer = [this, link = from.link, id = call->id](wire::Answer given) {
       given.id = id;
       const std::string bytes = wire::encode(given);
       CHECK_FALSE(transport_->reply(link, {static_cast<std::uint16_t>(wire::MessageType::answer), bytes}));
     };
+    if (const auto refused = member_.expand_map(*call)) return answer(*refused);
     if (call->kind == wire::CallKind::push_map) {
       member_.adopt(call->map);
       return answer({});

@@ -64,9 +64,7 @@ TEST_CASE("the told address of a node counts for every map, and alternates with 
   member.note_address(other, {"told", 9876});
   // A proposed map has the address at which the node was before its last move.
   ClusterMap proposed = map;
-  for (NodeRecord& node : proposed.nodes) {
-    if (node.id == other) node.address = {"between", 9876};
-  }
+  proposed.nodes.edit(proposed.index_of(other)).address = {"between", 9876};
   for (const char* expected : {"told", "between", "told"}) {
     const Peer peer = member.peer_of(proposed, other);
     CHECK(peer.address.host == expected);

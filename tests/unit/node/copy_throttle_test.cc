@@ -35,14 +35,15 @@ class BusyScheduler final : public Scheduler {
 struct Copies {
   explicit Copies(Scheduler& strand) : pacer(strand, [this] { return give(); }) {}
 
-  bool give() {
+  CopyThrottle::Pace give() {
     ++asked;
-    if (waiting == 0) return false;
+    if (waiting == 0) return CopyThrottle::Pace::idle;
     --waiting;
     if (on_chunk) on_chunk();
-    return true;
+    return pace;
   }
 
+  CopyThrottle::Pace pace = CopyThrottle::Pace::full;
   int waiting = 0;
   int asked = 0;
   Function<void()> on_chunk;
@@ -61,6 +62,22 @@ TEST_CASE("each chunk is followed by a pause of twice the time that it took") {
   strand.behind.run_for(std::chrono::seconds(1));
   CHECK(copies.waiting == 0);
   CHECK(strand.pauses == std::vector<Duration>{microseconds(200), microseconds(400), microseconds(600)});
+}
+
+TEST_CASE("quiet copies pause longer, but an interrupted chunk does not stop them for long") {
+  const auto pause_after = [](Duration work, CopyThrottle::Pace pace) {
+    BusyScheduler strand;
+    Copies copies(strand);
+    copies.waiting = 1;
+    copies.pace = pace;
+    copies.on_chunk = [&] { strand.worked += work; };
+    copies.pacer.wake();
+    strand.behind.run_for(std::chrono::seconds(1));
+    return strand.pauses.at(0);
+  };
+  CHECK(pause_after(microseconds(100), CopyThrottle::Pace::quiet) == microseconds(4'000));
+  CHECK(pause_after(microseconds(100), CopyThrottle::Pace::quiet_start) == microseconds(12'000));
+  CHECK(pause_after(microseconds(30'000), CopyThrottle::Pace::quiet) == microseconds(100'000));
 }
 
 TEST_CASE("the pacer runs only while copies wait, and serves a new request at once") {

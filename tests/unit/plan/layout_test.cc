@@ -1,477 +1,270 @@
 #include "plan/layout.h"
 
 #include <algorithm>
-#include <bit>
-#include <cstdint>
-#include <functional>
 #include <map>
 #include <random>
 #include <set>
-#include <vector>
 
 #include <doctest/doctest.h>
 
-#include "plan/planner.h"
+#include "../../seeds.h"
+#include "naive_layout.h"
 
 namespace dht::cluster {
 
 namespace {
 
-using Nodes = std::vector<NodeId>;
-using Layout = std::vector<PartitionHolders>;
+using naive::holders_of;
+using naive::Layout;
+using naive::Members;
 
-struct Cluster {
+constexpr std::string_view kZoneNames = "abcdefghijklmnop";
+
+struct PlanInput {
   Layout now{};
-  Nodes members{};
-  Nodes pinned{};
+  Members members{};
+  std::vector<NodeId> pinned{};
   std::size_t copies = 1;
+
+  Layout plan() const { return plan_layout(now, members, pinned, copies); }
+  bool is_pinned(std::size_t p) const { return std::ranges::count(pinned, now[p].primary) != 0; }
+
+  Layout without_pinned(const Layout& layout) const {
+    Layout result;
+    for (std::size_t p = 0; p < layout.size(); ++p) {
+      if (!is_pinned(p)) result.push_back(layout[p]);
+    }
+    return result;
+  }
 };
 
-Layout plan(const Cluster& cluster) {
-  return plan_layout(cluster.now, cluster.members, cluster.pinned, cluster.copies);
+/// Members with the ids 1, 2, 3 and so on. Each letter is the zone of one member.
+Members in_zones(std::string_view letters) {
+  Members members;
+  for (std::size_t i = 0; i < letters.size(); ++i)
+    members.push_back({NodeId{i + 1}, letters.substr(i, 1)});
+  return members;
 }
 
-bool contains(const Nodes& nodes, NodeId node) { return std::find(nodes.begin(), nodes.end(), node) != nodes.end(); }
-bool holds(const PartitionHolders& holding, NodeId node) {
-  return holding.primary == node || contains(holding.backups, node);
+std::size_t copies_made(const Layout& before, const Layout& after) {
+  return naive::score_holders(before, after, {})[2];
 }
 
-std::size_t new_holders(const PartitionHolders& before, const PartitionHolders& after) {
-  std::size_t count = holds(before, after.primary) ? 0 : 1;
-  for (const NodeId node : after.backups)
-    count += holds(before, node) ? 0 : 1;
-  return count;
-}
-std::size_t new_holders(const Layout& before, const Layout& after) {
-  std::size_t count = 0;
-  for (std::size_t p = 0; p < before.size(); ++p)
-    count += new_holders(before[p], after[p]);
-  return count;
+std::size_t copies_at(NodeId node, const Layout& layout) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(layout, [node](const PartitionHolders& one) { return holders_of(one).contains(node); }));
 }
 
-Nodes primaries(const Layout& layout) {
-  Nodes nodes;
-  for (const PartitionHolders& holding : layout)
-    nodes.push_back(holding.primary);
-  return nodes;
-}
-
-/// The members that get a share: those that are not pinned, in ascending order, each once.
-Nodes sharing(const Cluster& cluster) {
-  std::set<NodeId> nodes(cluster.members.begin(), cluster.members.end());
-  for (const NodeId node : cluster.pinned)
-    nodes.erase(node);
-  return {nodes.begin(), nodes.end()};
-}
-
-Nodes random_nodes(std::mt19937_64& random, std::size_t count) {
-  std::set<NodeId> nodes;
-  while (nodes.size() < count)
-    nodes.insert(NodeId{random() | 1});
-  Nodes shuffled(nodes.begin(), nodes.end());
-  std::shuffle(shuffled.begin(), shuffled.end(), random);
-  return shuffled;
+Members random_members(std::mt19937_64& random, std::size_t count) {
+  const std::size_t zones = random() % 5 == 0 ? kZoneNames.size() : 1 + random() % 4;
+  const bool take_turns = random() % 2 == 0;
+  Members members;
+  for (std::size_t i = 0; i < count; ++i)
+    members.push_back({NodeId{random() | 1}, kZoneNames.substr((take_turns ? i : random()) % zones, 1)});
+  return members;
 }
 
 /// Any node may hold any partition, and there may be too few or too many copies. Some nodes leave, and some are pinned.
-Cluster random_cluster(std::mt19937_64& random, std::size_t most_nodes, std::size_t most_partitions) {
-  Cluster cluster{.copies = 1 + random() % 4};
-  const Nodes nodes = random_nodes(random, 1 + random() % most_nodes);
-  const std::size_t holding = 1 + random() % nodes.size();
-  const std::size_t copies = 1 + random() % 4;
-  for (std::size_t p = 1 + random() % most_partitions; p > 0; --p) {
-    Nodes holders(nodes.begin(), nodes.begin() + static_cast<std::ptrdiff_t>(holding));
-    std::shuffle(holders.begin() + static_cast<std::ptrdiff_t>(random() % holding), holders.end(), random);
-    holders.resize(std::min(holding, random() % 3 == 0 ? 1 + random() % copies : copies));
-    cluster.now.push_back({holders.front(), Nodes(holders.begin() + 1, holders.end())});
-  }
+PlanInput random_cluster(std::mt19937_64& random, Members nodes, std::size_t partitions) {
+  PlanInput cluster{.members = {nodes.back()}, .copies = 1 + random() % 4};
   const std::uint64_t leaving_percent = random() % 2 == 0 ? 0 : random() % 60;
   const std::uint64_t pinned_percent = random() % 2 == 0 ? 0 : random() % 50;
-  for (const NodeId node : nodes) {
+  for (const ZonedMember& node : std::span(nodes).first(nodes.size() - 1)) {
     if (random() % 100 < pinned_percent) {
-      cluster.pinned.push_back(node);
+      cluster.pinned.push_back(node.id);
     } else if (random() % 100 >= leaving_percent) {
       cluster.members.push_back(node);
     }
   }
+  nodes.resize(1 + random() % nodes.size());
+  while (cluster.now.size() < partitions) {
+    std::shuffle(nodes.begin() + static_cast<std::ptrdiff_t>(random() % nodes.size()), nodes.end(), random);
+    cluster.now.push_back({nodes.front().id, {}});
+    for (std::size_t i = random() % std::min<std::size_t>(nodes.size(), 4); i > 0; --i)
+      cluster.now.back().backups.push_back(nodes[i].id);
+  }
   return cluster;
 }
 
-/// A node has crashed. Where it was primary, a backup has taken over if there is one.
-void crash(Cluster& cluster, NodeId node) {
-  std::erase(cluster.members, node);
-  for (PartitionHolders& holding : cluster.now) {
-    std::erase(holding.backups, node);
-    if (holding.primary != node || holding.backups.empty()) continue;
-    holding.primary = holding.backups.back();
-    holding.backups.pop_back();
-  }
-}
-
-/// A layout that was planned while its nodes joined one after the other. After that a node has joined, left or crashed,
-/// or the number of copies has changed.
-Cluster settled_cluster(std::mt19937_64& random, std::size_t most_nodes, std::size_t most_partitions) {
-  Cluster cluster{.copies = 1 + random() % 4};
-  const Nodes nodes = random_nodes(random, 2 + random() % (most_nodes - 1));
-  cluster.now.assign(1 + random() % most_partitions, PartitionHolders{nodes.front(), {}});
-  for (const NodeId node : nodes) {
+/// The nodes have joined one after the other.
+PlanInput grown_cluster(const Members& nodes, std::size_t partitions, std::size_t copies) {
+  PlanInput cluster{.now = Layout(partitions, {nodes.front().id, {}}), .copies = copies};
+  for (const ZonedMember& node : nodes) {
     cluster.members.push_back(node);
-    cluster.now = plan(cluster);
+    cluster.now = cluster.plan();
   }
-  const std::uint64_t change = random() % 4;
-  if (change == 0) cluster.members.push_back(NodeId{random()});
-  if (change == 1) cluster.members.pop_back();
-  if (change == 2) crash(cluster, nodes.back());
-  if (change == 3) cluster.copies = 1 + random() % 4;
   return cluster;
 }
 
-bool is_even(std::size_t share, std::size_t total, std::size_t nodes) {
-  return share == total / nodes || (share == total / nodes + 1 && total % nodes != 0);
+/// A grown cluster in which a node has just joined, left or changed its zone, or all other zones are lost.
+PlanInput changed_cluster(std::mt19937_64& random, const Members& nodes, std::size_t partitions) {
+  PlanInput cluster = grown_cluster(nodes, partitions, 1 + random() % 4);
+  const std::string_view zone = nodes.front().zone;
+  const std::uint64_t change = random() % 4;
+  if (change == 0) cluster.members.push_back({NodeId{2}, zone});
+  if (change == 1) cluster.members.pop_back();
+  if (change == 2) cluster.members.back().zone = "new";
+  if (change == 3) std::erase_if(cluster.members, [&](const ZonedMember& one) { return one.zone != zone; });
+  return cluster;
 }
 
-/// Checks all that a layout promises, except that there are few new holders.
-void check_layout(const Cluster& cluster, const Layout& layout) {
-  REQUIRE(layout.size() == cluster.now.size());
-  const Nodes members = sharing(cluster);
-  if (members.empty()) {
-    CHECK(layout == cluster.now);
-    return;
-  }
-  const std::size_t backups = std::min(cluster.copies, members.size()) - 1;
-  std::map<NodeId, std::size_t> as_primary;
-  std::map<NodeId, std::size_t> as_backup;
-  std::size_t planned = 0;
-  std::size_t wrong = 0;
-  std::size_t changes = 0;
-  for (std::size_t p = 0; p < layout.size(); ++p) {
-    const PartitionHolders& after = layout[p];
-    if (contains(cluster.pinned, cluster.now[p].primary)) {
-      if (after != cluster.now[p]) ++wrong;
-      continue;
-    }
-    ++planned;
-    ++as_primary[after.primary];
-    if (after.primary != cluster.now[p].primary) ++changes;
-    if (after.backups.size() != backups || contains(after.backups, after.primary)) ++wrong;
-    if (std::adjacent_find(after.backups.begin(), after.backups.end(), std::greater_equal<>{}) != after.backups.end())
-      ++wrong;  // ascending, so distinct
-    for (const NodeId node : after.backups)
-      ++as_backup[node];
-  }
-  CHECK(wrong == 0);
-  CHECK(changes == plan_moves(primaries(cluster.now), cluster.members, cluster.pinned).size());
-
-  std::size_t uneven = 0;
-  for (const NodeId node : members) {
-    if (!is_even(as_primary[node], planned, members.size())) ++uneven;
-    if (!is_even(as_backup[node], planned * backups, members.size())) ++uneven;
-  }
-  CHECK(uneven == 0);
-  CHECK(as_primary.size() == members.size());  // no other node has a share
-  CHECK(as_backup.size() == members.size());
-}
-
-/// The layout without the partitions whose primary is pinned.
-Layout planned(const Cluster& cluster, const Layout& layout) {
-  Layout result;
-  for (std::size_t p = 0; p < layout.size(); ++p) {
-    if (!contains(cluster.pinned, cluster.now[p].primary)) result.push_back(layout[p]);
-  }
-  return result;
-}
-
-/// Tries every even layout with the given number of changes of primary. Slow and simple.
-class Search {
- public:
-  explicit Search(const Cluster& cluster)
-      : now_(planned(cluster, cluster.now)),
-        members_(sharing(cluster)),
-        backups_(std::min(cluster.copies, members_.size()) - 1) {}
-
-  /// The fewest new holders that any of these layouts needs. With `primaries`, only layouts with these primaries count
-  /// (given without those of pinned partitions).
-  std::size_t least(std::size_t changes, const Nodes* primaries = nullptr) {
-    best_ = now_.size() * (backups_ + 1) + 1;
-    as_primary_.assign(members_.size(), 0);
-    as_backup_.assign(members_.size(), 0);
-    primaries_ = primaries;
-    try_from(0, changes, 0);
-    return best_;
-  }
-
- private:
-  void try_from(std::size_t p, std::size_t changes, std::size_t cost) {
-    if (cost >= best_) return;
-    if (p == now_.size()) {
-      bool even = true;
-      for (std::size_t i = 0; i < members_.size(); ++i)
-        even = even && is_even(as_primary_[i], now_.size(), members_.size()) &&
-               is_even(as_backup_[i], now_.size() * backups_, members_.size());
-      if (even) best_ = cost;
-      return;
-    }
-    for (std::size_t i = 0; i < members_.size(); ++i) {
-      if (primaries_ != nullptr && (*primaries_)[p] != members_[i]) continue;
-      const bool changed = now_[p].primary != members_[i];
-      if (changed && changes == 0) continue;
-      ++as_primary_[i];
-      try_backups(p, changes - (changed ? 1 : 0), cost + (holds(now_[p], members_[i]) ? 0 : 1), i);
-      --as_primary_[i];
-    }
-  }
-
-  void try_backups(std::size_t p, std::size_t changes, std::size_t cost, std::size_t primary) {
-    for (std::uint32_t set = 0; set < 1U << members_.size(); ++set) {
-      if (static_cast<std::size_t>(std::popcount(set)) != backups_ || (set >> primary & 1) != 0) continue;
-      std::size_t cost_of_set = 0;
-      for (std::size_t i = 0; i < members_.size(); ++i) {
-        as_backup_[i] += set >> i & 1;
-        if ((set >> i & 1) != 0 && !holds(now_[p], members_[i])) ++cost_of_set;
-      }
-      try_from(p + 1, changes, cost + cost_of_set);
-      for (std::size_t i = 0; i < members_.size(); ++i)
-        as_backup_[i] -= set >> i & 1;
-    }
-  }
-
-  Layout now_;
-  Nodes members_;
-  std::size_t backups_;
-  std::size_t best_ = 0;
-  std::vector<std::size_t> as_primary_{};
-  std::vector<std::size_t> as_backup_{};
-  const Nodes* primaries_ = nullptr;
-};
-
-/// Half of the clusters are random ones, half are settled ones after a change.
 template <typename Check>
 void for_many_clusters(std::uint64_t seeds, std::size_t most_nodes, std::size_t most_partitions, Check check) {
-  for (std::uint64_t seed = 0; seed < seeds; ++seed) {
+  for (std::uint64_t seed = 0; seed < testing::seeds(seeds); ++seed) {
     CAPTURE(seed);
     std::mt19937_64 random(seed);
-    check(seed % 2 == 0 ? random_cluster(random, most_nodes, most_partitions)
-                        : settled_cluster(random, most_nodes, most_partitions),
+    const Members nodes = random_members(random, 2 + random() % (most_nodes - 1));
+    const std::size_t partitions = 1 + random() % most_partitions;
+    check(seed % 2 == 0 ? random_cluster(random, nodes, partitions) : changed_cluster(random, nodes, partitions),
           random);
   }
 }
 
-void check_that_only_a_joiner_takes(const Cluster& cluster) {
-  Cluster joined = cluster;
-  joined.members.push_back({2});
-  const Layout with_joiner = plan(joined);
-  check_layout(joined, with_joiner);
-  CHECK(new_holders(cluster.now, with_joiner) ==
-        std::count_if(with_joiner.begin(), with_joiner.end(),
-                      [](const PartitionHolders& each) { return holds(each, {2}); }));
+/// The difference between the largest and the smallest count of these members.
+std::size_t spread(std::map<NodeId, std::size_t>& counts, const Members& members) {
+  const auto [least, most] = std::ranges::minmax(members, {}, [&](const ZonedMember& one) { return counts[one.id]; });
+  return counts[most.id] - counts[least.id];
+}
+
+/// Checks the rules 1, 2, 3 and 5.
+void check_layout(const PlanInput& cluster, const Layout& layout) {
+  std::map<std::string_view, Members> zones;
+  std::map<NodeId, std::string_view> zone_of;
+  for (const ZonedMember& member : cluster.members) {
+    zones[member.zone].push_back(member);
+    zone_of[member.id] = member.zone;
+  }
+  const std::size_t wanted = std::min(cluster.copies, cluster.members.size());
+  std::map<NodeId, std::size_t> copies, primaries, backups;
+  std::size_t wrong = 0;
+  for (std::size_t p = 0; p < cluster.now.size(); ++p) {
+    if (cluster.is_pinned(p)) {
+      wrong += layout.at(p) != cluster.now[p];
+      continue;
+    }
+    std::set<std::string_view> used;
+    for (const NodeId holder : holders_of(layout.at(p))) {
+      used.insert(zone_of.at(holder));
+      ++copies[holder];
+      ++(holder == layout[p].primary ? primaries : backups)[holder];
+    }
+    wrong += holders_of(layout[p]).size() != wanted || layout[p].backups.size() + 1 != wanted;
+    wrong += used.size() != std::min(wanted, zones.size()) || !std::ranges::is_sorted(layout[p].backups);
+  }
+  CHECK(wrong == 0);
+
+  bool has_large_zone = false;
+  for (const auto& [name, members] : zones) {
+    CHECK(spread(copies, members) <= 1);
+    has_large_zone = has_large_zone || members.size() * wanted > cluster.members.size();
+  }
+  CHECK(spread(primaries, cluster.members) <= 1);
+  if (!has_large_zone) CHECK(spread(copies, cluster.members) <= 1);
+  if (!has_large_zone && wanted == 2) CHECK(spread(backups, cluster.members) <= 1);
 }
 
 }  // namespace
 
-TEST_CASE("if all members are pinned, or there is none, nothing changes") {
+TEST_CASE("without members or without partitions nothing changes") {
   const Layout now{{{1}, {{3}, {2}}}, {{2}, {}}};
   CHECK(plan_layout(now, {}, {}, 2) == now);
-  CHECK(plan_layout(now, Nodes{{1}}, Nodes{{1}}, 2) == now);
-  CHECK(plan_layout({}, Nodes{{1}}, {}, 2).empty());
+  CHECK(plan_layout({}, in_zones("a"), {}, 2).empty());
 }
 
-TEST_CASE("one node is primary of all and has no backups") {
-  CHECK(plan_layout(Layout{{{1}, {}}, {{1}, {}}}, Nodes{{1}}, {}, 3) == Layout{{{1}, {}}, {{1}, {}}});
-  // Node 2 is leaving.
-  CHECK(plan_layout(Layout{{{1}, {{2}}}, {{2}, {{1}}}}, Nodes{{1}}, {}, 2) == Layout{{{1}, {}}, {{1}, {}}});
+TEST_CASE("the last member is primary of all and has no backups") {
+  CHECK(plan_layout({{{1}, {{2}}}, {{2}, {{1}}}}, in_zones("a"), {}, 2) == Layout{{{1}, {}}, {{1}, {}}});
 }
 
-TEST_CASE("two nodes with two copies are each other's backups") {
-  const Layout now(4, PartitionHolders{{1}, {}});
+TEST_CASE("two members are each other's backups, also in one zone") {
   const Layout expected{{{2}, {{1}}}, {{2}, {{1}}}, {{1}, {{2}}}, {{1}, {{2}}}};
-  CHECK(plan_layout(now, Nodes{{1}, {2}}, {}, 2) == expected);
-  CHECK(plan_layout(now, Nodes{{1}, {2}}, {}, 5) == expected);  // more copies than members
+  CHECK(plan_layout(Layout(4, {{1}, {}}), in_zones("ab"), {}, 2) == expected);
+  CHECK(plan_layout(Layout(4, {{1}, {}}), in_zones("aa"), {}, 5) == expected);
 }
 
-TEST_CASE("a third node takes its share of both roles, and no other node takes anything") {
-  const Layout now{{{1}, {{2}}}, {{1}, {{2}}}, {{1}, {{2}}}, {{2}, {{1}}}, {{2}, {{1}}}, {{2}, {{1}}}};
-  const Cluster cluster{now, {{1}, {2}, {3}}, {}, 2};
-  const Layout layout = plan(cluster);
-  check_layout(cluster, layout);
-  CHECK(new_holders(now, layout) == 4);  // primary of two and backup of two
+TEST_CASE("a pinned node stays primary of its partitions, and is no backup of others") {
+  const PlanInput cluster{{{{3}, {{2}, {1}}}, {{2}, {{3}}}, {{1}, {{2}}}}, in_zones("ab"), {{3}}, 2};
+  CHECK(cluster.plan() == Layout{{{3}, {{2}, {1}}}, {{2}, {{1}}}, {{1}, {{2}}}});
 }
 
-TEST_CASE("when a node leaves, only the partitions that it held are copied") {
-  const Layout now{{{1}, {{2}}}, {{1}, {{3}}}, {{2}, {{3}}}, {{2}, {{1}}}, {{3}, {{1}}}, {{3}, {{2}}}};
-  const Cluster cluster{now, {{1}, {2}}, {}, 2};
-  const Layout layout = plan(cluster);
-  check_layout(cluster, layout);
-  CHECK(layout == Layout{{{1}, {{2}}}, {{1}, {{2}}}, {{2}, {{1}}}, {{2}, {{1}}}, {{1}, {{2}}}, {{2}, {{1}}}});
-  CHECK(new_holders(now, layout) == 4);
+TEST_CASE("zones come before even shares: the only member of the second zone has a copy of everything") {
+  const Layout layout = grown_cluster(in_zones("aaab"), 12, 2).now;
+  CHECK(copies_at({4}, layout) == 12);
+  CHECK(copies_at({1}, layout) == 4);
 }
 
-TEST_CASE("pinned nodes stay primary of their partitions, and are not used as backups of others") {
-  const Layout now{{{1}, {{3}, {2}}}, {{2}, {{1}}}, {{2}, {{3}}}};
-  CHECK(plan_layout(now, Nodes{{1}, {2}, {3}}, Nodes{{1}}, 2) == Layout{{{1}, {{3}, {2}}}, {{2}, {{3}}}, {{3}, {{2}}}});
-}
-
-TEST_CASE("a backup becomes primary without a copy, and the former primary stays as a backup") {
-  const Layout two(4, PartitionHolders{{1}, {{2}}});
-  CHECK(plan_layout(two, Nodes{{1}, {2}}, {}, 2) == Layout{{{2}, {{1}}}, {{2}, {{1}}}, {{1}, {{2}}}, {{1}, {{2}}}});
-  // In the first partition the former primary, node 3, stays as the backup. Node 1 could stay as well.
-  const Layout three{{{3}, {{1}, {2}}}, {{3}, {{1}}}, {{3}, {{2}}}, {{1}, {{3}}}};
-  CHECK(plan_layout(three, Nodes{{1}, {2}, {3}}, {}, 2) ==
-        Layout{{{2}, {{3}}}, {{3}, {{1}}}, {{3}, {{2}}}, {{1}, {{3}}}});
-}
-
-TEST_CASE("a share is rounded up where that spares a copy, even if plan_moves would choose another node") {
-  CHECK(plan_layout(Layout{{{1}, {}}, {{1}, {{3}}}}, Nodes{{1}, {2}, {3}}, {}, 1) == Layout{{{1}, {}}, {{3}, {}}});
-}
-
-TEST_CASE("without backups the primaries are those of plan_moves") {
-  for_many_clusters(600, 20, 128, [](Cluster cluster, std::mt19937_64&) {
-    cluster.copies = 1;
-    for (PartitionHolders& holding : cluster.now)
-      holding.backups.clear();
-    Nodes expected = primaries(cluster.now);
-    for (const Move& move : plan_moves(expected, cluster.members, cluster.pinned))
-      expected[move.partition] = move.to;
-    const Layout layout = plan(cluster);
-    CHECK(primaries(layout) == expected);
-    check_layout(cluster, layout);
+TEST_CASE("the naive planner finds no better holders, and no better primaries among them") {
+  for_many_clusters(3000, 6, 5, [](const PlanInput& cluster, std::mt19937_64&) {
+    const Layout before = cluster.without_pinned(cluster.now);
+    Layout after = cluster.without_pinned(cluster.plan());
+    CHECK(naive::score_holders(before, after, cluster.members) ==
+          naive::best_holders(before, cluster.members, cluster.copies));
+    CHECK(naive::score_primaries(before, after) == naive::best_primaries(before, after));
   });
 }
 
-TEST_CASE("any cluster becomes even with the fewest changes of primary, and then stays as it is") {
-  for_many_clusters(2000, 12, 64, [](Cluster cluster, std::mt19937_64&) {
-    const Layout layout = plan(cluster);
+TEST_CASE("any cluster is spread over its zones and members, and then stays as it is") {
+  for_many_clusters(3000, 14, 64, [](PlanInput cluster, std::mt19937_64&) {
+    const Layout layout = cluster.plan();
     check_layout(cluster, layout);
     cluster.now = layout;
-    CHECK(plan(cluster) == layout);
+    CHECK(cluster.plan() == layout);
   });
 }
 
-TEST_CASE("the layout does not depend on the order or the repetition of nodes") {
-  for_many_clusters(500, 12, 64, [](Cluster cluster, std::mt19937_64& random) {
-    const Layout layout = plan(cluster);
-    std::shuffle(cluster.members.begin(), cluster.members.end(), random);
-    std::shuffle(cluster.pinned.begin(), cluster.pinned.end(), random);
-    cluster.members.insert(cluster.members.end(), cluster.members.begin(), cluster.members.end());
-    for (PartitionHolders& holding : cluster.now) {
-      if (!contains(cluster.pinned, holding.primary) && !sharing(cluster).empty())
-        std::shuffle(holding.backups.begin(), holding.backups.end(), random);
-    }
-    CHECK(plan(cluster) == layout);
+TEST_CASE("the layout does not depend on the order of nodes") {
+  for_many_clusters(500, 12, 64, [](PlanInput cluster, std::mt19937_64& random) {
+    const Layout layout = cluster.without_pinned(cluster.plan());
+    std::ranges::shuffle(cluster.members, random);
+    std::ranges::shuffle(cluster.pinned, random);
+    for (PartitionHolders& partition : cluster.now)
+      std::ranges::shuffle(partition.backups, random);
+    CHECK(cluster.without_pinned(cluster.plan()) == layout);
   });
 }
 
-TEST_CASE("as many changes of primary as possible are promotions of backups") {
-  for_many_clusters(3000, 4, 5, [](Cluster cluster, std::mt19937_64&) {
-    if (sharing(cluster).empty()) return;
-    const Nodes chosen = primaries(plan(cluster));
-    cluster.copies = 1;  // so that all new holders are primaries
-    const Layout layout = plan(cluster);
-    CHECK(primaries(layout) == chosen);
-    const std::size_t changes = plan_moves(primaries(cluster.now), cluster.members, cluster.pinned).size();
-    CHECK(new_holders(planned(cluster, cluster.now), planned(cluster, layout)) == Search(cluster).least(changes));
-  });
-}
-
-TEST_CASE("for the chosen primaries, no other backups need fewer new holders") {
-  for_many_clusters(2000, 5, 7, [](const Cluster& cluster, std::mt19937_64&) {
-    if (sharing(cluster).empty()) return;
-    const Layout layout = planned(cluster, plan(cluster));
-    const Nodes chosen = primaries(layout);
-    CHECK(new_holders(planned(cluster, cluster.now), layout) == Search(cluster).least(layout.size(), &chosen));
-  });
-}
-
-TEST_CASE("other primaries would rarely need fewer new holders, and then only one fewer") {
-  std::size_t one_more = 0;
-  for_many_clusters(3000, 4, 4, [&](const Cluster& cluster, std::mt19937_64&) {
-    if (sharing(cluster).empty()) return;
-    const std::size_t count = new_holders(planned(cluster, cluster.now), planned(cluster, plan(cluster)));
-    const std::size_t changes = plan_moves(primaries(cluster.now), cluster.members, cluster.pinned).size();
-    const std::size_t least = Search(cluster).least(changes);
-    CHECK(count <= least + 1);
-    if (count > least) ++one_more;
-  });
-  CHECK(one_more <= 15);  // of 3000
-}
-
-TEST_CASE("a new plan after one move rarely needs more new holders than the first plan, and then only one more") {
-  std::size_t tried = 0;
-  std::size_t more = 0;
-  for_many_clusters(1000, 12, 48, [&](Cluster cluster, std::mt19937_64&) {
-    const Layout now = cluster.now;
-    const Layout layout = plan(cluster);
-    const std::size_t count = new_holders(now, layout);
-    for (std::size_t p = 0; p < now.size(); p += 3) {
-      if (layout[p] == now[p]) continue;
-      ++tried;
-      cluster.now[p] = layout[p];
-      const std::size_t again = new_holders(now[p], layout[p]) + new_holders(cluster.now, plan(cluster));
-      cluster.now[p] = now[p];
-      CHECK(again <= count + 1);
-      if (again > count) ++more;
-    }
-  });
-  CHECK(tried > 4000);
-  CHECK(more <= tried / 500);
-}
-
-TEST_CASE("planning again after every move comes to an end, with hardly more new holders") {
-  std::size_t planned = 0;
-  std::size_t done = 0;
-  for_many_clusters(400, 12, 48, [&](Cluster cluster, std::mt19937_64& random) {
-    planned += new_holders(cluster.now, plan(cluster));
-    for (std::size_t left = 2 * cluster.now.size();; --left) {
-      REQUIRE(left > 0);
-      const Layout layout = plan(cluster);
-      std::vector<std::size_t> moves;
-      for (std::size_t p = 0; p < layout.size(); ++p) {
-        if (layout[p] != cluster.now[p]) moves.push_back(p);
-      }
-      if (moves.empty()) return;
-      const std::size_t p = moves[random() % moves.size()];
-      done += new_holders(cluster.now[p], layout[p]);
+TEST_CASE("a new plan after every move comes to an end, and makes no more copies than the first plan") {
+  for_many_clusters(400, 12, 48, [](PlanInput cluster, std::mt19937_64& random) {
+    const std::size_t planned = copies_made(cluster.now, cluster.plan());
+    std::size_t made = 0;
+    std::size_t moves = 0;
+    for (Layout layout = cluster.plan(); layout != cluster.now; layout = cluster.plan()) {
+      REQUIRE(++moves <= 3 * layout.size());
+      std::size_t p = random() % layout.size();
+      while (layout[p] == cluster.now[p])
+        p = (p + 1) % layout.size();
+      made += naive::new_copies(cluster.now[p], holders_of(layout[p]));
       cluster.now[p] = layout[p];
     }
+    CHECK(made == planned);
   });
-  CHECK(done <= planned + planned / 200);
 }
 
-/// Here most members hold a seat of the makeshift partition (see layout.cc), with which the planner balances uneven
-/// shares.
-TEST_CASE("with more nodes than partitions the shares are even, and only a joiner takes copies") {
-  for (std::uint64_t seed = 0; seed < 40; ++seed) {
-    CAPTURE(seed);
-    std::mt19937_64 random(seed);
-    const Nodes nodes = random_nodes(random, 30 + random() % 200);
-    Cluster cluster{Layout(1 + random() % 100, PartitionHolders{nodes.front(), {}}), nodes, {}, 1 + random() % 4};
-    cluster.now = plan(cluster);
-    check_layout(cluster, cluster.now);
-    CHECK(plan(cluster) == cluster.now);
-
-    check_that_only_a_joiner_takes(cluster);
-
-    Cluster crashed = cluster;
-    crash(crashed, nodes.back());
-    check_layout(crashed, plan(crashed));
+TEST_CASE("the first member of a grown cluster shares its partitions with all members of the other zones") {
+  std::set<NodeId> partners;
+  for (const PartitionHolders& partition : grown_cluster(in_zones("abcabcabcabc"), 1024, 2).now) {
+    if (partition.primary == NodeId{1}) partners.insert(partition.backups.front());
   }
+  CHECK(partners.size() == 8);
 }
 
-TEST_CASE("16,384 partitions on 100 nodes: only a joiner takes copies, and a leaver's are each made once") {
-  std::mt19937_64 random(1);
-  Cluster cluster{Layout(16384, PartitionHolders{{1}, {}}), random_nodes(random, 100), {}, 3};
-  cluster.now = plan(cluster);
-  check_layout(cluster, cluster.now);
+TEST_CASE("in a large cluster only a joining node gets copies, and only those of a leaving node are made again") {
+  for (const auto& [partitions, copies] : {std::pair(4096, 2), std::pair(4096, 3), std::pair(64, 2)}) {
+    PlanInput cluster{.now = Layout(partitions, {{1}, {}}), .copies = static_cast<std::size_t>(copies)};
+    for (std::uint64_t id = 1; id <= 300; ++id)
+      cluster.members.push_back({NodeId{id}, kZoneNames.substr(id % 3, 1)});
+    cluster.now = cluster.plan();
+    check_layout(cluster, cluster.now);
 
-  check_that_only_a_joiner_takes(cluster);
+    cluster.members.push_back({NodeId{301}, "a"});
+    const Layout joined = cluster.plan();
+    check_layout(cluster, joined);
+    CHECK(copies_made(cluster.now, joined) == copies_at({301}, joined));
 
-  Cluster left = cluster;
-  const NodeId leaver = left.members.back();
-  left.members.pop_back();
-  const Layout without_leaver = plan(left);
-  check_layout(left, without_leaver);
-  const auto held = std::count_if(cluster.now.begin(), cluster.now.end(),
-                                  [&](const PartitionHolders& each) { return holds(each, leaver); });
-  CHECK(new_holders(cluster.now, without_leaver) == held);
+    cluster.members.resize(299);
+    const Layout left = cluster.plan();
+    check_layout(cluster, left);
+    CHECK(copies_made(cluster.now, left) == copies_at({300}, cluster.now));
+  }
 }
 
 }  // namespace dht::cluster

@@ -2,7 +2,6 @@
 unit_plan = executable('unit_plan',
   files(
     'layout_test.cc',
-    'planner_test.cc',
   ),
   include_directories: [dht_include, dht_src], link_with: [dht_plan_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
   dependencies: [doctest_main_dep, fmt_dep], override_options: in_units)

@@ -19,25 +19,32 @@ ClusterMapPtr a_map() {
       found_cluster(ClusterId{7}, {.partitions = 16}, NodeId{3}, "n3", {"localhost", 9876}));
 }
 
-bool same_map(const ClusterMapPtr& a, const ClusterMapPtr& b) { return a && b ? *a == *b : a == b; }
+template <typename Pointer>
+bool same_pointee(const Pointer& a, const Pointer& b) {
+  return a && b ? *a == *b : a == b;
+}
 
 bool same(const Call& a, const Call& b) {
   return a.id == b.id && a.kind == b.kind && a.node == b.node && a.from == b.from && a.requested == b.requested &&
          a.wall_ms == b.wall_ms && a.revision == b.revision && a.report == b.report && a.hand_overs == b.hand_overs &&
-         same_map(a.map, b.map) && a.voter == b.voter && a.lease_ask == b.lease_ask && a.name == b.name &&
-         a.boot == b.boot && a.is_trial == b.is_trial;
+         same_pointee(a.map, b.map) && a.voter == b.voter && a.lease_ask == b.lease_ask && a.name == b.name &&
+         a.boot == b.boot && a.is_trial == b.is_trial && a.map_update == b.map_update &&
+         a.known_digest == b.known_digest && a.wants_no_map == b.wants_no_map &&
+         a.conditions_version == b.conditions_version;
 }
 
 bool same(const VoterReply& a, const VoterReply& b) {
   return a.yes == b.yes && a.promised == b.promised && a.accepted == b.accepted && a.revision == b.revision &&
          a.leader_term == b.leader_term && a.voters == b.voters && a.next_voters == b.next_voters &&
-         same_map(a.map, b.map) && a.confirmed_ms_ago == b.confirmed_ms_ago;
+         same_pointee(a.map, b.map) && a.confirmed_ms_ago == b.confirmed_ms_ago;
 }
 
 bool same(const Answer& a, const Answer& b) {
   return a.id == b.id && a.error == b.error && a.try_later == b.try_later && a.message == b.message &&
-         a.drop_copies == b.drop_copies && same_map(a.map, b.map) && a.members == b.members &&
-         a.operations == b.operations && a.grant == b.grant && a.who == b.who && a.boot == b.boot &&
+         a.drop_copies == b.drop_copies && same_pointee(a.map, b.map) && a.map_update == b.map_update &&
+         a.known_digest == b.known_digest && a.conditions == b.conditions && a.eviction_ppm == b.eviction_ppm &&
+         a.member_claims == b.member_claims && a.entries_elsewhere == b.entries_elsewhere &&
+         same_pointee(a.statistics, b.statistics) && a.grant == b.grant && a.who == b.who && a.boot == b.boot &&
          a.remembered == b.remembered && a.claims == b.claims && a.recovers == b.recovers &&
          a.holds_lease == b.holds_lease && a.reopened == b.reopened && a.begun_empty == b.begun_empty &&
          a.reply.has_value() == b.reply.has_value() && (!a.reply || same(*a.reply, *b.reply));
@@ -76,6 +83,10 @@ class Maker {
     if (coin()) call.lease_ask = {.number = number(), .echo = number(), .boot = number(), .claims = number()};
     call.name = text();
     call.is_trial = coin();
+    if (coin()) call.map_update = map_update();
+    call.known_digest = number();
+    call.wants_no_map = coin();
+    call.conditions_version = number();
     return call;
   }
 
@@ -87,10 +98,17 @@ class Maker {
     answer.message = text();
     answer.drop_copies = coin();
     if (coin()) answer.map = a_map();
-    for (std::size_t n = random_() % 4; n > 0; --n)
-      answer.members.push_back({NodeId{number()}, coin(), {.entries = number(), .bytes = number()}, coin(), number()});
-    for (std::size_t n = random_() % 4; n > 0; --n)
-      answer.operations.push_back({coin(), NodeId{number()}, text(), number(), number(), number(), number()});
+    if (coin()) answer.map_update = map_update();
+    if (coin()) answer.known_digest = number();
+    if (coin()) answer.conditions = {number(), number(), {{NodeId{number()}, MemberCondition::full}}};
+    answer.entries_elsewhere = number();
+    ClusterStatistics statistics;
+    for (std::size_t n = random_() % 4; n > 0; --n) {
+      statistics.members.push_back({NodeId{number()}, {.entries = number(), .bytes = number()}});
+      statistics.operations.push_back({coin(), NodeId{number()}, text(), number(), number(), number(), number()});
+      (coin() ? answer.eviction_ppm : answer.member_claims).push_back({NodeId{number()}, number()});
+    }
+    if (coin()) answer.statistics = std::make_shared<ClusterStatistics>(statistics);
     if (coin()) answer.reply = reply();
     if (coin()) answer.grant = {number(), static_cast<std::uint32_t>(number())};
     if (coin()) answer.who = NodeId{number()};
@@ -110,6 +128,7 @@ class Maker {
   bool coin() { return random_() % 2 == 0; }
   std::uint64_t number() { return random_() >> (random_() % 64); }
   std::string text() { return std::string(random_() % 20, static_cast<char>('a' + random_() % 26)); }
+  MapUpdate map_update() { return {number(), number(), {{number(), text()}, {number(), text()}}}; }
   std::vector<LearnerRecord> learners() {
     std::vector<LearnerRecord> result;
     for (std::size_t n = random_() % 3; n > 0; --n)

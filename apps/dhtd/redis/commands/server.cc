@@ -47,11 +47,7 @@ class InfoText {
 
 /// Other members' counts are from their last heartbeats. So INFO answers at once, even without a majority.
 std::uint64_t entries_in(const dht::NodeStatus& status, View view) noexcept {
-  std::uint64_t entries = 0;
-  for (const dht::MemberStatus& member : status.members) {
-    if (member.primary > 0 && (view == View::one_redis || member.id == status.id)) entries += member.entries;
-  }
-  return entries;
+  return status.statistics.entries + (view == View::one_redis ? status.entries_elsewhere : 0);
 }
 
 /// Only GET counts as a hit or a miss.

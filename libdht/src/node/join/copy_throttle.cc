@@ -1,16 +1,29 @@
 #include "node/join/copy_throttle.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace dht::node {
 namespace {
 
 /// The pause after a chunk is this many times as long as the chunk took.
-constexpr int kPartsForClients = 2;
+constexpr int kFullPaceFactor = 2;
+constexpr int kQuietPaceFactor = 40;
+/// Limits a quiet pause, because a chunk seems to take long if the process was interrupted.
+constexpr Duration kLongestQuietPause = std::chrono::milliseconds(100);
+
+/// An extra pause after a partition's first chunk, because each move also needs map changes, which occupy all nodes.
+constexpr Duration kQuietPausePerPartition = std::chrono::milliseconds(8);
+
+Duration pause_after(Duration work, CopyThrottle::Pace pace) {
+  if (pace == CopyThrottle::Pace::full) return kFullPaceFactor * work;
+  const Duration pause = std::max(kFullPaceFactor * work, std::min(kQuietPaceFactor * work, kLongestQuietPause));
+  return pause + (pace == CopyThrottle::Pace::quiet_start ? kQuietPausePerPartition : Duration{0});
+}
 
 }  // namespace
 
-CopyThrottle::CopyThrottle(Scheduler& strand, Function<bool()> give_chunk)
+CopyThrottle::CopyThrottle(Scheduler& strand, Function<Pace()> give_chunk)
     : strand_(strand), give_chunk_(std::move(give_chunk)) {}
 
 void CopyThrottle::wake() {
@@ -19,12 +32,14 @@ void CopyThrottle::wake() {
 
 void CopyThrottle::go_on() {
   const Instant begun = strand_.now();
-  if (!give_chunk_()) {
+  Pace pace = give_chunk_();
+  if (pace == Pace::idle) {
     is_awake_ = false;
     // Check again for work: while the flag was still set, `wake` posted no task.
-    if (!give_chunk_() || is_awake_.exchange(true)) return;
+    pace = give_chunk_();
+    if (pace == Pace::idle || is_awake_.exchange(true)) return;
   }
-  timer_ = strand_.call_later(kPartsForClients * (strand_.now() - begun), [this] { go_on(); });
+  timer_ = strand_.call_later(pause_after(strand_.now() - begun, pace), [this] { go_on(); });
 }
 
 }  // namespace dht::node

@@ -23,6 +23,20 @@ void PartitionDropper::drop(ClusterId cluster, PartitionId partition) {
   if (dropped) end(name);
 }
 
+void PartitionDropper::close_quietly(ClusterId cluster, PartitionId partition,
+                                     std::unique_ptr<PartitionStorage> storage) {
+  to_close_.emplace_back(Name{cluster, partition}, std::move(storage));
+  throttle_.wake();
+}
+
+CopyThrottle::Pace PartitionDropper::close_next() {
+  if (to_close_.empty()) return CopyThrottle::Pace::idle;
+  const auto [cluster, partition] = to_close_.front().first;
+  to_close_.pop_front();
+  drop(cluster, partition);
+  return CopyThrottle::Pace::quiet;
+}
+
 bool PartitionDropper::is_under_way(ClusterId cluster, PartitionId partition) const {
   std::lock_guard lock(mutex_);
   return under_way_.contains({cluster, partition});

@@ -177,9 +177,11 @@ void ClusterSession::answer(replica::ReplicaActions& effects) {
     std::lock_guard lock(mutex_);
     doubts_ += effects.doubts;
   }
+  if (effects.learner_is_level) (*parts_.copy_soon)();  // another copy may begin
   if (effects.report_changed) {
     parts_.membership->report_within(Duration::zero());
-  } else if (effects.learner_is_level) {
+  } else if (effects.learner_is_level && !has_more_quiet_copies_) {
+    // While more quiet copies wait, the next regular heartbeat reports the learner soon enough.
     parts_.membership->report_within(kLearnersTogether);
   }
 }

@@ -35,6 +35,7 @@
 #include <dht/storage.h>
 #include <dht/transport.h>
 
+#include "node/join/copy_throttle.h"
 #include "node/runtime/memory_limit.h"
 #include "node/session/extra_entry_origins.h"
 #include "node/session/operation_table.h"
@@ -129,9 +130,8 @@ class ClusterSession final : public replica::ReplicaRunner {
   void retry_postponed();
   /// Begins broken streams to backups again, and reports to the leader the backups that make writes wait. Called often.
   void check_streams(Instant now);
-  /// Sends the next chunk of a copy to the learner that has waited longest. Returns false if no learner waits for a
-  /// chunk. Called by `CopyThrottle`.
-  bool give_chunk();
+  /// Sends the next chunk of a copy to a learner. Called by `CopyThrottle`, on the strand.
+  CopyThrottle::Pace give_chunk();
   /// True if `retry_postponed`, `expire_parked_requests` or `check_streams` has something to do.
   bool has_put_off() const;
 
@@ -290,6 +290,11 @@ class ClusterSession final : public replica::ReplicaRunner {
   replica::OperationTime operation_time(Instant now) const {
     return {parts_.scheduler->wall_ms(), parts_.membership->cluster_time(now)};
   }
+  /// Notes roughly when a client last used a replica. Writes rarely, because all threads share this memory.
+  void note_client(Instant now) noexcept {
+    constexpr Duration kPrecision = std::chrono::milliseconds(10);
+    if (now - last_client_.load(std::memory_order_relaxed) > kPrecision) last_client_ = now;
+  }
   void run_in_replica(PartitionSlot& slot, Operation& operation, Instant now, replica::ReplicaActions& effects);
   /// Parks the operation until `retry_postponed` routes it again.
   void postpone(OperationId id);
@@ -339,6 +344,11 @@ class ClusterSession final : public replica::ReplicaRunner {
   // session_streams.cc
   void on_piece(const LinkInfo& from, std::string_view payload);
   bool may_learn(const PartitionSlot& slot, const wire::StreamId& stream) const;
+  std::optional<replica::ReplicaActions::ChunkRequest> continue_copy();
+  std::optional<replica::ReplicaActions::ChunkRequest> start_copy();
+  /// True if a client has used a replica a moment ago.
+  bool has_clients() const;
+  bool are_copies_urgent();
   void on_ack(const Peer& peer, std::string_view payload);
   template <typename Step>
   void for_each_primary(Step step);
@@ -350,6 +360,8 @@ class ClusterSession final : public replica::ReplicaRunner {
   // session_map.cc, session_begin.cc, session_old_copies.cc, session_end.cc
   /// Applies `map` to one partition. `is_news` is true if the map may have changed for this partition.
   void adopt_slot(PartitionId partition, const ClusterMap& map, bool is_news, bool nobody_joins);
+  /// The fast path for a partition that the new map does not affect. Returns false if `adopt_slot` is still needed.
+  bool adopt_unchanged(PartitionId partition, Revision revision, bool nobody_joins);
   void follow_record(PartitionId partition, PartitionSlot& slot, const ClusterMap& map, const PartitionRecord& record,
                      replica::ReplicaActions& effects, std::unique_ptr<replica::Replica>& dropped);
   void rerun(const std::vector<OperationId>& parked, std::vector<ParkedRequest> requests);
@@ -431,6 +443,8 @@ class ClusterSession final : public replica::ReplicaRunner {
   std::atomic<bool> awaits_followers_ = false;     ///< true if a primary may wait for a follower
   std::atomic<bool> has_out_of_reach_ = false;     ///< true if `out_of_reach_` is not empty
   std::atomic<bool> has_absent_backups_ = false;   ///< true if `absent_backups_` is not empty
+  std::atomic<Instant> last_client_{Instant{Duration::min() / 2}};  ///< see `note_client`
+  std::atomic<bool> has_more_quiet_copies_ = false;  ///< true if copies run slowly, and more of them wait
   std::atomic<ScanId> last_scan_ = 0;
 
   mutable std::mutex map_mutex_;
@@ -455,16 +469,19 @@ class ClusterSession final : public replica::ReplicaRunner {
   /// reason may be the node's absence. Later, drop such copies, or the leader would use them instead of the planned
   /// ones.
   bool keeps_what_it_loses_ = false;
-  bool is_about_to_stop_ = false;           ///< on the strand
-  std::optional<Instant> back_since_;       ///< on the strand: the time at which this node had a lease again
-  std::optional<Instant> settled_since_;    ///< on the strand: since this time no copy is missing or moving
-  PartitionId next_to_sweep_ = 0;           ///< on the strand: where `end_expired` goes on
-  PartitionId next_to_evict_ = 0;           ///< on the strand: where `evict` goes on
-  double bytes_to_check_ = 0;               ///< on the strand: negative if `evict` has checked too much
-  std::optional<Instant> last_eviction_;    ///< on the strand: the last call of `evict`, while members must evict
-  ExtraEntryOrigins further_copies_;        ///< on the strand
-  std::unique_ptr<FoundingCopy> founding_;  ///< on the strand
-  std::unique_ptr<Scheduler::Timer> drain_timer_;  ///< on the strand; for `drain` and `end_founding`
+  bool is_about_to_stop_ = false;         ///< on the strand
+  std::optional<Instant> back_since_;     ///< on the strand: the time at which this node had a lease again
+  std::optional<Instant> settled_since_;  ///< on the strand: since this time no copy is missing or moving
+  PartitionId next_to_sweep_ = 0;         ///< on the strand: where `end_expired` goes on
+  PartitionId next_to_evict_ = 0;         ///< on the strand: where `evict` goes on
+  double bytes_to_check_ = 0;             ///< on the strand: negative if `evict` has checked too much
+  std::optional<Instant> last_eviction_;  ///< on the strand: the last call of `evict`, while members must evict
+  std::optional<bool> map_needs_copies_;  ///< on the strand: computed when first needed after a new map
+  std::set<PartitionId> copying_;         ///< on the strand: partitions being copied; `start_copy` removes ended ones
+  std::deque<replica::ReplicaActions::ChunkRequest> first_chunks_;  ///< on the strand: copies that have not begun
+  ExtraEntryOrigins further_copies_;                                ///< on the strand
+  std::unique_ptr<FoundingCopy> founding_;                          ///< on the strand
+  std::unique_ptr<Scheduler::Timer> drain_timer_;                   ///< on the strand; for `drain` and `end_founding`
 };
 
 }  // namespace dht::node

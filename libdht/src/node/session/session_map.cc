@@ -8,11 +8,13 @@
 
 #include "base/assert.h"
 #include "map/map_change.h"
+#include "map/map_difference.h"
 #include "map/node_roles.h"
 #include "node/session/session.h"
 
 namespace dht::node {
 
+using cluster::is_active;
 using cluster::is_down;
 using replica::Replica;
 
@@ -23,13 +25,27 @@ bool has_joining(const ClusterMap& map) {
                      [](const NodeRecord& node) { return node.state == NodeState::joining; });
 }
 
-bool is_active(const ClusterMap& map, NodeId id) {
-  const NodeRecord* node = map.find(id);
-  return node != nullptr && node->state == NodeState::active;
-}
-
 bool begins_empty(const PartitionRecord& record, NodeId id) {
   return record.primary == id && cluster::is_as_begun(record);
+}
+
+/// For each partition: true if its record, one of its holders, or this node itself has changed.
+std::vector<bool> concerned_partitions(const ClusterMap& before, const ClusterMap& map, NodeId self) {
+  std::vector<NodeId> changed;
+  for (const cluster::ChangedNode& node : cluster::changed_nodes(before, map)) {
+    if (node.before != nullptr) changed.push_back(node.before->id);
+  }
+  const auto has_changed = [&](NodeId node) { return std::ranges::binary_search(changed, node); };
+  std::vector<bool> concerned(map.partitions.size(), has_changed(self) || before.find(self) == nullptr);
+  for (const std::size_t p : map.partitions.differing_indices(before.partitions))
+    concerned[p] = true;
+  // Skip nodes that were joining. They had no roles, so the loop above has marked each partition that they hold now.
+  std::erase_if(changed, [&](NodeId node) { return !cluster::has_joined(before, node); });
+  for (std::size_t p = 0; !changed.empty() && p < concerned.size(); ++p) {
+    const PartitionRecord& record = map.partitions[p];
+    if (has_changed(record.primary) || std::ranges::any_of(record.backups, has_changed)) concerned[p] = true;
+  }
+  return concerned;
 }
 
 }  // namespace
@@ -47,13 +63,15 @@ void ClusterSession::adopt(ClusterMapPtr map) {
     is_coming_back_ = keeps_what_it_loses_ = true;
     back_since_.reset();
   }
+  map_needs_copies_.reset();
   note_former_members(*before, *map);
   const bool nobody_joins = !has_joining(*map);
-  const bool same_nodes = map->nodes == before->nodes;
+  const std::vector<bool> has_news = concerned_partitions(*before, *map, parts_.self);
   for (PartitionId partition = 0; partition < partitions_; ++partition) {
-    const bool is_news = !same_nodes || map->partitions[partition] != before->partitions[partition];
-    adopt_slot(partition, *map, is_news, nobody_joins);
+    if (has_news[partition] || !adopt_unchanged(partition, map->revision, nobody_joins))
+      adopt_slot(partition, *map, has_news[partition], nobody_joins);
   }
+  if (!first_chunks_.empty()) (*parts_.copy_soon)();  // the map may have ended other copies
   // A read that waits at a former primary would not see the changes at the present one.
   const auto is_lost = [&](const Operation& waiting) {
     return waiting.in_cluster == map->cluster && map->partitions[partition_of(waiting)].primary != waiting.sent_to;
@@ -62,6 +80,16 @@ void ClusterSession::adopt(ClusterMapPtr map) {
     postpone(id);
   // This node was down and is back. Report immediately which copies it has, because the leader waits for this.
   if (is_down(*before, parts_.self) && !is_down(*map, parts_.self)) parts_.membership->report_within(Duration::zero());
+}
+
+bool ClusterSession::adopt_unchanged(PartitionId partition, Revision revision, bool nobody_joins) {
+  PartitionSlot& slot = this->slot(partition);
+  std::lock_guard lock(slot.mutex);
+  if (!slot.parked.empty() || !slot.parked_requests.empty()) return false;
+  if (slot.replica && slot.replica->role() == Replica::Role::learner) return false;
+  if (slot.replica && nobody_joins) slot.replica->forget_merges(revision);
+  slot.revision = revision;
+  return true;
 }
 
 void ClusterSession::adopt_slot(PartitionId partition, const ClusterMap& map, bool is_news, bool nobody_joins) {
@@ -92,7 +120,11 @@ void ClusterSession::adopt_slot(PartitionId partition, const ClusterMap& map, bo
   }
   // Drop the kept copy if this node stays a member, or if the partition begins again without entries.
   if (is_kept_in_vain) drop_kept(partition);
-  close_and_drop(partition, std::move(dropped));
+  if (dropped && dropped->is_idle() && has_clients() && !parts_.storage->is_durable() && !are_copies_urgent()) {
+    parts_.drops->close_quietly(table_, partition, std::move(*dropped).release());
+  } else {
+    close_and_drop(partition, std::move(dropped));
+  }
   answer(effects);
   rerun(parked, std::move(requests));
 }
@@ -236,9 +268,9 @@ void ClusterSession::drop_kept(PartitionId partition) {
 
 void ClusterSession::note_former_members(const ClusterMap& before, const ClusterMap& after) {
   std::lock_guard lock(mutex_);
-  for (const NodeRecord& node : before.nodes) {
-    if (node.id != parts_.self && after.find(node.id) == nullptr) {
-      former_members_.insert(Peer{node.address, before.cluster, node.id});
+  for (const cluster::ChangedNode& node : cluster::changed_nodes(before, after)) {
+    if (node.after == nullptr && node.before->id != parts_.self) {
+      former_members_.insert(Peer{node.before->address, before.cluster, node.before->id});
     }
   }
   // Remove the nodes that are members again.

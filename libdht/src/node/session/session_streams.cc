@@ -9,6 +9,36 @@
 
 namespace dht::node {
 
+namespace {
+
+/// More copies at a time could overflow the queue of a connection: see ReplicaOptions::window_bytes.
+constexpr std::size_t kMostCopiesAtATime = 64;
+/// After this time without a client's request, copies run at full pace.
+constexpr Duration kClientIdleTime = std::chrono::milliseconds(50);
+
+/// True if the partition has several copies, all in one zone, and a learner in another zone.
+bool is_gaining_second_zone(const PartitionRecord& record, const ClusterMap& map) {
+  if (record.learners.empty() || record.backups.empty()) return false;
+  const std::string_view zone = map.find(record.primary)->zone_name();
+  const auto is_in_zone = [&](NodeId node) { return map.find(node)->zone_name() == zone; };
+  return std::ranges::all_of(record.backups, is_in_zone) && !is_in_zone(record.learners.front().node);
+}
+
+/// True if a partition lacks a copy, has one on a node that is down or leaving, or gets its second zone.
+bool needs_copies(const ClusterMap& map) {
+  std::set<NodeId> going;
+  for (const NodeRecord& node : map.nodes) {
+    if (node.state != NodeState::active) going.insert(node.id);
+  }
+  const auto is_going = [&](NodeId node) { return going.contains(node); };
+  return std::ranges::any_of(map.partitions, [&](const PartitionRecord& record) {
+    return record.backups.size() + 1 < map.settings.replicas || is_going(record.primary) ||
+           std::ranges::any_of(record.backups, is_going) || is_gaining_second_zone(record, map);
+  });
+}
+
+}  // namespace
+
 void ClusterSession::on_piece(const LinkInfo& from, std::string_view payload) {
   auto piece = wire::decode_stream_piece(payload);
   if (!piece || piece->stream.partition >= partitions_) {
@@ -101,17 +131,52 @@ void ClusterSession::queue_chunks(const std::vector<replica::ReplicaActions::Chu
   (*parts_.copy_soon)();
 }
 
-bool ClusterSession::give_chunk() {
-  replica::ReplicaActions::ChunkRequest ask;
-  {
-    std::lock_guard lock(mutex_);
-    if (chunk_asks_.empty()) return false;
-    ask = chunk_asks_.front();
+CopyThrottle::Pace ClusterSession::give_chunk() {
+  // Copies that have begun come first. So they end one after the other, and few partitions move at once.
+  const auto continued = continue_copy();
+  const auto ask = continued ? continued : start_copy();
+  if (!ask) return CopyThrottle::Pace::idle;
+  reenter(ask->stream.partition,
+          [&ask](replica::Replica& replica, replica::ReplicaActions& effects) { replica.give_chunk(*ask, effects); });
+  const bool is_quiet = has_clients() && !are_copies_urgent();
+  has_more_quiet_copies_ = is_quiet && !first_chunks_.empty();
+  if (!is_quiet) return CopyThrottle::Pace::full;
+  return continued ? CopyThrottle::Pace::quiet : CopyThrottle::Pace::quiet_start;
+}
+
+/// Returns the next request of a copy that has begun. Moves the requests of other copies to `first_chunks_`.
+std::optional<replica::ReplicaActions::ChunkRequest> ClusterSession::continue_copy() {
+  std::lock_guard lock(mutex_);
+  while (!chunk_asks_.empty()) {
+    const auto ask = chunk_asks_.front();
     chunk_asks_.pop_front();
+    if (copying_.contains(ask.stream.partition)) return ask;
+    first_chunks_.push_back(ask);
   }
-  reenter(ask.stream.partition,
-          [&ask](replica::Replica& replica, replica::ReplicaActions& effects) { replica.give_chunk(ask, effects); });
-  return true;
+  return std::nullopt;
+}
+
+std::optional<replica::ReplicaActions::ChunkRequest> ClusterSession::start_copy() {
+  if (first_chunks_.empty()) return std::nullopt;
+  if (copying_.size() == kMostCopiesAtATime) {
+    const auto has_ended = [this](PartitionId partition) {
+      std::lock_guard lock(slot(partition).mutex);
+      return !slot(partition).replica || !slot(partition).replica->is_sending_copy();
+    };
+    if (std::erase_if(copying_, has_ended) == 0) return std::nullopt;
+  }
+  const auto ask = first_chunks_.front();
+  first_chunks_.pop_front();
+  copying_.insert(ask.stream.partition);
+  return ask;
+}
+
+bool ClusterSession::has_clients() const { return parts_.scheduler->now() - last_client_.load() < kClientIdleTime; }
+
+/// If any copy is urgent, all copies run at full pace, because the urgent copy may be queued behind the others.
+bool ClusterSession::are_copies_urgent() {
+  if (!map_needs_copies_) map_needs_copies_ = needs_copies(*map());
+  return *map_needs_copies_ || parts_.memory->has_full_members();
 }
 
 void ClusterSession::lose_streams(NodeId follower) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "membership/local_member.h"
 #include "membership/membership_store.h"
 #include "membership/rollback_detector.h"
 
@@ -92,7 +93,12 @@ bool DiskFaults::is_recognizable(std::size_t place, const SimulatedDisk& disk) {
   // A node whose old map has no other voter asks nobody, so it would not recognize the old directory.
   if (!node || node->map->voters.size() < 2) return false;
   const std::uint64_t claims = claims_on(disk).own;
-  const std::vector<std::size_t> others = rememberers();
+  std::vector<std::size_t> others = rememberers();
+  // In a large cluster only the voters remember all claims.
+  if (const ClusterMapPtr map = world_.newest_map(); map && map->nodes.size() > cluster::kSmallCluster) {
+    std::erase_if(others, [&](std::size_t other) { return !map->is_voter(world_.id(other)); });
+    if (others.size() < map->voters.size()) return false;
+  }
   // Nodes that have just left may forget before they are asked, so another member is needed.
   return members().size() > 1 && std::all_of(others.begin(), others.end(), [&](std::size_t other) {
            return other == place || claims_on(world_.cluster().disk(other)).of(id) > claims;
@@ -124,7 +130,10 @@ void DiskFaults::watch_duplicate() {
   const bool lives = world_.is_running(original) && world_.incarnation(original) == duplicate_->incarnation &&
                      !world_.cluster().is_paused(original) && world_.cluster().node(original).is_ready();
   const bool is_due = world_.timeline().now() - duplicate_->since > lease_ * 3 / 4;
-  const bool is_known = !is_due || is_recognizable(original, world_.cluster().disk(duplicate_->place));
+  // Reading all disks of a large cluster takes long, so do it only once.
+  if (is_due && (!duplicate_->was_recognizable || world_.size() <= cluster::kSmallCluster))
+    duplicate_->was_recognizable = is_recognizable(original, world_.cluster().disk(duplicate_->place));
+  const bool is_known = !is_due || duplicate_->was_recognizable;
   if (!lives || !is_known || world_.is_unusable(duplicate_->place)) return end_duplicate();
   if (world_.cluster().node(duplicate_->place).is_ready()) {
     findings_.add({Ending::wrong_answer,

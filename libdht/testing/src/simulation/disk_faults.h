@@ -67,6 +67,7 @@ class DiskFaults {
     std::size_t original = 0;
     unsigned incarnation = 0;  ///< of the original
     Instant since{};
+    bool was_recognizable = false;
   };
   void watch_duplicate();
 

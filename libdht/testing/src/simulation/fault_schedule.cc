@@ -29,7 +29,7 @@ FaultSchedule::FaultSchedule(World& world, Findings& findings, Lifecycle& lifecy
       disks_(world, findings, lifecycle, *setting.node.lease, trace, dice_.roll()) {
   for (const FaultDescription& description : fault_descriptions()) {
     const bool is_setting = description.fault == Fault::slow_storage || description.fault == Fault::disk ||
-                            description.fault == Fault::forced_recovery;
+                            description.fault == Fault::forced_recovery || description.fault == Fault::lost_zone;
     if (!setting.faults.contains(description.fault) || is_setting) continue;
     const bool is_meant = description.fault == Fault::late_grant || description.fault == Fault::duel;
     const std::size_t weight = setting.duels && is_meant ? kDuelWeight : dice_.between(1, kWeightMax);
@@ -101,6 +101,7 @@ bool FaultSchedule::inject(Fault fault) {
     case Fault::slow_storage:
     case Fault::disk:
     case Fault::forced_recovery:
+    case Fault::lost_zone:
       return false;  // these are settings of the run, or come at its end
     case Fault::drift:
       return processes_.drift();
@@ -134,10 +135,24 @@ bool FaultSchedule::inject(Fault fault) {
       return processes_.move();
     case Fault::late_grant:
       return leases_.late_grant();
+    case Fault::zone_outage:
+      return zone_outage();
     case Fault::duel:
       return leases_.duel();
   }
   return false;
+}
+
+bool FaultSchedule::zone_outage() {
+  const std::size_t zone = setting_.zone_of(dice_.below(world_.size()));
+  std::vector<std::size_t> inside;
+  std::vector<std::size_t> outside;
+  for (const std::size_t place : world_.running())
+    (setting_.zone_of(place) == zone ? inside : outside).push_back(place);
+  if (inside.empty() || outside.empty()) return false;
+  trace_.line("fault: zone {} fails", zone);
+  return setting_.durable && dice_.percent(50) ? processes_.power_cut_at(inside)
+                                               : network_.cut_between(inside, outside);
 }
 
 bool FaultSchedule::join() {

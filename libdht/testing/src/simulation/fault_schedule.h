@@ -36,6 +36,7 @@ class FaultSchedule {
   void give_up_soon();
   /// Returns false if the fault is not possible now.
   bool inject(Fault fault);
+  bool zone_outage();
   bool join();
   bool leave();
 

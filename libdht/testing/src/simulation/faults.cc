@@ -33,6 +33,8 @@ constexpr std::array<FaultDescription, kFaults> kDescriptions{{
     {Fault::new_address, "new_address", "a member stops and starts at another address (needs disk)"},
     {Fault::forced_recovery, "forced_recovery",
      "at the end most members are missing, an operator recovers the cluster, and they come back (needs disk)"},
+    {Fault::zone_outage, "zone_outage", "a whole zone is cut off for a while, or loses power and comes back"},
+    {Fault::lost_zone, "lost_zone", "at the end one of three or more zones is lost for good, and no operator helps"},
 }};
 
 }  // namespace

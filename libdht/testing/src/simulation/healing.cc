@@ -15,6 +15,8 @@ using namespace std::chrono_literals;
 constexpr Duration kGlance = 25ms;
 /// An operator acts once in this number of glances.
 constexpr int kGlancesPerAttempt = 8;
+/// `patience` and `use_every_key` count at most this many places, so that runs of large clusters stay short.
+constexpr std::size_t kMostPlacesCounted = 8;
 constexpr unsigned kWaitPercent = 40;
 /// How long a read waits for a change that does not come.
 constexpr std::chrono::milliseconds kWait = 10ms;
@@ -37,18 +39,18 @@ Healing::Healing(OperationRecorder& recorder, Workload& workload, Lifecycle& lif
       trace_(trace),
       dice_(seed) {}
 
-void Healing::run() {
+bool Healing::run() {
   workload_.slow_down();
   const bool is_at_rest = come_to_rest();
-  if (!recorder_.findings().empty()) return;
+  if (!recorder_.findings().empty()) return false;
   end_clients();
-  if (!is_at_rest) return;
+  if (!is_at_rest) return false;
   // Idle time is expensive, so only some runs wait.
   if (dice_.percent(kWaitPercent)) await_ends();
   // A member that was stepping aside may have come back meanwhile.
-  if (!recorder_.findings().empty() || !come_to_rest()) return;
+  if (!recorder_.findings().empty() || !come_to_rest()) return false;
   end_clients();
-  if (!recorder_.findings().empty()) return;
+  if (!recorder_.findings().empty()) return false;
   use_every_key();
   if (recorder_.findings().empty())
     workload_.check_at_rest(world_.cluster().table(dice_.pick(world_.all(Standing::member))));
@@ -57,12 +59,45 @@ void Healing::run() {
   if (recorder_.findings().empty() &&
       run_until([this] { return !difference_of_copies(world_, storage_watch_); }, on_its_way))
     recorder_.findings().add("equal copies", difference_of_copies(world_, storage_watch_));
+  return recorder_.findings().empty();
 }
+
+bool Healing::lose_zone() {
+  std::set<std::size_t> zones;
+  for (const std::size_t place : world_.all(Standing::member))
+    zones.insert(setting_.zone_of(place));
+  if (zones.size() < 3 || setting_.node.replicas < 2U) return false;
+  // Wait for the last effects of earlier faults, such as a lease that ends.
+  const ClusterMapPtr at_rest = world_.newest_map();
+  for (const std::string& key : workload_.home_keys())
+    use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::put, .value = "before the loss"});
+  if (!run_until([] { return false; }, *setting_.node.lease * 2)) return false;
+  if (restlessness() || *world_.newest_map() != *at_rest) return false;
+
+  const std::size_t zone = setting_.zone_of(dice_.percent(50) ? *world_.leader() : dice_.pick(world_.running()));
+  trace_.line("fault: zone {} is lost for good", zone);
+  for (const std::size_t place : world_.running()) {
+    if (setting_.zone_of(place) == zone) lifecycle_.crash(place, MemoryNetwork::Crash::machine);
+  }
+  const Instant limit = world_.timeline().now() + patience();
+  auto missing = lack_of_service(members());
+  while (missing && world_.timeline().now() < limit && run_until([] { return false; }, glance()))
+    missing = lack_of_service(members());
+  if (missing) stall("after the loss of a zone " + *missing);
+  for (const std::string& key : workload_.home_keys()) {
+    if (!recorder_.findings().empty()) break;
+    use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::get});
+    use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::put, .value = "after the loss"});
+  }
+  return true;
+}
+
+Duration Healing::glance() const { return setting_.is_large() ? kGlance * 8 : kGlance; }
 
 /// A fixed time, and for each place the time until its silence is noticed and the time for the steps of a join.
 Duration Healing::patience() const {
   const Duration each = *setting_.node.lease * 6 + setting_.node.join_step_timeout * 6;
-  return 20s + each * static_cast<int>(world_.size());
+  return 20s + each * static_cast<int>(std::min(world_.size(), kMostPlacesCounted));
 }
 
 bool Healing::run_until(Function<bool()> predicate, Duration limit) {
@@ -78,17 +113,17 @@ void Healing::stall(std::string reason) {
 bool Healing::come_to_rest() {
   const Instant limit = world_.timeline().now() + patience();
   std::optional<Finding> missing;
-  for (int glance = 0; world_.timeline().now() < limit; ++glance) {
+  for (int glances = 0; world_.timeline().now() < limit; ++glances) {
     if (lifecycle_.has_home_ended()) return false;
     missing = restlessness();
     if (!missing) break;
-    if (glance % kGlancesPerAttempt == 0) {
+    if (glances % kGlancesPerAttempt == 0) {
       operator_.guide_lost();
       operator_.recover_if_lost();
       operator_.give_up_dead();
       bring_home();
     }
-    if (!run_until([] { return false; }, kGlance)) return false;
+    if (!run_until([] { return false; }, glance())) return false;
   }
   if (missing) {
     recorder_.findings().add(std::move(*missing));
@@ -111,6 +146,8 @@ std::optional<Finding> Healing::restlessness() {
     return Finding{Ending::stall, "progress", "a member is still stepping aside", {}};
   const std::vector<NodeStatus> members = this->members();
   if (auto reason = unrest(members)) return Finding{Ending::stall, "progress", std::move(*reason), {}};
+  if (auto reason = shared_zone(*members.front().map))
+    return Finding{Ending::stall, "zones apart", std::move(*reason), {}};
   if (auto reason = unevenness(members)) return Finding{Ending::stall, "even spread", std::move(*reason), {}};
   return std::nullopt;
 }
@@ -149,7 +186,9 @@ void Healing::await_ends() {
 }
 
 void Healing::use_every_key() {
-  const std::vector<std::size_t> places = world_.all(Standing::member);
+  std::vector<std::size_t> places = world_.all(Standing::member);
+  while (places.size() > kMostPlacesCounted)
+    places.erase(places.begin() + static_cast<std::ptrdiff_t>(dice_.below(places.size())));
   for (const std::string& key : workload_.home_keys()) {
     for (const std::size_t place : places) {
       use(place, key, {.kind = Operation::Kind::get});

@@ -24,8 +24,11 @@ class Healing {
   Healing(OperationRecorder& recorder, Workload& workload, Lifecycle& lifecycle, Operator& an_operator,
           const StorageWatch& storage_watch, const Setting& setting, const Trace& trace, std::uint64_t seed);
 
-  /// Adds a finding if the cluster fails.
-  void run();
+  /// Adds a finding if the cluster fails. Returns true if the cluster is at rest and serves every key.
+  bool run();
+  /// Call this after `run`. Ends all members of one zone for good. The others must then serve every key, without an
+  /// operator. Returns false if the cluster has too few zones or copies to promise this, or does not stay at rest.
+  bool lose_zone();
 
  private:
   bool come_to_rest();
@@ -41,6 +44,8 @@ class Healing {
   void bring_home();
   std::vector<NodeStatus> members();
   Duration patience() const;
+  /// The time between two looks at the cluster.
+  Duration glance() const;
   void stall(std::string reason);
   bool run_until(Function<bool()> predicate, Duration limit);
 

@@ -89,10 +89,7 @@ NetworkFaults::Pairs NetworkFaults::draw_pairs() {
       for (const std::size_t other : running) {
         if (other != one) (dice_.percent(50) ? here : there).push_back(other);
       }
-      for (const std::size_t a : here) {
-        for (const std::size_t b : there)
-          pairs.emplace_back(a, b);
-      }
+      pairs = all_pairs(here, there);
     }
   }
   return pairs;
@@ -107,8 +104,17 @@ bool NetworkFaults::lose_connections() {
   return true;
 }
 
-bool NetworkFaults::cut(bool one_way) {
-  Pairs pairs = draw_pairs();
+NetworkFaults::Pairs NetworkFaults::all_pairs(const std::vector<std::size_t>& here,
+                                              const std::vector<std::size_t>& there) {
+  Pairs pairs;
+  for (const std::size_t a : here) {
+    for (const std::size_t b : there)
+      pairs.emplace_back(a, b);
+  }
+  return pairs;
+}
+
+bool NetworkFaults::cut(Pairs pairs, bool one_way) {
   if (pairs.empty()) return false;
   if (one_way && dice_.percent(50)) {
     for (auto& [a, b] : pairs)

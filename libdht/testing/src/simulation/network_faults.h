@@ -23,7 +23,10 @@ class NetworkFaults {
 
   bool delay();
   bool lose_connections();
-  bool cut(bool one_way);
+  bool cut(bool one_way) { return cut(draw_pairs(), one_way); }
+  bool cut_between(const std::vector<std::size_t>& here, const std::vector<std::size_t>& there) {
+    return cut(all_pairs(here, there), false);
+  }
   /// Cuts a joining node off from the leader for longer than a step of the join may take.
   bool cut_off_joiner();
 
@@ -34,6 +37,8 @@ class NetworkFaults {
 
   /// One pair, one node with each other node, or each pair across two halves. The first node is often the leader.
   Pairs draw_pairs();
+  static Pairs all_pairs(const std::vector<std::size_t>& here, const std::vector<std::size_t>& there);
+  bool cut(Pairs pairs, bool one_way);
   Duration draw_length();
   bool slow_down();
   void heal(const Pairs& pairs);

@@ -13,6 +13,7 @@ namespace dht::testing::simulation {
 namespace {
 
 constexpr Duration kInterval = std::chrono::milliseconds(5);
+constexpr Duration kIntervalIfLarge = std::chrono::milliseconds(100);
 /// Longer than any round of the register that can still succeed.
 constexpr Duration kMemory = std::chrono::seconds(3);
 /// After this time the effects of a message can be seen.
@@ -55,7 +56,8 @@ Observer::Observer(World& world, const StorageWatch& storage_watch, const Settin
                    const Trace& trace, std::uint64_t seed)
     : world_(world),
       storage_watch_(storage_watch),
-      checks_grace_(setting.storage_delay_max == Duration{0}),
+      checks_grace_(setting.storage_delay_max == Duration{0} && !setting.is_large()),
+      is_large_(setting.is_large()),
       findings_(findings),
       trace_(trace),
       dice_(seed),
@@ -80,15 +82,22 @@ void Observer::start() {
 
 void Observer::look_again() {
   look();
-  planned_.after(dice_.between(Duration{1}, kInterval * 2), [this] { look_again(); });
+  planned_.after(dice_.between(Duration{1}, (is_large_ ? kIntervalIfLarge : kInterval) * 2), [this] { look_again(); });
 }
 
 void Observer::look_soon() {
   if (std::exchange(looks_soon_, true)) return;
   planned_.after(kAftermath, [this] {
     looks_soon_ = false;
-    look();
+    is_large_ ? look_at_maps() : look();
   });
+}
+
+/// Checks only the voters' maps, because a voter is the first to know each new map.
+void Observer::look_at_maps() {
+  for (const std::size_t place : world_.running()) {
+    if (newest_->is_voter(world_.id(place))) look_at(place, world_.id(place), world_.cluster().node(place).map());
+  }
 }
 
 void Observer::look() {

@@ -1,5 +1,5 @@
 // Observer looks at all running nodes, at random moments and shortly after each control message, and checks what must
-// always hold.
+// always hold. A large cluster is observed less closely (see `is_large_`).
 //
 // Thread rule: that of the timeline.
 #pragma once
@@ -40,14 +40,18 @@ class Observer {
  private:
   void look_again();
   void look_soon();
+  void look_at_maps();
   void look_at(std::size_t place, NodeId node, const ClusterMapPtr& map);
   void look_at_lock(std::size_t place, const NodeStatus& status);
   void note_map(NodeId node, const ClusterMapPtr& map);
 
   World& world_;
   const StorageWatch& storage_watch_;
-  /// False if the storages complete later. An operation may then end an entry by a time from before the grace.
+  /// False if the storages complete later. An operation may then end an entry by a time from before the grace. Also
+  /// false in a large cluster.
   const bool checks_grace_;
+  /// In a large cluster `look` is slow, so it runs rarely. After a message the observer checks only the voters' maps.
+  const bool is_large_;
   Findings& findings_;
   const Trace& trace_;
   Dice dice_;

@@ -19,7 +19,7 @@ constexpr int kPatienceWithMajority = 25;
 
 std::vector<NodeRecord> Operator::down() {
   std::vector<NodeRecord> nodes;
-  if (const ClusterMapPtr map = recorder_.world().newest_map()) nodes = map->nodes;
+  if (const ClusterMapPtr map = recorder_.world().newest_map()) nodes.assign(map->nodes.begin(), map->nodes.end());
   std::erase_if(nodes,
                 [this](const NodeRecord& node) { return node.state != NodeState::down || asked_.contains(node.id); });
   return nodes;

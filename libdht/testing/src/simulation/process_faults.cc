@@ -95,6 +95,10 @@ bool ProcessFaults::restart() {
 bool ProcessFaults::power_cut() {
   std::vector<std::size_t> victims = world_.running();
   if (dice_.percent(50)) std::erase_if(victims, [this](std::size_t) { return dice_.percent(50); });
+  return power_cut_at(victims);
+}
+
+bool ProcessFaults::power_cut_at(const std::vector<std::size_t>& victims) {
   if (victims.empty()) return false;
   trace_.line("fault: {} of {} nodes lose power", victims.size(), world_.running().size());
   for (const std::size_t place : victims) {

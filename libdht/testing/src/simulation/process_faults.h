@@ -30,6 +30,7 @@ class ProcessFaults {
   bool restart();
   /// Only if nodes have disks.
   bool power_cut();
+  bool power_cut_at(const std::vector<std::size_t>& victims);
   /// Only if nodes have disks.
   bool restart_in_order();
   /// Starts a process at the place after a while. Returns false if there is no place.

@@ -1,5 +1,6 @@
 #include "setting.h"
 
+#include <bit>
 #include <initializer_list>
 
 #include <fmt/chrono.h>
@@ -127,12 +128,30 @@ void draw_replicas(Setting& setting, Dice& dice) {
   setting.node.replicas = drawn < 25 ? 1 : drawn < 70 ? 2 : 3;
 }
 
+/// In some runs each node is a zone of its own. In the others the zones have equal or random sizes.
+void draw_zones(Setting& setting, Dice& dice) {
+  if (dice.percent(25)) return;
+  const std::size_t zones = dice.percent(70) ? 3 : dice.between(1, 4);
+  const bool take_turns = dice.percent(60);
+  for (std::size_t place = 0; place < setting.places; ++place)
+    setting.zones.push_back(take_turns ? place % zones : dice.below(zones));
+}
+
+void scale_up(Setting& setting) {
+  NodeOptions& node = setting.node;
+  node.partitions = static_cast<std::uint32_t>(std::min<std::size_t>(std::bit_ceil(setting.places), kHashSlots));
+  node.lease = std::max(*node.lease, 500ms);
+  node.join_step_timeout = std::max(node.join_step_timeout, 5000ms);
+  node.max_moves_per_node = 64;
+}
+
 }  // namespace
 
-Setting draw_setting(Dice& dice, FaultSet allowed) {
+Setting draw_setting(Dice& dice, FaultSet allowed, std::size_t nodes) {
   Setting setting;
   draw_kind(setting, dice, allowed);
   setting.first_members = setting.duels && dice.percent(90) ? dice.between(3, 5) : dice.between(1, 5);
+  if (nodes != 0) setting.first_members = nodes;
   setting.places = setting.first_members + dice.between(1, 2);
   draw_network(setting, dice);
   draw_storage(setting, dice);
@@ -143,23 +162,28 @@ Setting draw_setting(Dice& dice, FaultSet allowed) {
   draw_pace(setting, dice);
   draw_clients(setting, dice);
   draw_replicas(setting, dice);
+  draw_zones(setting, dice);
+  if (setting.is_large()) scale_up(setting);
   return setting;
 }
 
 std::string describe(const Setting& setting) {
+  std::string zones = setting.zones.empty() ? "" : " in the zones ";
+  for (const std::size_t zone : setting.zones)
+    zones += std::to_string(zone);
   std::string faults;
   for (const FaultDescription& description : fault_descriptions()) {
     if (setting.faults.contains(description.fault)) faults += fmt::format(" {}", description.name);
   }
   return fmt::format(
-      "{} of {} nodes, {} partitions, {} copies, {} moves at a time; latency {:.3f} to {:.3f} ms, connecting {:.0f} "
+      "{} of {} nodes{}, {} partitions, {} copies, {} moves at a time; latency {:.3f} to {:.3f} ms, connecting {:.0f} "
       "ms, patience "
       "{:.0f} ms, back-off {:.0f} ms; storage {:.3f} to {:.3f} ms{}; lease {}, join step {}; {} clients on {} "
       "keys, "
       "rest {:.1f} ms, deadline {}{}; faults for {:.1f} s every {:.0f} ms, {} % chase maps, {} % are given up at "
       "once{}:{}",
-      setting.first_members, setting.places, *setting.node.partitions, *setting.node.replicas,
-      setting.node.max_moves_per_node, ms(setting.network.latency_min), ms(setting.network.latency_max),
+      setting.first_members, setting.places, zones, *setting.node.partitions, *setting.node.replicas,
+      *setting.node.max_moves_per_node, ms(setting.network.latency_min), ms(setting.network.latency_max),
       ms(setting.network.connect_timeout), ms(setting.network.patience), ms(setting.network.backoff),
       ms(setting.storage_delay), ms(setting.storage_delay_max),
       setting.durable

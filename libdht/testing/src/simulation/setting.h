@@ -18,7 +18,8 @@ namespace dht::testing::simulation {
 
 struct Setting {
   std::size_t first_members = 1;
-  std::size_t places = 1;  ///< the largest number of nodes, members or not
+  std::size_t places = 1;            ///< the largest number of nodes, members or not
+  std::vector<std::size_t> zones{};  ///< see `zone_of`; empty if each place is a zone of its own
   NodeOptions node{};
   MemoryNetworkOptions network{};
   Duration storage_delay{0};  ///< the least time that a storage call takes
@@ -41,9 +42,14 @@ struct Setting {
   Duration rest{0};                       ///< of a client between two operations, on average
   std::chrono::milliseconds deadline{0};  ///< of an operation
   bool ballast = false;                   ///< large entries, so that a partition is copied in several pieces
+
+  std::size_t zone_of(std::size_t place) const { return zones.empty() ? place : zones[place % zones.size()]; }
+  /// A large cluster is formed by simultaneous joins, and is observed less closely.
+  bool is_large() const noexcept { return first_members > 12; }
 };
 
-Setting draw_setting(Dice& dice, FaultSet allowed);
+/// `nodes` is as in SimulationOptions.
+Setting draw_setting(Dice& dice, FaultSet allowed, std::size_t nodes = 0);
 std::string describe(const Setting& setting);
 
 }  // namespace dht::testing::simulation

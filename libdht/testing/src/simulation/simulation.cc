@@ -70,7 +70,9 @@ class Run {
     world_.cluster().run_until([this] { return !findings_.empty(); }, setting_.duration);
     faults_.heal();
     if (setting_.faults.contains(Fault::forced_recovery) && recovery_.run()) ++faults_.counts()[Fault::forced_recovery];
-    if (findings_.empty()) healing_.run();
+    const bool is_healed = findings_.empty() && healing_.run();
+    if (is_healed && setting_.faults.contains(Fault::lost_zone) && healing_.lose_zone())
+      ++faults_.counts()[Fault::lost_zone];
     observer_.look();
     end_processes();
     judge_histories();
@@ -140,7 +142,7 @@ SimulationReport simulate(const SimulationOptions& options) {
   if (const SimulationReport founding = simulation::simulate_founding(options); founding.ending != Ending::clean)
     return founding;
   simulation::Dice dice(options.seed);
-  const simulation::Setting setting = simulation::draw_setting(dice, options.faults);
+  const simulation::Setting setting = simulation::draw_setting(dice, options.faults, options.nodes);
   if (options.trace) options.trace(describe(setting));
   try {
     return simulation::Run(options, dice, setting).run();

@@ -9,7 +9,7 @@ namespace dht::testing::simulation {
 
 World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook)
     : clock_limits_(setting),
-      cluster_({.nodes = setting.first_members,
+      cluster_({.nodes = setting.is_large() ? 1 : setting.first_members,
                 .seed = seed,
                 .node = setting.node,
                 .network = setting.network,
@@ -20,15 +20,28 @@ World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook)
                 .sync_delay_max = setting.sync_delay_max,
                 .clock_offset_max = std::chrono::hours(1),
                 .clock_drift_max = setting.drift,
-                .on_new_process = listening(std::move(hook))}),
+                .on_new_process = listening(setting, std::move(hook))}),
       home_(cluster_.node(0).map()->cluster),
       places_(setting.first_members, Place{.standing = Standing::member}) {
   // Wait until the founding is durable: if the first node crashed before, it could not come back to its cluster.
   cluster_.run_until([this] { return cluster_.node(0).is_ready(); });
+  join_together(setting.first_members);
 }
 
-ProcessHook World::listening(ProcessHook hook) {
-  return [this, hook = std::move(hook)](const NewProcess& process) mutable {
+void World::join_together(std::size_t members) {
+  std::vector<PendingStatus> joins;
+  while (cluster_.size() < members)
+    joins.push_back(cluster_.join(cluster_.add_node(), 0));
+  for (const PendingStatus& join : joins) {
+    const bool is_done = cluster_.run_until([&] { return join.is_done(); }, std::chrono::minutes(5));
+    const Status status = is_done ? join.status() : Status{Errc::not_applied, "no answer"};
+    if (status) throw std::system_error(status.code, "a node cannot join: " + status.message);
+  }
+}
+
+ProcessHook World::listening(const Setting& setting, ProcessHook hook) {
+  return [this, setting, hook = std::move(hook)](const NewProcess& process) mutable {
+    if (!setting.zones.empty()) process.options.zone = fmt::format("zone{}", setting.zone_of(process.node));
     process.options.on_failure = [this, place = process.node](std::string_view) {
       places_[place].is_unusable = true;
       on_unusable_(place);

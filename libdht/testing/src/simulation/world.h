@@ -102,7 +102,8 @@ class World {
   };
 
   void end(std::size_t i);
-  ProcessHook listening(ProcessHook hook);
+  ProcessHook listening(const Setting& setting, ProcessHook hook);
+  void join_together(std::size_t members);
 
   Function<void(std::size_t)> on_unusable_ = [](std::size_t) {};
   Function<void(std::size_t)> on_end_ = [](std::size_t) {};

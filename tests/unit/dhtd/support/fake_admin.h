@@ -38,6 +38,9 @@ class FakeAdmin final : public ClusterAdmin {
     forget_handlers.push_back(std::move(handler));
   }
   void recover(dht::StatusHandler handler) override { recover_handlers.push_back(std::move(handler)); }
+  void fetch_statistics(dht::StatisticsHandler handler) override {
+    handler(statistics ? std::error_code() : dht::Errc::unreachable, statistics);
+  }
   dht::NodeId id() const override { return node_status.id; }
   dht::NodeStatus status() const override { return node_status; }
   dht::ClusterMapPtr map() const override { return node_status.map; }
@@ -53,6 +56,7 @@ class FakeAdmin final : public ClusterAdmin {
   std::vector<dht::StatusHandler> forget_handlers;
   std::vector<dht::StatusHandler> recover_handlers;
   dht::NodeStatus node_status;
+  dht::ClusterStatisticsPtr statistics;
   std::vector<std::string> peer_names{"this"};
 };
 

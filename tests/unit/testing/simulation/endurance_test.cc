@@ -63,13 +63,13 @@ TEST_CASE("no second crash is borne before the first has been noticed") {
   std::set<NodeId> running = all_of(map);
   running.erase(NodeId{5});
   CHECK_FALSE(bears(map, running, NodeId{4}));
-  map.nodes[4].state = NodeState::down;
+  map.nodes.edit(4).state = NodeState::down;
   CHECK(bears(map, running, NodeId{4}));
 }
 
 TEST_CASE("no second voter may crash before the first is replaced, neither of the present nor of the next voters") {
   ClusterMap map = map_of(5, 3);
-  map.nodes[1].state = NodeState::down;
+  map.nodes.edit(1).state = NodeState::down;
   std::set<NodeId> running = all_of(map);
   running.erase(NodeId{2});
   CHECK_FALSE(bears(map, running, NodeId{3}));

@@ -37,8 +37,10 @@ enum class Fault : std::uint8_t {
   doubled_directory,
   new_address,
   forced_recovery,
+  zone_outage,
+  lost_zone,
 };
-inline constexpr std::size_t kFaults = 24;
+inline constexpr std::size_t kFaults = 26;
 
 struct FaultDescription {
   Fault fault;

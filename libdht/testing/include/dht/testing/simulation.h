@@ -26,7 +26,9 @@
 //   sound messages       no node sends a malformed message, and no map gives a node an impossible role
 //   lawful answers       an operation is answered only with what its contract allows
 //   answered once        every handler is called exactly once
-//   even spread          at rest all members have as many primaries and backups as the others, within one
+//   even spread          at rest the members' numbers of copies and primaries differ by one at most, if zones allow
+//   zones apart          at rest each partition is in as many zones as possible; of three or more zones, none has a
+//                        majority of the voters
 //   equal copies         at rest every backup has exactly the entries of its primary
 //   one process          of two processes with copies of one directory, the second never serves while the first does
 //   progress             after the faults the cluster comes to rest, and every operation on every member succeeds
@@ -53,6 +55,8 @@ struct SimulationOptions {
   std::uint64_t seed = 1;
   /// The faults that may be injected. Each run draws some of them.
   FaultSet faults = FaultSet::all();
+  /// The number of members at the start. If it is zero, each run draws a number from 1 to 5.
+  std::size_t nodes = 0;
   /// Gets a line for each event: the setting, faults, joins and leaves, revisions of the map. May be empty.
   std::function<void(std::string_view line)> trace{};
   /// As in ClusterOptions, for example to run with a storage of your own. May be empty.

@@ -1,6 +1,8 @@
 #include "rest.h"
 
 #include <algorithm>
+#include <map>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -35,6 +37,13 @@ std::optional<std::string> disagreement(std::span<const NodeStatus> members) {
   return std::nullopt;
 }
 
+std::map<std::string_view, std::size_t> zone_sizes(const ClusterMap& map) {
+  std::map<std::string_view, std::size_t> sizes;
+  for (const NodeRecord& node : map.nodes)
+    ++sizes[node.zone_name()];
+  return sizes;
+}
+
 }  // namespace
 
 std::optional<std::string> unrest(std::span<const NodeStatus> members) {
@@ -54,26 +63,61 @@ std::optional<std::string> unrest(std::span<const NodeStatus> members) {
   return std::nullopt;
 }
 
+std::optional<std::string> lack_of_service(std::span<const NodeStatus> members) {
+  std::size_t served = 0;
+  for (const NodeStatus& member : members) {
+    const auto active = std::ranges::count(member.members, NodeState::active, &MemberStatus::state);
+    if (!member.ready || active != std::ssize(members) || member.unserved > 0)
+      return fmt::format("{} is {}ready, and counts {} active members and {} unserved partitions", member.name,
+                         member.ready ? "" : "not ", active, member.unserved);
+    served += member.serving.size();
+  }
+  if (served == members.front().map->partitions.size()) return std::nullopt;
+  return fmt::format("only {} partitions are served", served);
+}
+
 std::optional<std::string> unevenness(std::span<const NodeStatus> members) {
   const ClusterMap& map = *members.front().map;
-  const std::size_t share = map.partitions.size() / members.size();
-  const std::size_t backups = std::min<std::size_t>(map.settings.replicas, members.size()) - 1;
-  const std::size_t backup_share = map.partitions.size() * backups / members.size();
-  for (const NodeStatus& member : members) {
-    const auto own = std::count_if(map.partitions.begin(), map.partitions.end(),
-                                   [&](const PartitionRecord& record) { return record.primary == member.id; });
-    const auto held = static_cast<std::size_t>(own);
-    if (held < share || held > share + 1) {
-      return fmt::format("{} is primary for {} partitions, of {} that {} members share", member.name, held,
-                         map.partitions.size(), members.size());
+  const std::size_t size = map.nodes.size();
+  std::vector<std::size_t> primaries(size);
+  std::vector<std::size_t> copies(size);
+  for (const PartitionRecord& record : map.partitions) {
+    ++primaries[map.index_of(record.primary)];
+    ++copies[map.index_of(record.primary)];
+    for (const NodeId backup : record.backups)
+      ++copies[map.index_of(backup)];
+  }
+  const auto zones = zone_sizes(map);
+  const auto is_large = [&](const auto& zone) { return zone.second * map.settings.replicas > size; };
+  const bool can_be_even = zones.size() == 1 || size <= map.settings.replicas || std::ranges::none_of(zones, is_large);
+  for (std::size_t a = 0; a < size; ++a) {
+    for (std::size_t b = 0; b < size; ++b) {
+      const std::string& one = map.nodes[a].name;
+      const std::string& other = map.nodes[b].name;
+      if (primaries[a] > primaries[b] + 1 && can_be_even)
+        return fmt::format("{} is primary for {} partitions, and {} for {}", one, primaries[a], other, primaries[b]);
+      if (copies[a] > copies[b] + 1 && (can_be_even || map.nodes[a].zone_name() == map.nodes[b].zone_name()))
+        return fmt::format("{} has {} copies, and {} has {}", one, copies[a], other, copies[b]);
     }
-    std::size_t backed = 0;
-    for (const PartitionRecord& record : map.partitions)
-      backed += static_cast<std::size_t>(std::count(record.backups.begin(), record.backups.end(), member.id));
-    if (backed < backup_share || backed > backup_share + 1) {
-      return fmt::format("{} is backup for {} partitions, of {} roles that {} members share", member.name, backed,
-                         map.partitions.size() * backups, members.size());
-    }
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> shared_zone(const ClusterMap& map) {
+  const std::size_t zones = zone_sizes(map).size();
+  for (PartitionId partition = 0; partition < map.partitions.size(); ++partition) {
+    const PartitionRecord& record = map.partitions[partition];
+    std::set used{map.find(record.primary)->zone_name()};
+    for (const NodeId backup : record.backups)
+      used.insert(map.find(backup)->zone_name());
+    if (used.size() < std::min(zones, record.backups.size() + 1))
+      return fmt::format("the copies of partition {} are in only {} of {} zones", partition, used.size(), zones);
+  }
+  std::map<std::string_view, std::size_t> votes;
+  for (const NodeId voter : map.voters) {
+    const std::string_view zone = map.find(voter)->zone_name();
+    if (2 * ++votes[zone] > map.voters.size() && zones >= 3)
+      return fmt::format("{} has a majority of the voters", zone);
   }
   return std::nullopt;
 }

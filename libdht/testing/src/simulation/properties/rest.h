@@ -16,8 +16,16 @@ namespace dht::testing::simulation {
 /// serves it.
 std::optional<std::string> unrest(std::span<const NodeStatus> members);
 
-/// Names a member with more or fewer primaries or backups than an even share, rounded up or down. The cluster must be
-/// at rest.
+/// Returns why the surviving `members` do not serve all partitions yet, or nullopt. The survivors must also list no
+/// other node as active.
+std::optional<std::string> lack_of_service(std::span<const NodeStatus> members);
+
+/// Names two members whose numbers of copies or primaries differ by more than one. If a zone is too large for even
+/// shares, compares only the copies inside each zone. The cluster must be at rest.
 std::optional<std::string> unevenness(std::span<const NodeStatus> members);
+
+/// Names a partition whose copies could be in more zones, or a zone that needlessly has a majority of the voters. The
+/// cluster must be at rest.
+std::optional<std::string> shared_zone(const ClusterMap& map);
 
 }  // namespace dht::testing::simulation

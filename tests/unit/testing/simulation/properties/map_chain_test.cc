@@ -27,7 +27,7 @@ TEST_CASE("nodes may follow one chain of maps at different speeds") {
 TEST_CASE("two different maps of one revision are reported") {
   MapChain chain;
   ClusterMap other = *revision(2, 1);
-  other.nodes.front().name = "another";
+  other.nodes.edit(0).name = "another";
   CHECK_FALSE(chain.see(NodeId{1}, revision(2, 1)));
   const auto reason = chain.see(NodeId{2}, shared(other));
   REQUIRE(reason);

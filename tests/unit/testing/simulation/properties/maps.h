@@ -22,7 +22,7 @@ inline ClusterMap map_of_two() {
   map.revision = 5;
   map.nodes.push_back({NodeId{2}, "node2", Address{"node2", 9876}, NodeState::active});
   for (PartitionId partition = 4; partition < 8; ++partition)
-    map.partitions[partition].primary = NodeId{2};
+    map.partitions.edit(partition).primary = NodeId{2};
   return map;
 }
 

@@ -39,7 +39,7 @@ TEST_CASE("a node that was given up while it was down may not hold a lease eithe
   DownNodes book;
   book.adopt(map_of(7, NodeState::down));
   ClusterMap without = map_of(8, NodeState::active);
-  without.nodes.pop_back();
+  without.nodes.erase(without.nodes.size() - 1);
   book.adopt(without);
   CHECK(book.down_with_lease(Holders{{"node1", kSecond}}));
 }
@@ -48,7 +48,7 @@ TEST_CASE("a node that has left in order may hold the rest of its lease") {
   DownNodes book;
   book.adopt(map_of(7, NodeState::leaving));
   ClusterMap without = map_of(8, NodeState::active);
-  without.nodes.pop_back();
+  without.nodes.erase(without.nodes.size() - 1);
   book.adopt(without);
   CHECK_FALSE(book.down_with_lease(Holders{{"node1", kSecond}}));
 }

@@ -44,7 +44,7 @@ TEST_CASE("a cluster is not at rest while a member is not in the map, not active
   CHECK(unrest(both) == "node2 is not in the map");
   for (const NodeState state : {NodeState::joining, NodeState::leaving, NodeState::down}) {
     ClusterMap changing = map;
-    changing.nodes[1].state = state;
+    changing.nodes.edit(1).state = state;
     CHECK(unrest(statuses(changing)) == "node2 is still " + std::string(to_string(state)));
   }
   both = statuses(map);
@@ -58,7 +58,7 @@ TEST_CASE("a cluster is not at rest while voters change, or a partition moves or
   map.next_voters = {NodeId{1}, NodeId{2}};
   CHECK(unrest(statuses(map)) == "the voters are changing");
   map = map_of_two();
-  map.partitions[3].learners = {{NodeId{2}, 5}};
+  map.partitions.edit(3).learners = {{NodeId{2}, 5}};
   CHECK(unrest(statuses(map)) == "partition 3 is on the move");
   std::vector<NodeStatus> both = statuses(map_of_two());
   both[1].serving.pop_back();
@@ -67,10 +67,10 @@ TEST_CASE("a cluster is not at rest while voters change, or a partition moves or
 
 TEST_CASE("shares may differ by one, and not by more") {
   ClusterMap map = map_of_two();
-  map.partitions[4].primary = NodeId{1};
-  CHECK(unevenness(statuses(map)) == "node2 is primary for 3 partitions, of 8 that 2 members share");
+  map.partitions.edit(4).primary = NodeId{1};
+  CHECK(unevenness(statuses(map)) == "node1 is primary for 5 partitions, and node2 for 3");
   map = map_of_two();
-  map.partitions.pop_back();
+  map.partitions.erase(map.partitions.size() - 1);
   CHECK_FALSE(unevenness(statuses(map)));
 }
 

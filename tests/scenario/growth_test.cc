@@ -1,0 +1,147 @@
+// Growth: what a member is sent does not depend on the size of its cluster, unless it asks for statistics.
+#include <doctest/doctest.h>
+
+#include "support/durable_cluster.h"
+#include "support/workload.h"
+
+namespace dht::testing {
+
+namespace {
+
+/// Runs `action`. Returns the bytes of the control messages that the node gets meanwhile.
+std::size_t control_bytes_to(Cluster& cluster, std::size_t node, Function<void()> action) {
+  std::size_t bytes = 0;
+  cluster.network().set_filter([&](const Address&, const Address& to, Lane lane, Frame frame) {
+    if (lane == Lane::control && to == cluster.address(node)) bytes += frame.payload.size();
+    return true;
+  });
+  action();
+  cluster.network().set_filter({});
+  return bytes;
+}
+
+struct FetchedStatistics {
+  FetchedStatistics(Cluster& cluster, std::size_t node) {
+    cluster.node(node).fetch_statistics([this](std::error_code given, ClusterStatisticsPtr result) {
+      error = given;
+      statistics = std::move(result);
+    });
+  }
+
+  std::error_code error;
+  ClusterStatisticsPtr statistics;
+};
+
+}  // namespace
+
+TEST_CASE("in a large cluster a member gets short answers, and an old directory is still recognized") {
+  constexpr std::size_t kLast = 23;
+  Failures failures;
+  Cluster cluster(failures.watch(durable(kLast + 1)));
+  REQUIRE_FALSE(cluster.node(0).map()->is_voter(cluster.node(kLast).id()));
+  SimulatedDisk snapshot(1);
+  snapshot.copy_from(cluster.disk(kLast));
+  CHECK(control_bytes_to(cluster, kLast, [&] { cluster.run_for(std::chrono::seconds(2)); }) < 8 * 50);
+
+  cluster.crash(0);  // the leader
+  cluster.crash(kLast);
+  cluster.disk(kLast).copy_from(snapshot);
+  cluster.restart(kLast);
+  cluster.run_for(std::chrono::seconds(4));
+  CHECK(failures.of[kLast].starts_with("the directory is older"));
+}
+
+TEST_CASE("a member that has missed maps gets only the differences") {
+  Cluster cluster({.nodes = 4, .node = {.partitions = 1024, .replicas = 1}});
+  cluster.network().cut(cluster.address(0), cluster.address(3));
+  const std::size_t bytes = control_bytes_to(cluster, 3, [&] {
+    cluster.run_for(std::chrono::seconds(3));
+    CHECK(cluster.node(0).map()->find(cluster.node(3).id())->state == NodeState::down);
+    cluster.network().heal();
+    cluster.run_for(std::chrono::seconds(3));
+  });
+  CHECK(cluster.node(3).is_ready());
+  CHECK(*cluster.node(3).map() == *cluster.node(0).map());
+  CHECK(bytes < encode(*cluster.node(0).map()).size() / 2);
+}
+
+TEST_CASE("under load a join moves its partitions slowly, but a leave and a repair do not") {
+  Cluster cluster({.node = {.partitions = 256}});
+  scenario::Workload workload(cluster, {0, 1, 2});
+  workload.begin();
+  const auto time_of = [&](Function<void()> step) {
+    const Instant begun = cluster.timeline().now();
+    step();
+    return cluster.timeline().now() - begun;
+  };
+  const Duration join = time_of([&] { REQUIRE_FALSE(cluster.join_and_wait(cluster.add_node(), 0)); });
+  SUBCASE("leave") {
+    CHECK(time_of([&] { REQUIRE_FALSE(cluster.leave_and_wait(3)); }) < join / 2);
+  }
+  SUBCASE("repair") {
+    const NodeId crashed = cluster.node(3).id();
+    cluster.crash(3);
+    cluster.run_until([&] { return cluster.node(0).map()->find(crashed)->state == NodeState::down; });
+    CHECK(time_of([&] { cluster.run_until([&] { return is_whole(cluster); }); }) < join / 2);
+  }
+  workload.finish();
+}
+
+TEST_CASE("a request for statistics is always answered") {
+  Cluster cluster;
+  put_all(cluster, 0, 100, "v");
+  cluster.run_for(std::chrono::seconds(1));
+  FetchedStatistics first(cluster, 1);
+  FetchedStatistics second(cluster, 1);
+  SUBCASE("by the leader, once for simultaneous requests") {
+    cluster.run_for(std::chrono::milliseconds(50));
+    REQUIRE(first.statistics);
+    CHECK(second.statistics == first.statistics);
+    std::uint64_t entries = 0;
+    for (const MemberStatistics& member : first.statistics->members)
+      entries += member.statistics.entries;
+    CHECK(entries == 100);
+  }
+  SUBCASE("with an error if the leader is silent") {
+    cluster.crash(0, MemoryNetwork::Crash::machine);
+    cluster.run_for(std::chrono::milliseconds(600));
+    CHECK(second.error == Errc::unreachable);
+  }
+  SUBCASE("with an error if the node stops") {
+    cluster.stop(1);
+    CHECK(second.error == Errc::stopped);
+  }
+}
+
+TEST_CASE("after a failover the entries of the dead member are not counted twice") {
+  Cluster cluster;
+  put_all(cluster, 0, 100, "v");
+  cluster.run_for(std::chrono::seconds(1));
+  cluster.crash(2);
+  cluster.run_for(std::chrono::seconds(4));
+  const NodeStatus status = cluster.node(1).status();
+  CHECK(status.statistics.entries + status.entries_elsewhere == 100);
+}
+
+TEST_CASE("nodes behind a name with many addresses found one cluster, and then greet only a sample") {
+  constexpr std::size_t kNodes = 40;
+  Cluster cluster({.nodes = 0, .node = {.join = "table:9876", .expect = kNodes, .partitions = 64}});
+  std::vector<Address> addresses;
+  while (cluster.size() < kNodes)
+    addresses.push_back(cluster.address(cluster.add_node()));
+  cluster.network().set_name({"table", 9876}, addresses);
+  cluster.run_for(std::chrono::seconds(8));
+  REQUIRE(is_whole(cluster));
+  CHECK(cluster.node(0).map()->nodes.size() == kNodes);
+
+  std::set<std::pair<Address, Address>> pairs;
+  cluster.network().set_filter([&](const Address& from, const Address& to, Lane, Frame) {
+    pairs.emplace(from, to);
+    return true;
+  });
+  cluster.run_for(std::chrono::seconds(11));
+  cluster.network().set_filter({});
+  CHECK(pairs.size() < kNodes * kNodes * 3 / 4);
+}
+
+}  // namespace dht::testing
