@@ -101,8 +101,12 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: MACHINE
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
           args:
             - --name=$(POD_NAME)
+            # Pods on one machine fail together. Without this option each pod would be a zone of its own.
+            - --zone=$(MACHINE)
             - --host=0.0.0.0
             # The service dhtd gives each pod this name.
             - --advertise=$(POD_NAME).dhtd.$(POD_NAMESPACE).svc:9876

@@ -51,4 +51,5 @@ for storage in memory disk; do
     $python tests/deploy/rolling_restart.py "$dhtd" $storage
 done
 check 'monitoring.py' $python tests/deploy/monitoring.py "$dhtd"
+check 'zones.py' $python tests/deploy/zones.py "$dhtd"
 exit "$failed"

@@ -88,7 +88,7 @@ def kubernetes_nodes():
     check_secret_volume(pod)
 
     for number in range(nodes["replicas"]):
-        fields = {"metadata.name": f"dhtd-{number}", "metadata.namespace": "default"}
+        fields = {"metadata.name": f"dhtd-{number}", "metadata.namespace": "default", "spec.nodeName": f"vm{number}"}
         variables = {entry["name"]: fields[entry["valueFrom"]["fieldRef"]["fieldPath"]] for entry in container["env"]}
         yield Node(fields["metadata.name"], [f"dhtd-{number}.{nodes['serviceName']}.default.svc", nodes["serviceName"]],
                    [re.sub(r"\$\((\w+)\)", lambda name: variables[name[1]], text) for text in container["args"]],
