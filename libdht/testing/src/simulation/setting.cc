@@ -143,6 +143,9 @@ void scale_up(Setting& setting) {
   node.lease = std::max(*node.lease, 500ms);
   node.join_step_timeout = std::max(node.join_step_timeout, 5000ms);
   node.max_moves_per_node = 64;
+  // One fault causes many maps in a large cluster. If these often caused further faults, the faults would multiply.
+  setting.chase_percent = std::min(setting.chase_percent, 2U);
+  setting.pace = std::max<Duration>(setting.pace, 200ms);
 }
 
 }  // namespace
