@@ -53,10 +53,6 @@ void ControlClient::send_map_from(std::optional<std::uint64_t> base, const Peer&
   call(peer, std::move(brief), timeout, std::move(on_first_answer));
 }
 
-bool ControlClient::is_calling(const Peer& peer) const {
-  return std::ranges::any_of(pending_, [&](const auto& item) { return item.second.peer == peer; });
-}
-
 void ControlClient::on_answer(std::string_view payload) {
   auto answer = wire::decode_answer(payload);
   if (!answer) return;

@@ -39,7 +39,6 @@ class ControlClient {
   void send_map(const Peer& peer, wire::Call call, Duration timeout, Handler handler) {
     send_map_from(std::nullopt, peer, std::move(call), timeout, std::move(handler));
   }
-  bool is_calling(const Peer& peer) const;
   void on_answer(std::string_view payload);
   void on_broken(ConnectionId connection, std::error_code reason);
   /// Ends every call with Errc::stopped.

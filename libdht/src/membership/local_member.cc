@@ -234,8 +234,8 @@ void LocalMember::check_address(const NodeRecord& node, Duration timeout,
                 if (error == Errc::stopped) return handler(refusal_for_now(Errc::stopped, "the node is being stopped"));
                 auto refused = judge_address(node, error ? NodeId{} : answer.who);
                 // After a refusal disconnect, so that the next check resolves the name again: it may lead to the right
-                // node later. Also close an idle connection: a large cluster would use too many descriptors.
-                if (refused || !calls_.is_calling(advertised)) transport_.disconnect(advertised);
+                // node later. Otherwise stay connected, because a call on a closing connection would fail.
+                if (refused) transport_.disconnect(advertised);
                 handler(std::move(refused));
               });
 }
