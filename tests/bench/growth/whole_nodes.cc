@@ -18,6 +18,7 @@ WholeNodes::WholeNodes(std::size_t nodes, std::uint32_t partitions) : cluster_({
     wait_for(join);
   wait_for(cluster_.leave(0));
   cluster_.stop(0);
+  cluster_.run_for(std::chrono::seconds(1));  // the new leader may still change the voters
 }
 
 std::size_t WholeNodes::add_node() { return cluster_.add_node({.zone = zone_of(cluster_.size())}); }

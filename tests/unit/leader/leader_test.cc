@@ -151,7 +151,7 @@ TEST_CASE("the answer to a heartbeat has the other members' number of entries, a
   wire::Answer answer = answer_to(bench, call);
   CHECK(answer.map == nullptr);
   CHECK(answer.entries_elsewhere == 0);
-  for (const std::uint64_t joining_or_unknown : {3, 99}) {
+  for (const std::uint64_t joining_or_unknown : {3U, 99U}) {
     answer = answer_to(bench, heartbeat_call(joining_or_unknown, 1));
     CHECK(answer.map == bench.leader.map());
     CHECK(answer.entries_elsewhere == 5);

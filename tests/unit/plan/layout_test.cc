@@ -248,8 +248,8 @@ TEST_CASE("the first member of a grown cluster shares its partitions with all me
 }
 
 TEST_CASE("in a large cluster only a joining node gets copies, and only those of a leaving node are made again") {
-  for (const auto& [partitions, copies] : {std::pair(4096, 2), std::pair(4096, 3), std::pair(64, 2)}) {
-    PlanInput cluster{.now = Layout(partitions, {{1}, {}}), .copies = static_cast<std::size_t>(copies)};
+  for (const auto& [partitions, copies] : {std::pair(4096U, 2U), std::pair(4096U, 3U), std::pair(64U, 2U)}) {
+    PlanInput cluster{.now = Layout(partitions, {{1}, {}}), .copies = copies};
     for (std::uint64_t id = 1; id <= 300; ++id)
       cluster.members.push_back({NodeId{id}, kZoneNames.substr(id % 3, 1)});
     cluster.now = cluster.plan();
