@@ -32,7 +32,7 @@ class Peer(HttpClient):
         super().__init__(connected_socket, token=None)
         answer = self.request("GET", "/dht/peer", fields={"Connection": "Upgrade", "Upgrade": "dht/1"})
         assert answer.status == 101, answer
-        version, control_lane, anybody, port, nonce = 1, 0, 0, 1, int(claims_secret)
+        version, control_lane, anybody, port, nonce = 2, 0, 0, 1, int(claims_secret)
         self._hello = (struct.pack("<HHBQQQQH", version, version, control_lane, _NODE_ID, *[anybody] * 3, port)
                        + _with_length(b"127.0.0.1") + struct.pack("<Q", nonce))
         self.send_frame(HELLO, self._hello)
