@@ -87,6 +87,30 @@ TEST_CASE("under load a join moves its partitions slowly, but a leave and a repa
   workload.finish();
 }
 
+TEST_CASE("the statistics tell each member's load and memory") {
+  Cluster cluster{{.nodes = 3}};
+  const auto total_usage = [&] {
+    FetchedStatistics fetched(cluster, 1);
+    REQUIRE(cluster.run_until([&] { return fetched.statistics != nullptr; }));
+    NodeUsage total;
+    for (const MemberStatistics& member : fetched.statistics->members) {
+      total.operations_per_s += member.usage.operations_per_s;
+      total.memory_bytes += member.usage.memory_bytes;
+    }
+    return total;
+  };
+  for (int i = 0; i < 400; ++i) {
+    const Instant next = cluster.timeline().now() + std::chrono::milliseconds(10);
+    cluster.table(0).put("key", std::string(100'000, 'v'));
+    cluster.run_for(next - cluster.timeline().now());
+  }
+  CHECK(total_usage().operations_per_s >= 98);
+  CHECK(total_usage().operations_per_s <= 102);
+  CHECK(total_usage().memory_bytes >= 200'000);
+  cluster.run_for(std::chrono::seconds(3));
+  CHECK(total_usage().operations_per_s == 0);
+}
+
 TEST_CASE("a request for statistics is always answered") {
   Cluster cluster;
   put_all(cluster, 0, 100, "v");

@@ -63,6 +63,15 @@ struct RetainedCopy {
   bool operator==(const RetainedCopy&) const = default;
 };
 
+/// A node's load, memory and age.
+struct NodeUsage {
+  std::uint64_t operations_per_s = 0;  ///< gets, writes and transactions as a primary, over about the last second
+  std::uint64_t memory_bytes = 0;      ///< `Storage::memory_bytes()`: all copies count; zero if it is not known
+  std::uint64_t uptime_ms = 0;         ///< time since the Node was made
+
+  bool operator==(const NodeUsage&) const = default;
+};
+
 /// A node's report to the leader. Each heartbeat carries one.
 struct NodeReport {
   StorageStatistics statistics{};             ///< only of the partitions for which the node is the primary
@@ -72,6 +81,7 @@ struct NodeReport {
   std::vector<RetainedCopy> old_copies{};     ///< in ascending order of partition
   /// In a cluster that evicts: which part of the node's entries must be checked for eviction soon, in millionths.
   std::uint32_t eviction_ppm = 0;
+  NodeUsage usage{};
 
   bool operator==(const NodeReport&) const = default;
 };
@@ -152,6 +162,7 @@ struct MemberView {
 struct MemberStatistics {
   NodeId node{};
   StorageStatistics statistics{};  ///< of the partitions for which the member is the primary
+  NodeUsage usage{};
 
   bool operator==(const MemberStatistics&) const = default;
 };

@@ -155,6 +155,9 @@ struct MemberStatus {
   std::uint32_t only_copy = 0;
 };
 
+/// Only copies on living members count.
+enum class PartitionHealth : std::uint8_t { healthy, under_replicated, unserved };
+
 struct NodeStatus {
   std::string name{};
   NodeId id{};
@@ -172,6 +175,7 @@ struct NodeStatus {
   std::uint32_t under_replicated = 0;
   std::uint32_t unserved = 0;
   std::uint32_t moving = 0;
+  std::vector<PartitionHealth> health{};  ///< of each partition; here a partition that moves can be healthy
   std::vector<MemberStatus> members{};
   StorageStatistics statistics{};       ///< of the partitions for which this node is the primary
   std::uint64_t entries_elsewhere = 0;  ///< see `MembershipView::entries_elsewhere`
@@ -236,9 +240,9 @@ class Node final : public Table {
   Address address() const;
   /// Describes the node and its cluster. Slow, because it looks at every partition. `map` and `is_ready` are cheap.
   NodeStatus status() const;
-  /// Asks the leader how many entries and bytes each member has, and for the progress of joins and leaves. `handler`
-  /// may be called inside this call. Errors: unreachable (this node has no lease, or the leader did not answer within
-  /// 500 ms), stopped.
+  /// Asks the leader for the entries, bytes and usage of each member, and for the progress of joins and leaves.
+  /// `handler` may be called inside this call. Errors: unreachable (this node has no lease, or the leader did not
+  /// answer within 500 ms), stopped.
   void fetch_statistics(StatisticsHandler handler);
   /// Returns the newest map of this node's cluster.
   ClusterMapPtr map() const;

@@ -246,7 +246,7 @@ void Leader::note_condition(const NodeRecord& node, Instant now) {
 ClusterStatistics Leader::statistics(Instant now) const {
   ClusterStatistics result{.operations = operations(now)};
   for (const auto& [node, member] : members_.all())
-    result.members.push_back({node, member.report.statistics});
+    result.members.push_back({node, member.report.statistics, member.report.usage});
   return result;
 }
 

@@ -322,7 +322,12 @@ void Node::Impl::on_leader_answer(Duration round_trip) {
 
 void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) { current()->hand_over(partition, epoch); }
 
-NodeReport Node::Impl::report() const { return current()->report(); }
+NodeReport Node::Impl::report() const {
+  NodeReport report = current()->report();
+  report.usage.uptime_ms =
+      static_cast<std::uint64_t>((parts_.scheduler->now() - started_) / std::chrono::milliseconds(1));
+  return report;
+}
 
 void Node::Impl::copy_into(ClusterMapPtr target, const JoinCopyOptions& options, StatusHandler done) {
   auto joining = std::make_shared<node::ClusterSession>(session_parts(), std::move(target));

@@ -164,6 +164,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   std::atomic<bool> is_evicting_ = false;          ///< `evict` will run when its timer ends, or earlier
   std::atomic<bool> is_evicting_now_ = false;      ///< `evict` will run within `kUrgentEvictionInterval`
   std::atomic<Instant> leader_heard_{Instant{Duration::min()}};
+  const Instant started_ = parts_.scheduler->now();
   Instant next_sweep_{};
   Instant next_expiry_run_{};
 };

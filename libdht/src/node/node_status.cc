@@ -57,6 +57,7 @@ NodeStatus Node::Impl::status() const {
       std::count_if(status.members.begin(), status.members.end(),
                     [](const MemberStatus& member) { return member.state == NodeState::active && member.lease; }));
   const std::size_t wanted = std::min<std::size_t>(map.settings.replicas, std::max<std::size_t>(can_hold, 1));
+  status.health.reserve(map.partitions.size());
   for (const PartitionRecord& partition : map.partitions) {
     MemberStatus& primary = member_of(partition.primary);
     ++primary.primary;
@@ -73,6 +74,8 @@ NodeStatus Node::Impl::status() const {
     if (served && is_short) ++status.under_replicated;
     if (served && !is_short && partition.learners.empty()) ++status.healthy;
     if (!partition.learners.empty()) ++status.moving;
+    using enum PartitionHealth;
+    status.health.push_back(!served ? unserved : is_short ? under_replicated : healthy);
   }
   status.ready = is_ready(map);
   status.other_cluster = view.other_cluster;

@@ -24,7 +24,8 @@ enum : std::uint32_t {
   partition,
   is_full,
   old_copy = 7,
-  eviction_ppm
+  eviction_ppm,
+  usage
 };  // never use 5 and 6 again
 }
 namespace old_copy_tag {
@@ -37,7 +38,10 @@ namespace learner_tag {
 enum : std::uint32_t { node = 1, since, has_old_copy };
 }
 namespace member_tag {
-enum : std::uint32_t { node = 1, statistics };
+enum : std::uint32_t { node = 1, statistics, usage };
+}
+namespace usage_tag {
+enum : std::uint32_t { operations_per_s = 1, memory_bytes, uptime_ms };
 }
 namespace cluster_statistics_tag {
 enum : std::uint32_t { member = 1, operation };
@@ -220,10 +224,28 @@ bool read(TaggedReader r, JoinLeaveProgress& operation) {
   return r.ok();
 }
 
+TaggedWriter write(const NodeUsage& usage) {
+  TaggedWriter w;
+  w.put_u64(usage_tag::operations_per_s, usage.operations_per_s);
+  w.put_u64(usage_tag::memory_bytes, usage.memory_bytes);
+  w.put_u64(usage_tag::uptime_ms, usage.uptime_ms);
+  return w;
+}
+
+bool read(TaggedReader r, NodeUsage& usage) {
+  while (r.next()) {
+    if (r.tag() == usage_tag::operations_per_s) usage.operations_per_s = r.u64();
+    if (r.tag() == usage_tag::memory_bytes) usage.memory_bytes = r.u64();
+    if (r.tag() == usage_tag::uptime_ms) usage.uptime_ms = r.u64();
+  }
+  return r.ok();
+}
+
 bool read(TaggedReader r, MemberStatistics& member) {
   while (r.next()) {
     if (r.tag() == member_tag::node) member.node = r.id<NodeId>();
     if (r.tag() == member_tag::statistics && !read(r.message(), member.statistics)) r.fail();
+    if (r.tag() == member_tag::usage && !read(r.message(), member.usage)) r.fail();
   }
   return r.ok();
 }
@@ -249,6 +271,7 @@ TaggedWriter write(const NodeReport& report) {
   for (const RetainedCopy& copy : report.old_copies)
     w.put_message(report_tag::old_copy, write(copy));
   if (report.eviction_ppm != 0) w.put_u64(report_tag::eviction_ppm, report.eviction_ppm);
+  w.put_message(report_tag::usage, write(report.usage));
   return w;
 }
 
@@ -269,6 +292,9 @@ bool read(TaggedReader r, NodeReport& report) {
         break;
       case report_tag::old_copy:
         append(r, report.old_copies, read);
+        break;
+      case report_tag::usage:
+        if (!read(r.message(), report.usage)) r.fail();
         break;
       case report_tag::eviction_ppm:
         report.eviction_ppm = r.u32();
@@ -306,6 +332,7 @@ TaggedWriter write(const ClusterStatistics& statistics) {
     TaggedWriter one;
     one.put_id(member_tag::node, member.node);
     one.put_message(member_tag::statistics, write(member.statistics));
+    one.put_message(member_tag::usage, write(member.usage));
     w.put_message(cluster_statistics_tag::member, one);
   }
   for (const JoinLeaveProgress& operation : statistics.operations)

@@ -104,7 +104,8 @@ class Maker {
     answer.entries_elsewhere = number();
     ClusterStatistics statistics;
     for (std::size_t n = random_() % 4; n > 0; --n) {
-      statistics.members.push_back({NodeId{number()}, {.entries = number(), .bytes = number()}});
+      statistics.members.push_back(
+          {NodeId{number()}, {.entries = number(), .bytes = number()}, {number(), number(), number()}});
       statistics.operations.push_back({coin(), NodeId{number()}, text(), number(), number(), number(), number()});
       (coin() ? answer.eviction_ppm : answer.member_claims).push_back({NodeId{number()}, number()});
     }
@@ -136,7 +137,7 @@ class Maker {
     return result;
   }
   NodeReport report() {
-    NodeReport report{.statistics = {.entries = number(), .bytes = number()}};
+    NodeReport report{.statistics = {.entries = number(), .bytes = number()}, .usage = {number(), number(), number()}};
     report.is_full = coin();
     report.eviction_ppm = static_cast<std::uint32_t>(number());
     for (std::size_t n = random_() % 3; n > 0; --n)

@@ -40,6 +40,7 @@
 #include "node/session/extra_entry_origins.h"
 #include "node/session/operation_table.h"
 #include "node/session/partition_dropper.h"
+#include "node/session/rate_meter.h"
 #include "node/session/request_memory.h"
 #include "replica/replica.h"
 #include "wire/data.h"
@@ -162,7 +163,7 @@ class ClusterSession final : public replica::ReplicaRunner {
   void restore();
   void adopt(ClusterMapPtr map);
   void hand_over(PartitionId partition, Epoch epoch);
-  NodeReport report() const;
+  NodeReport report();
   /// Returns the statistics of all partitions whose primary is this node.
   StorageStatistics statistics() const;
   /// True if this node can serve all partitions. Does not check the lease.
@@ -231,12 +232,13 @@ class ClusterSession final : public replica::ReplicaRunner {
     Instant expires{};
     RequestMemory::Reservation memory;  ///< counts the bytes of `payload`
   };
-  /// Keep this order: the members for every operation fit into one cache line, those for a new map into two.
+  /// Keep this order: the members for every operation and for a new map fit into two cache lines.
   struct alignas(64) PartitionSlot {
     mutable std::mutex mutex{};
     std::unique_ptr<replica::Replica> replica{};
-    NodeId primary{};       ///< the primary in the map of `revision`; none if it is down
-    Revision revision = 0;  ///< revision of the map that this slot has adopted
+    NodeId primary{};              ///< the primary in the map of `revision`; none if it is down
+    Revision revision = 0;         ///< revision of the map that this slot has adopted
+    std::uint64_t operations = 0;  ///< counts the clients' operations that replicas in this slot have taken
     std::vector<OperationId> parked{};
     std::vector<ParkedRequest> parked_requests{};
     /// On a leaving node: the entries of which it was primary, unchanged since the hand-over.
@@ -290,8 +292,9 @@ class ClusterSession final : public replica::ReplicaRunner {
   replica::OperationTime operation_time(Instant now) const {
     return {parts_.scheduler->wall_ms(), parts_.membership->cluster_time(now)};
   }
-  /// Notes roughly when a client last used a replica. Writes rarely, because all threads share this memory.
-  void note_client(Instant now) noexcept {
+  /// Counts a client's operation, and notes roughly its time. The time is written rarely, because all threads share it.
+  void note_client(PartitionSlot& slot, Instant now) noexcept {
+    ++slot.operations;
     constexpr Duration kPrecision = std::chrono::milliseconds(10);
     if (now - last_client_.load(std::memory_order_relaxed) > kPrecision) last_client_ = now;
   }
@@ -458,6 +461,7 @@ class ClusterSession final : public replica::ReplicaRunner {
   std::set<NodeId> absent_backups_;                  ///< durable backups that `check_streams` found out of reach
   WrittenKeys written_keys_;
   std::set<ClusterId> copies_of_;
+  RateMeter operation_rate_{parts_.scheduler->now()};
   std::set<Peer> former_members_;               ///< removed from the map; disconnected after their last operation
   replica::ClockSkewConflicts doubts_;          ///< not logged yet
   replica::ClockSkewConflicts last_doubts_;     ///< `doubts_` at the last call of `log_merge_doubts`

@@ -282,19 +282,17 @@ void ClusterSession::hand_over(PartitionId partition, Epoch epoch) {
   reenter(partition, [epoch](Replica& replica, replica::ReplicaActions& effects) { replica.stop(epoch, effects); });
 }
 
-NodeReport ClusterSession::report() const {
+NodeReport ClusterSession::report() {
   NodeReport report;
   const ClusterMapPtr map = this->map();
   const MemoryLimit::Report memory = parts_.memory->report();
   report.is_full = memory.is_full;
   report.eviction_ppm = memory.eviction_ppm;
-  {
-    std::lock_guard lock(mutex_);
-    report.copies_of.assign(copies_of_.begin(), copies_of_.end());
-  }
+  std::uint64_t operations = 0;
   for (PartitionId partition = 0; partition < partitions_; ++partition) {
     const PartitionSlot& slot = slots_[partition];
     std::lock_guard lock(slot.mutex);
+    operations += slot.operations;
     if (!slot.replica) {
       const PartitionRecord& record = map->partitions[partition];
       if (record.has_backup(parts_.self))
@@ -308,6 +306,10 @@ NodeReport ClusterSession::report() const {
     const bool has_news = state.stopped || !state.level.empty() || !state.lost.empty() || !state.lost_backups.empty();
     if (has_news || state.sealed_at) report.partitions.push_back(std::move(state));
   }
+  report.usage.memory_bytes = parts_.storage->memory_bytes();
+  std::lock_guard lock(mutex_);
+  report.usage.operations_per_s = operation_rate_.update(operations, parts_.scheduler->now());
+  report.copies_of.assign(copies_of_.begin(), copies_of_.end());
   return report;
 }
 

@@ -1,0 +1,34 @@
+// RateMeter: turns a growing count into a rate per second.
+//
+// Thread rule: use an object from one thread at a time.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+
+#include <dht/scheduler.h>
+
+namespace dht::node {
+
+class RateMeter {
+ public:
+  /// The count is zero at `now`.
+  explicit RateMeter(Instant now) noexcept : window_begin_(now) {}
+
+  /// Returns the rate in the last complete window, rounded. A window ends with the first call after a second.
+  std::uint64_t update(std::uint64_t count, Instant now) noexcept {
+    const auto window_ms = static_cast<std::uint64_t>((now - window_begin_) / std::chrono::milliseconds(1));
+    if (window_ms < 1000) return per_s_;
+    per_s_ = ((count - count_at_begin_) * 1000 + window_ms / 2) / window_ms;
+    count_at_begin_ = count;
+    window_begin_ = now;
+    return per_s_;
+  }
+
+ private:
+  Instant window_begin_;
+  std::uint64_t count_at_begin_ = 0;
+  std::uint64_t per_s_ = 0;
+};
+
+}  // namespace dht::node
