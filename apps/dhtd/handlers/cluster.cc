@@ -7,9 +7,12 @@
 
 #include <fmt/format.h>
 
+#include <dht/partitioner.h>
 #include <dht/peer_protocol.h>
 
 #include "base/assert.h"
+#include "handlers/parameter_reader.h"
+#include "handlers/partition_json.h"
 #include "handlers/readiness.h"
 #include "handlers/status_json.h"
 #include "handlers/table_errors.h"
@@ -68,6 +71,10 @@ void ClusterHandler::handle(HttpOperation operation, const http::Request& reques
       return peers(std::move(responder));
     case HttpOperation::status:
       return status(std::move(responder));
+    case HttpOperation::partitions:
+      return partitions(std::move(responder));
+    case HttpOperation::where:
+      return where(request, std::move(responder));
     case HttpOperation::safe_to_stop:
       return safe_to_stop(std::move(responder));
     case HttpOperation::join:
@@ -143,6 +150,24 @@ void ClusterHandler::peers(Responder responder) {
   for (const std::string& name : admin_.peers())
     text.append(name).append("\r\n");
   responder.send({200, ContentType::text, 0, {}, text});
+}
+
+void ClusterHandler::partitions(Responder responder) {
+  const dht::NodeStatus status = admin_.status();
+  if (!status.map) return send_failure(responder, describe_table_error(dht::Errc::no_cluster, admin_));
+  responder.send({200, ContentType::json, 0, {}, partitions_to_json(status)});
+}
+
+void ClusterHandler::where(const http::Request& request, Responder responder) {
+  ParameterReader reader(request.query);
+  const std::string key = reader.text("key").value_or("");
+  reader.refuse_others();
+  if (key.empty()) reader.refuse("'key' is missing. Ask for /dht/where?key=KEY, with the key percent-encoded.");
+  if (reader.failure()) return responder.fail(*reader.failure());
+  const dht::NodeStatus status = admin_.status();
+  if (!status.map) return send_failure(responder, describe_table_error(dht::Errc::no_cluster, admin_));
+  const dht::PartitionId partition = dht::HashSlotPartitioner().partition_of(key, status.map->settings.partitions);
+  responder.send({200, ContentType::json, 0, {}, partition_to_json(status, partition)});
 }
 
 void ClusterHandler::safe_to_stop(Responder responder) {

@@ -28,6 +28,8 @@ class ClusterHandler {
   dht::StatusHandler audited(const std::string& change, const http::Request& request, dht::StatusHandler handler);
   void peers(http::Responder responder);
   void status(http::Responder responder);
+  void partitions(http::Responder responder);
+  void where(const http::Request& request, http::Responder responder);
   void safe_to_stop(http::Responder responder);
   void join(const http::Request& request, http::Responder responder);
   void leave(const http::Request& request, http::Responder responder);

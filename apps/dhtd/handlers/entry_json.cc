@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "handlers/seconds.h"
+#include "http/json_text.h"
 
 namespace dhtd {
 
@@ -13,6 +14,15 @@ void append_version_fields(std::string& out, dht::Version version, std::optional
   if (!ttl) return;
   out.append(",\"ttl\":");
   append_seconds(out, *ttl);
+}
+
+void append_entry_fields(std::string& out, const dht::ListedEntry& listed, bool with_value) {
+  http::append_bytes_field(out, "key", listed.key);
+  out.push_back(',');
+  append_version_fields(out, listed.entry.version, listed.entry.ttl);
+  if (!with_value) return;
+  out.push_back(',');
+  http::append_bytes_field(out, "value", listed.entry.value.view());
 }
 
 }  // namespace dhtd

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include <dht/table.h>
 #include <dht/types.h>
 
 namespace dhtd {
@@ -14,5 +15,8 @@ namespace dhtd {
 /// Appends `"version":"123"`, and `,"ttl":12.5` if the entry ends. A version is a string, because JavaScript rounds
 /// large numbers.
 void append_version_fields(std::string& out, dht::Version version, std::optional<std::chrono::milliseconds> ttl);
+
+/// Appends the key, the fields of `append_version_fields`, and perhaps the value.
+void append_entry_fields(std::string& out, const dht::ListedEntry& listed, bool with_value);
 
 }  // namespace dhtd

@@ -10,9 +10,7 @@
 
 #include "handlers/entry_json.h"
 #include "handlers/long_answer.h"
-#include "handlers/parameter_reader.h"
 #include "handlers/table_errors.h"
-#include "http/json_text.h"
 
 namespace dhtd {
 namespace {
@@ -38,13 +36,7 @@ http::BodyPiece EntryListSource::take(const dht::TablePage& page) {
   http::BodyPiece piece;
   for (const dht::ListedEntry& listed : page.entries) {
     piece.bytes.push_back('{');
-    http::append_bytes_field(piece.bytes, "key", listed.key);
-    piece.bytes.push_back(',');
-    append_version_fields(piece.bytes, listed.entry.version, listed.entry.ttl);
-    if (selection_.with_values) {
-      piece.bytes.push_back(',');
-      http::append_bytes_field(piece.bytes, "value", listed.entry.value.view());
-    }
+    append_entry_fields(piece.bytes, listed, selection_.with_values);
     piece.bytes.append("}\n");
   }
   selection_.from = page.next;
@@ -72,18 +64,23 @@ http::BodyPiece EntryListSource::end_with(std::error_code error) const {
   return piece;
 }
 
+std::string read_prefix(ParameterReader& reader, const http::Limits& limits) {
+  std::string prefix = reader.text("prefix").value_or("");
+  if (prefix.size() > limits.max_key_bytes) {
+    reader.refuse(fmt::format("'prefix' is longer than the largest key, which has {} bytes.", limits.max_key_bytes));
+  }
+  return prefix;
+}
+
 void send_entry_listing(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits,
                         const http::Request& request, http::Responder responder) {
   ParameterReader reader(request.query);
   EntryListSource::Selection selection;
-  selection.prefix = reader.text("prefix").value_or("");
+  selection.prefix = read_prefix(reader, limits);
   selection.limit = static_cast<std::uint64_t>(reader.integer("limit", 1, kLargestLimit).value_or(kNoLimit));
   selection.from = static_cast<dht::TableCursor>(reader.integer("cursor", 0, kLargestCursor).value_or(0));
   selection.with_values = reader.flag("values");
   reader.refuse_others();
-  if (selection.prefix.size() > limits.max_key_bytes) {
-    reader.refuse(fmt::format("'prefix' is longer than the largest key, which has {} bytes.", limits.max_key_bytes));
-  }
   if (reader.failure()) return responder.fail(*reader.failure());
   send_long_answer(std::move(responder), http::ContentType::json_lines,
                    std::make_unique<EntryListSource>(table, admin, std::move(selection)));

@@ -13,6 +13,7 @@
 #include <dht/table.h>
 
 #include "cluster_admin.h"
+#include "handlers/parameter_reader.h"
 #include "http/body_source.h"
 #include "http/limits.h"
 #include "http/responder.h"
@@ -41,6 +42,9 @@ class EntryListSource final : public http::BodySource {
   const ClusterAdmin& admin_;
   Selection selection_;  ///< the entries that are not listed yet
 };
+
+/// Reads the parameter `prefix`. Returns an empty text if the request has none.
+std::string read_prefix(ParameterReader& reader, const http::Limits& limits);
 
 /// Answers `GET /kv`. All references must outlive the answer.
 void send_entry_listing(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits,

@@ -77,6 +77,8 @@ void HttpRouter::serve(HttpOperation operation, const http::Request& request, ht
                               std::make_unique<KeyListSource>(*request.account, parts_.admin));
     case HttpOperation::batch:
       return run_batch(table, parts_.admin, parts_.limits, request, std::move(responder));
+    case HttpOperation::export_entries:
+      return send_export(parts_.admin, parts_.limits, parts_.wall_clock, request, std::move(responder));
     case HttpOperation::root:
       return responder.send({});
     case HttpOperation::metrics:

@@ -4,6 +4,7 @@
 // Thread rule: called from many threads at once; keeps no state of its own.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <span>
 #include <string>
@@ -13,6 +14,7 @@
 #include "cluster_admin.h"
 #include "handlers/cluster.h"
 #include "handlers/entry.h"
+#include "handlers/export.h"
 #include "handlers/routes.h"
 #include "http/allowed_hosts.h"
 #include "http/limits.h"
@@ -29,6 +31,7 @@ struct RouterParts {
   access::AuditLog& audit;
   std::function<std::string()> metrics_page;
   http::AllowedHosts hosts{};
+  WallClock wall_clock = [] { return std::chrono::system_clock::now(); };
 };
 
 class HttpRouter final : public http::RequestHandler {

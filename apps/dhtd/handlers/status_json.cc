@@ -1,5 +1,8 @@
 #include "handlers/status_json.h"
 
+#include <map>
+
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <dht/zones.h>
@@ -15,9 +18,9 @@ std::string name_of(const dht::ClusterMap& map, dht::NodeId id) {
   return node == nullptr ? to_string(id) : node->name;
 }
 
-dht::StorageStatistics statistics_of(dht::NodeId node, const dht::ClusterStatistics& statistics) {
+dht::MemberStatistics statistics_of(dht::NodeId node, const dht::ClusterStatistics& statistics) {
   const auto found = std::ranges::lower_bound(statistics.members, node, {}, &dht::MemberStatistics::node);
-  return found != statistics.members.end() && found->node == node ? found->statistics : dht::StorageStatistics{};
+  return found != statistics.members.end() && found->node == node ? *found : dht::MemberStatistics{};
 }
 
 Json to_json(const dht::ZoneReport& report) {
@@ -34,11 +37,44 @@ Json to_json(const dht::ZoneReport& report) {
   return {{"survives_loss", report.survives_loss}, {"advice", report.advice}, {"list", list}};
 }
 
-Json to_json(const dht::MemberStatus& member, const dht::StorageStatistics& statistics) {
-  return {{"name", member.name},           {"id", to_string(member.id)},       {"address", to_string(member.address)},
-          {"zone", member.zone},           {"state", to_string(member.state)}, {"lease", member.lease},
-          {"primary", member.primary},     {"backup", member.backup},          {"only_copy", member.only_copy},
-          {"entries", statistics.entries}, {"bytes", statistics.bytes}};
+/// For each member: the number of partitions in which the member is a learner.
+std::map<dht::NodeId, std::uint32_t> count_incoming_copies(const dht::NodeStatus& status) {
+  std::map<dht::NodeId, std::uint32_t> counts;
+  if (status.moving == 0) return counts;
+  for (const dht::PartitionRecord& record : status.map->partitions) {
+    for (const dht::LearnerRecord& learner : record.learners)
+      ++counts[learner.node];
+  }
+  return counts;
+}
+
+/// Completes the sentence "The member waits for". Empty if the member waits for nothing, or this node cannot know.
+std::string waits_for(const dht::NodeStatus& status, const dht::MemberStatus& member, std::uint32_t incoming_copies) {
+  if (!status.holds_lease) return member.id == status.id ? "a majority of the voters" : "";
+  if (member.state == dht::NodeState::down)
+    return status.map->is_durable(member.id) ? "a restart, or dht forget" : "contact, or dht forget";
+  if (member.state == dht::NodeState::joining) return "its own entries to be merged";
+  if (!member.lease) return "contact with the leader";
+  if (member.state == dht::NodeState::leaving)
+    return fmt::format("{} copies to move away", member.primary + member.backup);
+  return incoming_copies == 0 ? "" : fmt::format("{} copies to arrive", incoming_copies);
+}
+
+Json to_json(const dht::MemberStatus& member, const dht::StorageStatistics& statistics, const dht::NodeUsage& usage) {
+  return {{"name", member.name},
+          {"id", to_string(member.id)},
+          {"address", to_string(member.address)},
+          {"zone", member.zone},
+          {"state", to_string(member.state)},
+          {"lease", member.lease},
+          {"primary", member.primary},
+          {"backup", member.backup},
+          {"only_copy", member.only_copy},
+          {"entries", statistics.entries},
+          {"bytes", statistics.bytes},
+          {"memory_bytes", usage.memory_bytes},
+          {"load", usage.operations_per_s},
+          {"uptime_ms", usage.uptime_ms}};
 }
 
 Json to_json(const dht::JoinLeaveProgress& operation) {
@@ -86,9 +122,15 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
   if (status.map != nullptr) json["zones"] = to_json(dht::report_zones(*status.map));
   json["has_statistics"] = !statistics.members.empty();
   json["members"] = Json::array();
-  for (const auto& member : status.members)
-    json["members"].push_back(
-        to_json(member, member.id == status.id ? status.statistics : statistics_of(member.id, statistics)));
+  auto incoming_copies = count_incoming_copies(status);
+  for (const auto& member : status.members) {
+    const dht::MemberStatistics reported = statistics_of(member.id, statistics);
+    Json& entry =
+        json["members"].emplace_back(to_json(member, member.id == status.id ? status.statistics : reported.statistics,
+                                             member.lease ? reported.usage : dht::NodeUsage{}));
+    entry["durable"] = status.map->is_durable(member.id);
+    entry["waits_for"] = waits_for(status, member, incoming_copies[member.id]);
+  }
   json["operations"] = Json::array();
   for (const auto& operation : statistics.operations)
     json["operations"].push_back(to_json(operation));

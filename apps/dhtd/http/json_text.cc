@@ -94,11 +94,15 @@ void append_base64(std::string& out, std::string_view bytes) {
 
 }  // namespace
 
-void append_text_field(std::string& out, std::string_view name, std::string_view text) {
-  begin_field(out, name);
+void append_text(std::string& out, std::string_view text) {
+  out.push_back('"');
   for (text = append_utf8(out, text); !text.empty(); text = append_utf8(out, text.substr(1)))
     out.append("\xef\xbf\xbd");
   out.push_back('"');
+}
+
+void append_text_field(std::string& out, std::string_view name, std::string_view text) {
+  append_text(out.append("\"").append(name).append("\":"), text);
 }
 
 void append_bytes_field(std::string& out, std::string_view name, std::string_view bytes) {

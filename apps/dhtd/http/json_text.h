@@ -10,7 +10,9 @@
 
 namespace dhtd::http {
 
-/// Appends `"NAME":"TEXT"`. Each byte of `text` that is not UTF-8 becomes a question mark in a diamond, U+FFFD.
+/// Appends `"TEXT"`. Each byte of `text` that is not UTF-8 becomes a question mark in a diamond, U+FFFD.
+void append_text(std::string& out, std::string_view text);
+/// Appends `"NAME":"TEXT"`, with the text as in `append_text`.
 void append_text_field(std::string& out, std::string_view name, std::string_view text);
 
 /// Appends `"NAME":"TEXT"`, or `"NAME64":"BASE64"` if `bytes` is not UTF-8. So no byte is lost.

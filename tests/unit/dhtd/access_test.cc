@@ -25,6 +25,9 @@ const std::map<std::string_view, std::pair<Role, Role>> kRouteRules{
     {"/dht/peers", {Role::read, Role::read}},
     {"/dht/status", {Role::read, Role::read}},
     {"/dht/safe-to-stop", {Role::read, Role::read}},
+    {"/dht/partitions", {Role::read, Role::read}},
+    {"/dht/where", {Role::read, Role::read}},
+    {"/dht/export", {Role::read, Role::read}},
     {"/db/", {Role::read, Role::write}},
     {"/kv/", {Role::read, Role::write}},
     {"/batch", {Role::read, Role::write}},
@@ -87,9 +90,9 @@ struct ServerWithTokens : ServerDouble {
 TEST_CASE_FIXTURE(ServerWithTokens, "no route reaches a key outside the prefix") {
   CHECK(body_of(ask("shop", "GET /kv/shop%2Fbread")) == "1");
   for (const char* line : {"GET /kv/salary", "GET /db/salary", "PUT /kv/salary", "DELETE /db/salary",
-                           "POST /kv/salary?add=1", "GET /kv?prefix=sal", "GET /kv/shop"})
+                           "POST /kv/salary?add=1", "GET /kv?prefix=sal", "GET /kv/shop", "GET /dht/export?prefix=sal"})
     CHECK_MESSAGE(status_of(ask("shop", line)) == "403", std::string(line));
-  for (const char* line : {"GET /kv", "GET /kv?prefix=s", "GET /db"}) {
+  for (const char* line : {"GET /kv", "GET /kv?prefix=s", "GET /db", "GET /dht/export"}) {
     const std::string listing = ask("shop", line);
     CHECK(contains(listing, "shop/bread"));
     CHECK_FALSE(contains(listing, "salary"));

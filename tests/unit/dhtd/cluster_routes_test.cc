@@ -112,10 +112,11 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   status.under_replicated = 1;
   status.unserved = 2;
   status.moving = 1;
+  status.holds_lease = true;
   status.members = {{dht::NodeId{1}, "a", {"localhost", 9876}, "localhost", dht::NodeState::active, true, 342, 341, 5}};
   status.statistics = {.entries = 100012, .bytes = 11601392};
   server.admin.statistics = std::make_shared<dht::ClusterStatistics>(
-      dht::ClusterStatistics{{{status.id}}, {{true, dht::NodeId{4}, "d", 80, 256, 500, 900000}}});
+      dht::ClusterStatistics{{{status.id, {}, {7, 8, 9}}}, {{true, dht::NodeId{4}, "d", 80, 256, 500, 900000}}});
 
   const auto answer = server.exchange("GET /dht/status HTTP/1.1\r\nHost: a\r\n\r\n");
   CHECK(status_of(answer) == "200");
@@ -132,7 +133,8 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
     "has_statistics": true,
     "members": [{"name": "a", "id": "0000000000000001", "address": "localhost:9876", "state": "active", "lease": true,
                  "zone": "localhost", "primary": 342, "backup": 341, "only_copy": 5,
-                 "entries": 100012, "bytes": 11601392}],
+                 "entries": 100012, "bytes": 11601392, "load": 7, "memory_bytes": 8, "uptime_ms": 9,
+                 "durable": false, "waits_for": ""}],
     "operations": [{"kind": "join", "node": "d", "done": 80, "total": 256, "bytes_done": 900000, "seconds": 0.5}]})"));
 
   server.admin.statistics = nullptr;

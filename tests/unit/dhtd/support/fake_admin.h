@@ -22,6 +22,7 @@ class FakeAdmin final : public ClusterAdmin {
     node_status.address = {"localhost", 9876};
     node_status.map = std::make_shared<const dht::ClusterMap>(
         dht::found_cluster(dht::ClusterId{1}, {}, node_status.id, node_status.name, node_status.address));
+    node_status.health.resize(node_status.map->partitions.size());
     node_status.ready = true;
   }
 
