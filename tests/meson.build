@@ -14,6 +14,7 @@ if not many_threads_only
   subdir('sim')
 endif
 subdir('integration')
+subdir('tool')
 subdir('bench')
 subdir('fuzz')
 subdir('consumer')

@@ -127,6 +127,10 @@ dhtd_listener_lib = static_library('dhtd_listener',
   include_directories: [dhtd_include, dht_include, dht_src],
   link_with: dhtd_common_lib, dependencies: [fmt_dep, asio_dep])
 
+# The tool `dht` links this, too.
+man_page_lib = static_library('man_page', 'man_page.cc', cpp_args: dhtd_version_args, dependencies: [cli11_dep, fmt_dep],
+                              override_options: ['optimization=1'])
+
 # The rest of the server, except what puts the process together.
 dhtd_lib = static_library('dhtd_app',
   files(
@@ -146,7 +150,7 @@ dhtd_lib = static_library('dhtd_app',
   ),
   cpp_args: dhtd_version_args,
   include_directories: [dhtd_include, dht_include, dht_src],
-  link_with: dhtd_common_lib, dependencies: [dht_gnutls_dep, spdlog_dep, cli11_dep, json_dep, fmt_dep])
+  link_with: [dhtd_common_lib, man_page_lib], dependencies: [dht_gnutls_dep, spdlog_dep, cli11_dep, json_dep, fmt_dep])
 
 dhtd_storage_args = dht_rocksdb_dep.found() ? ['-DDHTD_WITH_ROCKSDB'] : []
 

@@ -17,6 +17,7 @@
 #include "byte_size.h"
 #include "credentials/make_commands.h"
 #include "http/allowed_hosts.h"
+#include "man_page.h"
 #include "option_sources.h"
 
 namespace dhtd {
@@ -209,6 +210,7 @@ CommandLineParser::CommandLineParser() {
   app_.footer(std::string(kFooter) + kMakeCommandsUsage);
   app_.set_help_flag("-h,--help", "Print this help and exit");
   app_.set_version_flag("--version", std::string("dhtd ") + DHTD_VERSION, "Print the version and exit");
+  add_man_flag(app_, "dht(1)");
   app_.option_defaults()->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
   add("--config", config_, "FILE", "Read options from this file");
   add_identity();

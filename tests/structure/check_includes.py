@@ -22,6 +22,7 @@ PLACES = {
         part: [f"libdht/src/{part}"]
         for part in PARTS_IN_QUOTES
     },
+    "tool": ["apps/dht"],
     "apps": ["apps"],
     "examples": ["examples"],
 }
@@ -47,6 +48,7 @@ ALLOWED = {
     "gnutls": {"contracts"},
     # The simulator reads what nodes have stored, and counts majorities, to know which faults the cluster must survive.
     "testing": {"base", "contracts", "facade", "agreement", "membership"},
+    "tool": {"base", "contracts", "plan"},
     "apps": {"base", "contracts", "asio", "facade", "rocksdb", "gnutls"},
     "examples": {"contracts", "asio", "facade", "rocksdb", "gnutls", "testing"},
 }

@@ -1,0 +1,105 @@
+#include "cluster_status.h"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "output.h"
+#include "stopwatch.h"
+
+namespace dht_tool {
+namespace {
+
+MemberRow to_member(const Json& json) {
+  return {.name = json.at("name"),
+          .id = json.at("id"),
+          .address = json.at("address"),
+          .zone = json.at("zone"),
+          .state = json.at("state"),
+          .waits_for = json.at("waits_for"),
+          .lease = json.at("lease"),
+          .durable = json.at("durable"),
+          .primary = json.at("primary"),
+          .backup = json.at("backup"),
+          .only_copy = json.at("only_copy"),
+          .entries = json.at("entries"),
+          .bytes = json.at("bytes"),
+          .memory_bytes = json.at("memory_bytes"),
+          .load = json.at("load"),
+          .uptime_ms = json.at("uptime_ms")};
+}
+
+}  // namespace
+
+ClusterStatus::ClusterStatus(Json json) : json_(std::move(json)) {
+  for (const Json& member : json_.at("members"))
+    members_.push_back(to_member(member));
+  // A member that is down may have the same name as its successor. The successor comes first.
+  std::ranges::sort(members_, {},
+                    [](const MemberRow& member) { return std::pair(member.name, member.state == "down"); });
+}
+
+const MemberRow& ClusterStatus::member(const std::string& name) const {
+  if (members_.empty()) throw CommandError(ExitCode::unavailable, why_not_healthy());
+  const auto found = std::ranges::find(members_, name, &MemberRow::name);
+  if (found != members_.end()) return *found;
+  throw CommandError(ExitCode::refused,
+                     fmt::format("No member has the name \"{}\". 'dht status' lists the members.", name));
+}
+
+std::uint64_t ClusterStatus::entries() const {
+  std::uint64_t sum = 0;
+  for (const MemberRow& member : members_)
+    sum += member.entries;
+  return sum;
+}
+
+std::string ClusterStatus::why_not_healthy(std::size_t least_members) const {
+  if (json_.contains("search")) return json_.at("search").at("summary");
+  if (std::ranges::none_of(members_, &MemberRow::lease))
+    return fmt::format("\"{}\" has no contact with a majority of the voters.", name());
+  if (const auto count = partitions("unserved"))
+    return counted(count, "partition is", "partitions are") + " not served.";
+  for (const MemberRow& member : members_) {
+    if (member.state != "active") return fmt::format("\"{}\" is {}.", member.name, member.state);
+    if (!member.lease) return fmt::format("\"{}\" does not answer.", member.name);
+  }
+  if (json_.at("ready") != true) return fmt::format("\"{}\" is not ready.", name());
+  if (const auto count = partitions("under_replicated"))
+    return counted(count, "partition lacks", "partitions lack") + " a copy.";
+  if (partitions("moving") > 0 || !json_.at("operations").empty()) return "Partitions are moving.";
+  if (json_.at("has_statistics") != true) return "The leader does not answer.";
+  if (json_.contains("other_cluster")) return json_.at("other_cluster");
+  if (members_.size() < least_members)
+    return fmt::format("The cluster has {} of {} members.", members_.size(), least_members);
+  return {};
+}
+
+ClusterStatus wait_for_status(const Invocation& call,
+                              const std::function<std::string(const ClusterStatus&)>& obstacle) {
+  HttpClient client(call.server);
+  const Stopwatch waited;
+  Stopwatch since_notice;
+  std::string last_notice;
+  for (;; std::this_thread::sleep_for(kPollInterval)) {
+    std::string reason;
+    try {
+      ClusterStatus status = ClusterStatus::fetch(client);
+      reason = obstacle(status);
+      if (reason.empty()) return status;
+    } catch (const CommandError& error) {
+      if (!error.is_temporary()) throw;
+      reason = error.what();
+    }
+    if (call.server.timeout_s && waited.seconds() >= *call.server.timeout_s)
+      throw CommandError(ExitCode::unavailable, fmt::format("Gave up after {} s. {}", *call.server.timeout_s, reason));
+    if (call.quiet || reason == last_notice || since_notice.seconds() < 1) continue;
+    print_notice("Waiting: " + reason);
+    last_notice = reason;
+    since_notice = {};
+  }
+}
+
+}  // namespace dht_tool

@@ -1,0 +1,64 @@
+// ClusterStatus: a node's answer to `GET /dht/status`, and functions that fetch it or wait for it to change.
+//
+// Thread rule: plain values and functions.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "http_client.h"
+#include "invocation.h"
+
+namespace dht_tool {
+
+/// The fields have the names and meanings of the JSON: see libdht/doc/http.md.
+struct MemberRow {
+  std::string name;
+  std::string id;
+  std::string address;
+  std::string zone;
+  std::string state;
+  std::string waits_for;
+  bool lease = false;
+  bool durable = false;
+  std::uint64_t primary = 0;
+  std::uint64_t backup = 0;
+  std::uint64_t only_copy = 0;
+  std::uint64_t entries = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t memory_bytes = 0;
+  std::uint64_t load = 0;
+  std::uint64_t uptime_ms = 0;
+};
+
+class ClusterStatus {
+ public:
+  static ClusterStatus fetch(HttpClient& client) { return ClusterStatus(client.get_json("/dht/status")); }
+
+  const Json& json() const noexcept { return json_; }
+  /// The name of the node that has answered.
+  std::string name() const { return json_.at("name"); }
+  /// Sorted by name. Empty if the node has no cluster.
+  const std::vector<MemberRow>& members() const noexcept { return members_; }
+  /// Throws CommandError if no member has this name.
+  const MemberRow& member(const std::string& name) const;
+  /// `which` is "total", "under_replicated", "unserved" or "moving".
+  std::uint64_t partitions(const char* which) const { return json_.at("partitions").at(which); }
+  std::uint64_t entries() const;
+  /// Returns a sentence, or an empty text if all members are active, all copies exist, and nothing moves.
+  std::string why_not_healthy(std::size_t least_members = 1) const;
+
+ private:
+  explicit ClusterStatus(Json json);
+
+  Json json_;
+  std::vector<MemberRow> members_;
+};
+
+/// Fetches the status until `obstacle` returns an empty text, and returns this status. Also waits while the node cannot
+/// be reached. Tells the user what it waits for. Throws CommandError after --timeout.
+ClusterStatus wait_for_status(const Invocation& call, const std::function<std::string(const ClusterStatus&)>& obstacle);
+
+}  // namespace dht_tool

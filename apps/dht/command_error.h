@@ -1,0 +1,32 @@
+// CommandError: ends a command with a sentence for people and an exit code for scripts.
+//
+// Thread rule: a plain value.
+#pragma once
+
+#include <stdexcept>
+#include <string>
+
+namespace dht_tool {
+
+/// Scripts rely on these numbers.
+enum class ExitCode {
+  done = 0,
+  no = 1,  ///< the key is absent, a condition does not hold, or no member is left to stop
+  bad_usage = 2,
+  unavailable = 3,      ///< the command may be repeated
+  outcome_unknown = 4,  ///< a change may have been made or not
+  refused = 5,          ///< a repeated command would fail again
+  bad_file = 6,
+};
+
+class CommandError : public std::runtime_error {
+ public:
+  CommandError(ExitCode code, const std::string& sentence) : std::runtime_error(sentence), code_(code) {}
+  ExitCode code() const noexcept { return code_; }
+  bool is_temporary() const noexcept { return code_ == ExitCode::unavailable || code_ == ExitCode::outcome_unknown; }
+
+ private:
+  ExitCode code_;
+};
+
+}  // namespace dht_tool

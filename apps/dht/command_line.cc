@@ -1,0 +1,324 @@
+#include "command_line.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <string>
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <dht/types.h>
+
+#include "bash_completion.h"
+#include "command_error.h"
+#include "file.h"
+#include "man_page.h"
+
+namespace dht_tool {
+namespace {
+
+constexpr const char* kDescription =
+    "dht: use and operate a cluster of dhtd nodes.\n"
+    "\n"
+    "Any node of the cluster can be the --server:\n"
+    "  dht put greeting hello --ttl 60\n"
+    "  dht get greeting\n"
+    "  dht --server node2:9876 status --wait healthy\n"
+    "  dht export backup.jsonl\n";
+
+constexpr const char* kFooter =
+    "'dht COMMAND --help' lists the options of a command. Write -- before a key or value that begins with -.\n"
+    "\n"
+    "Exit codes:\n"
+    "  0  done\n"
+    "  1  no: the key is absent, a condition does not hold, or\n"
+    "     stop-next has no member left\n"
+    "  2  wrong usage\n"
+    "  3  unavailable, or the time is over: the command may be repeated\n"
+    "  4  it is not known whether the change was made\n"
+    "  5  refused: token, certificate, limit or conflict\n"
+    "  6  a file is damaged, or cannot be read or written";
+
+std::string check_not_empty(const std::string& text) { return text.empty() ? "it must not be empty" : ""; }
+
+std::string check_address(const std::string& text) {
+  return dht::parse_address(text) ? "" : fmt::format("'{}' is not of the form HOST:PORT", text);
+}
+
+std::string check_version(const std::string& text) {
+  const bool is_number = !text.empty() && text.find_first_not_of("0123456789") == std::string::npos;
+  return is_number ? "" : fmt::format("'{}' is not a version, as --json prints it", text);
+}
+
+std::string check_seconds(const std::string& text) {
+  double seconds = 0;
+  if (CLI::detail::lexical_cast(text, seconds) && seconds >= 0 && seconds < 1e11) return "";
+  return fmt::format("'{}' is not a number of seconds", text);
+}
+
+CLI::Validator up_to(int most) { return CLI::Range(1, most).description(""); }
+
+std::string read_token(const std::string& file) {
+  const char* const variable = std::getenv("DHT_TOKEN");
+  std::string token = !file.empty() ? File::open(file).read_all(4096) : variable != nullptr ? variable : "";
+  CLI::detail::trim(token);
+  if (std::ranges::all_of(token, [](char c) { return c > ' ' && c < 0x7f; })) return token;
+  throw CommandError(
+      ExitCode::bad_usage,
+      "The token must be one word, as dhtd make-token printed it. The file of dhtd --tokens has only hashes.");
+}
+
+class ToolParser {
+ public:
+  explicit ToolParser(Invocation& call);
+  CommandFunction parse(int argc, const char* const* argv);
+
+ private:
+  void add_common_options();
+  void add_entry_commands();
+  void add_cluster_commands();
+  void add_plan_commands();
+  void add_file_commands();
+  void add_if_version();
+  void add_least_members();
+  void complete_server();
+  std::string explain(const CLI::ParseError& error) const;
+
+  /// Adds a command. The methods below add options to the last command.
+  void command(const char* name, CommandFunction function, const char* summary, const char* details = "") {
+    last_ = parent_->add_subcommand(name, summary)->footer(details);
+    if (function != nullptr) last_->require_subcommand(0)->callback([this, function] { chosen_ = function; });
+  }
+  template <typename Value>
+  CLI::Option* option(const char* names, Value& value, const char* type, const char* description) {
+    return last_->add_option(names, value, description)->type_name(type);
+  }
+  /// CLI11 would turn an empty text into nullopt.
+  CLI::Option* option(const char* names, std::optional<std::string>& value, const char* type, const char* description) {
+    return last_
+        ->add_option_function<std::string>(
+            names, [&value](const std::string& text) { value = text; }, description)
+        ->type_name(type);
+  }
+  CLI::Option* flag(const char* names, bool& value, const char* description) {
+    return last_->add_flag(names, value, description);
+  }
+  void key() { option("KEY", call_.key, "", "The key of the entry")->required()->check(check_not_empty); }
+  void json(const char* description) { flag("--json", call_.json, description); }
+
+  Invocation& call_;
+  CLI::App app_{kDescription, "dht"};
+  CLI::App* parent_ = &app_;
+  CLI::App* last_ = &app_;
+  CommandFunction chosen_ = nullptr;
+  std::string token_file_;
+  std::string rule_ = "newer";
+};
+
+ToolParser::ToolParser(Invocation& call) : call_(call) {
+  app_.footer(kFooter)->fallthrough()->require_subcommand(1)->group("Commands");
+  app_.get_formatter()->label("SUBCOMMAND", "COMMAND");
+  app_.get_formatter()->label("Positionals", "Arguments");
+  add_common_options();
+  add_entry_commands();
+  add_cluster_commands();
+  add_plan_commands();
+  add_file_commands();
+}
+
+void ToolParser::add_common_options() {
+  app_.set_help_flag("-h,--help", "Print this help and exit");
+  app_.set_version_flag("--version", std::string("dht ") + DHTD_VERSION, "Print the version and exit");
+  dhtd::add_man_flag(app_, "dhtd(1)");
+  app_.add_flag_callback(
+      "--bash-completion", [this] { throw CLI::CallForVersion(bash_completion(app_), 0); },
+      "Print the completion script for bash and exit");
+  ServerOptions& server = call_.server;
+  const auto default_from = [](const char* variable, std::string& value) {
+    if (const char* text = std::getenv(variable); text != nullptr && *text != '\0') value = text;
+  };
+  default_from("DHT_SERVER", server.address);
+  default_from("DHT_TLS_AUTHORITY", server.tls_authority_file);
+  option("-s,--server", server.address, "HOST:PORT",
+         "The node to ask; https://HOST:PORT for TLS\n(default: $DHT_SERVER, or localhost:9876)");
+  option("--token-file", token_file_, "FILE", "Read the token from this file (default: the token in $DHT_TOKEN)");
+  option("--tls-authority", server.tls_authority_file, "FILE",
+         "Use TLS, and trust the authority in this PEM file\n(default: $DHT_TLS_AUTHORITY, or the authorities of the "
+         "system)");
+  option("--timeout", server.timeout_s, "SECONDS",
+         "How long to wait for an answer (default: 30), and for the cluster\nin --wait, stop-next, join, leave and "
+         "forget (default: no limit)")
+      ->check(check_seconds);
+  flag("-q,--quiet", call_.quiet, "Show no progress and no summary");
+}
+
+void ToolParser::add_if_version() {
+  option("--if-version", call_.if_version, "VERSION", "Only if the entry has this version")->check(check_version);
+}
+
+void ToolParser::add_least_members() {
+  option("--members", call_.least_members, "N", "Also wait until the cluster has at least N members")
+      ->check(up_to(100'000));
+}
+
+void ToolParser::add_entry_commands() {
+  command("get", run_get, "Print the value of an entry", "A line end follows the value only on a terminal.");
+  key();
+  json("Print key, version, time left and value as JSON");
+
+  command("put", run_put, "Store a value");
+  key();
+  option("VALUE", call_.value, "", "The value (default: all bytes of the standard input)");
+  option("--ttl", call_.ttl, "SECONDS", "The entry ends after this time (default: never)");
+  flag("--keep-ttl", call_.keep_ttl, "The entry keeps its end")->excludes("--ttl");
+  add_if_version();
+  flag("--if-absent", call_.if_absent, "Only if the key has no entry")->excludes("--if-version");
+  json("Print the new version as JSON");
+
+  command("del", run_del, "Delete an entry", "It is no error if the key has no entry.");
+  key();
+  add_if_version();
+
+  command("add", run_add, "Add to a counter, and print the sum", "An absent key counts as 0.");
+  key();
+  option("AMOUNT", call_.amount, "", "An integer, which may be negative (default: 1)");
+  option("--ttl", call_.ttl, "SECONDS", "A new counter ends after this time (default: never)");
+
+  command("ls", run_ls, "List keys, in no useful order", "Control characters and backslashes are printed as \\xHH.");
+  option("PREFIX", call_.prefix, "", "Only keys that begin with this text");
+  flag("--values", call_.with_values, "Print a tab and the value after each key");
+  option("--limit", call_.limit, "N", "End after N entries");
+  json("Print a line of JSON for each entry");
+
+  command("watch", run_watch, "Print the value of an entry, and again after each change",
+          "An absent entry is an empty line. Of several quick changes only the last may be printed.");
+  key();
+  option("--count", call_.count, "N", "End after N lines (default: never)")->check(up_to(1'000'000'000));
+  json("Print lines of JSON; an absent entry has the version \"0\"");
+
+  command("where", run_where, "Show which members have a key");
+  key();
+  json("Print the answer of /dht/where");
+}
+
+void ToolParser::add_cluster_commands() {
+  command("status", run_status, "Show the cluster and its members");
+  option("--wait", call_.wait, "healthy",
+         "First wait until all members are active, all copies exist, and\nnothing moves")
+      ->check(CLI::IsMember({"healthy"}).description(""));
+  add_least_members();
+  last_->get_option("--members")->needs("--wait");
+  json("Print the answer of /dht/status");
+
+  command("join", run_join, "Let the node at --server join the cluster of PEER",
+          "The node's entries are merged into that cluster. The join goes on if dht is interrupted.");
+  option("PEER", call_.peer, "", "HOST:PORT of any member of the cluster")->required()->check(check_address);
+
+  command("leave", run_leave, "Let a member hand its data over and leave",
+          "The member's process goes on, as a cluster of its own. The leave goes on if dht is interrupted.");
+  option("NAME", call_.names, "", "The member (default: the node at --server)")->expected(1);
+
+  command("forget", run_forget, "Remove members that are down for good",
+          "Entries that have no other copy are lost. The command ends when the missing copies are made.");
+  option("NAME", call_.names, "", "The members")->required();
+
+  command("stop-next", run_stop_next, "Wait until a member may be stopped, and print its name",
+          "The member is the one that has run longest. The command stops nothing. To restart all members:\n"
+          "  begin=$(date +%s)\n"
+          "  while name=$(dht stop-next --started-before $begin); do\n"
+          "    ssh $name systemctl restart dhtd\n"
+          "  done");
+  option("--started-before", call_.started_before_s, "TIME",
+         "Exit with 1 if no member has run since this time, in seconds\nsince 1970")
+      ->check(check_seconds);
+  add_least_members();
+  json("Print name, address and zone as JSON");
+}
+
+void ToolParser::add_plan_commands() {
+  command("plan", nullptr, "Show what a join or leave would move; changes nothing");
+  parent_ = last_->require_subcommand(1);
+
+  command("join", run_plan_join, "Show what would move to a new member");
+  option("PEER", call_.peer, "", "As for dht join (default: a new node joins the cluster of --server)")
+      ->check(check_address);
+  option("--count", call_.count, "N", "The number of new nodes (default: 1)")->check(up_to(1000))->excludes("PEER");
+  option(
+      "--zone", call_.zone, "NAME",
+      "The zone of the new nodes (default: the cluster's zone if it has\nonly one, otherwise a new zone for each node)")
+      ->excludes("PEER");
+  json("Print the plan as JSON");
+
+  command("leave", run_plan_leave, "Show what would move away from members");
+  option("NAME", call_.names, "", "The members (default: the node at --server)");
+  json("Print the plan as JSON");
+  parent_ = &app_;
+}
+
+void ToolParser::add_file_commands() {
+  command("export", run_export, "Write all entries to a file",
+          "Each entry is as it was at some moment of the export. Only a complete export replaces the file.");
+  option("FILE", call_.file, "", "The file, or - for the standard output")->required()->check(check_not_empty);
+  option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
+
+  command("import", run_import, "Write the entries of an export into the cluster",
+          "The whole file is checked first. An import deletes nothing, and may be interrupted and repeated.");
+  option("FILE", call_.file, "", "The file, or - for the standard input")->required()->check(check_not_empty);
+  option("--if", rule_, "newer|absent|always",
+         "When to write an entry. absent: if the key has no entry. newer: also\nif the file's entry was written later "
+         "than the cluster's\n(default: newer)")
+      ->check(CLI::IsMember({"newer", "absent", "always"}).description(""));
+  flag("--check", call_.only_check, "Only check the file; needs no cluster");
+  flag("--restart-ttl", call_.restart_ttl,
+       "Give each entry the time that it had left at the export\n(default: each entry keeps its end; ended entries are "
+       "left out)");
+}
+
+void ToolParser::complete_server() {
+  ServerOptions& server = call_.server;
+  const bool is_plain = server.address.starts_with("http://");
+  const bool is_https = server.address.starts_with("https://");
+  server.uses_tls = is_https || (!is_plain && !server.tls_authority_file.empty());
+  if (is_plain || is_https) server.address.erase(0, server.address.find("//") + 2);
+  if (server.address.ends_with('/')) server.address.pop_back();
+  if (const std::string fault = check_address(server.address); !fault.empty())
+    throw CommandError(ExitCode::bad_usage, fault + ". Check --server and DHT_SERVER.");
+  server.token = read_token(token_file_);
+}
+
+std::string ToolParser::explain(const CLI::ParseError& error) const {
+  std::string path = "dht";
+  const CLI::App* command = &app_;
+  while (!command->get_subcommands().empty()) {
+    command = command->get_subcommands().front();
+    path += " " + command->get_name();
+  }
+  const std::vector<std::string> unknown = app_.remaining(/*recurse=*/true);
+  return fmt::format("{}. See '{} --help'.",
+                     unknown.empty() || unknown.front() == "--"
+                         ? error.what()
+                         : fmt::format("'{}' is not understood here", unknown.front()),
+                     path);
+}
+
+CommandFunction ToolParser::parse(int argc, const char* const* argv) {
+  try {
+    app_.parse(argc, argv);
+  } catch (const CLI::Success& text) {
+    app_.exit(text);
+    return nullptr;
+  } catch (const CLI::ParseError& error) {
+    throw CommandError(ExitCode::bad_usage, explain(error));
+  }
+  complete_server();
+  call_.rule = rule_ == "newer" ? ImportRule::newer : rule_ == "absent" ? ImportRule::absent : ImportRule::always;
+  return chosen_;
+}
+
+}  // namespace
+
+CommandFunction parse_command_line(int argc, const char* const* argv, Invocation& call) {
+  return ToolParser(call).parse(argc, argv);
+}
+
+}  // namespace dht_tool

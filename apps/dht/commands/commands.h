@@ -1,0 +1,40 @@
+// The commands of `dht`. Each prints its result to the standard output, or throws CommandError.
+//
+// Thread rule: the main thread calls one of them.
+#pragma once
+
+#include "invocation.h"
+
+namespace dht_tool {
+
+using CommandFunction = void (*)(const Invocation&);
+
+// entries.cc
+void run_get(const Invocation& call);
+void run_put(const Invocation& call);
+void run_del(const Invocation& call);
+void run_add(const Invocation& call);
+void run_ls(const Invocation& call);
+void run_watch(const Invocation& call);
+
+// status.cc
+void run_status(const Invocation& call);
+void run_where(const Invocation& call);
+void run_stop_next(const Invocation& call);
+
+// members.cc
+void run_join(const Invocation& call);
+void run_leave(const Invocation& call);
+void run_forget(const Invocation& call);
+
+// plan.cc
+void run_plan_join(const Invocation& call);
+void run_plan_leave(const Invocation& call);
+
+// export.cc
+void run_export(const Invocation& call);
+
+// import.cc
+void run_import(const Invocation& call);
+
+}  // namespace dht_tool

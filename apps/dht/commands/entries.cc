@@ -1,0 +1,147 @@
+// The commands for entries: get, put, del, add, ls and watch.
+#include <string>
+#include <thread>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <dht/entry.h>
+
+#include "commands/commands.h"
+#include "file.h"
+#include "http/json_text.h"
+#include "http_client.h"
+#include "json_line.h"
+#include "line_splitter.h"
+#include "output.h"
+#include "stopwatch.h"
+
+namespace dht_tool {
+namespace {
+
+constexpr int kWatchSeconds = 20;
+
+void add_parameter(std::string& target, std::string_view name, std::string_view value) {
+  target += fmt::format("{}{}={}", target.find('?') == std::string::npos ? '?' : '&', name, percent_encode(value));
+}
+
+NodeRequest entry_request(const char* method, const Invocation& call) {
+  NodeRequest request{.method = method, .target = "/kv/" + percent_encode(call.key)};
+  if (call.ttl) add_parameter(request.target, "ttl", *call.ttl);
+  if (call.keep_ttl) add_parameter(request.target, "keep-ttl", "true");
+  if (call.if_version) request.field = fmt::format("If-Match: \"{}\"", *call.if_version);
+  if (call.if_absent || call.if_version == "0") request.field = "If-None-Match: *";
+  return request;
+}
+
+/// Sends a request that only succeeds if there is an entry afterwards.
+NodeAnswer ask_for_entry(HttpClient& client, const NodeRequest& request) {
+  NodeAnswer answer = client.send(request);
+  if (answer.version.empty() && answer.status != 304) throw to_command_error(answer.status, "");
+  return answer;
+}
+
+std::string entry_to_json(const std::string& key, const NodeAnswer& answer, bool with_value) {
+  std::string json = "{";
+  dhtd::http::append_bytes_field(json, "key", key);
+  dhtd::http::append_text_field(json.append(","), "version", answer.version);
+  if (!answer.ttl.empty()) json += ",\"ttl\":" + answer.ttl;
+  if (with_value) dhtd::http::append_bytes_field(json.append(","), "value", answer.body);
+  return json + "}";
+}
+
+/// Returns the entry when its version is not `known`. An absent entry has the version "0". If `known` is empty, it asks
+/// only once.
+NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std::string& known) {
+  Stopwatch unavailable;
+  // After a failure the next request does not wait, so that its answer shows that the node is back.
+  for (bool has_failed = false;;) {
+    NodeRequest request = entry_request("GET", call);
+    if (!known.empty() && !has_failed) {
+      add_parameter(request.target, "wait", std::to_string(kWatchSeconds));
+      request.field = fmt::format("If-None-Match: \"{}\"", known);
+      request.wait_s = kWatchSeconds;
+    }
+    NodeAnswer answer{.version = "0"};
+    try {
+      answer = ask_for_entry(client, request);
+    } catch (const CommandError& error) {
+      if (error.code() != ExitCode::no) {
+        if (!std::exchange(has_failed, true)) unavailable = {};
+        if (known.empty() || !error.is_temporary() ||
+            unavailable.seconds() >= call.server.timeout_s.value_or(kDefaultTimeoutS))
+          throw;
+        std::this_thread::sleep_for(kPollInterval);
+        continue;
+      }
+    }
+    if (answer.status != 304 && answer.version != known) return answer;
+    has_failed = false;
+  }
+}
+
+}  // namespace
+
+void run_get(const Invocation& call) {
+  HttpClient client(call.server);
+  const NodeAnswer answer = ask_for_entry(client, entry_request("GET", call));
+  if (call.json) return print_line(entry_to_json(call.key, answer, /*with_value=*/true));
+  write_standard_output(answer.body);
+  if (::isatty(STDOUT_FILENO) == 1 && !answer.body.ends_with('\n')) print_line("");
+}
+
+void run_put(const Invocation& call) {
+  if (!call.value && ::isatty(STDIN_FILENO) == 1) print_notice("Type the value, and end it with Ctrl-D.");
+  const std::string value = call.value ? *call.value : File::open("-").read_all(dht::kMaxValueBytes);
+  NodeRequest request = entry_request("PUT", call);
+  request.body = value;
+  HttpClient client(call.server);
+  const NodeAnswer answer = ask_for_entry(client, request);
+  if (call.json) print_line(entry_to_json(call.key, answer, /*with_value=*/false));
+}
+
+void run_del(const Invocation& call) { HttpClient(call.server).send(entry_request("DELETE", call)); }
+
+void run_add(const Invocation& call) {
+  NodeRequest request = entry_request("POST", call);
+  add_parameter(request.target, "add", call.amount);
+  HttpClient client(call.server);
+  print_line(ask_for_entry(client, request).body);
+}
+
+void run_ls(const Invocation& call) {
+  NodeRequest request{.target = "/kv"};
+  add_parameter(request.target, "prefix", call.prefix);
+  if (call.with_values) add_parameter(request.target, "values", "true");
+  if (call.limit) add_parameter(request.target, "limit", *call.limit);
+  LineSplitter lines;
+  bool is_complete = false;
+  request.take_body = [&](std::string_view piece) {
+    std::string text;
+    lines.feed(piece, [&](std::string_view line) {
+      const JsonLine entry = parse_json_line(line).value_or(JsonLine{});
+      if (entry.key.empty()) {
+        if (Json::parse(line).contains("error")) throw to_command_error(503, line);
+        is_complete = true;
+      } else if (call.json) {
+        text += line;
+      } else {
+        text += printable(entry.key) + (entry.value ? "\t" + printable(*entry.value) : "") + "\n";
+      }
+    });
+    write_standard_output(text);
+  };
+  HttpClient(call.server).send(request);
+  if (!is_complete) throw CommandError(ExitCode::unavailable, "The list is cut off. Try again.");
+}
+
+void run_watch(const Invocation& call) {
+  HttpClient client(call.server);
+  NodeAnswer last;
+  for (std::uint64_t lines = 0; !call.count || lines < *call.count; ++lines) {
+    last = wait_for_change(client, call, last.version);
+    print_line(call.json ? entry_to_json(call.key, last, /*with_value=*/last.version != "0") : printable(last.body));
+  }
+}
+
+}  // namespace dht_tool

@@ -1,0 +1,144 @@
+// The command `import`. It reads the file twice: first to check all of it, then to write its entries.
+#include <deque>
+#include <future>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "cluster_status.h"
+#include "commands/commands.h"
+#include "entry_importer.h"
+#include "export_reader.h"
+#include "file.h"
+#include "output.h"
+#include "progress_bar.h"
+#include "stopwatch.h"
+
+namespace dht_tool {
+namespace {
+
+/// With several batches under way, the cluster works while this process reads, and syncs of disks overlap.
+constexpr std::size_t kBatchesInFlight = 4;
+constexpr std::size_t kBatchEntries = 2048;
+constexpr std::size_t kBatchBytes = 256 * 1024;
+
+/// Collects entries into batches, and writes each batch on another thread.
+class ImportPipeline {
+ public:
+  explicit ImportPipeline(const Invocation& call) {
+    while (importers_.size() < kBatchesInFlight)
+      importers_.emplace_back(call);
+  }
+
+  void add(JsonLine entry) {
+    batch_bytes_ += entry.key.size() + entry.value->size();
+    batch_.push_back(std::move(entry));
+    if (batch_.size() == kBatchEntries || batch_bytes_ >= kBatchBytes) begin_batch();
+  }
+  void finish() {
+    begin_batch();
+    while (!in_flight_.empty())
+      wait_for_oldest();
+  }
+  const ImportCounts& counts() const noexcept { return counts_; }
+
+ private:
+  void begin_batch() {
+    if (in_flight_.size() == kBatchesInFlight) wait_for_oldest();
+    EntryImporter& importer = importers_[batches_++ % kBatchesInFlight];
+    in_flight_.push_back(std::async(std::launch::async,
+                                    [&importer, batch = std::exchange(batch_, {})] { return importer.write(batch); }));
+    batch_bytes_ = 0;
+  }
+  void wait_for_oldest() {
+    counts_.add(in_flight_.front().get());
+    in_flight_.pop_front();
+  }
+
+  std::deque<EntryImporter> importers_;
+  std::deque<std::future<ImportCounts>>
+      in_flight_;  ///< after `importers_`, because its destructor waits for the threads
+  std::vector<JsonLine> batch_;
+  std::size_t batch_bytes_ = 0;
+  std::size_t batches_ = 0;
+  ImportCounts counts_;
+};
+
+/// Reads the whole file, and also writes its bytes to `copy` unless this is null.
+ExportReader check_file(const Invocation& call, File& file, File* copy) {
+  constexpr std::uint64_t kMiB = 1024 * 1024;
+  const std::uint64_t size = file.rereadable_bytes();
+  ProgressBar bar("Checking", "MiB", call.quiet);
+  ExportReader reader(file.name(), [](const JsonLine&) {});
+  try {
+    file.read([&](std::string_view piece) {
+      reader.feed(piece);
+      if (copy != nullptr) copy->write(piece);
+      bar.show(reader.bytes() / kMiB, size / kMiB);
+    });
+    reader.finish();
+  } catch (const CommandError& error) {
+    throw CommandError(error.code(), fmt::format("{} Nothing was imported.", error.what()));
+  }
+  return reader;
+}
+
+ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t entries) {
+  HttpClient client(call.server);
+  ClusterStatus::fetch(client);  // a wrong address or token must fail at once, without retries
+  ProgressBar bar("Importing", "entries", call.quiet);
+  ImportPipeline pipeline(call);
+  ExportReader reader(file.name(), [&](JsonLine entry) { pipeline.add(std::move(entry)); });
+  try {
+    file.rewind();
+    file.read([&](std::string_view piece) {
+      reader.feed(piece);
+      bar.show(pipeline.counts().total(), entries);
+    });
+    reader.finish();
+    pipeline.finish();
+  } catch (const CommandError& error) {
+    throw CommandError(error.code(), fmt::format("The import has stopped after at least {} of {} entries. Written "
+                                                 "entries stay, and the import can be repeated. The cause: {}",
+                                                 pipeline.counts().total(), entries, error.what()));
+  }
+  return pipeline.counts();
+}
+
+ImportCounts check_and_write(const Invocation& call, File& file) {
+  if (file.rereadable_bytes() > 0) return write_entries(call, file, check_file(call, file, nullptr).entries());
+  File copy = File::temporary();
+  return write_entries(call, copy, check_file(call, file, &copy).entries());
+}
+
+void print_counts(const ImportCounts& counts, ImportRule rule, double seconds) {
+  print_notice(fmt::format("Imported {} of {} in {:.1f} s.", counts.written,
+                           counted(counts.total(), "entry", "entries"), seconds));
+  if (counts.skipped > 0) {
+    print_notice(
+        fmt::format("Left out {}: {} (--if always overwrites).", counts.skipped,
+                    rule == ImportRule::absent ? "the key exists" : "the cluster has the same or a later version"));
+  }
+  if (counts.ended > 0)
+    print_notice(fmt::format("Left out {}: ended since the export (see --restart-ttl).", counts.ended));
+}
+
+}  // namespace
+
+void run_import(const Invocation& call) {
+  const Stopwatch time;
+  File file = File::open(call.file);
+  if (call.only_check) {
+    const std::string summary = check_file(call, file, nullptr).summary();
+    if (!call.quiet) print_notice(fmt::format("The export is complete: {}. Nothing was imported.", summary));
+    return;
+  }
+  const ImportCounts counts = check_and_write(call, file);
+  if (!call.quiet) print_counts(counts, call.rule, time.seconds());
+  if (counts.refused == 0) return;
+  throw CommandError(ExitCode::refused, fmt::format("The cluster has refused {}. The first is {}",
+                                                    counted(counts.refused, "entry", "entries"), counts.first_refusal));
+}
+
+}  // namespace dht_tool

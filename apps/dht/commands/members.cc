@@ -1,0 +1,98 @@
+// The commands that change the members: join, leave and forget.
+#include <algorithm>
+#include <future>
+#include <limits>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "cluster_status.h"
+#include "commands/commands.h"
+#include "file.h"
+#include "output.h"
+#include "progress_bar.h"
+#include "stopwatch.h"
+
+namespace dht_tool {
+namespace {
+
+/// Sends a join or leave to `node`, and shows its progress until the node answers.
+void post_with_progress(const ServerOptions& node, const char* target, std::string_view body, ProgressBar bar) {
+  const double wait_s = node.timeout_s ? 0 : std::numeric_limits<double>::infinity();
+  auto answer = std::async(std::launch::async, [&] {
+    HttpClient(node).send({.method = "POST", .target = target, .body = body, .wait_s = wait_s});
+  });
+  HttpClient client(node);
+  bar.show(0, 0);
+  while (answer.wait_for(kPollInterval) == std::future_status::timeout) {
+    try {
+      const ClusterStatus status = ClusterStatus::fetch(client);
+      for (const Json& operation : status.json().at("operations")) {
+        if (operation.at("node") == status.name()) bar.show(operation.at("done"), operation.at("total"));
+      }
+    } catch (const CommandError&) {
+      // Only the answer to the request tells whether the command has failed.
+    }
+  }
+  answer.get();
+}
+
+void wait_for_copies(Invocation call) {
+  ProgressBar bar("Copying", "partitions", call.quiet);
+  call.quiet = true;  // the bar replaces the notices
+  std::uint64_t most_missing = 0;
+  wait_for_status(call, [&](const ClusterStatus& status) -> std::string {
+    const std::uint64_t missing = status.partitions("under_replicated");
+    most_missing = std::max(most_missing, missing);
+    bar.show(most_missing - missing, most_missing);
+    return missing == 0 && status.json().at("ready") == true ? ""
+                                                             : "The members are removed, but copies are still missing.";
+  });
+}
+
+}  // namespace
+
+void run_join(const Invocation& call) {
+  HttpClient client(call.server);
+  const std::string name = ClusterStatus::fetch(client).name();
+  post_with_progress(call.server, "/dht/join", call.peer, ProgressBar("Joining", "partitions", call.quiet));
+  if (!call.quiet)
+    print_notice(fmt::format("\"{}\" is a member of the cluster of {}, and has its share.", name, call.peer));
+}
+
+void run_leave(const Invocation& call) {
+  HttpClient client(call.server);
+  const ClusterStatus status = ClusterStatus::fetch(client);
+  const MemberRow& member = status.member(call.names.empty() ? status.name() : call.names.front());
+  if (member.state == "down") {
+    throw CommandError(
+        ExitCode::refused,
+        fmt::format("Nothing was changed: \"{0}\" is down. Start it, or remove it with 'dht forget {0}'.",
+                    member.name));
+  }
+  // --server may be a load balancer, so a named member is asked at its own address.
+  const ServerOptions node = call.names.empty() ? call.server : call.server.at(member.address);
+  // From this machine an address such as localhost:9876 may lead to another node.
+  if (HttpClient there(node); ClusterStatus::fetch(there).json().at("id") != member.id) {
+    throw CommandError(ExitCode::refused, fmt::format("Nothing was changed: the node at {} is not \"{}\". Run 'dht "
+                                                      "leave' with the member's own address as --server.",
+                                                      node.address, member.name));
+  }
+  post_with_progress(node, "/dht/leave", {}, ProgressBar("Leaving", "partitions", call.quiet));
+  if (call.quiet) return;
+  print_notice(status.members().size() == 1
+                   ? fmt::format("\"{}\" is the only member, and keeps all entries.", member.name)
+                   : fmt::format("\"{}\" has handed its data over and left. Its process can be stopped.", member.name));
+}
+
+void run_forget(const Invocation& call) {
+  std::string names;
+  for (const std::string& name : call.names)
+    names += (names.empty() ? "" : ",") + name;
+  // The answer says what is lost, so --quiet does not hide it.
+  write_standard_output(
+      HttpClient(call.server).send({.method = "POST", .target = "/dht/forget?name=" + percent_encode(names)}).body);
+  wait_for_copies(call);
+}
+
+}  // namespace dht_tool

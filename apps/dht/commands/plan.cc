@@ -1,0 +1,169 @@
+// The commands `plan join` and `plan leave`. They run the leader's planner in this process, so a plan costs the cluster
+// no time.
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "cluster_status.h"
+#include "commands/commands.h"
+#include "output.h"
+#include "plan/layout.h"
+
+namespace dht_tool {
+namespace {
+
+using dht::cluster::PartitionHolders;
+
+struct PlannedMember {
+  std::string name;
+  std::string zone;
+  bool leaves = false;
+  double bytes_per_partition = 0;  ///< the average of the partitions of which the member is the primary
+  std::uint64_t copies_before = 0;
+  std::uint64_t copies_after = 0;
+  std::uint64_t new_copies = 0;
+  double new_bytes = 0;
+};
+
+dht::NodeId to_id(const std::string& hex) { return dht::NodeId{std::strtoull(hex.c_str(), nullptr, 16)}; }
+
+std::vector<dht::NodeId> all_of(PartitionHolders holders) {
+  holders.backups.push_back(holders.primary);
+  return holders.backups;
+}
+
+class MovePlan {
+ public:
+  explicit MovePlan(const ServerOptions& server) : client_(server), status_(ClusterStatus::fetch(client_)) {
+    if (const std::string fault = status_.why_not_healthy(); !fault.empty())
+      throw CommandError(ExitCode::unavailable, "A plan needs a healthy cluster: see 'dht status'. " + fault);
+    for (const MemberRow& member : status_.members()) {
+      const double average = static_cast<double>(member.bytes) / std::max(1.0, static_cast<double>(member.primary));
+      members_[to_id(member.id)] = {.name = member.name, .zone = member.zone, .bytes_per_partition = average};
+    }
+  }
+
+  const ClusterStatus& status() const noexcept { return status_; }
+  void add(dht::NodeId id, const std::string& name, const std::string& zone) { members_.insert({id, {name, zone}}); }
+  void remove(const std::string& name) { members_.at(id_of(name)).leaves = true; }
+
+  /// Returns all old and new members, sorted by name. Call it once.
+  std::vector<PlannedMember> compute() {
+    std::vector<dht::cluster::ZonedMember> staying;
+    for (const auto& [id, member] : members_) {
+      if (!member.leaves) staying.push_back({id, member.zone});
+    }
+    if (staying.empty()) throw CommandError(ExitCode::refused, "No member would be left to take the data.");
+    const std::vector<PartitionHolders> before = fetch_layout();
+    const auto after = dht::cluster::plan_layout(before, staying, {}, status_.json().at("replicas"));
+    for (std::size_t partition = 0; partition < before.size(); ++partition)
+      count_copies(before[partition], after[partition]);
+    std::vector<PlannedMember> members;
+    for (const auto& [id, member] : members_)
+      members.push_back(member);
+    std::ranges::sort(members, {}, &PlannedMember::name);
+    return members;
+  }
+
+ private:
+  dht::NodeId id_of(const std::string& name) const { return to_id(status_.member(name).id); }
+
+  std::vector<PartitionHolders> fetch_layout() {
+    const Json answer = client_.get_json("/dht/partitions");
+    if (answer.at("revision") != status_.json().at("revision"))
+      throw CommandError(ExitCode::unavailable, "The cluster has changed during the plan. Try again.");
+    std::vector<PartitionHolders> layout;
+    for (const Json& partition : answer.at("partitions")) {
+      layout.push_back({.primary = id_of(partition.at("primary"))});
+      for (const Json& name : partition.at("backups"))
+        layout.back().backups.push_back(id_of(name));
+    }
+    return layout;
+  }
+
+  void count_copies(const PartitionHolders& before, const PartitionHolders& after) {
+    const std::vector<dht::NodeId> old_holders = all_of(before);
+    for (const dht::NodeId id : old_holders)
+      ++members_.at(id).copies_before;
+    for (const dht::NodeId id : all_of(after)) {
+      PlannedMember& member = members_.at(id);
+      ++member.copies_after;
+      if (std::ranges::count(old_holders, id) != 0) continue;
+      ++member.new_copies;
+      member.new_bytes += members_.at(before.primary).bytes_per_partition;
+    }
+  }
+
+  HttpClient client_;
+  ClusterStatus status_;
+  std::map<dht::NodeId, PlannedMember> members_;
+};
+
+void print_plan(const std::vector<PlannedMember>& members, bool as_json) {
+  std::uint64_t all_copies = 0;
+  std::uint64_t all_bytes = 0;
+  Json list = Json::array();
+  TableRows rows{{"MEMBER", "ZONE", "COPIES NOW", "COPIES AFTER", "RECEIVES"}};
+  for (const PlannedMember& member : members) {
+    const auto bytes = static_cast<std::uint64_t>(member.new_bytes);
+    all_copies += member.new_copies;
+    all_bytes += bytes;
+    list.push_back({{"name", member.name},
+                    {"zone", member.zone},
+                    {"copies_before", member.copies_before},
+                    {"copies_after", member.copies_after},
+                    {"new_copies", member.new_copies},
+                    {"new_bytes", bytes}});
+    rows.push_back({member.name, member.zone, std::to_string(member.copies_before), std::to_string(member.copies_after),
+                    member.new_copies == 0 ? "-" : format_bytes(bytes)});
+  }
+  if (as_json) return print_line(Json{{"copies", all_copies}, {"bytes", all_bytes}, {"members", list}}.dump());
+  print_line(fmt::format("{} would move, with about {} of keys and values.\n",
+                         counted(all_copies, "copy of a partition", "copies of partitions"), format_bytes(all_bytes)));
+  print_table("<<>>>", rows);
+}
+
+void add_new_nodes(MovePlan& plan, const Invocation& call) {
+  const Json& zones = plan.status().json().at("zones").at("list");
+  const std::string zone =
+      call.zone.empty() && zones.size() == 1 ? zones.front().at("name").get<std::string>() : call.zone;
+  for (std::uint32_t number = 1; number <= call.count.value_or(1); ++number) {
+    const std::string name = fmt::format("(new-{})", number);
+    plan.add(dht::NodeId{number}, name, zone.empty() ? name : zone);
+  }
+}
+
+}  // namespace
+
+void run_plan_join(const Invocation& call) {
+  MovePlan plan(call.peer.empty() ? call.server : call.server.at(call.peer));
+  if (call.peer.empty()) {
+    add_new_nodes(plan, call);
+  } else {
+    HttpClient client(call.server);
+    const ClusterStatus own = ClusterStatus::fetch(client);
+    const MemberRow& node = own.member(own.name());
+    if (own.members().size() > 1) {
+      throw CommandError(
+          ExitCode::refused,
+          fmt::format("\"{}\" is in a cluster with other members. Give the new node as --server, and a member as PEER.",
+                      node.name));
+    }
+    plan.add(to_id(node.id), node.name, node.zone);
+  }
+  print_plan(plan.compute(), call.json);
+}
+
+void run_plan_leave(const Invocation& call) {
+  MovePlan plan(call.server);
+  if (call.names.empty()) plan.remove(plan.status().name());
+  for (const std::string& name : call.names)
+    plan.remove(name);
+  print_plan(plan.compute(), call.json);
+}
+
+}  // namespace dht_tool

@@ -1,0 +1,120 @@
+// The commands that describe a cluster: status, where and stop-next.
+#include <algorithm>
+#include <map>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "cluster_status.h"
+#include "commands/commands.h"
+#include "output.h"
+#include "stopwatch.h"
+
+namespace dht_tool {
+namespace {
+
+std::string describe_state(const ClusterStatus& status, const MemberRow& member) {
+  if (std::ranges::none_of(status.members(), &MemberRow::lease))
+    return member.name == status.name() ? "no-lease" : "unknown";
+  return member.state == "active" && !member.lease ? "silent" : member.state;
+}
+
+void print_members(const ClusterStatus& status) {
+  std::uint64_t all_copies = 0;
+  for (const MemberRow& member : status.members())
+    all_copies += member.primary + member.backup;
+  TableRows rows{{"MEMBER", "ADDRESS", "ZONE", "STATE", "SHARE", "ENTRIES", "MEMORY", "OPS/S", "WAITS FOR"}};
+  for (const MemberRow& member : status.members()) {
+    const auto if_known = [&](const std::string& figure) {
+      return member.lease && status.json().at("has_statistics") == true ? figure : "-";
+    };
+    const double share = 100.0 * static_cast<double>(member.primary + member.backup) / static_cast<double>(all_copies);
+    rows.push_back({member.name, member.address, member.zone, describe_state(status, member),
+                    fmt::format("{:.1f}%", share), if_known(std::to_string(member.entries)),
+                    if_known(member.durable ? "on-disk" : format_bytes(member.memory_bytes)),
+                    if_known(std::to_string(member.load)), member.waits_for.empty() ? "-" : member.waits_for});
+  }
+  print_table("<<<<>>>><", rows);
+}
+
+const MemberRow& longest_running(const ClusterStatus& status) {
+  return *std::ranges::max_element(status.members(), {}, &MemberRow::uptime_ms);
+}
+
+std::string why_none_may_stop(const ClusterStatus& status, std::size_t least_members) {
+  if (std::string reason = status.why_not_healthy(least_members); !reason.empty()) return reason;
+  for (const MemberRow& member : status.members()) {
+    if (member.uptime_ms == 0) return fmt::format("The leader has no report from \"{}\" yet.", member.name);
+    if (member.only_copy > 0) {
+      return fmt::format("Only \"{}\" has a copy of {}. A stop is safe with at least two members and two copies.",
+                         member.name, counted(member.only_copy, "partition", "partitions"));
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+void run_status(const Invocation& call) {
+  HttpClient client(call.server);
+  const auto obstacle = [&](const ClusterStatus& status) { return status.why_not_healthy(call.least_members); };
+  const ClusterStatus status = call.wait.empty() ? ClusterStatus::fetch(client) : wait_for_status(call, obstacle);
+  if (call.json) return print_line(status.json().dump());
+  const std::string fault = status.why_not_healthy();
+  print_line(fault.empty() ? "Healthy." : "Not healthy: " + fault);
+  if (status.members().empty()) return;
+  print_line(fmt::format("{}, leader {}. {} with up to {}.\n", counted(status.members().size(), "member", "members"),
+                         status.json().at("leader").dump(),
+                         counted(status.partitions("total"), "partition", "partitions"),
+                         counted(status.json().at("replicas"), "copy", "copies")));
+  print_members(status);
+  for (const Json& advice : status.json().at("zones").at("advice"))
+    print_line("\n" + advice.get<std::string>());
+}
+
+void run_where(const Invocation& call) {
+  HttpClient client(call.server);
+  const Json partition = client.get_json("/dht/where?key=" + percent_encode(call.key));
+  if (call.json) return print_line(partition.dump());
+  const ClusterStatus status = ClusterStatus::fetch(client);
+  TableRows rows{{"ROLE", "MEMBER", "ADDRESS", "ZONE", "STATE"}};
+  const auto add_row = [&](const char* role, const std::string& name) {
+    for (const MemberRow& member : status.members()) {
+      if (member.name == name)
+        rows.push_back({role, name, member.address, member.zone, describe_state(status, member)});
+    }
+  };
+  add_row("primary", partition.at("primary"));
+  for (const Json& name : partition.at("backups"))
+    add_row("backup", name);
+  for (const Json& name : partition.at("learners"))
+    add_row("learner", name);
+  print_line(
+      fmt::format("Partition {}: {}\n", partition.at("partition").dump(), partition.at("state").get<std::string>()));
+  print_table("<<<<<", rows);
+}
+
+void run_stop_next(const Invocation& call) {
+  // A member that has just crashed counts as alive until its lease ends. So each member must send a new heartbeat.
+  std::map<std::string, std::uint64_t> first_uptimes_ms;
+  const ClusterStatus status = wait_for_status(call, [&](const ClusterStatus& now) {
+    std::string reason = why_none_may_stop(now, call.least_members);
+    if (!reason.empty()) {
+      first_uptimes_ms.clear();
+      return reason;
+    }
+    for (const MemberRow& member : now.members()) {
+      if (first_uptimes_ms.try_emplace(member.id, member.uptime_ms).first->second == member.uptime_ms)
+        reason = fmt::format("\"{}\" has not sent its next heartbeat yet.", member.name);
+    }
+    return reason;
+  });
+  const MemberRow& member = longest_running(status);
+  const double started_s = (static_cast<double>(wall_ms()) - static_cast<double>(member.uptime_ms)) / 1000;
+  if (call.started_before_s && started_s >= *call.started_before_s)
+    throw CommandError(ExitCode::no, "No member is left to stop: all have started after the time of --started-before.");
+  print_line(call.json ? Json{{"name", member.name}, {"address", member.address}, {"zone", member.zone}}.dump()
+                       : member.name);
+}
+
+}  // namespace dht_tool

@@ -1,0 +1,113 @@
+#include "entry_importer.h"
+
+#include <algorithm>
+#include <iterator>
+#include <thread>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "http/json_text.h"
+#include "line_splitter.h"
+#include "output.h"
+#include "stopwatch.h"
+
+namespace dht_tool {
+
+void ImportCounts::add(const ImportCounts& other) {
+  written += other.written;
+  skipped += other.skipped;
+  ended += other.ended;
+  refused += other.refused;
+  if (first_refusal.empty()) first_refusal = other.first_refusal;
+}
+
+ImportCounts EntryImporter::write(const std::vector<JsonLine>& entries) {
+  std::vector<PendingEntry> pending;
+  for (const JsonLine& entry : entries)
+    pending.push_back({&entry});
+  Stopwatch without_progress;
+  while (!pending.empty()) {
+    temporary_error_.reset();
+    try {
+      send_batch(pending);
+    } catch (const CommandError& error) {
+      if (!error.is_temporary()) throw;
+      temporary_error_ = error;
+    }
+    if (std::erase_if(pending, [](const PendingEntry& one) { return one.next == Step::done; }) > 0)
+      without_progress = {};
+    if (!temporary_error_) continue;
+    if (without_progress.seconds() >= call_.server.timeout_s.value_or(kDefaultTimeoutS))
+      throw CommandError(ExitCode::unavailable, temporary_error_->what());
+    std::this_thread::sleep_for(kPollInterval);
+  }
+  return std::exchange(counts_, {});
+}
+
+/// Carries out the next step of each entry.
+void EntryImporter::send_batch(std::vector<PendingEntry>& pending) {
+  const std::int64_t now_ms = wall_ms();
+  counts_.ended += std::erase_if(
+      pending, [&](const PendingEntry& one) { return one.entry->ttl_s && seconds_left(*one.entry, now_ms) <= 0; });
+  std::string batch;
+  for (const PendingEntry& one : pending)
+    append_request(batch, one, now_ms);
+  LineSplitter lines;
+  std::size_t answers = 0;
+  const auto take_line = [&](std::string_view line) {
+    if (answers < pending.size()) pending[answers].next = take_answer(pending[answers], line);
+    ++answers;
+  };
+  client_.send({.method = "POST", .target = "/batch", .body = batch, .take_body = [&](std::string_view piece) {
+                  lines.feed(piece, take_line);
+                }});
+  if (answers != pending.size())
+    throw CommandError(ExitCode::unavailable,
+                       fmt::format("A batch of {} lines got {} answers.", pending.size(), answers));
+}
+
+void EntryImporter::append_request(std::string& batch, const PendingEntry& pending, std::int64_t now_ms) const {
+  const JsonLine& entry = *pending.entry;
+  batch.append(pending.next == Step::put ? R"({"op":"put",)" : R"({"op":"get",)");
+  dhtd::http::append_bytes_field(batch, "key", entry.key);
+  if (pending.next == Step::put) {
+    dhtd::http::append_bytes_field(batch.append(","), "value", *entry.value);
+    if (entry.ttl_s) fmt::format_to(std::back_inserter(batch), R"(,"ttl":{})", seconds_left(entry, now_ms));
+    if (call_.rule != ImportRule::always)
+      fmt::format_to(std::back_inserter(batch), R"(,"if_version":"{}")", pending.present_version);
+  }
+  batch.append("}\n");
+}
+
+EntryImporter::Step EntryImporter::take_answer(PendingEntry& pending, std::string_view line) {
+  const JsonLine answer = parse_json_line(line).value_or(JsonLine{});
+  if (pending.next == Step::read_version && (answer.status == 200 || answer.status == 404)) {
+    pending.present_version = answer.version;
+    if (answer.version < pending.entry->version) return Step::put;
+    ++counts_.skipped;
+  } else if (answer.status == 200 || answer.status == 201) {
+    ++counts_.written;
+  } else if (answer.status == 412) {
+    if (call_.rule == ImportRule::newer) return Step::read_version;
+    ++counts_.skipped;
+  } else if (answer.status == 400 || answer.status == 403 || answer.status == 413) {
+    if (counts_.refused++ == 0)
+      counts_.first_refusal = fmt::format("'{}': {}", printable(pending.entry->key.substr(0, 100)),
+                                          to_command_error(answer.status, line).what());
+  } else {
+    const CommandError error = to_command_error(answer.status, line);
+    if (!error.is_temporary()) throw error;
+    temporary_error_ = error;
+    return pending.next;
+  }
+  return Step::done;
+}
+
+double EntryImporter::seconds_left(const JsonLine& entry, std::int64_t now_ms) const {
+  if (call_.restart_ttl) return *entry.ttl_s;
+  // Even if this machine's clock is behind, no entry gets more time than it had.
+  return std::min(*entry.ttl_s, (*entry.end_ms - static_cast<double>(now_ms)) / 1000);
+}
+
+}  // namespace dht_tool

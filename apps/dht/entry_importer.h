@@ -1,0 +1,60 @@
+// EntryImporter: writes entries of an export with `POST /batch`, by the rule of `dht import --if`.
+//
+// With the rule `newer` an entry is first put if its key is absent. If the key exists, the importer reads its version.
+// If this version is older than the file's, the entry is put if the key still has this version. So the import never
+// overwrites what a client writes meanwhile.
+//
+// Thread rule: use an object from one thread at a time.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "http_client.h"
+#include "invocation.h"
+#include "json_line.h"
+
+namespace dht_tool {
+
+/// What has happened to the entries of a file.
+struct ImportCounts {
+  std::uint64_t written = 0;
+  std::uint64_t skipped = 0;  ///< the cluster's entry was kept
+  std::uint64_t ended = 0;
+  std::uint64_t refused = 0;  ///< too large, or not allowed for the token
+  std::string first_refusal;
+
+  std::uint64_t total() const noexcept { return written + skipped + ended + refused; }
+  void add(const ImportCounts& other);
+};
+
+class EntryImporter {
+ public:
+  /// `call` must outlive this object.
+  explicit EntryImporter(const Invocation& call) : call_(call), client_(call.server) {}
+
+  /// Tries again while the cluster is unavailable. Throws CommandError if no entry is done within the timeout.
+  ImportCounts write(const std::vector<JsonLine>& entries);
+
+ private:
+  enum class Step : std::uint8_t { put, read_version, done };
+  struct PendingEntry {
+    const JsonLine* entry;
+    Step next = Step::put;
+    std::uint64_t present_version = 0;  ///< of the cluster's entry; zero if the key is absent
+  };
+
+  void send_batch(std::vector<PendingEntry>& pending);
+  void append_request(std::string& batch, const PendingEntry& pending, std::int64_t now_ms) const;
+  Step take_answer(PendingEntry& pending, std::string_view line);
+  double seconds_left(const JsonLine& entry, std::int64_t now_ms) const;
+
+  const Invocation& call_;
+  HttpClient client_;
+  ImportCounts counts_;
+  std::optional<CommandError> temporary_error_;  ///< of the last batch
+};
+
+}  // namespace dht_tool

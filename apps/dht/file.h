@@ -1,0 +1,63 @@
+// File: an open file or standard stream. ReplacingFile: a new file that replaces an old one when it is complete.
+// All errors are thrown as CommandError, with the name of the file.
+//
+// Thread rule: use an object from one thread at a time.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string>
+#include <string_view>
+
+namespace dht_tool {
+
+class File {
+ public:
+  /// Opens a file for reading. "-" is the standard input.
+  static File open(const std::string& path);
+  /// Makes a file without a name in $TMPDIR, or in /var/tmp.
+  static File temporary();
+
+  /// Takes ownership of `descriptor`. If it is negative, throws the error in `errno`.
+  File(int descriptor, std::string name);
+  ~File();
+  File(const File&) = delete;
+  File& operator=(const File&) = delete;
+
+  const std::string& name() const noexcept { return name_; }
+  /// The size of a regular file that is at its beginning. Zero for other files, which `rewind` cannot read again.
+  std::size_t rereadable_bytes() const;
+  void rewind();
+  /// Reads to the end, and passes each piece to `take`.
+  void read(const std::function<void(std::string_view)>& take);
+  std::string read_all(std::size_t max_bytes);
+  void write(std::string_view bytes);
+  void sync();
+
+ private:
+  int descriptor_;
+  std::string name_;
+};
+
+class ReplacingFile {
+ public:
+  /// Only the owner may read the new file. "-", pipes and devices are written directly.
+  explicit ReplacingFile(const std::string& path);
+  /// Removes the new file unless `commit` has succeeded.
+  ~ReplacingFile();
+
+  void write(std::string_view bytes) { file_.write(bytes); }
+  /// Gives the new file its name. The file and the name are then on disk.
+  void commit();
+
+ private:
+  int create(const std::string& path);
+
+  std::string final_path_;
+  std::string partial_path_;  ///< empty if there is nothing to rename
+  File file_;
+};
+
+void write_standard_output(std::string_view bytes);
+
+}  // namespace dht_tool

@@ -1,0 +1,165 @@
+#include "http_client.h"
+
+#include <algorithm>
+#include <cctype>
+#include <exception>
+#include <new>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <dht/entry.h>
+
+#include "stopwatch.h"
+
+namespace dht_tool {
+namespace {
+
+/// The state of one request, for the callbacks of libcurl. No exception may pass through libcurl.
+struct Transfer {
+  CURL* curl;
+  const NodeRequest& request;
+  double most_silence_s;
+  NodeAnswer answer{};
+  Stopwatch silence{};
+  curl_off_t sent_bytes = 0;
+  std::exception_ptr failure{};
+};
+
+std::size_t on_body(char* bytes, std::size_t, std::size_t size, void* state) {
+  Transfer& transfer = *static_cast<Transfer*>(state);
+  curl_easy_getinfo(transfer.curl, CURLINFO_RESPONSE_CODE, &transfer.answer.status);
+  try {
+    if (transfer.request.take_body && transfer.answer.status == 200) {
+      transfer.request.take_body({bytes, size});
+    } else if (transfer.answer.body.append(bytes, size).size() > dht::kMaxValueBytes) {
+      throw CommandError(ExitCode::refused, "The answer is longer than the largest value. Check --server.");
+    }
+  } catch (...) {
+    transfer.failure = std::current_exception();
+    return 0;
+  }
+  transfer.silence = {};
+  return size;
+}
+
+/// Ends the request if the node is silent for too long. The limits of libcurl would also count the time in which
+/// `take_body` waits for a slow pipe.
+int on_progress(void* state, curl_off_t, curl_off_t, curl_off_t, curl_off_t sent_bytes) {
+  Transfer& transfer = *static_cast<Transfer*>(state);
+  if (std::exchange(transfer.sent_bytes, sent_bytes) != sent_bytes) transfer.silence = {};
+  return transfer.silence.seconds() > transfer.most_silence_s ? 1 : 0;
+}
+
+/// Returns the value of a field of the last answer, without quotes; empty if the answer has no such field.
+std::string field_of(CURL* curl, const char* name) {
+  curl_header* field = nullptr;
+  std::string value = curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &field) == CURLHE_OK ? field->value : "";
+  std::erase(value, '"');
+  return value;
+}
+
+ExitCode exit_code_of(long status, std::string_view error) {
+  if (error == "no_such_key" || error == "precondition_failed") return ExitCode::no;
+  if (status == 400) return ExitCode::bad_usage;
+  if (status == 503 || status == 408 || error == "unreachable") return ExitCode::unavailable;
+  return status == 502 || status == 504 ? ExitCode::outcome_unknown : ExitCode::refused;
+}
+
+}  // namespace
+
+HttpClient::HttpClient(ServerOptions server) : server_(std::move(server)), curl_(curl_easy_init(), curl_easy_cleanup) {
+  if (!curl_) throw std::bad_alloc();
+}
+
+NodeAnswer HttpClient::send(const NodeRequest& request) {
+  CURL* const curl = curl_.get();
+  Transfer transfer{curl, request, std::max(server_.timeout_s.value_or(kDefaultTimeoutS), 1.0) + request.wait_s};
+  const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> fields(
+      curl_slist_append(nullptr, "Content-Type: application/octet-stream"), curl_slist_free_all);
+  if (!server_.token.empty()) curl_slist_append(fields.get(), ("Authorization: Bearer " + server_.token).c_str());
+  if (!request.field.empty()) curl_slist_append(fields.get(), request.field.c_str());
+  const std::string url = (server_.uses_tls ? "https://" : "http://") + server_.address + request.target;
+  char detail[CURL_ERROR_SIZE] = "";
+
+  curl_easy_setopt(curl, CURLOPT_URL, url.c_str());
+  curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);  // ".." is a key like any other
+  curl_easy_setopt(curl, CURLOPT_PROXY, "");       // a web proxy from the environment must not see the token
+  curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+  curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L);
+  curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, detail);
+  curl_easy_setopt(curl, CURLOPT_HTTPHEADER, fields.get());
+  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);
+  curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer);
+  curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+  curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+  curl_easy_setopt(curl, CURLOPT_XFERINFODATA, &transfer);
+  if (!server_.tls_authority_file.empty()) {
+    curl_easy_setopt(curl, CURLOPT_CAINFO, server_.tls_authority_file.c_str());
+    curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
+  }
+  if (request.method != "GET") {
+    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
+    curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
+    curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
+  }
+  // The options point to local variables. The reset keeps the connection.
+  const std::unique_ptr<CURL, decltype(&curl_easy_reset)> reset_options(curl, curl_easy_reset);
+
+  const CURLcode code = curl_easy_perform(curl);
+  if (transfer.failure) std::rethrow_exception(transfer.failure);
+  if (code != CURLE_OK) throw describe_failure(code, detail, request);
+  NodeAnswer& answer = transfer.answer;
+  curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer.status);
+  if (answer.status / 100 != 2 && answer.status != 304) throw to_command_error(answer.status, answer.body);
+  answer.version = field_of(curl, "ETag");
+  answer.ttl = field_of(curl, "DHT-TTL");
+  return std::move(answer);
+}
+
+CommandError HttpClient::describe_failure(CURLcode code, const char* detail, const NodeRequest& request) const {
+  const std::string& node = server_.address;
+  if (code == CURLE_SSL_CACERT_BADFILE)
+    return {ExitCode::bad_file,
+            fmt::format("Cannot read the authority in {}. Check --tls-authority.", server_.tls_authority_file)};
+  if (code == CURLE_PEER_FAILED_VERIFICATION)
+    return {ExitCode::refused,
+            fmt::format("The certificate of {} is not trusted ({}). Check --tls-authority and the host's name.", node,
+                        detail)};
+  if (code == CURLE_SSL_CONNECT_ERROR)
+    return {ExitCode::unavailable,
+            fmt::format("No TLS connection to {} ({}). If the node has no TLS, use --server http://{}.", node, detail,
+                        node)};
+  const char* const reason = code == CURLE_ABORTED_BY_CALLBACK ? "--timeout is over" : curl_easy_strerror(code);
+  long sent_bytes = 0;
+  curl_easy_getinfo(curl_.get(), CURLINFO_REQUEST_SIZE, &sent_bytes);
+  if (sent_bytes == 0)
+    return {ExitCode::unavailable,
+            fmt::format("Cannot reach {} ({}). Start dhtd there, or name another node with --server.", node, reason)};
+  const std::string silence = fmt::format("No complete answer from {} ({}).", node, reason);
+  if (request.method == "GET")
+    return {ExitCode::unavailable, silence + " Try again, or name another node with --server."};
+  return {ExitCode::outcome_unknown, silence + " The node may have carried out the request, or may still do so."};
+}
+
+CommandError to_command_error(long status, std::string_view json) {
+  const Json failure = Json::parse(json, nullptr, /*allow_exceptions=*/false);
+  if (!failure.contains("message")) {
+    return {exit_code_of(status, ""),
+            fmt::format("The answer has the status {}, and does not come from a dhtd. Check --server.", status)};
+  }
+  std::string message = failure.at("message");
+  if (status == 401) message += " dht takes the token from DHT_TOKEN or --token-file.";
+  return {exit_code_of(status, failure.value("error", "")), message};
+}
+
+std::string percent_encode(std::string_view bytes) {
+  std::string text;
+  for (const char c : bytes) {
+    const auto byte = static_cast<unsigned char>(c);
+    text += std::isalnum(byte) != 0 ? std::string(1, c) : fmt::format("%{:02X}", byte);
+  }
+  return text;
+}
+
+}  // namespace dht_tool

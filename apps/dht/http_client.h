@@ -1,0 +1,60 @@
+// HttpClient: sends requests to one node with libcurl, and keeps the connection. All errors are thrown as CommandError.
+//
+// Thread rule: use an object from one thread at a time.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <curl/curl.h>
+#include <nlohmann/json.hpp>
+
+#include "command_error.h"
+#include "invocation.h"
+
+namespace dht_tool {
+
+using Json = nlohmann::ordered_json;
+
+/// How long a node may be silent or unavailable without --timeout.
+inline constexpr double kDefaultTimeoutS = 30;
+
+struct NodeRequest {
+  std::string method = "GET";
+  std::string target{};
+  std::string_view body{};
+  std::string field{};  ///< a further header field, or empty
+  double wait_s = 0;    ///< how long the node may be silent in addition to the timeout
+  /// If set, gets the body of a successful answer in pieces, and `NodeAnswer::body` stays empty. May throw.
+  std::function<void(std::string_view)> take_body{};
+};
+
+struct NodeAnswer {
+  long status = 0;
+  std::string version{};  ///< from ETag; empty if there is no entry
+  std::string ttl{};      ///< from DHT-TTL; empty if the entry does not end
+  std::string body{};
+};
+
+class HttpClient {
+ public:
+  explicit HttpClient(ServerOptions server);
+
+  /// Returns an answer with a status of 2xx or 304. Throws for other answers, with the node's message.
+  NodeAnswer send(const NodeRequest& request);
+  Json get_json(std::string target) { return Json::parse(send({.target = std::move(target)}).body); }
+
+ private:
+  CommandError describe_failure(CURLcode code, const char* detail, const NodeRequest& request) const;
+
+  ServerOptions server_;
+  std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl_;
+};
+
+/// Turns an HTTP status and a node's error in JSON into an exception.
+CommandError to_command_error(long status, std::string_view json);
+std::string percent_encode(std::string_view bytes);
+
+}  // namespace dht_tool

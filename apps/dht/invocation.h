@@ -1,0 +1,62 @@
+// Invocation: the options and arguments of one run of `dht`. command_line.cc says which command has which of them.
+//
+// Thread rule: plain values.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace dht_tool {
+
+struct ServerOptions {
+  std::string address = "localhost:9876";  ///< HOST:PORT, without a scheme
+  bool uses_tls = false;
+  std::string tls_authority_file;
+  std::string token;
+  std::optional<double> timeout_s;
+
+  /// The same options for another node.
+  ServerOptions at(const std::string& other_address) const {
+    ServerOptions other = *this;
+    other.address = other_address;
+    return other;
+  }
+};
+
+/// When an entry of a file is written.
+enum class ImportRule : std::uint8_t { newer, absent, always };
+
+struct Invocation {
+  ServerOptions server;
+  bool quiet = false;
+  bool json = false;
+
+  std::string key;
+  std::optional<std::string> value;
+  std::string prefix;
+  bool with_values = false;
+  // The node checks the next three numbers, so that the tool has no second set of rules.
+  std::string amount = "1";
+  std::optional<std::string> ttl;
+  std::optional<std::string> limit;
+  bool keep_ttl = false;
+  bool if_absent = false;
+  std::optional<std::string> if_version;
+  std::optional<std::uint32_t> count;
+
+  std::string wait;
+  std::uint32_t least_members = 1;
+  std::optional<double> started_before_s;  ///< since 1970
+  std::string peer;
+  std::string zone;
+  std::vector<std::string> names;
+
+  std::string file;
+  ImportRule rule = ImportRule::newer;
+  bool only_check = false;
+  bool restart_ttl = false;
+};
+
+}  // namespace dht_tool

@@ -1,0 +1,30 @@
+curl_dep = dependency('libcurl', version: '>=7.84')
+
+# CLI11 takes long to optimize, and its speed does not matter.
+dht_command_line_lib = static_library('dht_command_line', 'bash_completion.cc', 'command_line.cc',
+  include_directories: [dhtd_include, dht_include], cpp_args: dhtd_version_args, link_with: man_page_lib,
+  dependencies: [cli11_dep, fmt_dep], override_options: ['optimization=1'] + in_units)
+
+dht_exe = executable('dht',
+  files(
+    'cluster_status.cc',
+    'commands/entries.cc',
+    'commands/export.cc',
+    'commands/import.cc',
+    'commands/members.cc',
+    'commands/plan.cc',
+    'commands/status.cc',
+    'entry_importer.cc',
+    'export_reader.cc',
+    'file.cc',
+    'http_client.cc',
+    'json_line.cc',
+    'main.cc',
+    'output.cc',
+    'progress_bar.cc',
+    '../dhtd/http/json_text.cc',
+  ),
+  include_directories: [dhtd_include, dht_include, dht_src],
+  link_with: [dht_command_line_lib, dht_plan_lib, dht_base_lib],
+  dependencies: [curl_dep, json_dep, fmt_dep, threads_dep],
+  override_options: ['unity=on', 'unity_size=40'], install: true)

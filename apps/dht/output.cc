@@ -1,0 +1,57 @@
+#include "output.h"
+
+#include <algorithm>
+#include <cstdio>
+
+#include <fmt/format.h>
+
+#include "file.h"
+
+namespace dht_tool {
+
+void print_line(std::string line) { write_standard_output(line.append("\n")); }
+
+void print_notice(std::string_view line) { std::fputs(fmt::format("{}\n", line).c_str(), stderr); }
+
+void print_table(std::string_view alignment, const TableRows& rows) {
+  std::vector<std::size_t> widths(alignment.size());
+  for (const auto& row : rows) {
+    for (std::size_t i = 0; i < widths.size(); ++i)
+      widths[i] = std::max(widths[i], row.at(i).size());
+  }
+  for (const auto& row : rows) {
+    std::string line;
+    for (std::size_t i = 0; i < widths.size(); ++i)
+      line +=
+          alignment[i] == '<' ? fmt::format("{:<{}}  ", row[i], widths[i]) : fmt::format("{:>{}}  ", row[i], widths[i]);
+    print_line(line.erase(line.find_last_not_of(' ') + 1));
+  }
+}
+
+std::string printable(std::string_view bytes) {
+  std::string text;
+  for (const char c : bytes) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte < 0x20 || byte == 0x7f || c == '\\') {
+      text += fmt::format("\\x{:02x}", byte);
+    } else {
+      text.push_back(c);
+    }
+  }
+  return text;
+}
+
+std::string format_bytes(std::uint64_t bytes) {
+  if (bytes < 1024) return fmt::format("{} B", bytes);
+  double size = static_cast<double>(bytes) / 1024;
+  const char* unit = "KMGTPE";
+  for (; size >= 1024; size /= 1024)
+    ++unit;
+  return fmt::format("{:.1f} {}iB", size, *unit);
+}
+
+std::string counted(std::uint64_t count, std::string_view singular, std::string_view plural) {
+  return fmt::format("{} {}", count, count == 1 ? singular : plural);
+}
+
+}  // namespace dht_tool

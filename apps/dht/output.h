@@ -1,0 +1,27 @@
+// Functions that format and print text for people. Results go to the standard output, notices to the standard error.
+//
+// Thread rule: plain functions.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dht_tool {
+
+void print_line(std::string line);
+void print_notice(std::string_view line);
+
+using TableRows = std::vector<std::vector<std::string>>;
+/// `alignment` has `<` (left) or `>` (right) for each column.
+void print_table(std::string_view alignment, const TableRows& rows);
+
+/// Replaces control characters and backslashes by `\xHH`, so that a key takes one line and cannot control a terminal.
+std::string printable(std::string_view bytes);
+/// Such as "512 B" or "1.5 MiB".
+std::string format_bytes(std::uint64_t bytes);
+/// Such as "1 entry" or "2 entries".
+std::string counted(std::uint64_t count, std::string_view singular, std::string_view plural);
+
+}  // namespace dht_tool

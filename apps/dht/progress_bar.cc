@@ -1,0 +1,49 @@
+#include "progress_bar.h"
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "output.h"
+
+namespace dht_tool {
+namespace {
+
+constexpr std::uint64_t kBarWidth = 24;
+constexpr std::chrono::milliseconds kTerminalInterval{100};
+constexpr std::chrono::milliseconds kLogInterval{2000};
+constexpr const char* kEraseLine = "\r\033[K";
+
+}  // namespace
+
+ProgressBar::ProgressBar(std::string label, std::string unit, bool is_quiet)
+    : label_(std::move(label)),
+      unit_(std::move(unit)),
+      is_quiet_(is_quiet),
+      is_on_terminal_(::isatty(STDERR_FILENO) == 1) {
+  if (!is_on_terminal_) next_ = std::chrono::steady_clock::now() + kLogInterval;
+}
+
+ProgressBar::~ProgressBar() {
+  if (is_on_terminal_ && !shown_.empty()) std::fputs(kEraseLine, stderr);
+}
+
+void ProgressBar::show(std::uint64_t done, std::uint64_t total) {
+  const auto now = std::chrono::steady_clock::now();
+  if (is_quiet_ || now < next_) return;
+  next_ = now + (is_on_terminal_ ? kTerminalInterval : kLogInterval);
+  std::string line = fmt::format("{}: {} {}", label_, done, unit_);
+  if (total != 0) {
+    total = std::max(total, done);
+    line = fmt::format("{} [{:-<{}}] {:3}%  {} of {} {}", label_, std::string(done * kBarWidth / total, '#'), kBarWidth,
+                       done * 100 / total, done, total, unit_);
+  }
+  if (std::exchange(shown_, line) == line) return;
+  if (!is_on_terminal_) return print_notice(line);
+  std::fputs((kEraseLine + line).c_str(), stderr);
+}
+
+}  // namespace dht_tool

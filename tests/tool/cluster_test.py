@@ -1,0 +1,86 @@
+"""dht status, where, plan, join, leave, forget and stop-next."""
+import json
+import os
+import signal
+import time
+import unittest
+
+from tool_case import NO, NOWHERE, REFUSED, UNAVAILABLE, ToolTest, address
+
+
+def copies_in(node):
+    return {(partition["partition"], name) for partition in json.loads(node.get("/dht/partitions"))["partitions"]
+            for name in [partition["primary"], *partition["backups"]]}
+
+
+class Cluster(ToolTest):
+
+    def healthy(self, node):
+        return self.json(node, "status", "--wait", "healthy")
+
+    def test_status_waits_for_the_node_and_for_members(self):
+        self.dht(NOWHERE, "status", "--wait", "healthy", "--timeout", "0", code=UNAVAILABLE, says="Cannot reach")
+        waiting = self.begin(NOWHERE, "status", "--wait", "healthy", "--members", "2")
+        a = self.node(port=int(NOWHERE.partition(":")[2]))
+        self.dht(a, "status", "--wait", "healthy", "--members", "2", "--timeout", "0", code=UNAVAILABLE)
+        b = self.node(join=a)
+        self.assertRegex(self.end(waiting).decode(), rf"(?s)^Healthy.*\n{b.name} +{address(b)} +\S+ +active +50.0%")
+        self.dht(a, "put", "k", "v")
+        primary, backup = (a, b) if a.get("/db") else (b, a)
+        self.assertRegex(self.dht(a, "where", "k").decode(), rf"primary +{primary.name}.*\nbackup +{backup.name}")
+
+    def test_a_plan_says_what_the_join_and_the_leave_then_move(self):
+        a, b, _ = self.cluster(3)
+        self.fill(a, 3200, value_bytes=1000)
+        self.servers.wait_for("all entries are reported", lambda: sum(m["entries"] for m in a.status()["members"]) == 3200)
+        self.healthy(a)
+        self.assertEqual(self.json(a, "plan", "join", "--count", "5")["copies"], 80)
+        for node, command, bar in ((self.node(), ["join", address(a)], "Joining"), (a, ["leave", b.name], "Leaving")):
+            before = copies_in(a)
+            plan = self.json(node, "plan", *command)
+            self.assertEqual(copies_in(a), before)
+            self.assertIn(bar, self.on_terminal(node, *command))
+            self.healthy(a)
+            self.assertEqual(plan["copies"], len(copies_in(a) - before))
+            self.assertAlmostEqual(plan["bytes"] / (plan["copies"] * 50_000), 1, delta=0.2)
+            self.servers.wait_for("all entries are reported", lambda: sum(m["entries"] for m in a.status()["members"]) == 3200)
+        self.dht(a, "leave", b.name, code=REFUSED, says="No member")
+        self.healthy(b)
+        self.dht(b, "plan", "leave", code=REFUSED, says="No member would be left")
+        self.dht(b, "join", NOWHERE, code=UNAVAILABLE)
+
+    def test_stop_next_names_each_member_once(self):
+        nodes = self.cluster(3)
+        # The start that a member reports can be late by a heartbeat.
+        self.servers.wait_for("all have run for a lease", lambda: min(m["uptime_ms"] for m in nodes[0].status()["members"]) > 3000)
+        command = ["stop-next", "--members", "3", "--started-before", str(time.time())]
+        for _ in range(3):
+            name = self.dht(nodes[-1], *command).decode().strip()
+            (old,) = (node for node in nodes if node.name == name)
+            nodes.remove(old)
+            old.stop()
+            self.dht(nodes[0], *command, "--timeout", "0", code=UNAVAILABLE)
+            nodes.append(self.node(join=nodes[0]))
+        self.assertEqual([node.name for node in nodes], ["node-3", "node-4", "node-5"])
+        self.assertEqual(self.dht(nodes[0], *command, code=NO), b"")
+
+    def test_stop_next_names_nobody_after_a_crash_that_the_cluster_has_not_noticed(self):
+        a, _, c = self.cluster(3)
+        self.healthy(a)
+        c.process.send_signal(signal.SIGSTOP)
+        self.dht(a, "stop-next", "--members", "3", "--timeout", "1", code=UNAVAILABLE)
+
+    @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
+    def test_forget_ends_when_the_copies_are_made(self):
+        a = self.node(f"--data-dir={self.directory}/a", "--return-patience=1000")
+        b, c = (self.node(f"--data-dir={self.directory}/{name}", "--return-patience=1000", join=a) for name in "bc")
+        self.servers.wait_until_safe([a, b, c])
+        self.dht(a, "forget", c.name, code=REFUSED)
+        c.kill()
+        self.servers.wait_for("the status says what to do", lambda: b"a restart, or dht forget" in self.dht(a, "status"))
+        self.dht(a, "leave", c.name, code=REFUSED, says="is down")
+        self.assertIn("Copying", self.on_terminal(a, "forget", c.name))
+        self.assertEqual(len(copies_in(a)), 2 * 64)
+
+
+unittest.main()

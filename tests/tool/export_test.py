@@ -1,0 +1,121 @@
+"""dht export and import."""
+import json
+import time
+import unittest
+
+from tool_case import BAD_FILE, NO, NOWHERE, REFUSED, UNAVAILABLE, ToolTest, address
+
+
+def crc32c(data):
+    crc = 0xffffffff
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
+    return crc ^ 0xffffffff
+
+
+def make_export(*entries, format_number=1):
+    """Writes an export by the description in tool.md."""
+    def line(fields):
+        return json.dumps(fields).encode() + b"\n"
+
+    body = line({"dht_export": format_number, "prefix": ""}) + b"".join(line({"version": "1", **one}) for one in entries)
+    return body + line({"count": len(entries), "crc32c": f"{crc32c(body):08x}"})
+
+
+class Export(ToolTest):
+
+    def setUp(self):
+        super().setUp()
+        self.file = self.directory / "export"
+        self.a, self.b = self.node(), self.node()
+
+    def test_entries_arrive_with_all_bytes_and_their_ends(self):
+        self.dht(self.b, "import", "-", stdin=self.dht(self.a, "export", "-"), says="0 of 0")
+        self.fill(self.a, 5000)
+        self.dht(self.a, "put", b"\xff\n", stdin=bytes(range(256)) * 4096)
+        self.dht(self.a, "put", "zeros", stdin=bytes(1 << 20))
+        version = self.json(self.a, "put", "ends", "", "--ttl", "1000")["version"]
+        self.assertIn("Exporting", self.on_terminal(self.a, "export", self.file))
+        self.assertIn(f'"key":"ends","version":"{version}","ttl":', self.file.read_text())
+        self.assertEqual(self.file.stat().st_mode & 0o777, 0o600)
+        self.dht(NOWHERE, "import", "--check", self.file, says="5003 entries")
+        self.assertRegex(self.on_terminal(self.b, "import", self.file), r"Importing \[[#-]+\].* of 5003 entries")
+        self.assertEqual(self.entries(self.b), self.entries(self.a))
+        self.assertTrue(800 < self.json(self.b, "get", "ends")["ttl"] < 1000)
+        self.dht(self.b, "import", self.file, says="Imported 0 of 5003")
+        self.dht(self.a, "export", "-", "--prefix", "key-499", says='11 entries with the prefix "key-499"')
+
+    def test_a_damaged_file_changes_nothing(self):
+        self.fill(self.a, 5000)
+        whole = self.dht(self.a, "export", "-")
+        lines = whole.splitlines(keepends=True)
+        for damaged, says in ((b"", "empty"), (whole[:5], "cut off"), (whole[:-1], "cut off"),
+                              (b"".join(lines[:-1]), "cut off after 5000"), (b"".join(lines[1:]), "not an export"),
+                              (b"".join(lines[:-2] + lines[-1:]), "counts 5000"), (whole + b"x", "follow"),
+                              (whole.replace(b"key-77", b"key-78"), "checksum"),
+                              (make_export({"key": "k", "value": ""}, {"key": "no value"}), "line 3"),
+                              (make_export(format_number=2), "newer dht")):
+            self.dht(self.b, "import", "-", stdin=damaged, code=BAD_FILE, says=says)
+        self.dht(self.b, "import", "/dev/zero", code=BAD_FILE)
+        self.dht(self.b, "import", self.directory, code=BAD_FILE)
+        self.assertEqual(self.entries(self.b), set())
+
+    def test_the_three_rules(self):
+        versions = {key: int(self.json(self.b, "put", key, "cluster")["version"]) for key in ("older", "same", "later")}
+        export = make_export({"key": "absent", "value": "file"},
+                             *({"key": key, "value": "file", "version": str(versions[key] + step)}
+                               for key, step in (("older", 1), ("same", 0), ("later", -1))))
+        for rule, from_file in (("absent", b"absent"), ("newer", b"absent older"), ("always", b"absent older same later")):
+            self.dht(self.b, "import", "-", "--if", rule, stdin=export)
+            self.assertEqual({line.split()[0] for line in self.entries(self.b) if b"file" in line}, set(from_file.split()))
+
+    def test_time_passes_between_export_and_import(self):
+        now_ms = int(time.time() * 1000)
+        export = make_export({"key": "ended", "value": "", "ttl": 9000, "end_ms": now_ms - 1},
+                             {"key": "lives", "value": "", "ttl": 9000, "end_ms": now_ms + 1000_000, "future": {"ttl": 1}})
+        self.dht(self.b, "import", "-", stdin=export, says="Left out 1: ended")
+        self.dht(self.b, "get", "ended", code=NO)
+        self.assertTrue(800 < self.json(self.b, "get", "lives")["ttl"] <= 1000)
+        self.dht(self.b, "import", "-", "--restart-ttl", stdin=export)
+        self.assertGreater(self.json(self.b, "get", "ended")["ttl"], 8000)
+
+    def test_a_refused_entry_is_named_and_the_others_are_written(self):
+        small = self.node("--max-value-bytes=3")
+        export = make_export({"key": "large", "value": "1234"}, {"key": "small", "value": "1"})
+        self.dht(small, "import", "-", stdin=export, code=REFUSED, says="'large'")
+        self.assertEqual(self.entries(small), {b"small\t1"})
+
+    def test_a_failed_export_keeps_the_old_file(self):
+        self.file.write_text("old")
+        self.dht(NOWHERE, "export", self.file, code=UNAVAILABLE)
+        self.assertEqual([path.read_text() for path in self.directory.glob("export*")], ["old"])
+        self.dht(self.a, "export", "/dev/full", code=BAD_FILE, says="No space")
+
+    def test_an_import_that_has_stopped_is_completed_by_another(self):
+        self.fill(self.a, 6000, value_bytes=1000)
+        self.dht(self.a, "export", self.file)
+        small = self.node("--max-memory=4M", "--max-value-bytes=1000")
+        self.dht(small, "import", self.file, code=REFUSED, says="can be repeated")
+        self.dht(self.b, "join", address(small))
+        self.dht(small, "leave")
+        written = len(self.entries(self.b))
+        self.assertTrue(0 < written < 6000)
+        self.dht(self.b, "import", self.file, says=f"Imported {6000 - written} of")
+        self.assertEqual(self.entries(self.b), self.entries(self.a))
+
+    def test_export_and_import_go_on_when_a_member_crashes(self):
+        first, _, third = self.cluster(3)
+        self.fill(first, 3000, value_bytes=8000)
+        self.dht(first, "export", self.file)
+        export = self.begin(first, "export", "-")
+        begin = export.stdout.read1()  # the rest does not fit into the buffers, so the export waits
+        third.kill()
+        importing = self.begin(first, "import", self.file, "--if", "always")
+        self.dht(self.b, "import", "-", stdin=begin + self.end(export), says="Imported 3000 of 3000")
+        self.end(importing, says="Imported 3000 of 3000")
+        self.assertEqual(self.entries(self.b), self.entries(first))
+
+
+unittest.main()

@@ -1,0 +1,79 @@
+"""The base class of the tests of `dht`. Meson names the programs in the variables DHT and DHTD."""
+import contextlib
+import json
+import os
+import pathlib
+import pty
+import subprocess
+import sys
+import unittest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "redis"))
+from nodes import HOST, PATIENCE, Servers, free_port  # noqa: E402
+
+DHT = os.environ["DHT"]
+DHTD = os.environ["DHTD"]
+NO, BAD_USAGE, UNAVAILABLE, OUTCOME_UNKNOWN, REFUSED, BAD_FILE = range(1, 7)
+NOWHERE = f"{HOST}:{free_port()}"
+# The lease must not end by accident on a busy machine.
+NODE_OPTIONS = ("--threads=1", "--partitions=64", "--lease=3000")
+
+
+def address(node):
+    return node if isinstance(node, str) else f"{HOST}:{node.port}"
+
+
+class ToolTest(unittest.TestCase):
+
+    def setUp(self):
+        self.servers = self.enterContext(Servers(DHTD))
+        self.directory = self.servers.directory
+
+    def node(self, *options, **placement):
+        return self.servers.start_node(*NODE_OPTIONS, *options, **placement)
+
+    def cluster(self, count):
+        return self.servers.start_cluster(count, *NODE_OPTIONS)
+
+    def begin(self, node, *arguments, stderr=subprocess.PIPE):
+        """Starts dht, and returns its process."""
+        process = subprocess.Popen([DHT, *arguments], env={**os.environ, "DHT_SERVER": address(node)},
+                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=stderr)
+        self.enterContext(process)
+        self.addCleanup(process.kill)
+        return process
+
+    def end(self, process, code=0, says="", stdin=None):
+        """Checks the exit code and the standard error of dht, and returns its standard output."""
+        out, err = process.communicate(stdin, timeout=PATIENCE)
+        self.assertEqual(process.returncode, code, (process.args, err))
+        self.assertIn(says.encode(), err or b"")
+        return out
+
+    def dht(self, node, *arguments, **expected):
+        return self.end(self.begin(node, *arguments), **expected)
+
+    def json(self, node, *arguments):
+        return json.loads(self.dht(node, *arguments, "--json"))
+
+    def on_terminal(self, node, *arguments):
+        """Returns what dht writes to its standard error if this is a terminal."""
+        screen, terminal = pty.openpty()
+        self.addCleanup(os.close, screen)
+        process = self.begin(node, *arguments, stderr=terminal)
+        os.close(terminal)
+        shown = b""
+        with contextlib.suppress(OSError):
+            while piece := os.read(screen, 4096):
+                shown += piece
+        self.end(process)
+        return shown.decode()
+
+    def fill(self, node, count, value_bytes=100):
+        lines = (json.dumps({"op": "put", "key": f"key-{i}", "value": f"{i:0{value_bytes}}"}) for i in range(count))
+        answers = subprocess.check_output(["curl", "-s", "--data-binary", "@-", f"{address(node)}/batch"],
+                                          input="\n".join(lines).encode())
+        self.assertEqual(answers.count(b'"status":201'), count)
+
+    def entries(self, node):
+        return set(self.dht(node, "ls", "--values").splitlines())
