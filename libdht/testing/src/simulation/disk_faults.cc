@@ -65,10 +65,10 @@ std::optional<std::size_t> DiskFaults::put_back_directory() {
   const auto has_forgotten = [this](std::size_t place) { return world_.has_old_directory(place); };
   if (std::any_of(members.begin(), members.end(), has_forgotten)) return std::nullopt;
   std::vector<std::size_t> candidates = members;
-  std::erase_if(candidates, [this](std::size_t place) {
+  std::erase_if(candidates, [this, witnesses = this->witnesses()](std::size_t place) {
     const auto snapshot = snapshots_.find(place);
     const bool is_its_own = snapshot != snapshots_.end() && snapshot->second.node == world_.id(place);
-    return !is_its_own || !is_recognizable(place, *snapshot->second.disk);
+    return !is_its_own || !is_recognizable(place, *snapshot->second.disk, witnesses);
   });
   if (!candidates.empty() && dice_.percent(kSnapshotPercent)) {
     const std::size_t place = dice_.pick(candidates);
@@ -87,22 +87,27 @@ std::optional<std::size_t> DiskFaults::put_back_directory() {
   return std::nullopt;
 }
 
-bool DiskFaults::is_recognizable(std::size_t place, const SimulatedDisk& disk) {
-  const NodeId id = world_.id(place);
-  const auto node = record_on(disk);
-  // A node whose old map has no other voter asks nobody, so it would not recognize the old directory.
-  if (!node || node->map->voters.size() < 2) return false;
-  const std::uint64_t claims = claims_on(disk).own;
-  std::vector<std::size_t> others = rememberers();
+std::vector<std::size_t> DiskFaults::witnesses() {
+  // Nodes that have just left may forget before they are asked, so another member is needed.
+  if (members().size() < 2) return {};
+  std::vector<std::size_t> found = rememberers();
   // In a large cluster only the voters remember all claims.
   if (const ClusterMapPtr map = world_.newest_map(); map && map->nodes.size() > cluster::kSmallCluster) {
-    std::erase_if(others, [&](std::size_t other) { return !map->is_voter(world_.id(other)); });
-    if (others.size() < map->voters.size()) return false;
+    std::erase_if(found, [&](std::size_t other) { return !map->is_voter(world_.id(other)); });
+    if (found.size() < map->voters.size()) return {};
   }
-  // Nodes that have just left may forget before they are asked, so another member is needed.
-  return members().size() > 1 && std::all_of(others.begin(), others.end(), [&](std::size_t other) {
-           return other == place || claims_on(world_.cluster().disk(other)).of(id) > claims;
-         });
+  return found;
+}
+
+bool DiskFaults::is_recognizable(std::size_t place, const SimulatedDisk& disk,
+                                 const std::vector<std::size_t>& witnesses) {
+  const auto node = record_on(disk);
+  // A node whose old map has no other voter asks nobody, so it would not recognize the old directory.
+  if (witnesses.empty() || !node || node->map->voters.size() < 2) return false;
+  const std::uint64_t claims = claims_on(disk).own;
+  return std::ranges::all_of(witnesses, [&](std::size_t other) {
+    return other == place || claims_on(world_.cluster().disk(other)).of(world_.id(place)) > claims;
+  });
 }
 
 bool DiskFaults::double_directory() {
@@ -132,7 +137,7 @@ void DiskFaults::watch_duplicate() {
   const bool is_due = world_.timeline().now() - duplicate_->since > lease_ * 3 / 4;
   // Reading all disks of a large cluster takes long, so do it only once.
   if (is_due && (!duplicate_->was_recognizable || world_.size() <= cluster::kSmallCluster))
-    duplicate_->was_recognizable = is_recognizable(original, world_.cluster().disk(duplicate_->place));
+    duplicate_->was_recognizable = is_recognizable(original, world_.cluster().disk(duplicate_->place), witnesses());
   const bool is_known = !is_due || duplicate_->was_recognizable;
   if (!lives || !is_known || world_.is_unusable(duplicate_->place)) return end_duplicate();
   if (world_.cluster().node(duplicate_->place).is_ready()) {

@@ -59,8 +59,10 @@ class DiskFaults {
   std::vector<std::size_t> rememberers();
   /// The `rememberers` that are members, neither joining nor leaving.
   std::vector<std::size_t> members();
-  /// Whether all other nodes remember more claims of this node than the disk has.
-  bool is_recognizable(std::size_t place, const SimulatedDisk& disk);
+  /// The places that would recognize an old directory; empty if too few of them exist. Slow: reads every disk.
+  std::vector<std::size_t> witnesses();
+  /// Whether all other witnesses remember more claims of this node than the disk has.
+  bool is_recognizable(std::size_t place, const SimulatedDisk& disk, const std::vector<std::size_t>& witnesses);
 
   struct Duplicate {
     std::size_t place = 0;
