@@ -50,6 +50,8 @@ if benchmark_dep.found()
       if dht_rocksdb_dep.found()
         brief_parts += 'disk'
       endif
+      benchmark('export_import', python, depends: [dhtd_exe, dht_exe], timeout: 120,
+                args: ['-B', files('export_import.py'), meson.project_build_root(), '100000'])
       benchmark('compare', python, depends: [dhtd_exe, bench_ruler, bench_mixed_load], timeout: 300,
                 args: [files('compare/compare.py'), meson.project_build_root(), '--brief', brief_parts])
     endif
