@@ -1,0 +1,80 @@
+"""Runs examples/copy_from_redis.py between a real redis-server and dhtd.
+
+    copy_recipe.py DHTD
+"""
+import os
+import pathlib
+import subprocess
+import sys
+import time
+
+import redis
+
+from nodes import HOST, PATIENCE, Servers, free_port, require
+
+RECIPE = pathlib.Path(__file__).resolve().parents[2] / "examples" / "copy_from_redis.py"
+MIB = 1024 * 1024
+HOUR_MS = 3_600_000
+# More keys than one SCAN returns, and more bytes than one batch takes.
+STRINGS = {bytes(range(256)): b"\0\xff\r\n", b"empty": b"", b"k" * 65536: b"longest key",
+           **{b"key%d" % i: b"%d" % i for i in range(1500)}, **{b"large%d" % i: b"v" * MIB for i in range(9)}}
+
+
+def copy(source_port, target_port, *options, code, says, **environment):
+    urls = [f"redis://{HOST}:{port}" for port in (source_port, target_port)]
+    run = subprocess.run([sys.executable, RECIPE, *urls, *options], env={**os.environ, **environment}, text=True,
+                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=PATIENCE, check=False)
+    require(run.returncode == code and all(text in run.stdout for text in says) and "Traceback" not in run.stdout,
+            f"expected exit code {code} and {says}, got {run.returncode}:\n{run.stdout}")
+
+
+def check_strings_and_ends(source, target, ports):
+    source.mset(STRINGS)
+    began = time.monotonic()
+    source.pexpire("key1", HOUR_MS)
+    copy(*ports, code=0, says=[f"{len(STRINGS)} copied"])
+    left_ms = target.pttl("key1")
+    require(0 < HOUR_MS - left_ms < (time.monotonic() - began + 1) * 1000, f"the time left is {left_ms} ms")
+    require(target.pttl("key2") == -1, "an entry without an end got one")
+    require(target.mget(STRINGS) == list(STRINGS.values()), "the values differ")
+    require(source.dbsize() == target.dbsize() == len(STRINGS), "the numbers of keys differ")
+
+
+def check_repetition(source, target, ports):
+    source.mset({"both": "from Redis", "new": "1"})
+    target.set("both", "from dhtd", px=HOUR_MS)
+    copy(*ports, "--keep-existing", code=0, says=["1 copied", "1 kept in dhtd"])
+    require(target.get("both") == b"from dhtd", "--keep-existing overwrote an entry")
+    copy(*ports, code=0, says=["2 copied"])
+    require((target.get("both"), target.pttl("both")) == (b"from Redis", -1), "the entry was not overwritten")
+
+
+def check_left_out_keys(source, target, ports):
+    source.mset({"": "1", "k" * 65537: "1", "huge": "v" * (MIB + 1), "small": "1"})
+    source.rpush(b"queue\xff", "job")
+    source.hset("user", "name", "anna")
+    copy(*ports, code=3, says=["1 copied", "1 left out: type hash", r"Left out 'queue\xff': type list",
+                               "2 left out: key empty", "1 left out: value over"])
+    require(target.keys() == [b"small"], "other keys than the small string were copied")
+    copy(*ports, f"--max-value-bytes={2 * MIB}", code=1, says=["Stopped by dhtd", "over a limit"])
+
+
+def check_errors(source, _, ports):
+    copy(ports[0], free_port(), code=1, says=["Stopped by dhtd", "refused"])
+    source.config_set("requirepass", "secret")
+    copy(*ports, code=1, says=["Stopped by Redis", "Authentication"])
+    copy(*ports, code=0, says=["0 copied"], SOURCE_PASSWORD="secret")
+
+
+def main(dhtd):
+    with Servers(dhtd) as servers:
+        ports = servers.start_redis().port, servers.start_cluster(2, "--partitions=16")[0].port
+        source, target = (redis.Redis(HOST, port) for port in ports)
+        for check in (check_strings_and_ends, check_repetition, check_left_out_keys, check_errors):
+            source.flushall()
+            target.flushall()
+            check(source, target, ports)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])
