@@ -33,6 +33,13 @@ class SecretTest(NodeTest):
                 self.assertEqual(peer.read_frame(), (PROOF, b""))
                 self.assertIsNone(peer.ask_for_map())
 
+    def test_proof_covers_the_fields_of_a_later_version(self):
+        node = self.start(self.secret)
+        with Peer(node.connect(), is_later_version=True) as member:
+            member.send_frame(PROOF, member.proof(self.secret.first()))
+            self.assertEqual(member.read_frame(), (PROOF, member.proof(self.secret.first(), b"dht acceptor")))
+            self.assertIn(node.name.encode(), member.ask_for_map())
+
     def test_proof_cannot_be_left_out(self):
         for node in (self.start(self.secret), self.start(self.new(Tokens))):
             for claims_secret, verdict in ((True, ACCEPTED), (False, NEEDS_SECRET)):

@@ -28,13 +28,14 @@ def _with_length(data):
 class Peer(HttpClient):
     """Goes through the handshake up to the proof, and ignores a refusal."""
 
-    def __init__(self, connected_socket, claims_secret=True):
+    def __init__(self, connected_socket, claims_secret=True, is_later_version=False):
         super().__init__(connected_socket, token=None)
         answer = self.request("GET", "/dht/peer", fields={"Connection": "Upgrade", "Upgrade": "dht/1"})
         assert answer.status == 101, answer
         version, control_lane, anybody, port, nonce = 2, 0, 0, 1, int(claims_secret)
-        self._hello = (struct.pack("<HHBQQQQH", version, version, control_lane, _NODE_ID, *[anybody] * 3, port)
-                       + _with_length(b"127.0.0.1") + struct.pack("<Q", nonce))
+        newest, later_fields = (1000, b"later fields") if is_later_version else (version, b"")
+        self._hello = (struct.pack("<HHBQQQQH", newest, version, control_lane, _NODE_ID, *[anybody] * 3, port)
+                       + _with_length(b"127.0.0.1") + struct.pack("<Q", nonce) + later_fields)
         self.send_frame(HELLO, self._hello)
         _, self._reply = self.read_frame()
         _, self.verdict, _, _, number = struct.unpack_from("<HBQQ8s", self._reply)
