@@ -15,6 +15,7 @@ if not many_threads_only
 endif
 subdir('integration')
 subdir('tool')
+subdir('compatibility')
 subdir('bench')
 subdir('fuzz')
 subdir('consumer')

@@ -154,11 +154,16 @@ class Servers:
         self.wait_for(f"{redis.name} listens", redis.is_listening)
         return redis
 
+    def launch_node(self, name, port, *options, host=HOST):
+        """Returns a node that may not be ready yet."""
+        node = Node(name, port, [self._dhtd, *options], self.directory, host)
+        self._servers.append(node)
+        return node
+
     def start_node(self, *options, join=None, port=None):
         """Returns a ready node. The node joins the cluster of the node `join`, or founds a cluster."""
-        command = [self._dhtd, *options, *([f"--join={HOST}:{join.port}"] if join else [])]
-        node = Node(f"node-{len(self._servers)}", port or free_port(), command, self.directory)
-        self._servers.append(node)
+        joining = [f"--join={HOST}:{join.port}"] if join else []
+        node = self.launch_node(f"node-{len(self._servers)}", port or free_port(), *options, *joining)
         self.wait_for(f"{node.name} is ready", node.is_ready)
         return node
 

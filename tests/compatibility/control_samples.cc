@@ -1,0 +1,169 @@
+// The samples of maps and control messages. The numbers differ, so that two swapped fields change the bytes.
+#include <memory>
+#include <vector>
+
+#include "map/map_difference.h"
+#include "samples.h"
+
+namespace dht::wire {
+namespace {
+
+constexpr NodeId kA{0xa1a2a3a4a5a6a7a8};
+constexpr NodeId kB{0xb1b2b3b4b5b6b7b8};
+constexpr NodeId kC{0xc1c2c3c4c5c6c7c8};
+constexpr NodeId kD{0xd1d2d3d4d5d6d7d8};
+
+NodeRecord sample_node() {
+  return {.id = kA,
+          .name = "a",
+          .address = {"a.example", 9876},
+          .state = NodeState::active,
+          .is_durable = true,
+          .metadata = "meta",
+          .zone = "east"};
+}
+
+NodeRecord plain_node(NodeId id, const std::string& name, NodeState state) {
+  return {.id = id, .name = name, .address = {"::1", 9877}, .state = state};
+}
+
+MapUpdate sample_update() {
+  const ClusterMap before = sample_map();
+  const ClusterMap after = sample_later_map();
+  return {.revision = after.revision,
+          .digest = cluster::digest_of(after),
+          .differences = {{cluster::digest_of(before), cluster::encode_difference(before, after)}}};
+}
+
+NodeReport sample_report() {
+  const PartitionReport partition{.partition = 1,
+                                  .epoch = 2,
+                                  .stopped = true,
+                                  .level = {{kB, 3, true}},
+                                  .lost = {{kC, 4, false}},
+                                  .lost_backups = {kD},
+                                  .sealed_at = ReplicaPosition{.term = 5, .seq = 6}};
+  return {.statistics = {.entries = 7, .bytes = 8},
+          .copies_of = {ClusterId{9}, ClusterId{10}},
+          .partitions = {partition},
+          .is_full = true,
+          .old_copies = {{11, {.term = 12, .seq = 13}}},
+          .eviction_ppm = 14,
+          .usage = {.operations_per_s = 15, .memory_bytes = 16, .uptime_ms = 17}};
+}
+
+ClusterStatistics sample_statistics() {
+  return {
+      .members = {{.node = kA, .statistics = {.entries = 1, .bytes = 2}, .usage = sample_report().usage}},
+      .operations = {{.is_join = true, .node = kD, .name = "d", .done = 3, .total = 4, .age_ms = 5, .bytes_done = 6}}};
+}
+
+}  // namespace
+
+ClusterMap sample_map() {
+  ClusterMap map{.cluster = ClusterId{0x1112131415161718},
+                 .former = {ClusterId{21}, ClusterId{22}},
+                 .revision = 300,
+                 .settings = {.partitions = 2,
+                              .replicas = 3,
+                              .lease_ms = 1500,
+                              .partitioner = "own-rule",
+                              .scan_seed = 0x2122232425262728,
+                              .when_full = WhenFull::evict},
+                 .leader = kA,
+                 .leader_term = 7,
+                 .voters = {kA, kB, kC},
+                 .next_voters = {kA, kB}};
+  map.nodes = std::vector{sample_node(), plain_node(kB, "b", NodeState::leaving), plain_node(kC, "c", NodeState::down),
+                          plain_node(kD, "d", NodeState::joining)};
+  map.partitions.push_back({.epoch = 200,
+                            .primary_term = 150,
+                            .empty_from = 4,
+                            .floor = 0x3132333435363738,
+                            .primary = kA,
+                            .backups = {kC},
+                            .learners = {{kB, 299, true}}});
+  map.partitions.push_back({.epoch = 1, .primary = kB, .backups = {kC, kA}});
+  return map;
+}
+
+ClusterMap sample_later_map() {
+  ClusterMap map = sample_map();
+  map.revision = 301;
+  // The new node has the lowest id, so the indexes of all other nodes change.
+  map.nodes = std::vector{plain_node(NodeId{5}, "e", NodeState::joining), map.nodes[0], map.nodes[1],
+                          plain_node(kC, "c", NodeState::active)};
+  map.partitions.edit(1) = {.epoch = 2, .primary_term = 2, .primary = kC, .backups = {kA}};
+  return map;
+}
+
+Call sample_call() {
+  return {.id = 101,
+          .kind = CallKind::accept,
+          .node = sample_node(),
+          .from = ClusterId{102},
+          .requested = {.partitions = 64,
+                        .replicas = 3,
+                        .lease_ms = 103,
+                        .when_full = WhenFull::evict,
+                        .partitioner = "own-rule"},
+          .is_trial = true,
+          .wall_ms = 1'798'156'800'000,
+          .revision = 104,
+          .report = sample_report(),
+          .hand_overs = {{.partition = 105, .epoch = 106}},
+          .map = std::make_shared<const ClusterMap>(sample_map()),
+          .voter = VoterRequest{.cluster = ClusterId{107},
+                                .voter = kB,
+                                .ballot = {108, kA, 109},
+                                .election = true,
+                                .known = 110,
+                                .leader_term = 111},
+          .lease_ask = LeaseRequest{.number = 112, .echo = 113, .boot = 114, .claims = 115},
+          .name = "b,c",
+          .boot = 116,
+          .map_update = sample_update(),
+          .known_digest = 117,
+          .wants_no_map = true,
+          .conditions_version = 118};
+}
+
+Answer sample_answer() {
+  const VoterReply reply{.yes = true,
+                         .promised = {1, kA, 2},
+                         .accepted = {3, kB, 4},
+                         .revision = 5,
+                         .leader_term = 6,
+                         .voters = {kA, kB},
+                         .next_voters = {kC},
+                         .map = std::make_shared<const ClusterMap>(sample_later_map()),
+                         .confirmed_ms_ago = 7};
+  return {.id = 101,
+          .error = Errc::conflict,
+          .try_later = true,
+          .message = "A sentence.",
+          .drop_copies = true,
+          .map = std::make_shared<const ClusterMap>(sample_map()),
+          .map_update = sample_update(),
+          .known_digest = 102,
+          .conditions = ConditionUpdate{.base = 103, .version = 104, .changes = {{kB, MemberCondition::full}}},
+          .eviction_ppm = {{kA, 105}, {kB, 106}},
+          .member_claims = {{kC, 107}},
+          .entries_elsewhere = 108,
+          .statistics = std::make_shared<const ClusterStatistics>(sample_statistics()),
+          .reply = reply,
+          .grant = LeaseGrant{.number = 109, .length_ms = 110},
+          .cluster_time_ns = 111,
+          .who = kD,
+          .boot = 112,
+          .claims = 113,
+          .remembered = 114,
+          .seeker = sample_node(),
+          .holds_lease = true,
+          .has_entries = true,
+          .recovers = true,
+          .reopened = 115,
+          .begun_empty = 116};
+}
+
+}  // namespace dht::wire

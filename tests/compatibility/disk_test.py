@@ -1,0 +1,27 @@
+"""This version opens the data directories of a release, serves their entries, and goes on writing.
+
+    disk_test.py RELEASE_FOLDER DHTD
+"""
+import pathlib
+import shutil
+import sys
+
+from recorded_cluster import Servers, check_entries, read_entries, request, require, start_durable_cluster
+
+
+def main(release, dhtd):
+    entries = read_entries(release)
+    with Servers(dhtd) as servers:
+        shutil.unpack_archive(release / "disk.tar.xz", servers.directory)
+        a, b, c = start_durable_cluster(servers)
+        check_entries(servers, a, entries)
+        # Now the backups answer. Node a has missed the last writes of the recording, and must have caught up.
+        b.stop()
+        check_entries(servers, c, entries)
+        for entry in entries:
+            response = request(a, "PUT", entry["key"], b"new")
+            require(response.version > entry.get("version", 0), f"a write to {entry} got {response}")
+
+
+if __name__ == "__main__":
+    main(pathlib.Path(sys.argv[1]), sys.argv[2])

@@ -1,0 +1,89 @@
+// check_same: compares two messages field by field. `fields` lists the fields of each message that has no operator==.
+#pragma once
+
+#include <concepts>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "wire/control.h"
+#include "wire/data.h"
+#include "wire/handshake.h"
+#include "wire/transaction.h"
+
+namespace dht::wire {
+
+inline auto fields(const Hello& m) {
+  return std::tie(m.version, m.min_version, m.opener.node, m.opener.cluster, m.opener.address, m.wanted_cluster,
+                  m.wanted_node, m.lane, m.nonce);
+}
+inline auto fields(const HelloReply& m) { return std::tie(m.version, m.verdict, m.node, m.cluster, m.nonce); }
+inline auto fields(const GetMessage& m) { return std::tie(m.header, m.key, m.changed_from); }
+inline auto fields(const WriteMessage& m) {
+  return std::tie(m.header, m.request.kind, m.request.key, m.request.value, m.precondition, m.ttl);
+}
+inline auto fields(const MergeMessage& m) { return std::tie(m.header, m.batch); }
+inline auto fields(const DropCopiesMessage& m) { return std::tie(m.header, m.cluster); }
+inline auto fields(const BodyMessage& m) { return std::tie(m.header, m.body); }
+inline auto fields(const TransactionStep& m) {
+  return std::tie(m.action, m.key, m.value, m.amount, m.condition, m.skips, m.ttl, m.only_if, m.returns);
+}
+inline auto fields(const ListRequest& m) {
+  return std::tie(m.from, m.page_bytes, m.page_entries, m.with_values, m.only_counts, m.prefix);
+}
+inline auto fields(const GetReply& m) { return std::tie(m.header, m.found, m.version, m.ttl, m.value); }
+inline auto fields(const WriteReply& m) { return std::tie(m.header, m.result); }
+inline auto fields(const DoneReply& m) { return std::tie(m.header); }
+inline auto fields(const TransactReply& m) { return std::tie(m.header, m.result); }
+inline auto fields(const ListReply& m) { return std::tie(m.header, m.page.entries, m.page.next, m.page.count); }
+inline auto fields(const VoterReply& m) {
+  return std::tie(m.yes, m.promised, m.accepted, m.revision, m.leader_term, m.voters, m.next_voters, m.map,
+                  m.confirmed_ms_ago);
+}
+inline auto fields(const Call& m) {
+  return std::tie(m.id, m.kind, m.node, m.from, m.requested, m.is_trial, m.wall_ms, m.revision, m.report, m.hand_overs,
+                  m.map, m.voter, m.lease_ask, m.name, m.boot, m.map_update, m.known_digest, m.wants_no_map,
+                  m.conditions_version);
+}
+inline auto fields(const Answer& m) {
+  return std::tie(m.id, m.error, m.try_later, m.message, m.drop_copies, m.map, m.map_update, m.known_digest,
+                  m.conditions, m.eviction_ppm, m.member_claims, m.entries_elsewhere, m.statistics, m.reply, m.grant,
+                  m.cluster_time_ns, m.who, m.boot, m.claims, m.remembered, m.seeker, m.holds_lease, m.has_entries,
+                  m.recovers, m.reopened, m.begun_empty);
+}
+
+template <typename T>
+void check_same(const T& actual, const T& expected);
+
+template <typename Tuple, std::size_t... Index>
+void check_same_fields(const Tuple& actual, const Tuple& expected, std::index_sequence<Index...>) {
+  const auto check_field = [](std::size_t field_index, const auto& a, const auto& b) {
+    CAPTURE(field_index);
+    check_same(a, b);
+  };
+  (check_field(Index, std::get<Index>(actual), std::get<Index>(expected)), ...);
+}
+
+template <typename T>
+void check_same(const T& actual, const T& expected) {
+  if constexpr (requires { fields(actual); }) {
+    constexpr std::size_t kCount = std::tuple_size_v<decltype(fields(actual))>;
+    check_same_fields(fields(actual), fields(expected), std::make_index_sequence<kCount>());
+  } else if constexpr (requires { *actual; }) {
+    REQUIRE(static_cast<bool>(actual) == static_cast<bool>(expected));
+    if (actual) check_same(*actual, *expected);
+  } else if constexpr (std::same_as<T, std::vector<TransactionStep>>) {
+    REQUIRE(actual.size() == expected.size());
+    for (std::size_t i = 0; i < actual.size(); ++i)
+      check_same(actual[i], expected[i]);
+  } else {
+    CHECK((actual == expected));
+  }
+}
+
+}  // namespace dht::wire

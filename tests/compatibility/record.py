@@ -1,0 +1,98 @@
+"""Records the bytes of a release, in a new folder beside this file. The folder has the version of dhtd as its name.
+
+    python3 -B tests/compatibility/record.py build/release
+"""
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tarfile
+import time
+import urllib.parse
+
+from recorded_cluster import NAMES, Servers, request, require, start_durable_cluster
+
+# Restored nodes also call their recorded addresses. No test listens on this host.
+RECORDED_HOST = "127.0.99.1"
+NINETY_YEARS = 90 * 365 * 24 * 3600
+
+
+class Recorder:
+    """Writes entries, and notes what the cluster has acknowledged."""
+
+    def __init__(self):
+        self.entries = {}
+
+    def put(self, node, key, value, ttl=None):
+        key = urllib.parse.quote(key)
+        response = request(node, "PUT", key, value, f"?ttl={ttl}" if ttl else "")
+        require(response.status in (200, 201), f"the put of {key} got {response}")
+        self.entries[key] = {"key": key, "value": urllib.parse.quote(value), "version": response.version}
+        if ttl:
+            self.entries[key]["end"] = round(time.time() + ttl, 3)
+
+    def delete(self, node, key):
+        key = urllib.parse.quote(key)
+        require(request(node, "DELETE", key).status == 204, f"the delete of {key} failed")
+        self.entries[key] = {"key": key}
+
+    def put_each_kind(self, node, prefix):
+        for number in range(8):
+            self.put(node, prefix + b"%d" % number, b"value-%d" % number)
+        self.put(node, prefix + b"binary\0\xff\n", bytes(range(0, 256, 15)))
+        self.put(node, prefix + "{tag}ä".encode(), '"€"\\\n'.encode())
+        self.put(node, prefix + b"empty", b"")
+        self.put(node, prefix + b"compressible", b"abc" * 100)
+        self.put(node, prefix + b"ends-late", b"alive", ttl=NINETY_YEARS)
+
+
+def archived(member):
+    """Leaves out the reserved disk space, RocksDB's text logs, and the owner."""
+    member.uid = member.gid = 0
+    member.uname = member.gname = ""
+    return None if pathlib.Path(member.name).name.startswith(("reserve.", "LOG")) else member
+
+
+def record_cluster(servers, dht, folder):
+    recorder = Recorder()
+    nodes = start_durable_cluster(servers, "--partitions=8", host=RECORDED_HOST)
+    recorder.put_each_kind(nodes[0], b"table/")
+    # A restart moves these entries into RocksDB's table files. Later entries stay in its write-ahead log.
+    for node in nodes:
+        node.kill()
+    a, b, c = start_durable_cluster(servers, host=RECORDED_HOST)
+    # Node a stops cleanly, as for an upgrade, and misses some writes. The other nodes crash.
+    a.stop()
+    recorder.put_each_kind(b, b"log/")
+    recorder.put(b, b"table/0", b"overwritten")
+    recorder.delete(b, b"table/1")
+    recorder.put(b, b"ends-soon", b"ended", ttl=5)
+    subprocess.run([dht, "export", folder / "export.jsonl", "--server", f"{b.host}:{b.port}"], check=True)
+    b.kill()
+    c.kill()
+    lines = [json.dumps(entry) + "\n" for entry in recorder.entries.values()]
+    (folder / "entries.jsonl").write_text("".join(lines), encoding="ascii")
+    with tarfile.open(folder / "disk.tar.xz", "w:xz") as archive:
+        for name in NAMES:
+            archive.add(servers.directory / name, name, filter=archived)
+
+
+def main(build):
+    dhtd = build / "apps/dhtd/dhtd"
+    version = subprocess.check_output([dhtd, "--version"], text=True).split()[1]
+    release = pathlib.Path(__file__).parent / version
+    require(not release.exists(), f"{release} exists, and was not changed. Set a new version in meson.build.")
+    with Servers(dhtd) as servers:
+        folder = servers.directory / "recorded"
+        folder.mkdir()
+        subprocess.run([build / "tests/compatibility/compatibility", "--test-case=record", "--no-skip", "--minimal"],
+                       env={**os.environ, "DHT_WIRE_FILE": folder / "wire.txt"}, check=True)
+        record_cluster(servers, build / "apps/dht/dht", folder)
+        shutil.move(folder, release)
+    print(f"Recorded {release}. Add '{version}' to recorded_releases in tests/compatibility/meson.build.")
+
+
+if __name__ == "__main__":
+    main(pathlib.Path(sys.argv[1]))

@@ -1,0 +1,68 @@
+"""Starts the three nodes of a recorded release, and compares what a node serves with the recorded entries."""
+import collections
+import contextlib
+import http.client
+import json
+import pathlib
+import sys
+import time
+import urllib.parse
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "redis"))
+from nodes import HOST, PATIENCE, Servers, free_port, require  # also for the scripts of this folder
+
+NAMES = ("a", "b", "c")
+# A node stores the cluster time with an error of up to one second, and a busy machine delays the answer.
+END_TOLERANCE_SECONDS = 10
+
+Response = collections.namedtuple("Response", "status version ttl body")
+
+
+def start_durable_cluster(servers, *options, host=HOST):
+    """The data directories are in `servers.directory`. Each start has new ports."""
+    ports = {name: free_port() for name in NAMES}
+    join = "--join=" + ",".join(f"{host}:{port}" for port in ports.values())
+    nodes = [servers.launch_node(name, port, join, f"--data-dir={servers.directory / name}", *options, host=host)
+             for name, port in ports.items()]
+    servers.wait_until_safe(nodes)
+    return nodes
+
+
+def request(node, method, key, body=None, query=""):
+    """`key` is percent-encoded. Repeats a request that was not carried out."""
+    give_up = time.monotonic() + PATIENCE
+    while True:
+        with contextlib.closing(http.client.HTTPConnection(node.host, node.port, timeout=PATIENCE)) as connection:
+            connection.request(method, f"/kv/{key}{query}", body)
+            response = connection.getresponse()
+            if response.status != 503 or time.monotonic() > give_up:
+                version = int(response.getheader("ETag", "0").strip('"'))
+                return Response(response.status, version, response.getheader("DHT-TTL"), response.read())
+
+
+def read_entries(release):
+    """Keys and values are percent-encoded. `end` is in seconds since 1970. A deleted entry has only its key."""
+    return [json.loads(line) for line in (release / "entries.jsonl").read_text(encoding="ascii").splitlines()]
+
+
+def is_served(node, entry, compares_version):
+    response = request(node, "GET", entry["key"])
+    left = entry["end"] - time.time() if "end" in entry else None
+    if "value" not in entry or (left is not None and left <= 0):
+        return response.status == 404
+    if left is None:
+        has_same_end = response.ttl is None
+    else:
+        has_same_end = response.ttl is not None and abs(float(response.ttl) - left) < END_TOLERANCE_SECONDS
+    return (response.status == 200 and response.body == urllib.parse.unquote_to_bytes(entry["value"])
+            and has_same_end and (response.version == entry["version"] or not compares_version))
+
+
+def check_entries(servers, node, entries, compares_version=True):
+    for entry in entries:
+        what = f"{node.name} serves {entry}"
+        if "end" in entry:
+            # After a restart an entry outlives its end by the grace.
+            servers.wait_for(what, lambda: is_served(node, entry, compares_version))
+        else:
+            require(is_served(node, entry, compares_version), what)

@@ -1,0 +1,298 @@
+// The list of all samples, and the values of the data messages.
+#include "samples.h"
+
+#include <chrono>
+#include <initializer_list>
+#include <vector>
+
+#include <dht/gnutls.h>
+#include <dht/partitioner.h>
+#include <dht/peer_protocol.h>
+
+#include "codec/fixed.h"
+#include "map/map_difference.h"
+#include "message_fields.h"
+#include "wire/fragment.h"
+#include "wire/stream.h"
+
+namespace dht::wire {
+namespace {
+
+using namespace std::literals;
+
+constexpr std::string_view kKey = "key\0\xff"sv;
+constexpr Version kVersion = 0x0102030405060708;
+constexpr RequestHeader kRequest{.request = 11, .deadline_ms = 12, .partition = 13, .revision = 14};
+constexpr ReplyHeader kDone{.request = 11, .revision = 15};
+constexpr ReplyHeader kFailed{.request = 11, .code = ReplyHeader::Code::failed, .error = 3, .revision = 15};
+constexpr StreamId kStream{.partition = 21, .term = 22, .since = 23, .attempt = 24};
+
+template <typename Message>
+using Decoder = std::optional<Message> (*)(std::string_view);
+
+/// Encodes with the function that nodes use, if a message has two.
+template <typename Message>
+std::string payload_of(const Message& message) {
+  if constexpr (requires { encode_briefly(message); }) {
+    return std::string(encode_briefly(message));
+  } else {
+    return encode(message);
+  }
+}
+
+/// The views in `message` must stay valid.
+template <typename Message>
+WireSample sample_of(Decoder<Message> decode, const Message& message) {
+  return {payload_of(message), [=](std::string_view bytes) { check_same(decode(bytes), std::optional(message)); }};
+}
+
+template <typename Number>
+WireSample numbers(std::initializer_list<Number> values) {
+  return {encode_fixed([&](auto& out) {
+    for (const Number value : values)
+      out.put(value);
+  })};
+}
+
+WireSample in_frame(std::uint16_t type, Lane lane, const WireSample& payload) {
+  std::string frame;
+  append_frame(frame, {type, payload.bytes}, lane);
+  const auto check = [=](std::string_view bytes) {
+    const DecodedFrame decoded = decode_frame(bytes);
+    REQUIRE(decoded.state == DecodedFrame::State::complete);
+    CHECK(decoded.frame.type == type);
+    CHECK((decoded.lane == lane));
+    payload.check_decoding(decoded.frame.payload);
+  };
+  return {frame, check};
+}
+
+std::vector<Change> sample_changes() {
+  return {{.key = std::string(kKey), .value = "ends", .version = 31, .copy_of = ClusterId{32}, .expires_at_ms = 33},
+          {.key = "put", .value = "stays", .version = 34},
+          {.kind = StorageChange::Kind::erase, .key = "erased", .version = 35}};
+}
+
+std::vector<TransactionStep> sample_steps() {
+  return {TransactionStep::read(kKey, Precondition::matches(kVersion)),
+          TransactionStep::put("put", "new", Precondition::equals("old"), Ttl::keep()),
+          TransactionStep::erase("erased", Precondition::present()),
+          TransactionStep::add("counter", -5, 41ms),
+          {.action = TransactionStep::Action::expire,
+           .key = "ends",
+           .skips = true,
+           .ttl = 42ms,
+           .only_if = TransactionStep::OnlyIf::earlier}};
+}
+
+StreamPiece sample_piece(PieceKind kind, std::vector<RangeDigest> ranges) {
+  return {.stream = kStream,
+          .index = 51,
+          .start = kind,
+          .seq = 52,
+          .committed = 53,
+          .last_version = kVersion,
+          .starts = {{.term = 54, .first = 55}},
+          .merges = {{.joiner = NodeId{56}, .number = 57, .by = 58}},
+          .changes = sample_changes(),
+          .ranges = std::move(ranges)};
+}
+
+constexpr ListRequest kListRequest{
+    .from = 61, .page_bytes = 62, .page_entries = 63, .with_values = false, .only_counts = true, .prefix = kKey};
+
+/// The switch has no default, so a new message type does not compile until it has a sample.
+void add_messages(WireSamples& all, MessageType type) {
+  static const std::string steps = encode(sample_steps());
+  static const std::string list_request = encode(kListRequest);
+  const auto add = [&](const char* name, const WireSample& payload, Lane lane = Lane::request) {
+    all[name] = in_frame(static_cast<std::uint16_t>(type), lane, payload);
+  };
+  switch (type) {
+    case MessageType::get:
+      add("get", sample_of(decode_get, {kRequest, kKey}));
+      add("get.waiting", sample_of(decode_get, {kRequest, kKey, kVersion}));
+      break;
+    case MessageType::write:
+      add("write.put",
+          sample_of(decode_write,
+                    {kRequest, {WriteRequest::Kind::put, kKey, "value"}, Precondition::matches(kVersion), 71ms}));
+      add("write.erase", sample_of(decode_write, {kRequest, {WriteRequest::Kind::erase, kKey, ""}}));
+      break;
+    case MessageType::merge:
+      add("merge", sample_of(decode_merge, {kRequest, {NodeId{71}, ClusterId{72}, 73, sample_changes(), 74}}));
+      break;
+    case MessageType::drop_copies:
+      add("drop_copies", sample_of(decode_drop_copies, {kRequest, ClusterId{71}}));
+      break;
+    case MessageType::get_reply:
+      add("get_reply.absent", sample_of(decode_get_reply, {kDone}));
+      add("get_reply.found", sample_of(decode_get_reply, {kDone, true, kVersion, std::nullopt, "value"}));
+      add("get_reply.ends", sample_of(decode_get_reply, {kDone, true, kVersion, 71ms, "value"}));
+      break;
+    case MessageType::write_reply:
+      add("write_reply", sample_of(decode_write_reply, {kDone, {kVersion, true}}));
+      break;
+    case MessageType::done_reply:
+      add("done_reply.failed", sample_of(decode_done_reply, {kFailed}));
+      add("done_reply.wrong_node", sample_of(decode_done_reply, {{.code = ReplyHeader::Code::wrong_node}}));
+      break;
+    case MessageType::transact:
+      add("transact", sample_of(decode_body_message, {kRequest, steps}));
+      all["transact.body"] = sample_of(decode_steps, sample_steps());
+      break;
+    case MessageType::list:
+      add("list", sample_of(decode_body_message, {kRequest, list_request}));
+      all["list.body"] = sample_of(decode_list_request, kListRequest);
+      break;
+    case MessageType::transact_reply: {
+      const std::vector<StepResult> results{
+          {true, true, kVersion, 71ms, Value("value")}, {.is_done = true}, {.existed = true}};
+      add("transact_reply", sample_of(decode_transact_reply, {kDone, {.steps = results}}));
+      add("transact_reply.failed", sample_of(decode_transact_reply, {kFailed, {.failed_step = 4}}));
+      break;
+    }
+    case MessageType::list_reply: {
+      const std::vector<ListedEntry> entries{{"ends", {Value("1"), 71, 72ms}}, {"stays", {Value("2"), 73}}};
+      add("list_reply", sample_of(decode_list_reply, {kDone, {.entries = entries, .next = 74, .count = 75}}));
+      add("list_reply.end", sample_of(decode_list_reply, {kDone, {.next = kScanEnd}}));
+      break;
+    }
+    case MessageType::stream_piece:
+      add("stream_piece", sample_of(decode_stream_piece, sample_piece(PieceKind::copy, {})), Lane::replication);
+      add("stream_piece.ranges", sample_of(decode_stream_piece, sample_piece(PieceKind::replace, {{{71, 72}, 73}})),
+          Lane::replication);
+      break;
+    case MessageType::stream_ack: {
+      const ReplicaPosition position{.term = 72, .seq = 73};
+      add("stream_ack.refused", sample_of(decode_stream_ack, {kStream, 71, true}), Lane::replication);
+      add("stream_ack.position", sample_of(decode_stream_ack, {kStream, 71, false, position}), Lane::replication);
+      add("stream_ack.ranges", sample_of(decode_stream_ack, {kStream, 71, false, position, true, {{74, 75}}}),
+          Lane::replication);
+      break;
+    }
+    case MessageType::call:
+      add("call", sample_of(decode_call, sample_call()), Lane::control);
+      add("call.defaults", sample_of(decode_call, {.node = {.id = NodeId{71}}}), Lane::control);
+      break;
+    case MessageType::answer:
+      add("answer", sample_of(decode_answer, sample_answer()), Lane::control);
+      add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
+      break;
+  }
+}
+
+WireSample sample_proof(const std::string& message) {
+  static constexpr std::string_view kSecondSecret = "the second secret of the samples";
+  return {HmacSecret("the first secret of the samples", kSecondSecret).prove(message),
+          [=](std::string_view proof) { CHECK(HmacSecret(kSecondSecret).verify(message, proof)); }};
+}
+
+void add_handshake(WireSamples& all) {
+  const WireSample hello = sample_of(decode_hello, sample_hello());
+  const WireSample reply =
+      sample_of(decode_hello_reply, {.version = 2, .node = NodeId{4}, .cluster = ClusterId{3}, .nonce = 6});
+  const WireSample confirm{encode_confirm(6), [](std::string_view bytes) { CHECK((decode_confirm(bytes) == 6U)); }};
+  const Transcript transcript{hello.bytes, reply.bytes, "channel binding"};
+  const Lane lane = sample_hello().lane;
+  all["handshake.request"] = {std::string(kPeerRequest)};
+  all["handshake.response"] = {std::string(kPeerResponse)};
+  all["handshake.hello"] = in_frame(kHelloType, lane, hello);
+  all["handshake.hello_reply"] = in_frame(kHelloReplyType, lane, reply);
+  all["handshake.confirm"] = in_frame(kConfirmType, lane, confirm);
+  all["handshake.opener_proof"] = in_frame(kProofType, lane, sample_proof(message_to_prove(Side::opener, transcript)));
+  all["handshake.acceptor_proof"] =
+      in_frame(kProofType, lane, sample_proof(message_to_prove(Side::acceptor, transcript)));
+}
+
+/// Keeps only the first bytes of each fragment. Their checksum covers the rest.
+WireSample sample_fragments() {
+  const std::string message(300'000, 'v');
+  WireSample heads;
+  for (std::size_t offset = 0; offset < message.size();) {
+    std::string frame;
+    offset = append_fragment(frame, {2, message}, Lane::request, offset);
+    heads.bytes += frame.substr(0, kFrameHeaderBytes + sizeof(std::uint32_t));
+  }
+  return heads;
+}
+
+void add_maps(WireSamples& all) {
+  const ClusterMap before = sample_map();
+  const ClusterMap after = sample_later_map();
+  const auto check = [=](std::string_view bytes) { CHECK((cluster::apply_difference(before, bytes) == after)); };
+  all["map"] = sample_of(decode_cluster_map, before);
+  all["map.difference"] = {cluster::encode_difference(before, after), check};
+  all["map.digests"] = numbers({cluster::digest_of(before), cluster::digest_of(after)});
+}
+
+void add_hashes(WireSamples& all) {
+  const std::string long_key(300, 'k');
+  for (const std::string_view key : {"a"sv, kKey, "123456789"sv, "{user}name"sv, "{}empty"sv, "a{{b}}{c}"sv,
+                                     "a key of more than sixteen bytes"sv, std::string_view(long_key)}) {
+    for (const std::uint32_t partitions : {2U, 1024U, 16384U})
+      all["key.partitions"].bytes += numbers({HashSlotPartitioner().partition_of(key, partitions)}).bytes;
+    all["key.scan_positions"].bytes += numbers({scan_position(sample_map().settings.scan_seed, key)}).bytes;
+  }
+  all["key.partitioner"] = {std::string(kHashSlotPartitionerName)};
+}
+
+/// Adds the enumerations of which the messages above have only some values.
+void add_enumerations(WireSamples& all) {
+  static_assert(kLastCallKind == CallKind::statistics && kLastErrc == Errc::access_denied,
+                "Add a sample with the new value");
+  {
+    using enum CallKind;
+    all["enum.CallKind"] = numbers({hello, join, activate, settle, abandon, leave, heartbeat, push_map, hand_over,
+                                    prepare, accept, confirm, forget, step_aside, goodbye, statistics});
+  }
+  {
+    using enum Errc;
+    all["enum.Errc"] = numbers(
+        {not_applied, outcome_unknown, precondition_failed, too_large,      overloaded,   cancelled,     stopped,
+         conflict,    incompatible,    invalid_argument,    unreachable,    corrupt,      out_of_memory, would_deadlock,
+         no_cluster,  unchanged,       different_slots,     not_an_integer, out_of_range, access_denied});
+  }
+  {
+    using enum HandshakeResult;
+    all["enum.HandshakeResult"] = numbers(
+        {accepted, wrong_version, wrong_cluster, wrong_node, needs_tls, needs_secret, has_no_secret, only_loopback});
+  }
+  {
+    using enum PieceKind;
+    all["enum.PieceKind"] = numbers({none, copy, resume, copied, compare, digests, replace});
+  }
+  {
+    using enum TransactionStep::OnlyIf;
+    all["enum.OnlyIf"] = numbers({always, has_no_ttl, has_ttl, later, earlier});
+  }
+  all["enum.MemberCondition"] = numbers({MemberCondition::normal, MemberCondition::silent});
+  all["enum.Precondition"] = numbers({Precondition::Kind::absent});
+  all["enum.Returns"] = numbers({TransactionStep::Returns::value_before});
+}
+
+}  // namespace
+
+Hello sample_hello() {
+  return {.version = 2,
+          .min_version = 1,
+          .opener = {NodeId{1}, ClusterId{2}, {"a.example", 9876}},
+          .wanted_cluster = ClusterId{3},
+          .wanted_node = NodeId{4},
+          .lane = Lane::replication,
+          .nonce = 5};
+}
+
+WireSamples all_samples() {
+  WireSamples all;
+  for (std::uint16_t type = 0; type < kFirstTransportType; ++type)
+    add_messages(all, static_cast<MessageType>(type));
+  add_handshake(all);
+  add_maps(all);
+  add_hashes(all);
+  add_enumerations(all);
+  all["fragments"] = sample_fragments();
+  return all;
+}
+
+}  // namespace dht::wire

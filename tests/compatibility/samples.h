@@ -1,0 +1,33 @@
+// WireSample: a message, a number or a hash on which nodes must agree. Each release records the bytes of all samples in
+// its wire.txt. Never change a sample that a release has recorded: add a sample with a new name.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "wire/control.h"
+#include "wire/handshake.h"
+
+namespace dht::wire {
+
+struct WireSample {
+  std::string bytes{};  ///< as this version writes them
+  /// Decodes the bytes, and compares each field with the sample. Empty for numbers and hashes.
+  std::function<void(std::string_view)> check_decoding{};
+};
+using WireSamples = std::map<std::string, WireSample>;
+
+WireSamples all_samples();
+
+// All fields of these values are set.
+
+Hello sample_hello();
+ClusterMap sample_map();
+/// Follows `sample_map()`. One node is added, one is changed, and one is removed.
+ClusterMap sample_later_map();
+Call sample_call();
+Answer sample_answer();
+
+}  // namespace dht::wire
