@@ -23,6 +23,10 @@ using dht::TransactionStep;
 constexpr std::size_t kMostInGroup = 1024;
 /// A group ends when its lines together are longer.
 constexpr std::size_t kMostGroupBytes = 1024u * 1024;
+/// Fewer or larger puts gain little from a transaction.
+constexpr std::ptrdiff_t kLeastCombinedPuts = 4;
+constexpr std::size_t kMostCombinedValueBytes = 4096;
+static_assert(kMostInGroup <= dht::kMaxTransactionSteps);
 
 /// Empties a text that will be used again. Frees a large buffer: all the requests of a group together could keep too
 /// much.
@@ -30,6 +34,13 @@ void reset(std::string& text) noexcept {
   constexpr std::size_t kKeptCapacity = 4096;
   if (text.capacity() > kKeptCapacity) std::string().swap(text);
   text.clear();
+}
+
+/// True if a transaction has changed nothing, and some of its puts might succeed alone.
+bool may_be_due_to_one_line(std::error_code error) noexcept {
+  using enum dht::Errc;
+  return error == too_large || error == invalid_argument || error == access_denied || error == out_of_memory ||
+         error == overloaded;
 }
 
 http::HttpFailure malformed_line(std::string_view sentence) {
@@ -45,12 +56,16 @@ BatchSource::BatchSource(dht::Table& table, const ClusterAdmin& admin, const htt
 
 void BatchSource::next(http::BodyPieceHandler handler) {
   handler_ = std::move(handler);
-  if (sent_ == count_) read_group();
+  const bool is_new_group = sent_ == count_;
+  if (is_new_group) read_group();
   std::size_t kept_bytes = 0;
-  for (std::size_t i = sent_; i < count_; ++i)
+  for (std::size_t i = sent_; i < count_; ++i) {
     kept_bytes += items_[i].answer.size();
+    items_[i].is_combined = false;
+  }
   std::size_t reads_left = window_.begin_group(kept_bytes);
   missing_ = 1;
+  if (is_new_group) combine_puts();
   std::array<std::string_view, http::kMostTogether> expected;
   for (std::size_t i = sent_; i < count_; ++i) {
     if ((i - sent_) % expected.size() == 0) {
@@ -59,7 +74,7 @@ void BatchSource::next(http::BodyPieceHandler handler) {
         expected[j] = items_[i + j].line.key;
       table_.expect(std::span(expected).first(together));
     }
-    if (!items_[i].answer.empty()) continue;
+    if (items_[i].is_combined || !items_[i].answer.empty()) continue;
     if (items_[i].line.action == TransactionStep::Action::read) {
       if (i > sent_ && (reads_left == 0 || window_.is_full())) break;
       --reads_left;
@@ -134,6 +149,50 @@ void BatchSource::begin(BatchItem& item, bool is_first) {
       });
     }
   }
+}
+
+/// Begins a transaction for each hash slot in which the group has enough small puts.
+void BatchSource::combine_puts() {
+  small_puts_.clear();
+  for (std::size_t i = 0; i < count_; ++i) {
+    BatchItem& item = items_[i];
+    const bool is_put = item.answer.empty() && item.line.action == TransactionStep::Action::put;
+    if (!is_put || item.line.value.size() > kMostCombinedValueBytes) continue;
+    item.slot = dht::hash_slot(item.line.key);
+    small_puts_.push_back(&item);
+  }
+  std::ranges::sort(small_puts_, {}, &BatchItem::slot);
+  for (auto first = small_puts_.begin(); first != small_puts_.end();) {
+    const auto end =
+        std::find_if(first, small_puts_.end(), [&](const BatchItem* item) { return item->slot != (*first)->slot; });
+    if (end - first >= kLeastCombinedPuts) begin_combined({first, end});
+    first = end;
+  }
+}
+
+void BatchSource::begin_combined(std::span<BatchItem* const> puts) {
+  std::vector<TransactionStep> steps;
+  steps.reserve(puts.size());
+  for (BatchItem* item : puts) {
+    item->is_combined = true;
+    steps.emplace_back(item->line.step()).skips = true;
+  }
+  ++missing_;
+  table_.transact(steps, {}, [this, puts](std::error_code error, const dht::TransactionResult& result) {
+    // The lines keep their empty answers, so the next call of `next` runs each line alone.
+    if (may_be_due_to_one_line(error)) return end_one();
+    std::string failure;
+    append_batch_answer(
+        failure, describe_table_error(error ? error : dht::Errc::precondition_failed, admin_, puts.front()->slot));
+    for (std::size_t i = 0; i < puts.size(); ++i) {
+      if (error || !result.steps[i].is_done) {
+        puts[i]->answer = failure;
+      } else {
+        append_batch_answer(puts[i]->answer, TransactionStep::Action::put, result.steps[i]);
+      }
+    }
+    end_one();
+  });
 }
 
 /// Notes that one request of the group has its answer. The last one gives all answers to the handler.

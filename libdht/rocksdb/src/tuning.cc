@@ -126,6 +126,9 @@ rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tu
   made.write_buffer_size = tuning.write_buffer_bytes;
   set_table(made, options.cache_bytes);
   made.memtable_insert_with_hint_prefix_extractor = std::make_shared<PartitionPrefixExtractor>();
+  // Each write first reads its key. For a new key this filter saves the search in the write buffer.
+  made.memtable_whole_key_filtering = true;
+  made.memtable_prefix_bloom_size_ratio = 0.02;
   made.allow_concurrent_memtable_write = false;  // `true` is faster only with more cores than nodes usually have
   set_stops(made);
   set_log(made, options.sync_answers);

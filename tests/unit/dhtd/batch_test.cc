@@ -130,6 +130,34 @@ TEST_CASE("lines of different keys run at the same time, and lines of one key on
   CHECK(server.table.gets.size() == 3);
 }
 
+TEST_CASE("puts of one hash slot run together, but each has its own result") {
+  const auto put = [](std::string key) {
+    return R"({"op":"put","value":"v","if_absent":true,"key":")" + key + "\"}\n";
+  };
+  const std::string three = put("{t}a") + put("{t}b") + put("{t}c");
+  SUBCASE("a condition or a size fails only its own line") {
+    for (const auto& [key, status] :
+         {std::pair<std::string, std::string>("{t}old", "412"), {"{t}" + std::string(70'000, 'k'), "413"}}) {
+      ServerDouble server;
+      server.table.put("{t}old", "old");
+      const auto answers = run_lines(server, put(key) + three);
+      CHECK(contains(answers.at(0), "{\"status\":" + status));
+      CHECK(answers.at(2) == "{\"status\":201," + version_of(server, "{t}b") + "}");
+      CHECK(server.table.size() == 4);
+    }
+  }
+  SUBCASE("puts with an unknown outcome are not repeated") {
+    HeldDouble server;
+    server.exchange(http_request("POST /batch", three + put("{t}d")));
+    REQUIRE(server.table.transactions.size() == 1);
+    server.table.transactions.front()(dht::Errc::outcome_unknown, {});
+    const std::string answers = body_of(server.wire.receive());
+    CHECK(std::ranges::count(answers, '\n') == 4);
+    CHECK(answers.starts_with("{\"status\":504,"));
+    CHECK(server.table.writes.empty());
+  }
+}
+
 TEST_CASE("a batch reads only as many values at a time as fit into memory") {
   HeldDouble server;
   std::string lines;
