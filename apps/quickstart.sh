@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds dhtd, starts three of them on this machine and shows one table spread over them.
+# Builds dhtd and dht, starts three nodes on this machine and shows one table spread over them.
 #
 #   sh apps/quickstart.sh         start (again: shows what runs)
 #   sh apps/quickstart.sh stop    stop them, one after the other
@@ -52,8 +52,8 @@ build_dhtd() {
       >"$build/setup.log" 2>&1 ||
       { tail -n 20 "$build/setup.log" >&2; fail "meson failed; its output is in $build/setup.log"; }
   fi
-  echo 'Building dhtd (one to three minutes the first time)'
-  ninja -C "$build" apps/dhtd/dhtd >"$build/build.log" 2>&1 &
+  echo 'Building dhtd and dht (two to four minutes the first time)'
+  ninja -C "$build" apps/dhtd/dhtd apps/dht/dht >"$build/build.log" 2>&1 &
   ninja_pid=$!
   show_progress
   wait "$ninja_pid" || { tail -n 40 "$build/build.log" >&2; fail "the build failed; its output is in $build/build.log"; }
@@ -139,7 +139,8 @@ Three nodes form one table. What to try next:
   store a file, through node a       curl -T FILE http://$a/db/my/file
   read the file, through node b      curl http://$b/db/my/file
   the keys that node a holds         curl http://$a/db
-  members and partitions             curl http://$a/dht/status
+  the members, as a table            build/quick/apps/dht/dht --server $a status
+  the cluster, in a browser          http://$a/ui/
   node c leaves; no entry is lost    curl -X POST http://$c/dht/leave
   node c joins again                 curl -d a:$a http://$c/dht/join
   stop all three                     sh apps/quickstart.sh stop

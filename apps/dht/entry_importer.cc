@@ -81,7 +81,7 @@ void EntryImporter::append_request(std::string& batch, const PendingEntry& pendi
 }
 
 EntryImporter::Step EntryImporter::take_answer(PendingEntry& pending, std::string_view line) {
-  const JsonLine answer = parse_json_line(line).value_or(JsonLine{});
+  const JsonLine answer = parser_.parse(line).value_or(JsonLine{});
   if (pending.next == Step::read_version && (answer.status == 200 || answer.status == 404)) {
     pending.present_version = answer.version;
     if (answer.version < pending.entry->version) return Step::put;

@@ -53,6 +53,7 @@ class EntryImporter {
 
   const Invocation& call_;
   HttpClient client_;
+  JsonLineParser parser_;
   ImportCounts counts_;
   std::optional<CommandError> temporary_error_;  ///< of the last batch
 };

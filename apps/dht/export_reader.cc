@@ -64,7 +64,7 @@ void ExportReader::take_header(std::string_view line) {
 void ExportReader::take_entry(std::string_view line) {
   ++entries_;
   if (!handler_) return;
-  std::optional<JsonLine> entry = parse_json_line(line);
+  std::optional<JsonLine> entry = parser_.parse(line);
   if (!entry || entry->key.empty() || !entry->value || entry->version == 0 ||
       entry->ttl_s.has_value() != entry->end_ms.has_value())
     refuse(fmt::format("line {} is damaged", entries_ + 1));

@@ -44,6 +44,7 @@ class ExportReader {
   std::string name_;
   EntryHandler handler_;
   LineSplitter lines_;
+  JsonLineParser parser_;
   Part expected_ = Part::header;
   std::string prefix_;
   std::uint64_t entries_ = 0;

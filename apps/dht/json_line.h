@@ -1,12 +1,14 @@
 // JsonLine: the fields of one line of a listing, an export, or the answer to a batch.
 //
-// Thread rule: a plain value and a pure function.
+// Thread rule: use a parser from one thread at a time.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include <simdjson.h>
 
 namespace dht_tool {
 
@@ -16,11 +18,17 @@ struct JsonLine {
   std::uint64_t version = 0;
   std::optional<double> ttl_s{};
   std::optional<double> end_ms{};  ///< since 1970
-  long status = 0;
+  std::int64_t status = 0;
 };
 
-/// Returns nullopt if `text` is not JSON, or has a malformed version or malformed base64. Ignores unknown fields,
-/// because later releases may add some. For speed it builds no tree.
-std::optional<JsonLine> parse_json_line(std::string_view text);
+class JsonLineParser {
+ public:
+  /// Returns nullopt if `text` is not a JSON object, or if a known field is malformed. Ignores unknown fields, because
+  /// later releases may add some.
+  std::optional<JsonLine> parse(std::string_view text);
+
+ private:
+  simdjson::dom::parser parser_;  ///< keeps its memory from line to line
+};
 
 }  // namespace dht_tool

@@ -1,4 +1,5 @@
 curl_dep = dependency('libcurl', version: '>=7.84')
+simdjson_dep = dependency('simdjson', version: '>=3', include_type: 'system')
 
 # CLI11 takes long to optimize, and its speed does not matter.
 dht_command_line_lib = static_library('dht_command_line', 'bash_completion.cc', 'command_line.cc',
@@ -26,5 +27,5 @@ dht_exe = executable('dht',
   ),
   include_directories: [dhtd_include, dht_include, dht_src],
   link_with: [dht_command_line_lib, dht_plan_lib, dht_base_lib],
-  dependencies: [curl_dep, json_dep, fmt_dep, threads_dep],
+  dependencies: [curl_dep, simdjson_dep, json_dep, fmt_dep, threads_dep],
   override_options: ['unity=on', 'unity_size=40'], install: true)

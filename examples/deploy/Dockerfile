@@ -13,14 +13,15 @@ COPY apps apps
 # Files are compiled many at a time, which takes a third of the work.
 RUN meson setup build --buildtype=release -Dunity=on -Dunity_size=40 -Dtests=false -Dexamples=false \
       -Dtls=enabled && \
-    ninja -C build apps/dhtd/dhtd
+    ninja -C build apps/dhtd/dhtd apps/dht/dht
 
 FROM debian:bookworm-slim
 # curl is for the health check of compose.yaml.
 RUN apt-get update && \
-    apt-get install -y --no-install-recommends curl libfmt9 libjemalloc2 librocksdb7.8 libspdlog1.10 libgnutls30 && \
+    apt-get install -y --no-install-recommends curl libfmt9 libjemalloc2 librocksdb7.8 libspdlog1.10 libgnutls30 \
+      libcurl3-gnutls libsimdjson14 && \
     rm -rf /var/lib/apt/lists/*
-COPY --from=build /src/build/apps/dhtd/dhtd /usr/local/bin/
+COPY --from=build /src/build/apps/dhtd/dhtd /src/build/apps/dht/dht /usr/local/bin/
 # A new volume gets the owner of its directory. /etc/dhtd is for the credentials, which never belong into the image.
 RUN install -d -o 10001 -g 10001 /data /etc/dhtd
 USER 10001:10001

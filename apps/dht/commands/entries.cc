@@ -115,11 +115,12 @@ void run_ls(const Invocation& call) {
   if (call.with_values) add_parameter(request.target, "values", "true");
   if (call.limit) add_parameter(request.target, "limit", *call.limit);
   LineSplitter lines;
+  JsonLineParser parser;
   bool is_complete = false;
   request.take_body = [&](std::string_view piece) {
     std::string text;
     lines.feed(piece, [&](std::string_view line) {
-      const JsonLine entry = parse_json_line(line).value_or(JsonLine{});
+      const JsonLine entry = parser.parse(line).value_or(JsonLine{});
       if (entry.key.empty()) {
         if (Json::parse(line).contains("error")) throw to_command_error(503, line);
         is_complete = true;
