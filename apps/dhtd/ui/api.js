@@ -1,0 +1,109 @@
+// All requests of the page. Each of them only reads.
+import { bytesField, percentEncode } from './bytes.js';
+import { token } from './token.js';
+
+const ANSWER_SECONDS = 4;
+const LISTING_SECONDS = 120;
+const WAIT_SECONDS = 20;
+const KEYS_PER_PAGE = 100;
+const MOST_VALUE_BYTES = 16 * 1024;
+
+/** An error that the node has answered. */
+export class Refusal extends Error {
+  constructor(status, { error, message }) {
+    super(message);
+    this.status = status;
+    this.code = error;
+  }
+}
+
+export const explain = (error) => (error instanceof Refusal ? error.message : 'No answer from the node.');
+
+async function request(path, { seconds = ANSWER_SECONDS, signal, headers, ...options } = {}) {
+  const timeout = AbortSignal.timeout(seconds * 1000);
+  // The URL is relative, because a proxy may serve the node below a path.
+  const response = await fetch(`../${path}`, {
+    ...options,
+    headers: { ...headers, ...(token && { Authorization: `Bearer ${token}` }) },
+    credentials: 'omit', // Otherwise a 401 opens the browser's own dialog for a password.
+    cache: 'no-store',
+    signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
+  });
+  if (response.status >= 400) throw new Refusal(response.status, await response.json());
+  return response;
+}
+
+export const getStatus = async () => (await request('dht/status')).json();
+export const getMetrics = async () => (await request('metrics')).text();
+export const getPartitions = async () => (await request('dht/partitions', { seconds: WAIT_SECONDS })).json();
+export const locateKey = async (key, signal) =>
+  (await request(`dht/where?key=${percentEncode(key)}`, { signal })).json();
+
+/** Returns {keys, next}. `next` is the cursor of the following page, or null. */
+export async function listKeys(prefix, cursor, signal) {
+  const path = `kv?prefix=${percentEncode(prefix)}&limit=${KEYS_PER_PAGE}&cursor=${cursor}`;
+  const response = await request(path, { seconds: LISTING_SECONDS, signal });
+  // If a listing fails half-way, the node breaks the connection, and the browser drops the line with the reason.
+  const text = await response.text().catch(() => {
+    throw new Refusal(503, { message: 'The listing broke off. It needs all partitions to be served.' });
+  });
+  const lines = text.trimEnd().split('\n').map((line) => JSON.parse(line));
+  const last = lines.pop();
+  if (last.error) throw new Refusal(503, last);
+  return { keys: lines.map((line) => bytesField(line, 'key')), next: last.next };
+}
+
+/** Stands for the entry of a key that does not exist. */
+export const ABSENT = { version: '0' };
+
+/**
+ * Returns ABSENT or {version, end, size, value}. `end` is on the clock of Date.now(), or null. `value` is only the
+ * beginning of a large value. If an entry is `known`, the request may wait for a change.
+ */
+export async function readEntry(key, known, signal) {
+  const segment = percentEncode(key);
+  try {
+    // Browsers remove these two segments from a path, even if the dots are percent-encoded.
+    if (segment === '.' || segment === '..') return await readByBatch(segment, signal);
+    return await readByPath(segment, known, signal);
+  } catch (error) {
+    if (error.code === 'no_such_key') return ABSENT;
+    throw error;
+  }
+}
+
+const endAfter = (ttl) => (ttl === null ? null : Date.now() + Number(ttl) * 1000);
+
+async function readByPath(segment, known, signal) {
+  const { status, headers, body } = await request(`kv/${segment}${known ? `?wait=${WAIT_SECONDS}` : ''}`, {
+    headers: known && { 'If-None-Match': `"${known.version}"` },
+    seconds: WAIT_SECONDS + ANSWER_SECONDS,
+    signal,
+  });
+  if (status === 304) return known;
+  const end = endAfter(headers.get('DHT-TTL'));
+  const value = await readBeginning(body);
+  const size = Number(headers.get('Content-Length') ?? value.length);
+  return { version: headers.get('ETag').match(/\d+/)[0], end, size, value };
+}
+
+async function readByBatch(key, signal) {
+  const body = JSON.stringify({ op: 'get', key });
+  const line = await (await request('batch', { method: 'POST', body, signal })).json();
+  if (line.error) throw new Refusal(line.status, line);
+  const whole = bytesField(line, 'value');
+  const value = whole.slice(0, MOST_VALUE_BYTES);
+  return { version: line.version, end: endAfter(line.ttl ?? null), size: whole.length, value };
+}
+
+async function readBeginning(body) {
+  const reader = body.getReader();
+  const bytes = [];
+  while (bytes.length < MOST_VALUE_BYTES) {
+    const { done, value } = await reader.read();
+    if (done) break;
+    bytes.push(...value.subarray(0, MOST_VALUE_BYTES - bytes.length));
+  }
+  await reader.cancel();
+  return Uint8Array.from(bytes);
+}

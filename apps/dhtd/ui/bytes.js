@@ -1,0 +1,41 @@
+// Keys and values are any bytes (Uint8Array). These functions convert them from JSON, and for URLs and people.
+
+const hex = (byte) => byte.toString(16).padStart(2, '0');
+const isPrintable = (byte) => byte >= 0x20 && byte < 0x7f;
+const escapeByte = (byte) => `\\x${hex(byte)}`;
+
+export const utf8 = (text) => new TextEncoder().encode(text);
+
+/** The field `name` of a line of JSON. Bytes that are not UTF-8 come in base64, under another name. */
+export function bytesField(line, name) {
+  return name in line ? utf8(line[name]) : Uint8Array.from(atob(line[`${name}64`]), (byte) => byte.charCodeAt(0));
+}
+
+/** Also encodes slashes, so that the browser does not shorten a key such as "a/../b". */
+export function percentEncode(bytes) {
+  const encode = (byte) => (isPrintable(byte) ? encodeURIComponent(String.fromCharCode(byte)) : `%${hex(byte)}`);
+  return Array.from(bytes, encode).join('');
+}
+
+/** The text, or null if the bytes are not UTF-8. Bytes that were cut may end within a character. */
+function decode(bytes, isCut = false) {
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, { stream: isCut });
+  } catch {
+    return null;
+  }
+}
+
+/** Escapes backslashes and invisible characters, so that different keys get different texts. */
+export function keyText(key) {
+  const escapeCharacter = (character) => Array.from(utf8(character), escapeByte).join('');
+  const byteText = (byte) => (isPrintable(byte) && byte !== 0x5c ? String.fromCharCode(byte) : escapeByte(byte));
+  return decode(key)?.replace(/[\p{C}\p{Zl}\p{Zp}\\]/gu, escapeCharacter) ?? Array.from(key, byteText).join('');
+}
+
+/** Returns {text, isBinary}. The text of a binary value is hexadecimal. */
+export function valueText(value, isCut) {
+  const text = decode(value, isCut);
+  const isBinary = text === null || /(?![\t\r\n])\p{Cc}/u.test(text);
+  return { text: isBinary ? Array.from(value, hex).join(' ') : text, isBinary };
+}

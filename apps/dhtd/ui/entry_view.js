@@ -1,0 +1,83 @@
+// EntryView: follows the entry of one key, and the members that have it.
+import { ABSENT, explain, locateKey, readEntry } from './api.js';
+import { keyText, valueText } from './bytes.js';
+import { byId, fill } from './dom.js';
+import { UNKNOWN, formatBytes, formatTimeLeft } from './format.js';
+import { memberLabel } from './member_colours.js';
+import { repeat } from './repeat.js';
+
+const showFact = (name, ...content) => fill(byId(`entry-${name}`), ...content);
+const clearFacts = (...names) => names.forEach((name) => showFact(name, UNKNOWN));
+const memberLabels = (names) => (names.length > 0 ? names.map(memberLabel) : ['none']);
+
+export class EntryView {
+  #key;
+  #entry = null;
+  #running = new AbortController();
+
+  constructor(key) {
+    this.#key = key;
+    fill(byId('entry-key'), keyText(key));
+    byId('entry-facts').hidden = false;
+    clearFacts('partition', 'primary', 'backups');
+    this.#showNoEntry('');
+    const { signal } = this.#running;
+    repeat(signal, () => this.#read(signal));
+    repeat(signal, () => this.#locate(signal));
+    repeat(signal, () => this.#showTimeLeft());
+  }
+
+  stop() {
+    this.#running.abort();
+  }
+
+  async #read(signal) {
+    try {
+      this.#entry = await readEntry(this.#key, this.#entry, signal);
+      signal.throwIfAborted();
+    } catch (error) {
+      this.#entry = null;
+      if (!signal.aborted) this.#showNoEntry(explain(error));
+      return;
+    }
+    if (this.#entry === ABSENT) this.#showNoEntry('No entry: it was deleted, or its time is over.');
+    else this.#showEntry(this.#entry);
+  }
+
+  async #locate(signal) {
+    try {
+      const { partition, primary, backups } = await locateKey(this.#key, signal);
+      showFact('partition', partition);
+      showFact('primary', memberLabel(primary));
+      showFact('backups', ...memberLabels(backups));
+    } catch {
+      if (!signal.aborted) clearFacts('primary', 'backups');
+    }
+  }
+
+  #showNoEntry(reason) {
+    fill(byId('entry-notice'), reason);
+    clearFacts('version', 'ttl', 'size');
+    byId('entry-value').hidden = true;
+  }
+
+  #showEntry({ version, size, value }) {
+    const isCut = value.length < size;
+    const { text, isBinary } = valueText(value, isCut);
+    const notices = [];
+    if (isBinary) notices.push('Binary value, shown in hexadecimal.');
+    if (isCut) notices.push(`Only the first ${formatBytes(value.length)} are shown.`);
+    fill(byId('entry-notice'), notices.join(' '));
+    showFact('version', version);
+    showFact('size', formatBytes(size));
+    this.#showTimeLeft();
+    fill(byId('entry-value'), text);
+    byId('entry-value').hidden = false;
+  }
+
+  #showTimeLeft() {
+    if (this.#entry === null || this.#entry === ABSENT) return;
+    const { end } = this.#entry;
+    showFact('ttl', end === null ? 'no end' : formatTimeLeft((end - Date.now()) / 1000));
+  }
+}

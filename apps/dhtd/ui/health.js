@@ -1,0 +1,18 @@
+// The state of the cluster in a few words.
+import { counted } from './format.js';
+
+/** Returns {tone, text, alert} for the worst thing in an answer of /dht/status. */
+export function healthOf({ name, search, ready, members, partitions }) {
+  if (search) return { tone: 'warning', text: 'Looking for a cluster', alert: search.summary };
+  if (members.some((member) => member.name === name && !member.lease)) {
+    const alert = "No contact with the cluster's leader. This node refuses requests, and its view may be out of date.";
+    return { tone: 'bad', text: 'No lease', alert };
+  }
+  const { unserved, under_replicated: underReplicated, moving } = partitions;
+  const down = members.filter((member) => member.state === 'down').length;
+  if (unserved > 0) return { tone: 'bad', text: `${counted(unserved, 'partition')} unserved` };
+  if (!ready) return { tone: 'warning', text: 'This node is not ready' };
+  if (down > 0) return { tone: 'warning', text: `${counted(down, 'member')} down` };
+  if (underReplicated > 0) return { tone: 'warning', text: `${counted(underReplicated, 'partition')} short of copies` };
+  return { tone: 'good', text: moving > 0 ? `Moving ${counted(moving, 'partition')}` : 'Healthy' };
+}

@@ -1,0 +1,78 @@
+// Asks the node for its status every second, and passes the answers to the panels.
+import { Refusal, getMetrics, getPartitions, getStatus } from './api.js';
+import { byId, fill } from './dom.js';
+import { EntryView } from './entry_view.js';
+import { formatClock } from './format.js';
+import { healthOf } from './health.js';
+import { KeyList } from './key_list.js';
+import { memberLabel } from './member_colours.js';
+import { clusterTotal, showMembers } from './members.js';
+import { showPartitionBar, showPartitionCounts } from './partitions.js';
+import { repeat } from './repeat.js';
+import { askForToken, offerSignOut, token } from './token.js';
+import { showTraffic } from './traffic.js';
+
+const polling = new AbortController();
+const panels = byId('panels');
+let lastAnswer = null;
+let shownMap = null;
+let entryView = null;
+
+const keyList = new KeyList((key) => {
+  entryView?.stop();
+  entryView = new EntryView(key);
+});
+
+function showHealth({ tone, text, alert = '' }) {
+  byId('health').className = tone;
+  fill(byId('health'), text);
+  fill(byId('alert'), alert);
+  document.title = `${text} · dhtd`;
+}
+
+/** The list of partitions is long, so it is fetched only if the status shows a change. */
+async function updatePartitionBar({ cluster, revision, partitions }) {
+  const map = JSON.stringify([cluster, revision, partitions]);
+  if (map === shownMap) return;
+  showPartitionBar(partitions.total > 0 ? (await getPartitions()).partitions : []);
+  shownMap = map;
+}
+
+async function update() {
+  const status = await getStatus();
+  showTraffic(status, await getMetrics());
+  showMembers(status);
+  showPartitionCounts(status);
+  await updatePartitionBar(status);
+  showHealth(healthOf(status));
+  fill(byId('node'), 'This node: ', memberLabel(status.name));
+  keyList.refresh(clusterTotal(status, 'entries'));
+  lastAnswer = new Date();
+  panels.hidden = false;
+  panels.classList.remove('stale');
+}
+
+/** Removes all data. Also ends all requests, because the node logs each refusal. */
+function showDenial(refusal) {
+  polling.abort();
+  keyList.stop();
+  entryView?.stop();
+  panels.remove();
+  fill(byId('node'));
+  if (refusal.status === 403) return showHealth({ tone: 'bad', text: 'Not allowed', alert: refusal.message });
+  const alert = token ? 'Unknown token: it is mistyped, or was revoked. Enter a valid token.' : '';
+  showHealth({ tone: '', text: 'Signed out', alert });
+  askForToken();
+}
+
+function showFailure(error) {
+  if (error.status === 401 || error.status === 403) return showDenial(error);
+  console.warn(error);
+  const cause = error instanceof Refusal ? error.message : `No answer from ${location.host}.`;
+  const age = lastAnswer ? ` The figures are from ${formatClock(lastAnswer)}.` : '';
+  showHealth({ tone: 'bad', text: 'Node lost', alert: `${cause}${age} This page keeps trying.` });
+  panels.classList.add('stale');
+}
+
+offerSignOut();
+repeat(polling.signal, () => update().catch(showFailure));

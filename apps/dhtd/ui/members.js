@@ -1,0 +1,55 @@
+// The table of members.
+import { byId, element, fill } from './dom.js';
+import { UNKNOWN, compareNames, counted, formatBytes, formatCount, formatRate } from './format.js';
+import { colourOf, memberLabel } from './member_colours.js';
+
+// Members that need attention come first, because a long table scrolls.
+const STATE_ORDER = ['down', 'leaving', 'joining', 'active'];
+const MOST_ROWS = 5;
+const TONES = { active: 'good', down: 'bad' };
+
+/** The sum of a figure over the members that run, or null if the node has no statistics. */
+export function clusterTotal(status, figure) {
+  if (!status.has_statistics) return null;
+  return status.members.reduce((sum, member) => sum + (member.state === 'down' ? 0 : member[figure]), 0);
+}
+
+const note = (text) => element('span', { class: 'note' }, text ? ` ${text}` : '');
+
+function gauge(value, most, text) {
+  return element('div', { class: 'gauge', '--share': `${(100 * value) / (most || 1)}%` }, text);
+}
+
+function row(member, status, most) {
+  const hasFigures = status.has_statistics && member.lease;
+  const figure = (classes, content) => element('td', { class: classes }, hasFigures ? content : UNKNOWN);
+  const memory = member.durable ? 'on disk' : formatBytes(member.memory_bytes);
+  const waiting = member.waits_for && `waits for ${member.waits_for}`;
+  const state = element('span', { class: TONES[member.state] ?? 'warning' }, member.state);
+  return element(
+    'tr',
+    { '--colour': colourOf(member.name), title: `${member.address} in zone ${member.zone} ${waiting}` },
+    element('th', { scope: 'row' }, memberLabel(member.name), note(member.name === status.leader && 'leader')),
+    element('td', {}, state, note(waiting)),
+    element('td', { class: 'optional note' }, member.address),
+    figure('optional number', formatCount(member.entries)),
+    figure('number', gauge(member.load, most.load, `${formatRate(member.load)}/s`)),
+    figure('number', gauge(member.memory_bytes, most.memory, memory)),
+  );
+}
+
+export function showMembers(status) {
+  const rank = (member) => STATE_ORDER.indexOf(member.state);
+  const members = status.members.toSorted((a, b) => rank(a) - rank(b) || compareNames(a.name, b.name));
+  const largest = (figure) => Math.max(...members.map((member) => member[figure]));
+  const most = { load: largest('load'), memory: largest('memory_bytes') };
+  byId('member-rows').parentElement.classList.toggle('tiles', members.length > MOST_ROWS);
+  fill(byId('member-rows'), ...members.map((member) => row(member, status, most)));
+
+  const totals = Array.from(Map.groupBy(members, ({ state }) => state), ([state, all]) => `${all.length} ${state}`);
+  if (status.has_statistics) {
+    totals.push(counted(clusterTotal(status, 'entries'), 'entry', 'entries'));
+    totals.push(`${formatBytes(clusterTotal(status, 'bytes'))} of data`);
+  }
+  fill(byId('member-totals'), totals.join(' · '));
+}

@@ -1,0 +1,47 @@
+// The bar of all partitions. They are grouped by primary, because a screen has fewer pixels than there are partitions.
+import { byId, element, fill } from './dom.js';
+import { compareNames, formatCount } from './format.js';
+import { colourOf, memberLabel } from './member_colours.js';
+
+const CONDITIONS = Object.entries({
+  healthy: 'healthy',
+  moving: 'moving',
+  under_replicated: 'short of copies',
+  unserved: 'unserved',
+});
+
+const conditionOf = ({ state, moving }) => (moving && state !== 'unserved' ? 'moving' : state);
+
+function share(name, partitions) {
+  const groups = Map.groupBy(partitions, conditionOf);
+  const parts = CONDITIONS.filter(([condition]) => groups.has(condition))
+    .map(([condition, words]) => ({ condition, words, count: groups.get(condition).length }));
+  const title = `${name}: ${parts.map(({ count, words }) => `${count} ${words}`).join(', ')}`;
+  const segment = ({ condition, count }) => element('div', { class: `segment ${condition}`, '--count': count });
+  return element(
+    'div',
+    { role: 'img', title, '--count': partitions.length, '--colour': colourOf(name) },
+    element('div', { class: 'segments' }, ...parts.map(segment)),
+    element('div', { class: 'note' }, element('bdi', {}, name)),
+  );
+}
+
+export function showPartitionBar(partitions) {
+  const groups = [...Map.groupBy(partitions, ({ primary }) => primary)].sort(([a], [b]) => compareNames(a, b));
+  fill(byId('partition-bar'), ...groups.map(([primary, group]) => share(primary, group)));
+}
+
+function progress({ kind, node, done, total }) {
+  const bar = element('progress', { value: done, max: total, 'aria-label': `${kind} of ${node}` });
+  return element('li', {}, memberLabel(node), kind === 'join' ? ' joins ' : ' leaves ', bar);
+}
+
+export function showPartitionCounts({ partitions, operations }) {
+  const legendItem = ([condition, words]) => {
+    const count = element('b', {}, formatCount(partitions[condition]));
+    return element('li', {}, element('i', { class: `swatch ${condition}` }), count, ` ${words}`);
+  };
+  fill(byId('partition-total'), `${formatCount(partitions.total)}, grouped by primary`);
+  fill(byId('partition-counts'), ...CONDITIONS.map(legendItem));
+  fill(byId('operations'), ...operations.map(progress));
+}

@@ -1,0 +1,34 @@
+// The visitor's token. A change of the token loads the page anew, so nothing stays that the former token has read.
+import { byId } from './dom.js';
+
+const STORAGE_KEY = 'dhtd-token';
+
+function storedToken() {
+  try {
+    return sessionStorage.getItem(STORAGE_KEY);
+  } catch {
+    return null; // The browser forbids storage. The page still works with a node that needs no token.
+  }
+}
+
+export const token = storedToken();
+
+export function offerSignOut() {
+  byId('sign-out').hidden = !token;
+  byId('sign-out').addEventListener('click', () => {
+    sessionStorage.removeItem(STORAGE_KEY);
+    location.reload();
+  });
+}
+
+export function askForToken() {
+  if (token) sessionStorage.removeItem(STORAGE_KEY);
+  byId('sign-out').hidden = true;
+  byId('sign-in').hidden = false;
+  byId('token').focus();
+  byId('sign-in').addEventListener('submit', (event) => {
+    event.preventDefault();
+    sessionStorage.setItem(STORAGE_KEY, byId('token').value.trim());
+    location.reload();
+  });
+}
