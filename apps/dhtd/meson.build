@@ -34,6 +34,8 @@ dhtd_common_lib = static_library('dhtd_common', dhtd_common_sources,
   include_directories: [dhtd_include, dht_include, dht_src],
   dependencies: [crypto_dep, fmt_dep], override_options: in_units)
 
+subdir('ui')
+
 # Everything of the server that works on the contracts alone; the tests link this, with fakes.
 dhtd_http_sources = files(
   'handlers/batch.cc',
@@ -58,6 +60,7 @@ dhtd_http_sources = files(
   'handlers/seconds.cc',
   'handlers/status_json.cc',
   'handlers/table_errors.cc',
+  'handlers/ui.cc',
   'handlers/web_pages.cc',
   'http/allowed_hosts.cc',
   'http/authorization.cc',
@@ -71,7 +74,7 @@ dhtd_http_sources = files(
   'http/session.cc',
   'http/target.cc',
   'http/text.cc',
-)
+) + [dhtd_ui_source]
 dhtd_http_lib = static_library('dhtd_http', dhtd_http_sources,
   include_directories: [dhtd_include, dht_include, dht_src],
   link_with: dhtd_common_lib, dependencies: [llhttp_dep, json_dep, fmt_dep], override_options: in_units)

@@ -10,6 +10,7 @@
 #include "handlers/key_listing.h"
 #include "handlers/long_answer.h"
 #include "handlers/table_errors.h"
+#include "handlers/ui.h"
 #include "handlers/web_pages.h"
 
 namespace dhtd {
@@ -83,6 +84,8 @@ void HttpRouter::serve(HttpOperation operation, const http::Request& request, ht
       return responder.send({});
     case HttpOperation::metrics:
       return responder.send({200, http::ContentType::metrics, 0, {}, parts_.metrics_page()});
+    case HttpOperation::ui:
+      return send_ui_file(request.path, std::move(responder));
     default:
       return cluster_.handle(operation, request, std::move(responder));
   }

@@ -25,6 +25,8 @@ constexpr Route kRoutes[] = {
     {"/healthz", HttpOperation::healthz, Role::nobody, kGetForAnyHost},
     {"/readyz", HttpOperation::readyz, Role::nobody, kGetForAnyHost},
     {"/metrics", HttpOperation::metrics, Role::read, kGet},
+    {"/ui", HttpOperation::ui, Role::nobody, kGet},
+    {"/ui/", HttpOperation::ui, Role::nobody, kGet},
     {"/dht/peers", HttpOperation::peers, Role::read, kGet},
     {"/dht/status", HttpOperation::status, Role::read, kGet},
     {"/dht/partitions", HttpOperation::partitions, Role::read, kGet},
@@ -41,6 +43,7 @@ constexpr Route kRoutes[] = {
     {"*", HttpOperation::other, Role::read, {.any_host = true}},
 };
 
+/// For requests that are meant to take long, or only watch the cluster. Both would distort the clients' latency.
 constexpr bool kUntimed = false;
 constexpr metrics::OperationLabel kLabels[] = {{"other"},
                                                {"get"},
@@ -55,11 +58,12 @@ constexpr metrics::OperationLabel kLabels[] = {{"other"},
                                                {"root"},
                                                {"healthz"},
                                                {"readyz"},
-                                               {"metrics"},
+                                               {"metrics", kUntimed},
+                                               {"ui", kUntimed},
                                                {"peers"},
-                                               {"status"},
-                                               {"partitions"},
-                                               {"where"},
+                                               {"status", kUntimed},
+                                               {"partitions", kUntimed},
+                                               {"where", kUntimed},
                                                {"safe_to_stop"},
                                                {"join", kUntimed},
                                                {"leave", kUntimed},
@@ -76,7 +80,7 @@ std::span<const Route> all_routes() noexcept { return kRoutes; }
 
 const Route& find_route(std::string_view path) noexcept {
   for (const Route& route : kRoutes) {
-    if (route.has_key() ? path.starts_with(route.path) : path == route.path) return route;
+    if (route.is_prefix() ? path.starts_with(route.path) : path == route.path) return route;
   }
   return kNoRoute;
 }

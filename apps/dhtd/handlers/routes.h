@@ -29,6 +29,7 @@ enum class HttpOperation : std::uint8_t {
   healthz,
   readyz,
   metrics,
+  ui,
   peers,
   status,
   partitions,
@@ -51,6 +52,8 @@ struct Route {
   PathMethods methods;
 
   bool has_key() const noexcept { return operation == HttpOperation::get; }
+  /// True if the route also stands for all paths that begin with `path`.
+  bool is_prefix() const noexcept { return path.size() > 1 && path.ends_with('/'); }
   /// False for the routes of operators and other members.
   bool is_for_clients() const noexcept { return operation <= HttpOperation::root; }
   access::Role role_for(http::Method method) const noexcept {

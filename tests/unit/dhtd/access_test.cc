@@ -17,6 +17,8 @@ const std::map<std::string_view, std::pair<Role, Role>> kRouteRules{
     {"/", {Role::nobody, Role::nobody}},
     {"/healthz", {Role::nobody, Role::nobody}},
     {"/readyz", {Role::nobody, Role::nobody}},
+    {"/ui", {Role::nobody, Role::nobody}},
+    {"/ui/", {Role::nobody, Role::nobody}},
     {"/dht/peer", {Role::nobody, Role::nobody}},
     {"*", {Role::read, Role::read}},
     {"/db", {Role::read, Role::read}},
