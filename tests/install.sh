@@ -12,6 +12,7 @@ packages_to_deploy='curl docker-compose haproxy iproute2 openssl python3-redis p
 packages_to_monitor='prometheus prometheus-redis-exporter'
 packages_for_redis='redis-server redis-tools python3-redis python3-django-redis python3-flask-caching ruby ruby-redis php-cli php-redis gcc libc6-dev libhiredis-dev'
 packages_for_security='curl iproute2 openssl python3 redis-tools'
+packages_for_ui='chromium fonts-inter'
 packages_to_compare='wrk nginx-light redis-server redis-tools etcd-server gnuplot-nox'
 
 # The packages of the list that are not installed.
@@ -50,6 +51,18 @@ install_packages() {
     apt_get install -y -qq --no-install-recommends $missing >/dev/null ||
       { echo "apt-get could not install:$missing" >&2; return 1; }
   fi
+}
+
+# install_npm_packages SOURCE DIRECTORY: installs the packages of SOURCE/package-lock.json in DIRECTORY/node_modules.
+install_npm_packages() {
+  # Debian's packages conflict with a Node.js from another source.
+  command -v node >/dev/null || install_packages nodejs || return
+  command -v npm >/dev/null || install_packages npm ca-certificates || return
+  cmp -s "$1/package-lock.json" "$2/node_modules/installed.json" && return
+  echo "Installing with npm into $2: the packages of $1/package.json"
+  mkdir -p "$2" && cp "$1/package.json" "$1/package-lock.json" "$2" &&
+    (cd "$2" && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) &&
+    cp "$1/package-lock.json" "$2/node_modules/installed.json"
 }
 
 # unpack_packages DIRECTORY PACKAGE...: puts the programs of missing packages into the PATH, without an installation.

@@ -12,6 +12,7 @@
 #   deploy      checks the recipes in examples/deploy, the metrics, and restarts behind HAProxy; uses the release build
 #   redis       compares answers with redis-server, and runs real Redis clients; uses the release build
 #   security    attacks and overloads real nodes, and changes their credentials; uses the release build
+#   ui          checks the page at /ui/ in Chromium, with real nodes; uses the release build
 #   quickstart  runs apps/quickstart.sh twice, then stops its nodes
 #   all         everything above
 #   planted     looks for each planted bug with the simulators, for up to 20,000 seeds; takes some minutes
@@ -194,6 +195,12 @@ step_security() {
   count 'security' $?
 }
 
+step_ui() {
+  [ -x build/release/apps/dhtd/dhtd ] || step_release
+  sh tests/ui/check.sh </dev/null
+  count 'ui' $?
+}
+
 step_quickstart() {
   sh apps/quickstart.sh </dev/null
   count 'quickstart' $?
@@ -213,16 +220,16 @@ step_planted() {
 [ $# -gt 0 ] || set -- release
 builds_ahead=
 if [ "$*" = all ]; then
-  set -- format release deploy redis security quickstart bench asan tsan fuzz
+  set -- format release deploy redis security ui quickstart bench asan tsan fuzz
   builds_ahead=yes
   needs_clang && build_ahead asan ''
 fi
 for step in "$@"; do
   case $step in
-    format | release | asan | tsan | fuzz | bench | deploy | redis | security | quickstart | planted) ;;
+    format | release | asan | tsan | fuzz | bench | deploy | redis | security | ui | quickstart | planted) ;;
     *)
       echo "tests/run.sh: '$step' is not a step." \
-        'Steps: format release asan tsan fuzz bench deploy redis security quickstart all planted' >&2
+        'Steps: format release asan tsan fuzz bench deploy redis security ui quickstart all planted' >&2
       exit 2
       ;;
   esac

@@ -14,22 +14,11 @@ built=build/redis
 python=/usr/bin/python3  # the one that Debian's python3-redis is for
 failed=0
 
-install_npm_packages() {
-  # Debian's packages conflict with a Node.js from another source.
-  command -v node >/dev/null || install_packages nodejs || return
-  command -v npm >/dev/null || install_packages npm ca-certificates || return
-  cmp -s $clients/package-lock.json $built/node_modules/installed.json && return
-  echo "Installing with npm into $built: the packages of $clients/package.json"
-  cp $clients/package.json $clients/package-lock.json $built &&
-    (cd $built && npm ci --ignore-scripts --no-audit --no-fund --loglevel=error) &&
-    cp $clients/package-lock.json $built/node_modules/installed.json
-}
-
 [ -x "$dhtd" ] || { echo "There is no $dhtd. Build it first: sh tests/run.sh release" >&2; exit 1; }
 mkdir -p $built
 # shellcheck disable=SC2086
 install_packages $packages_for_redis || exit 1
-install_npm_packages || exit 1
+install_npm_packages $clients $built || exit 1
 gcc -Wall -Wextra -Werror -o $built/use_hiredis $clients/use_hiredis.c -lhiredis || exit 1
 
 for test in compare_answers copy_recipe cut_connection run_clients; do

@@ -1,0 +1,15 @@
+// All tests run in one process, because they share a browser.
+import { after, describe } from 'node:test';
+
+import { browser } from './browser.mjs';
+import { clusterTests } from './cluster_tests.mjs';
+import { keyTests } from './key_tests.mjs';
+import { tokenTests } from './token_tests.mjs';
+
+describe('the page', () => {
+  after(() => browser.close());
+  // The tests mostly wait for the page's next request, so two can share a processor.
+  describe('cluster', { concurrency: 2 }, clusterTests);
+  describe('keys', { concurrency: 2 }, keyTests);
+  describe('tokens', tokenTests);
+});

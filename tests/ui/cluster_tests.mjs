@@ -1,0 +1,139 @@
+// Members, partitions and curves, while nodes come and go.
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+
+import { checkFitsScreen, checkFitsTelephone, screenshot, selectKey, shows, visit } from './browser.mjs';
+import { eventually } from './eventually.mjs';
+import { startCluster, startNode } from './nodes.mjs';
+
+const styles = (page, selector, name) =>
+  page.$$eval(selector, (all, property) => all.map((box) => getComputedStyle(box)[property]), name);
+
+async function partitionsInBar(page, condition) {
+  return (await styles(page, `.segment.${condition}`, 'flexGrow')).reduce((sum, count) => sum + Number(count), 0);
+}
+
+export function clusterTests() {
+  it('shows three nodes and their traffic, in light and dark', async (test) => {
+    const [a] = await startCluster(test, ['a', 'b', 'c']);
+    await a.write({ key: 'greeting', value: 'hello' });
+    await visit(a, async (page) => {
+      await shows(page, '#health', 'Healthy');
+      await shows(page, '#member-rows bdi', 'a|b|c');
+      await shows(page, '#member-totals', /^3 active · 1 entry · [1-9]/);
+      await eventually(async () => assert.equal(await partitionsInBar(page, 'healthy'), 64));
+      const colours = (selector) => styles(page, selector, 'backgroundColor');
+      await eventually(async () => assert.deepEqual(await colours('.segment'), await colours('#members .swatch')));
+
+      await selectKey(page, 'greeting');
+      const { primary, backups } = await a.get('/dht/where?key=greeting');
+      await shows(page, '#entry-facts bdi', [primary, ...backups].join('|'));
+      await shows(page, '#requests .legend', /this node 0$/); // The page's own requests do not count.
+      await eventually(async () => {
+        await (await fetch(`${a.url}/kv/greeting`)).text();
+        assert.match(await page.textContent('#requests .legend'), /cluster [1-9].*this node [1-9]/);
+        assert.match(await page.textContent('#member-rows'), /[1-9]\/s|\d0\/s/);
+        assert.match(await page.getAttribute('#latency .curve', 'd'), /L/);
+      });
+
+      await checkFitsScreen(page);
+      await screenshot(page, 'three-light');
+      const light = await colours('body');
+      await page.emulateMedia({ colorScheme: 'dark' });
+      assert.notDeepEqual(await colours('body'), light);
+      await checkFitsTelephone(page);
+      await screenshot(page, 'three-dark-telephone');
+    });
+  });
+
+  it('shows a killed member and its unserved partitions', async (test) => {
+    const [a, , c] = await startCluster(test, ['a', 'b', 'c'], { replicas: 1 });
+    await visit(a, async (page) => {
+      await shows(page, '#health', 'Healthy');
+      await c.kill();
+      await shows(page, '#member-rows > :first-child', /^cdown/);
+      await shows(page, '#health', /^2\d partitions unserved$/);
+      await eventually(async () => {
+        assert.equal(await partitionsInBar(page, 'unserved'), (await a.get('/dht/status')).partitions.unserved);
+      });
+      await screenshot(page, 'kill');
+    });
+  });
+
+  it('says when its node has lost the majority', async (test) => {
+    const [a, b, c] = await startCluster(test, ['a', 'b', 'c']);
+    await visit(a, async (page) => {
+      await shows(page, '#health', 'Healthy');
+      await Promise.all([b.kill(), c.kill()]);
+      await shows(page, '#health', 'No lease');
+    });
+  });
+
+  it('says when its node hangs or ends, and goes on when the node is back', async (test) => {
+    const node = await startNode(test);
+    await visit(node, async (page) => {
+      await shows(page, '#health', 'Healthy');
+      node.child.kill('SIGSTOP');
+      await shows(page, '#alert', /^No answer from .* The figures are from \d/);
+      await screenshot(page, 'lost');
+      node.child.kill('SIGCONT');
+      await shows(page, '#health', 'Healthy');
+      await node.kill();
+      await shows(page, '#health', 'Node lost');
+      await startNode(test, { name: 'again', port: node.port });
+      await shows(page, 'main:not(.stale) #partition-bar bdi', 'again');
+      await shows(page, '#alert', '');
+    });
+  });
+
+  it('shows a node that has no cluster yet', async (test) => {
+    const seeker = await startNode(test, { join: '127.0.0.1:1,127.0.0.1:2' });
+    await visit(seeker, (page) => shows(page, '#health', 'Looking for a cluster'));
+  });
+
+  // A real move may be over between two requests of the page, so this test supplies the node's answers.
+  it('shows a join, and one troubled partition of 16384', async (test) => {
+    const healthy = { state: 'healthy', moving: false, primary: 'a' };
+    const troubles = [{ moving: true }, { state: 'under_replicated' }, { state: 'unserved', primary: 'b' }];
+    const partitions = Array.from({ length: 16384 }, (_, index) => ({ ...healthy, ...troubles[index] }));
+    const node = await startNode(test);
+    await visit(node, async (page) => {
+      await page.route('**/dht/partitions', (route) => route.fulfill({ json: { partitions } }));
+      const operations = [{ kind: 'join', node: 'b', done: 1, total: 4 }];
+      const status = { ...(await node.get('/dht/status')), operations };
+      await page.route('**/dht/status', (route) => route.fulfill({ json: status }));
+      await page.reload();
+      assert.equal(await page.getByLabel('join of b').evaluate((bar) => bar.position), 0.25);
+      await page.getByRole('img', { name: 'a: 16381 healthy, 1 moving, 1 short of copies' }).waitFor();
+      assert.deepEqual(await styles(page, '.segment:not(.healthy)', 'width'), ['3px', '3px', '3px']);
+    });
+  });
+
+  it('computes rate and latency from the histograms of both protocols', async (test) => {
+    const metrics = (...counts) => ['http', 'redis'].flatMap((protocol) => ['1', '5', '+Inf'].map(
+      (bound, index) => `dhtd_request_duration_seconds_bucket{protocol="${protocol}",le="${bound}"} ${counts[index]}`,
+    )).join('\n');
+    await visit(await startNode(test), async (page) => {
+      const between = (...texts) => page.evaluate(async ([older, newer]) => {
+        const { parseMetrics, trafficBetween } = await import('./metrics.js');
+        return trafficBetween(parseMetrics(older, 0), parseMetrics(newer, 2000));
+      }, texts);
+      assert.deepEqual(await between(metrics(5, 5, 5), metrics(30, 80, 105)), { rate: 100, median: 3, p99: 5 });
+      assert.deepEqual(await between(metrics(5, 5, 5), metrics(1, 1, 1)), { rate: null, median: null, p99: null });
+    });
+  });
+
+  it('shows thirty nodes on one screen', async (test) => {
+    const names = Array.from({ length: 30 }, (_, index) => `n${index + 1}`);
+    const [first] = await startCluster(test, names, { partitions: 128, lease: 3000 });
+    await visit(first, async (page) => {
+      await shows(page, '#member-rows bdi', names.join('|'));
+      await eventually(async () => assert.equal(new Set(await styles(page, '.segment', 'backgroundColor')).size, 30));
+      await checkFitsScreen(page);
+      assert(await page.$eval('#members .scrolls', (box) => box.scrollHeight === box.clientHeight));
+      await screenshot(page, 'thirty');
+      await checkFitsTelephone(page);
+      await screenshot(page, 'thirty-telephone');
+    });
+  });
+}

@@ -1,0 +1,81 @@
+// The key browser.
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+
+import { checkFitsScreen, checkFitsTelephone, listPrefix, screenshot, selectKey, shows, visit } from './browser.mjs';
+import { startNode } from './nodes.mjs';
+
+export function keyTests() {
+  it('follows a key that appears, changes, ends and comes back', async (test) => {
+    const node = await startNode(test);
+    await visit(node, async (page) => {
+      await shows(page, '#key-count', /^0 keys/);
+      await node.write({ key: 'job', value: 'queued' });
+      await selectKey(page, 'job');
+      await shows(page, '#entry-ttl', 'no end');
+      const [{ version }] = await node.write({ key: 'job', value: 'running', ttl: 600 });
+      await shows(page, '#entry-value', 'running');
+      await shows(page, '#entry-version', version);
+      await shows(page, '#entry-ttl', /^9 min (?!59)/);
+      await node.write({ key: 'job', value: 'done', ttl: 0.1 });
+      await shows(page, '#entry-notice', /^No entry/);
+      await shows(page, '#entry-value', '');
+      await node.write({ key: 'job', value: 'again' });
+      await shows(page, '#entry-value', 'again');
+    });
+  });
+
+  it('shows hostile keys, values and names as text', async (test) => {
+    const markup = '<img/src=x/onerror=alert(1)>';
+    const plain = [markup, '.', '..', '../dht/leave', 'a?b#c%2f+d &e', '__proto__', 'größe'];
+    const cases = [
+      ...plain.map((key) => [{ key, value: `of ${key}` }, key, `of ${key}`]),
+      [{ key: 'a\n\u202eb', value: 'invisible' }, 'a\\x0a\\xe2\\x80\\xaeb', 'invisible'],
+      [{ key64: '/wBr', value64: 'AP8Q' }, '\\xff\\x00k', '00 ff 10'],
+      [{ key: 'ä'.repeat(32768), value: '€'.repeat(300_000) }, 'ä'.repeat(200), '€'.repeat(5461)],
+    ];
+    const node = await startNode(test, { name: markup });
+    await node.write(...cases.map(([line]) => line));
+    await visit(node, async (page) => {
+      for (const [, shownKey, shownValue] of cases) {
+        await selectKey(page, shownKey);
+        await shows(page, '#entry-value', shownValue);
+        await shows(page, '#entry-primary', markup);
+      }
+      await shows(page, '#entry-notice', 'Only the first 16 KiB are shown.');
+      assert.equal(await page.locator('main img').count(), 0);
+      await checkFitsScreen(page);
+      await screenshot(page, 'hostile');
+      await checkFitsTelephone(page);
+    });
+  });
+
+  it('lists a prefix page by page', async (test) => {
+    const node = await startNode(test);
+    const keys = ['other', ...Array.from({ length: 150 }, (_, index) => `a&b+/${index}`)];
+    await node.write(...keys.map((key) => ({ key, value: '' })));
+    await visit(node, async (page) => {
+      await listPrefix(page, 'a&b+/');
+      await shows(page, '#key-count', /^10\d keys so far/);
+      await page.getByRole('button', { name: 'More' }).click();
+      await shows(page, '#key-count', /^150 keys ·/);
+    });
+  });
+
+  it('works by keyboard alone', async (test) => {
+    const node = await startNode(test);
+    await node.write(...['k/1', 'k/2', 'k/3', 'other'].map((key) => ({ key, value: `of ${key}` })));
+    await visit(node, async (page) => {
+      await shows(page, '#key-count', /^4 keys/);
+      await page.keyboard.type('/k/\n');
+      await shows(page, '[role=option]', 'k/1|k/2|k/3');
+      for (const key of ['Tab', 'Tab', 'End', 'ArrowUp']) await page.keyboard.press(key);
+      await shows(page, '#entry-value', 'of k/2');
+      // Focus and selection survive a change of the list.
+      await node.write({ key: 'k/0', value: '' });
+      await shows(page, '[role=option]', 'k/0|k/1|k/2|k/3');
+      await page.keyboard.press('ArrowDown');
+      await shows(page, '#entry-value', 'of k/3');
+    });
+  });
+}
