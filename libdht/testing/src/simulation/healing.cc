@@ -18,6 +18,7 @@ constexpr int kGlancesPerAttempt = 8;
 /// `patience` and `use_every_key` count at most this many places, so that runs of large clusters stay short.
 constexpr std::size_t kMostPlacesCounted = 8;
 constexpr unsigned kWaitPercent = 40;
+constexpr std::size_t kMostKeysWrittenIfLarge = 4;
 /// How long a read waits for a change that does not come.
 constexpr std::chrono::milliseconds kWait = 10ms;
 /// How long an entry whose time is over may stay at rest.
@@ -189,7 +190,13 @@ void Healing::use_every_key() {
   std::vector<std::size_t> places = world_.all(Standing::member);
   while (places.size() > kMostPlacesCounted)
     places.erase(places.begin() + static_cast<std::ptrdiff_t>(dice_.below(places.size())));
+  std::size_t used_keys = 0;
   for (const std::string& key : workload_.home_keys()) {
+    // A virtual second of a large cluster takes several real seconds, so most keys are only read once.
+    if (setting_.is_large() && ++used_keys > kMostKeysWrittenIfLarge) {
+      use(dice_.pick(places), key, {.kind = Operation::Kind::get});
+      continue;
+    }
     for (const std::size_t place : places) {
       use(place, key, {.kind = Operation::Kind::get});
       use(place, key, {.kind = Operation::Kind::put, .value = fmt::format("last/{}", place)});
