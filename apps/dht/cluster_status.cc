@@ -77,6 +77,17 @@ std::string ClusterStatus::why_not_healthy(std::size_t least_members) const {
   return {};
 }
 
+std::string fetch_cluster_id(HttpClient& client) {
+  return client.get_json("/dht/where?key=any").at("cluster");  // unlike the status, this does not ask the leader
+}
+
+CommandError cluster_changed_error(const ServerOptions& server) {
+  return {ExitCode::unavailable,
+          fmt::format("The node at {} serves another table now: it has joined or left a cluster, or was restarted "
+                      "without its data. Repeat the command with a member as --server.",
+                      server.address)};
+}
+
 ClusterStatus wait_for_status(const Invocation& call,
                               const std::function<std::string(const ClusterStatus&)>& obstacle) {
   HttpClient client(call.server);

@@ -57,6 +57,11 @@ class ClusterStatus {
   std::vector<MemberRow> members_;
 };
 
+/// Returns the id of the node's cluster. A node that leaves its cluster goes on answering, but from another table. So a
+/// command with many requests must compare this id.
+std::string fetch_cluster_id(HttpClient& client);
+CommandError cluster_changed_error(const ServerOptions& server);
+
 /// Fetches the status until `obstacle` returns an empty text, and returns this status. Also waits while the node cannot
 /// be reached. Tells the user what it waits for. Throws CommandError after --timeout.
 ClusterStatus wait_for_status(const Invocation& call, const std::function<std::string(const ClusterStatus&)>& obstacle);

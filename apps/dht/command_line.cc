@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <sstream>
 #include <string>
 
 #include <CLI/CLI.hpp>
@@ -216,17 +217,19 @@ void ToolParser::add_cluster_commands() {
 
   command("leave", run_leave, "Let a member hand its data over and leave",
           "The member's process goes on, as a cluster of its own. The leave goes on if dht is interrupted.");
-  option("NAME", call_.names, "", "The member (default: the node at --server)")->expected(1);
+  option("NAME", call_.name, "", "The member (default: the node at --server)");
 
   command("forget", run_forget, "Remove members that are down for good",
           "Entries that have no other copy are lost. The command ends when the missing copies are made.");
-  option("NAME", call_.names, "", "The members")->required();
+  option("NAME", call_.names, "", "The members")->required()->check(check_not_empty);
 
   command("stop-next", run_stop_next, "Wait until a member may be stopped, and print its name",
           "The member is the one that has run longest. The command stops nothing. To restart all members:\n"
           "  begin=$(date +%s)\n"
-          "  while name=$(dht stop-next --started-before $begin); do\n"
-          "    ssh $name systemctl restart dhtd\n"
+          "  while true; do\n"
+          "    name=$(dht stop-next --members 3 --started-before $begin)\n"
+          "    case $? in 0) ;; 1) break ;; *) exit 1 ;; esac\n"
+          "    ssh $name systemctl restart dhtd || exit 1\n"
           "  done");
   option("--started-before", call_.started_before_s, "TIME",
          "Exit with 1 if no member has run since this time, in seconds\nsince 1970")
@@ -302,10 +305,16 @@ std::string ToolParser::explain(const CLI::ParseError& error) const {
 }
 
 CommandFunction ToolParser::parse(int argc, const char* const* argv) {
+  // CLI11 takes ++ for the end of a command, and drops it.
+  const auto* const options_end = std::find(argv, argv + argc, std::string_view("--"));
+  if (std::find(argv, options_end, std::string_view("++")) != options_end)
+    throw CommandError(ExitCode::bad_usage, "Write -- before the argument ++.");
   try {
     app_.parse(argc, argv);
   } catch (const CLI::Success& text) {
-    app_.exit(text);
+    std::ostringstream out;
+    app_.exit(text, out);
+    write_standard_output(out.str());
     return nullptr;
   } catch (const CLI::ParseError& error) {
     throw CommandError(ExitCode::bad_usage, explain(error));

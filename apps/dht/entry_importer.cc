@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster_status.h"
 #include "http/json_text.h"
 #include "line_splitter.h"
 #include "output.h"
@@ -27,29 +28,38 @@ ImportCounts EntryImporter::write(const std::vector<JsonLine>& entries) {
   for (const JsonLine& entry : entries)
     pending.push_back({&entry});
   Stopwatch without_progress;
-  while (!pending.empty()) {
-    temporary_error_.reset();
+  for (bool is_done = false; !is_done;) {
+    retried_error_.reset();
+    std::string answering_cluster = cluster_;
     try {
-      send_batch(pending);
+      advance(pending);
+      answering_cluster = fetch_cluster_id(client_);
     } catch (const CommandError& error) {
       if (!error.is_temporary()) throw;
-      temporary_error_ = error;
+      retried_error_ = error;
     }
+    if (answering_cluster != cluster_) throw cluster_changed_error(call_.server);
     if (std::erase_if(pending, [](const PendingEntry& one) { return one.next == Step::done; }) > 0)
       without_progress = {};
-    if (!temporary_error_) continue;
+    is_done = pending.empty() && !retried_error_;
+    if (!retried_error_) continue;
     if (without_progress.seconds() >= call_.server.timeout_s.value_or(kDefaultTimeoutS))
-      throw CommandError(ExitCode::unavailable, temporary_error_->what());
+      throw CommandError(retried_error_->is_temporary() ? ExitCode::unavailable : ExitCode::refused,
+                         retried_error_->what());
     std::this_thread::sleep_for(kPollInterval);
   }
   return std::exchange(counts_, {});
 }
 
 /// Carries out the next step of each entry.
-void EntryImporter::send_batch(std::vector<PendingEntry>& pending) {
+void EntryImporter::advance(std::vector<PendingEntry>& pending) {
   const std::int64_t now_ms = wall_ms();
   counts_.ended += std::erase_if(
       pending, [&](const PendingEntry& one) { return one.entry->ttl_s && seconds_left(*one.entry, now_ms) <= 0; });
+  send_batch(pending, now_ms);
+}
+
+void EntryImporter::send_batch(std::span<PendingEntry> pending, std::int64_t now_ms) {
   std::string batch;
   for (const PendingEntry& one : pending)
     append_request(batch, one, now_ms);
@@ -59,9 +69,16 @@ void EntryImporter::send_batch(std::vector<PendingEntry>& pending) {
     if (answers < pending.size()) pending[answers].next = take_answer(pending[answers], line);
     ++answers;
   };
-  client_.send({.method = "POST", .target = "/batch", .body = batch, .take_body = [&](std::string_view piece) {
-                  lines.feed(piece, take_line);
-                }});
+  try {
+    client_.send({.method = "POST", .target = "/batch", .body = batch, .take_body = [&](std::string_view piece) {
+                    lines.feed(piece, take_line);
+                  }});
+  } catch (const CommandError& error) {
+    if (error.is_temporary() || answers > 0 || pending.size() < 2) throw;
+    // The whole batch is refused, so it may be larger than the node's --max-batch-bytes.
+    send_batch(pending.first(pending.size() / 2), now_ms);
+    return send_batch(pending.subspan(pending.size() / 2), now_ms);
+  }
   if (answers != pending.size())
     throw CommandError(ExitCode::unavailable,
                        fmt::format("A batch of {} lines got {} answers.", pending.size(), answers));
@@ -97,8 +114,9 @@ EntryImporter::Step EntryImporter::take_answer(PendingEntry& pending, std::strin
                                           to_command_error(answer.status, line).what());
   } else {
     const CommandError error = to_command_error(answer.status, line);
-    if (!error.is_temporary()) throw error;
-    temporary_error_ = error;
+    // After a 507, a cluster that evicts soon has room again.
+    if (!error.is_temporary() && answer.status != 507) throw error;
+    retried_error_ = error;
     return pending.next;
   }
   return Step::done;

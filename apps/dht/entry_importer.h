@@ -9,7 +9,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "http_client.h"
@@ -32,8 +34,9 @@ struct ImportCounts {
 
 class EntryImporter {
  public:
-  /// `call` must outlive this object.
-  explicit EntryImporter(const Invocation& call) : call_(call), client_(call.server) {}
+  /// `call` must outlive this object. `cluster` is the id of the cluster that must get the entries.
+  EntryImporter(const Invocation& call, std::string cluster)
+      : call_(call), cluster_(std::move(cluster)), client_(call.server) {}
 
   /// Tries again while the cluster is unavailable. Throws CommandError if no entry is done within the timeout.
   ImportCounts write(const std::vector<JsonLine>& entries);
@@ -46,16 +49,18 @@ class EntryImporter {
     std::uint64_t present_version = 0;  ///< of the cluster's entry; zero if the key is absent
   };
 
-  void send_batch(std::vector<PendingEntry>& pending);
+  void advance(std::vector<PendingEntry>& pending);
+  void send_batch(std::span<PendingEntry> pending, std::int64_t now_ms);
   void append_request(std::string& batch, const PendingEntry& pending, std::int64_t now_ms) const;
   Step take_answer(PendingEntry& pending, std::string_view line);
   double seconds_left(const JsonLine& entry, std::int64_t now_ms) const;
 
   const Invocation& call_;
+  const std::string cluster_;
   HttpClient client_;
   JsonLineParser parser_;
   ImportCounts counts_;
-  std::optional<CommandError> temporary_error_;  ///< of the last batch
+  std::optional<CommandError> retried_error_;  ///< why the last round must be repeated
 };
 
 }  // namespace dht_tool

@@ -11,7 +11,6 @@
 namespace dht_tool {
 namespace {
 
-constexpr std::string_view kHeaderBegin = R"({"dht_export":)";
 constexpr std::string_view kTrailerBegin = R"({"count":)";
 constexpr std::string_view kErrorBegin = R"({"error":)";
 constexpr int kExportFormat = 1;
@@ -26,7 +25,7 @@ Json flat_field(std::string_view line, const char* name) {
 }  // namespace
 
 void ExportReader::feed(std::string_view piece) {
-  if (bytes_ < kHeaderBegin.size() && !piece.starts_with(kHeaderBegin.substr(bytes_, piece.size())))
+  if (bytes_ < kExportBegin.size() && !piece.starts_with(kExportBegin.substr(bytes_, piece.size())))
     refuse("it is not an export of dht. If it is compressed, unpack it first");
   bytes_ += piece.size();
   lines_.feed(piece, [this](std::string_view line) { take_line(line); });
@@ -47,7 +46,7 @@ void ExportReader::take_line(std::string_view line) {
   if (expected_ == Part::end) refuse("more bytes follow the checksum");
   if (line.starts_with(kTrailerBegin)) return take_trailer(line);
   if (line.starts_with(kErrorBegin))
-    refuse("the node could not finish it, and said " + flat_field(line, "message").dump());
+    refuse("the node could not finish it (" + flat_field(line, "message").dump() + "). See 'dht status'");
   checksum_ = dht::base::extend_crc32c(checksum_, line);
   expected_ == Part::header ? take_header(line) : take_entry(line);
 }

@@ -15,6 +15,8 @@
 
 namespace dht_tool {
 
+inline constexpr std::string_view kExportBegin = R"({"dht_export":)";
+
 class ExportReader {
  public:
   using EntryHandler = std::function<void(JsonLine)>;

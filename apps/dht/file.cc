@@ -96,6 +96,8 @@ ReplacingFile::~ReplacingFile() {
 
 int ReplacingFile::create(const std::string& path) {
   if (path == "-" || path == "/dev/stdout") return ::dup(STDOUT_FILENO);
+  if (path.starts_with("/dev/fd/") || path.starts_with("/proc/") || path == "/dev/stderr")
+    return ::open(path.c_str(), O_WRONLY | O_APPEND);
   struct stat status {};
   const bool exists = ::stat(path.c_str(), &status) == 0;
   if (exists && !S_ISREG(status.st_mode)) return ::open(path.c_str(), O_WRONLY);

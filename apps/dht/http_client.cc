@@ -137,6 +137,9 @@ CommandError HttpClient::describe_failure(CURLcode code, const char* detail, con
     return {ExitCode::unavailable,
             fmt::format("Cannot reach {} ({}). Start dhtd there, or name another node with --server.", node, reason)};
   const std::string silence = fmt::format("No complete answer from {} ({}).", node, reason);
+  if (request.method == "GET" && code == CURLE_PARTIAL_FILE)
+    return {ExitCode::unavailable,
+            silence + " The node has stopped, or the output was not read within the node's --idle-timeout."};
   if (request.method == "GET")
     return {ExitCode::unavailable, silence + " Try again, or name another node with --server."};
   return {ExitCode::outcome_unknown, silence + " The node may have carried out the request, or may still do so."};

@@ -51,6 +51,7 @@ struct Invocation {
   std::optional<double> started_before_s;  ///< since 1970
   std::string peer;
   std::string zone;
+  std::optional<std::string> name;
   std::vector<std::string> names;
 
   std::string file;

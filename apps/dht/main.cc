@@ -2,14 +2,28 @@
 #include <exception>
 
 #include <curl/curl.h>
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
+#include <unistd.h>
 
 #include "command_error.h"
 #include "command_line.h"
 #include "output.h"
 
+namespace {
+
+/// Occupies the descriptor of each closed standard stream, so that no socket gets it. Using the stream still fails.
+void occupy_closed_streams() {
+  for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
+    if (::fcntl(stream, F_GETFD) < 0) ::open("/dev/null", stream == STDIN_FILENO ? O_WRONLY : O_RDONLY);
+  }
+}
+
+}  // namespace
+
 int main(int argc, char** argv) {
+  occupy_closed_streams();
   using dht_tool::ExitCode;
   const auto fail = [](ExitCode code, const std::string& sentence) {
     dht_tool::print_notice("dht: " + sentence);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "output.h"
@@ -43,6 +44,9 @@ void ProgressBar::show(std::uint64_t done, std::uint64_t total) {
   }
   if (std::exchange(shown_, line) == line) return;
   if (!is_on_terminal_) return print_notice(line);
+  // A line that wraps could not be erased.
+  if (winsize size{}; ::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0)
+    line = line.substr(0, size.ws_col - 1U);
   std::fputs((kEraseLine + line).c_str(), stderr);
 }
 

@@ -44,7 +44,8 @@ class Cluster(ToolTest):
             self.assertEqual(plan["copies"], len(copies_in(a) - before))
             self.assertAlmostEqual(plan["bytes"] / (plan["copies"] * 50_000), 1, delta=0.2)
             self.servers.wait_for("all entries are reported", lambda: sum(m["entries"] for m in a.status()["members"]) == 3200)
-        self.dht(a, "leave", b.name, code=REFUSED, says="No member")
+        for name in (b.name, "", "[]"):
+            self.dht(a, "leave", name, code=REFUSED, says="No member")
         self.healthy(b)
         self.dht(b, "plan", "leave", code=REFUSED, says="No member would be left")
         self.dht(b, "join", NOWHERE, code=UNAVAILABLE)

@@ -22,7 +22,7 @@ class CommandLine(ToolTest):
         for line, says in {"": "dht --help", "stats": "'stats'", "get": "KEY is required", "get a b": "'b'",
                            "plan": "dht plan --help", "join nowhere": "HOST:PORT", "-s a/b status": "HOST:PORT",
                            "import f --if older": "newer", "status --timeout nan": "seconds",
-                           "leave a b": "dht leave --help"}.items():
+                           "put k ++": "Write --", "leave a b": "dht leave --help"}.items():
             self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says=says)
 
     def test_the_option_overrides_the_environment(self):

@@ -45,16 +45,22 @@ class Entries(ToolTest):
         self.assertEqual(sorted(self.dht(self.a, "ls", "key-1").split()), [b"key-1", b"key-10", b"key-11"])
         self.assertEqual(self.json(self.a, "ls", "--limit", "1").keys(), {"key", "version"})
 
-    def test_watch_goes_on_after_a_restart_of_its_node(self):
-        watch = self.begin(self.a, "watch", "k", "--count", "4")
+    def test_watch_goes_on_after_a_restart_but_not_in_another_cluster(self):
+        b = self.node(join=self.a)
+        watch = self.begin(b, "watch", "k")
         self.assertEqual(watch.stdout.readline(), b"\n")
         self.dht(self.a, "put", "k", "one")
         self.assertEqual(watch.stdout.readline(), b"one\n")
-        self.a.kill()
-        self.node(port=self.a.port)
-        self.assertEqual(watch.stdout.readline(), b"\n")
+        b.stop()
+        b = self.node(join=self.a, port=b.port)
         self.dht(self.a, "put", "k", "two")
-        self.assertEqual(self.end(watch), b"two\n")
+        self.assertEqual(watch.stdout.readline(), b"two\n")
+        self.servers.wait_until_safe([self.a, b])
+        self.dht(b, "leave")
+        for node in (self.a, b):  # the read may wait at either node
+            self.dht(node, "put", "k", "two")
+        self.assertEqual(self.end(watch, UNAVAILABLE, "another table"), b"")
+        self.assertEqual(self.dht(self.a, "watch", "k", "--count", "1"), b"two\n")
 
     def test_only_a_write_that_was_sent_has_an_unknown_outcome(self):
         self.dht(NOWHERE, "add", "n", code=UNAVAILABLE, says=f"Cannot reach {NOWHERE}")

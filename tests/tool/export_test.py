@@ -97,13 +97,33 @@ class Export(ToolTest):
         self.fill(self.a, 6000, value_bytes=1000)
         self.dht(self.a, "export", self.file)
         small = self.node("--max-memory=4M", "--max-value-bytes=1000")
-        self.dht(small, "import", self.file, code=REFUSED, says="can be repeated")
+        self.dht(small, "import", self.file, "--timeout", "2", code=REFUSED, says="can be repeated")
         self.dht(self.b, "join", address(small))
         self.dht(small, "leave")
         written = len(self.entries(self.b))
         self.assertTrue(0 < written < 6000)
         self.dht(self.b, "import", self.file, says=f"Imported {6000 - written} of")
         self.assertEqual(self.entries(self.b), self.entries(self.a))
+
+    def test_a_lone_node_does_not_replace_the_export_of_another_cluster(self):
+        self.dht(self.a, "export", self.file)
+        self.dht(self.b, "export", self.file, code=REFUSED, says="another cluster")
+        self.dht(self.a, "export", self.file)
+
+    def test_an_import_adapts_to_eviction_and_to_small_batches(self):
+        self.fill(self.a, 6000, value_bytes=1000)
+        cache = self.node("--max-memory=4M", "--max-value-bytes=1000", "--when-full=evict", "--max-batch-bytes=100K")
+        self.dht(cache, "import", "-", stdin=self.dht(self.a, "export", "-"), says="Imported 6000 of 6000")
+
+    def test_an_import_fails_if_its_node_has_lost_the_first_entries(self):
+        self.fill(self.a, 6000, value_bytes=1000)
+        self.dht(self.a, "export", self.file)
+        small = self.node("--max-memory=4M", "--max-value-bytes=1000")  # so the import cannot end before the kill
+        importing = self.begin(small, "import", self.file)
+        self.servers.wait_for("the import has begun", lambda: small.get("/db"))
+        small.kill()
+        self.node(port=small.port)
+        self.end(importing, UNAVAILABLE, "another table")
 
     def test_export_and_import_go_on_when_a_member_crashes(self):
         first, _, third = self.cluster(3)

@@ -1,12 +1,14 @@
 // The commands for entries: get, put, del, add, ls and watch.
 #include <string>
 #include <thread>
+#include <utility>
 
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include <dht/entry.h>
 
+#include "cluster_status.h"
 #include "commands/commands.h"
 #include "file.h"
 #include "http/json_text.h"
@@ -50,9 +52,18 @@ std::string entry_to_json(const std::string& key, const NodeAnswer& answer, bool
   return json + "}";
 }
 
+/// Like `ask_for_entry`, but an absent entry is no error.
+NodeAnswer ask_for_entry_or_absence(HttpClient& client, const NodeRequest& request) try {
+  return ask_for_entry(client, request);
+} catch (const CommandError& error) {
+  if (error.code() != ExitCode::no) throw;
+  return {.version = "0"};
+}
+
 /// Returns the entry when its version is not `known`. An absent entry has the version "0". If `known` is empty, it asks
 /// only once.
-NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std::string& known) {
+NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std::string& cluster,
+                           const std::string& known) {
   Stopwatch unavailable;
   // After a failure the next request does not wait, so that its answer shows that the node is back.
   for (bool has_failed = false;;) {
@@ -62,19 +73,20 @@ NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std
       request.field = fmt::format("If-None-Match: \"{}\"", known);
       request.wait_s = kWatchSeconds;
     }
-    NodeAnswer answer{.version = "0"};
+    NodeAnswer answer;
+    std::string answering_cluster;
     try {
-      answer = ask_for_entry(client, request);
+      answer = ask_for_entry_or_absence(client, request);
+      answering_cluster = fetch_cluster_id(client);
     } catch (const CommandError& error) {
-      if (error.code() != ExitCode::no) {
-        if (!std::exchange(has_failed, true)) unavailable = {};
-        if (known.empty() || !error.is_temporary() ||
-            unavailable.seconds() >= call.server.timeout_s.value_or(kDefaultTimeoutS))
-          throw;
-        std::this_thread::sleep_for(kPollInterval);
-        continue;
-      }
+      if (!std::exchange(has_failed, true)) unavailable = {};
+      if (known.empty() || !error.is_temporary() ||
+          unavailable.seconds() >= call.server.timeout_s.value_or(kDefaultTimeoutS))
+        throw;
+      std::this_thread::sleep_for(kPollInterval);
+      continue;
     }
+    if (answering_cluster != cluster) throw cluster_changed_error(call.server);
     if (answer.status != 304 && answer.version != known) return answer;
     has_failed = false;
   }
@@ -132,15 +144,19 @@ void run_ls(const Invocation& call) {
     });
     write_standard_output(text);
   };
-  HttpClient(call.server).send(request);
+  HttpClient client(call.server);
+  const std::string cluster = fetch_cluster_id(client);
+  client.send(request);
+  if (fetch_cluster_id(client) != cluster) throw cluster_changed_error(call.server);
   if (!is_complete) throw CommandError(ExitCode::unavailable, "The list is cut off. Try again.");
 }
 
 void run_watch(const Invocation& call) {
   HttpClient client(call.server);
+  const std::string cluster = fetch_cluster_id(client);
   NodeAnswer last;
   for (std::uint64_t lines = 0; !call.count || lines < *call.count; ++lines) {
-    last = wait_for_change(client, call, last.version);
+    last = wait_for_change(client, call, cluster, last.version);
     print_line(call.json ? entry_to_json(call.key, last, /*with_value=*/last.version != "0") : printable(last.body));
   }
 }

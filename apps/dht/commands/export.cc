@@ -1,4 +1,7 @@
 // The command `export`.
+#include <filesystem>
+#include <fstream>
+
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -23,9 +26,26 @@ void check_answer(Check check) {
   }
 }
 
-void download(const Invocation& call, ExportReader& reader, ReplacingFile& file) {
+/// A node that has left its cluster, or was restarted without its data, is alone and has few entries or none. Its
+/// export must not replace the cluster's backup.
+void protect_old_export(const std::string& path, const ClusterStatus& status) {
+  std::error_code ignored;
+  if (path == "-" || status.members().size() != 1 || !std::filesystem::is_regular_file(path, ignored)) return;
+  std::string begin(128, '\0');
+  std::ifstream(path).read(begin.data(), std::ssize(begin));
+  if (!begin.starts_with(kExportBegin) || begin.find(status.json().at("cluster").dump()) != std::string::npos) return;
+  throw CommandError(ExitCode::refused,
+                     fmt::format("{} is an export of another cluster, and \"{}\" is alone, so it may have left that "
+                                 "cluster or lost its data. Export from a member, or into another file.",
+                                 path, status.name()));
+}
+
+/// Returns the number of members.
+std::size_t download(const Invocation& call, ExportReader& reader, ReplacingFile& file) {
   HttpClient client(call.server);
-  const std::uint64_t expected = call.prefix.empty() ? ClusterStatus::fetch(client).entries() : 0;
+  const ClusterStatus status = ClusterStatus::fetch(client);
+  protect_old_export(call.file, status);
+  const std::uint64_t expected = call.prefix.empty() ? status.entries() : 0;
   ProgressBar bar("Exporting", "entries", call.quiet || (call.file == "-" && ::isatty(STDOUT_FILENO) == 1));
   const auto take = [&](std::string_view piece) {
     check_answer([&] { reader.feed(piece); });
@@ -34,6 +54,7 @@ void download(const Invocation& call, ExportReader& reader, ReplacingFile& file)
   };
   client.send({.target = "/dht/export?prefix=" + percent_encode(call.prefix), .take_body = take});
   check_answer([&] { reader.finish(); });
+  return status.members().size();
 }
 
 }  // namespace
@@ -42,13 +63,16 @@ void run_export(const Invocation& call) {
   const Stopwatch time;
   ReplacingFile file(call.file);
   ExportReader reader("the export from " + call.server.address);
+  std::size_t members = 0;
   try {
-    download(call, reader, file);
+    members = download(call, reader, file);
   } catch (const CommandError& error) {
     throw CommandError(error.code(), fmt::format("{} The export has failed, and has replaced no file.", error.what()));
   }
   file.commit();
-  if (!call.quiet) print_notice(fmt::format("Exported {} in {:.1f} s.", reader.summary(), time.seconds()));
+  if (!call.quiet)
+    print_notice(fmt::format("Exported {} from {} in {:.1f} s.", reader.summary(),
+                             counted(members, "member", "members"), time.seconds()));
 }
 
 }  // namespace dht_tool

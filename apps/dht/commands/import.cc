@@ -26,9 +26,9 @@ constexpr std::size_t kBatchBytes = 256 * 1024;
 /// Collects entries into batches, and writes each batch on another thread.
 class ImportPipeline {
  public:
-  explicit ImportPipeline(const Invocation& call) {
+  ImportPipeline(const Invocation& call, const std::string& cluster) {
     while (importers_.size() < kBatchesInFlight)
-      importers_.emplace_back(call);
+      importers_.emplace_back(call, cluster);
   }
 
   void add(JsonLine entry) {
@@ -86,9 +86,8 @@ ExportReader check_file(const Invocation& call, File& file, File* copy) {
 
 ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t entries) {
   HttpClient client(call.server);
-  ClusterStatus::fetch(client);  // a wrong address or token must fail at once, without retries
   ProgressBar bar("Importing", "entries", call.quiet);
-  ImportPipeline pipeline(call);
+  ImportPipeline pipeline(call, fetch_cluster_id(client));
   ExportReader reader(file.name(), [&](JsonLine entry) { pipeline.add(std::move(entry)); });
   try {
     file.rewind();
@@ -99,9 +98,10 @@ ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t ent
     reader.finish();
     pipeline.finish();
   } catch (const CommandError& error) {
-    throw CommandError(error.code(), fmt::format("The import has stopped after at least {} of {} entries. Written "
-                                                 "entries stay, and the import can be repeated. The cause: {}",
-                                                 pipeline.counts().total(), entries, error.what()));
+    throw CommandError(
+        error.code(),
+        fmt::format("The import is incomplete. Written entries stay, and the import can be repeated. The cause: {}",
+                    error.what()));
   }
   return pipeline.counts();
 }

@@ -63,7 +63,7 @@ void run_join(const Invocation& call) {
 void run_leave(const Invocation& call) {
   HttpClient client(call.server);
   const ClusterStatus status = ClusterStatus::fetch(client);
-  const MemberRow& member = status.member(call.names.empty() ? status.name() : call.names.front());
+  const MemberRow& member = status.member(call.name.value_or(status.name()));
   if (member.state == "down") {
     throw CommandError(
         ExitCode::refused,
@@ -71,7 +71,7 @@ void run_leave(const Invocation& call) {
                     member.name));
   }
   // --server may be a load balancer, so a named member is asked at its own address.
-  const ServerOptions node = call.names.empty() ? call.server : call.server.at(member.address);
+  const ServerOptions node = call.name ? call.server.at(member.address) : call.server;
   // From this machine an address such as localhost:9876 may lead to another node.
   if (HttpClient there(node); ClusterStatus::fetch(there).json().at("id") != member.id) {
     throw CommandError(ExitCode::refused, fmt::format("Nothing was changed: the node at {} is not \"{}\". Run 'dht "

@@ -44,6 +44,7 @@ void append_partition(std::string& out, const dht::NodeStatus& status, dht::Part
 std::string partition_to_json(const dht::NodeStatus& status, dht::PartitionId partition) {
   std::string json;
   append_partition(json, status, partition);
+  json.insert(1, fmt::format(R"("cluster":"{}",)", to_string(status.map->cluster)));
   json.push_back('\n');
   return json;
 }

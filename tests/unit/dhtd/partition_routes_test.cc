@@ -17,7 +17,9 @@ TEST_CASE("a partition is described with its state and the names of its members"
   const auto ask = [&](const char* line) {
     return nlohmann::json::parse(body_of(server.exchange(http_request(line))));
   };
-  const auto where = ask("GET /dht/where?key=f%6fo");
+  auto where = ask("GET /dht/where?key=f%6fo");
+  CHECK(where.at("cluster") == "0000000000000001");
+  where.erase("cluster");
   CHECK(where == nlohmann::json::parse(R"({"partition": 761, "state": "unserved", "moving": false, "primary": "this",
                                            "backups": [], "learners": []})"));
   const auto partitions = ask("GET /dht/partitions").at("partitions");
