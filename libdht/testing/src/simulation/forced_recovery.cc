@@ -13,6 +13,8 @@ using namespace std::chrono_literals;
 constexpr Duration kBetweenAttempts = 200ms;
 constexpr int kTries = 200;
 constexpr unsigned kGivenUpPercent = 25;
+/// Many missing members come back in groups, so that runs of large clusters stay short.
+constexpr std::size_t kMostGroups = 12;
 
 }  // namespace
 
@@ -29,9 +31,12 @@ bool ForcedRecovery::run() {
     operator_.recover_if_lost();
     run_for(kBetweenAttempts);
   }
+  const std::size_t group_size = 1 + missing.size() / kMostGroups;
   while (!missing.empty() && findings_.empty()) {
-    run_for(dice_.any_scale(1ms, 3s));
-    if (dice_.percent(kGivenUpPercent)) operator_.give_up_dead();
+    if (missing.size() % group_size == 0) {
+      run_for(dice_.any_scale(1ms, 3s));
+      if (dice_.percent(kGivenUpPercent)) operator_.give_up_dead();
+    }
     const std::size_t at = dice_.below(missing.size());
     // A supervisor may have started the process already.
     if (!world_.is_running(missing[at])) {
