@@ -21,6 +21,12 @@ if cpp.get_id() == 'gcc'
   add_project_arguments('-Wno-subobject-linkage', language: 'cpp')
 endif
 
+# A project that has libdht as a subproject gets only the libraries, unless it asks for more.
+is_wanted = {'true': true, 'false': false, 'auto': not meson.is_subproject()}
+builds_apps = is_wanted[get_option('apps')]
+builds_examples = is_wanted[get_option('examples')]
+builds_tests = is_wanted[get_option('tests')]
+
 threads_dep = dependency('threads')
 fmt_dep = dependency('fmt', version: '>=9')
 
@@ -34,6 +40,9 @@ if not asio_dep.found()
   endif
 endif
 asio_args = ['-DASIO_STANDALONE', '-DASIO_NO_DEPRECATED']
+if cpp.get_id() == 'clang'
+  asio_args += '-DASIO_HAS_CO_AWAIT'  # dht/asio.h says why
+endif
 if get_option('b_sanitize').contains('thread')
   # The thread sanitizer does not know fences; Asio has another way.
   asio_args += '-DASIO_DISABLE_FENCED_BLOCK'
@@ -46,12 +55,12 @@ asio_dep = declare_dependency(compile_args: asio_args,
 in_units = get_option('unity') == 'on' ? [] : ['unity=on', 'unity_size=8']
 
 subdir('libdht')
-if get_option('apps')
+if builds_apps
   subdir('apps')
 endif
-if get_option('examples')
+if builds_examples
   subdir('examples')
 endif
-if get_option('tests')
+if builds_tests
   subdir('tests')
 endif

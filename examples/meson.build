@@ -1,11 +1,5 @@
 # Programs to copy from; each is also run as a test.
-examples = ['three_lines', 'expiry_counter_lock', 'callbacks', 'futures']
-
-# Asio 1.22 with clang and libstdc++ knows no coroutines.
-if cpp.compiles('#include <asio/detail/config.hpp>\n#ifndef ASIO_HAS_CO_AWAIT\n#error no coroutines\n#endif',
-                dependencies: asio_dep, name: 'Asio has coroutines')
-  examples += 'own_loop'
-endif
+examples = ['three_lines', 'expiry_counter_lock', 'callbacks', 'futures', 'own_loop']
 if dht_rocksdb_dep.found()
   examples += 'on_disk'
 endif
@@ -16,7 +10,7 @@ foreach name : examples
 endforeach
 
 # Classes to copy from, each in a header, with tests that show how to test such a class.
-if get_option('tests')
+if builds_tests
   foreach name : ['session_store', 'rate_limiter', 'leader_election', 'job_queue']
     test(name, executable('example_' + name + '_test', name + '_test.cc',
                           dependencies: [dht_testing_dep, dependency('doctest')]),

@@ -165,4 +165,8 @@ dhtd_exe = executable('dhtd', files('data_dir.cc', 'main.cc', 'server.cc', jemal
   link_with: [dhtd_http_lib, dhtd_redis_lib, dhtd_listener_lib, dhtd_lib],
   cpp_args: dhtd_storage_args + dhtd_version_args,
   dependencies: [dht_dep, dht_gnutls_dep, dht_rocksdb_dep, llhttp_dep, spdlog_dep, json_dep, fmt_dep, asio_dep, jemalloc_dep],
-  install: true)
+  install: true, install_rpath: program_rpath)
+
+# systemd looks in lib/, whatever the directory of libraries is.
+configure_file(input: 'dhtd.service.in', output: 'dhtd.service', install_dir: 'lib/systemd/system',
+               configuration: {'bindir': get_option('prefix') / get_option('bindir')})

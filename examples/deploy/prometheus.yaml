@@ -1,4 +1,4 @@
-# Prometheus for the three machines of dhtd.service, with its credentials. On Debian, as root:
+# Prometheus for the three machines of dhtd.conf, with its credentials. On Debian, as root:
 #
 #   install -m 644 examples/deploy/alerts.yaml $CREDENTIALS/authority.pem /etc/prometheus/
 #   echo "$MONITOR" | install -m 640 -g prometheus /dev/stdin /etc/prometheus/monitor.token

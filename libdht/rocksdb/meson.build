@@ -23,13 +23,13 @@ if rocksdb_dep.found()
       'src/tuning.cc',
     ),
     include_directories: [dht_include, dht_rocksdb_include, dht_src], link_with: dht_lib,
-    dependencies: [rocksdb_dep, fmt_dep, threads_dep], version: meson.project_version(), install: true)
+    dependencies: [rocksdb_dep, fmt_dep, threads_dep], kwargs: installed_library)
   install_subdir('include/dht', install_dir: get_option('includedir'), install_tag: 'devel')
 
   dht_rocksdb_dep = declare_dependency(link_with: dht_rocksdb_lib, include_directories: dht_rocksdb_include,
                                        dependencies: dht_dep)
   meson.override_dependency('dht-rocksdb', dht_rocksdb_dep)
-  pkgconfig.generate(dht_rocksdb_lib, name: 'dht-rocksdb', filebase: 'dht-rocksdb',
+  pkgconfig.generate(dht_rocksdb_lib, name: 'dht-rocksdb', filebase: 'dht-rocksdb', requires: dht_lib,
                      description: 'The durable storage of libdht, kept by RocksDB')
 else
   dht_rocksdb_dep = dependency('', required: false)

@@ -74,11 +74,11 @@ dht_testing_lib = library('dht-testing',
     'src/time/timeline.cc',
   ),
   include_directories: [dht_include, dht_testing_include, dht_src], link_with: dht_lib, dependencies: [fmt_dep],
-  version: meson.project_version(), install: true, override_options: in_units)
+  kwargs: installed_library, override_options: in_units)
 install_subdir('include/dht/testing', install_dir: get_option('includedir') / 'dht', install_tag: 'devel')
 
 dht_testing_dep = declare_dependency(link_with: dht_testing_lib, include_directories: dht_testing_include,
                                      dependencies: dht_dep)
 meson.override_dependency('dht-testing', dht_testing_dep)
-pkgconfig.generate(dht_testing_lib, name: 'dht-testing', filebase: 'dht-testing',
+pkgconfig.generate(dht_testing_lib, name: 'dht-testing', filebase: 'dht-testing', requires: dht_lib,
                    description: 'Fakes and in-process clusters for tests of programs that use libdht')

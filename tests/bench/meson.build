@@ -29,12 +29,12 @@ if benchmark_dep.found()
 
   # With the allocator of dhtd: another thread than the clients' frees what is evicted, and this is slow with glibc's.
   bench_eviction = executable('bench_eviction', 'eviction_bench.cc',
-                              dependencies: [dht_dep, fmt_dep, get_option('apps') ? jemalloc_dep : []])
+                              dependencies: [dht_dep, fmt_dep, builds_apps ? jemalloc_dep : []])
   test('bench_eviction', bench_eviction, suite: 'bench', args: '--brief', timeout: 120)
 
   subdir('growth')
 
-  if get_option('apps')
+  if builds_apps
     bench_http = executable('bench_http', 'http_bench.cc', include_directories: [dhtd_include, dht_include, dht_src],
                             link_with: [dhtd_http_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
                             dependencies: [benchmark_dep, llhttp_dep, json_dep, fmt_dep, asio_dep])

@@ -1,7 +1,7 @@
 # Tests that read the bytes of releases. libdht/doc/HACKING.md says how to record a release.
 recorded_releases = ['0.2.0']
 
-if get_option('apps') and not many_threads_only
+if builds_apps and not many_threads_only
   compatibility_exe = executable('compatibility',
     files('control_samples.cc', 'next_version_test.cc', 'samples.cc', 'wire_test.cc'),
     include_directories: dht_src, cpp_args: '-Werror=switch',

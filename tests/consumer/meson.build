@@ -1,8 +1,9 @@
 # Builds and runs a program with the installed library, found through pkg-config. The program is linked without
-# sanitizers, so the library must have none either.
+# sanitizers, so the library must have none either. tests/package/check.sh tries the other ways and compilers.
 if get_option('b_sanitize') == 'none'
   # The test installs the project without building it, so these libraries must have been built before.
   installed = [dht_lib, dht_testing_lib] + (dht_rocksdb_dep.found() ? [dht_rocksdb_lib] : [])
-  test('consumer', find_program('sh'), args: [files('run.sh'), meson.project_build_root()],
+  installed += dht_gnutls_dep.found() ? [dht_gnutls_lib] : []
+  test('consumer', find_program('sh'), args: [files('run.sh'), meson.project_build_root(), 'meson'],
        depends: installed, is_parallel: false, suite: 'consumer', timeout: 600)
 endif

@@ -1,12 +1,13 @@
 #!/bin/sh
-# Builds and runs a program with the installed library, in the two ways that users have: with Meson, and with pkg-config
-# alone.
+# Installs the libraries into a temporary directory. Then builds and runs programs with them, as users do.
 #
-#   sh tests/consumer/run.sh BUILD_DIR     BUILD_DIR is a finished build of libdht
+#   sh tests/consumer/run.sh BUILD_DIR meson|cmake|pkg-config
 #
-# Installs into a new directory, which is removed afterwards.
+# BUILD_DIR is a finished build of libdht. CXX names the compiler of the programs. cmake and pkg-config need a build
+# with RocksDB and GnuTLS.
 set -eu
-[ $# -eq 1 ] || { echo "usage: sh tests/consumer/run.sh BUILD_DIR" >&2; exit 2; }
+usage() { echo 'usage: sh tests/consumer/run.sh BUILD_DIR meson|cmake|pkg-config' >&2; exit 2; }
+[ $# -eq 2 ] || usage
 program=$(CDPATH='' cd -- "$(dirname -- "$0")/program" && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -17,21 +18,29 @@ pc=$(find "$work" -name dht.pc)
 # The .pc files name the prefix that the build was configured for, not the directory of this test.
 sed -i "s|^prefix=|prefix=$work|" "${pc%/*}"/dht*.pc
 export PKG_CONFIG_PATH="${pc%/*}"
-export LD_LIBRARY_PATH="${pc%/pkgconfig/*}"
 
-echo "== Meson and pkg-config"
-meson setup "$work/meson" "$program"
-meson test -C "$work/meson" --print-errorlogs
+# run_with_pkg_config PROGRAM LIBRARY
+run_with_pkg_config() {
+  # shellcheck disable=SC2046
+  ${CXX:-c++} -std=c++20 -Wall -Wextra -Werror "$program/$1.cc" $(pkg-config --cflags --libs "$2") -o "$work/$1"
+  LD_LIBRARY_PATH=$(pkg-config --variable=libdir dht) "$work/$1"
+}
 
-echo "== pkg-config alone"
-compiler=${CXX:-g++}
-durable=
-! pkg-config --exists dht-rocksdb || durable='program_durable dht-rocksdb'
-# shellcheck disable=SC2046,SC2086
-for test in 'program dht' 'program_test dht-testing' "$durable"; do
-  [ -n "$test" ] || continue
-  set -- $test
-  $compiler -std=c++20 -Wall -Wextra -Werror "$program/$1.cc" $(pkg-config --cflags --libs "$2") -o "$work/$1"
-  "$work/$1"
-  echo "$1: OK"
-done
+case $2 in
+  meson)
+    meson setup "$work/build" "$program" --buildtype=plain
+    meson test -C "$work/build" --print-errorlogs
+    ;;
+  cmake)
+    cmake -G Ninja -S "$program" -B "$work/build" -DCMAKE_PREFIX_PATH="$(pkg-config --variable=prefix dht)"
+    cmake --build "$work/build"
+    ctest --test-dir "$work/build" --output-on-failure --no-tests=error
+    ;;
+  pkg-config)
+    run_with_pkg_config program dht
+    run_with_pkg_config program_test dht-testing
+    run_with_pkg_config program_durable dht-rocksdb
+    run_with_pkg_config program_secret dht-gnutls
+    ;;
+  *) usage ;;
+esac

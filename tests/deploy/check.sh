@@ -35,8 +35,8 @@ check() {
 check 'alerts.yaml' promtool test rules tests/deploy/alerts_test.yaml
 check 'compose.yaml' docker-compose -f $recipes/compose.yaml config -q
 # systemd checks that the program exists.
-sed "s|^ExecStart=[^ ]*|ExecStart=$dhtd|" $recipes/dhtd.service >"$work/dhtd.service"
-check 'dhtd.service' systemd-analyze verify "$work/dhtd.service"
+sed "s|^ExecStart=[^ ]*|ExecStart=$dhtd|" apps/dhtd/dhtd.service.in >"$work/dhtd.service"
+check 'dhtd.service' systemd-analyze verify --man=no "$work/dhtd.service"
 
 if unshare --user --map-root-user --net --mount true 2>/dev/null; then
   for test in check_recipes founding; do

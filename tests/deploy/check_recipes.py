@@ -23,7 +23,7 @@ import time
 
 import yaml
 
-from support import RECIPES, Credentials, commands_of, get, require, wait_for
+from support import RECIPES, ROOT, Credentials, commands_of, get, require, wait_for
 
 CREDENTIALS = "/etc/dhtd"
 # dhtd's --stop-timeout, and time for its last answers.
@@ -97,15 +97,13 @@ def kubernetes_nodes():
 
 
 def systemd_nodes():
-    unit = (RECIPES / "dhtd.service").read_text(encoding="utf-8")
+    unit = (ROOT / "apps/dhtd/dhtd.service.in").read_text(encoding="utf-8")
     require(int(re.search(r"^TimeoutStopSec=(\d+)$", unit, re.M)[1]) >= LONGEST_STOP, "TimeoutStopSec is too short")
-    group = re.search(r"^SupplementaryGroups=(.*)$", unit, re.M)[1]
-    for command in (f"groupadd --system {group}", f"-m 750 -g {group} {CREDENTIALS}", f"-m 640 -g {group} "):
-        require(command in commands_of("dhtd.service"), f"the service cannot read its credentials without: {command}")
     command = re.search(r"^ExecStart=\S+ (.*)$", unit, re.M)[1]
     peers = re.search(r"^join = (.*)$", (RECIPES / "dhtd.conf").read_text(encoding="utf-8"), re.M)[1]
     for name in re.findall(r"(\w+):9876", peers):
-        yield Node(name, [name], shlex.split(command.replace("%H", name).replace("%S", "/data")))
+        yield Node(name, [name], shlex.split(command.replace("%S", "/data")),
+                   environment={"DHTD_NAME": name, "DHTD_ADVERTISE": f"{name}:9876"})
 
 
 class Machines:
@@ -253,7 +251,7 @@ def main():
         sys.exit(__doc__)
     check_image(sys.argv[1])
     machines = Machines(3)
-    recipes = {"compose.yaml": compose_nodes, "kubernetes.yaml": kubernetes_nodes, "dhtd.service": systemd_nodes}
+    recipes = {"compose.yaml": compose_nodes, "kubernetes.yaml": kubernetes_nodes, "dhtd.conf": systemd_nodes}
     for title, nodes in recipes.items():
         with tempfile.TemporaryDirectory() as directory:
             check_cluster(title, list(nodes()), sys.argv[1], machines, pathlib.Path(directory))

@@ -36,7 +36,7 @@ if get_option('fuzz')
     cpp_args: fuzz_flags, link_args: fuzz_flags, include_directories: [dht_include, dht_src], dependencies: fmt_dep)
   test('fuzz_wire', fuzz_wire, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
 
-  if get_option('apps')
+  if builds_apps
     fuzzed_table_lib = static_library('fuzzed_table', dhtd_common_sources,
       files(
         '../../libdht/src/base/assert.cc',

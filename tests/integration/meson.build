@@ -1,5 +1,5 @@
 # Tests of real processes. Each test starts its own dhtds.
-if get_option('apps')
+if builds_apps
   integration_include = include_directories('.')
   nlohmann_dep = dependency('nlohmann_json')
   integration_support = static_library('integration_support',

@@ -1,5 +1,5 @@
 # The command `dht` against real nodes.
-if not get_option('apps')
+if not builds_apps
   subdir_done()
 endif
 

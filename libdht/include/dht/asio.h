@@ -5,6 +5,11 @@
 // io_contexts. `async_get` and the other functions take any completion token: a callback, `asio::use_awaitable`,
 // `asio::use_future`.
 //
+// With clang, `co_await` needs -DASIO_HAS_CO_AWAIT: Asio 1.22 (Debian 12) looks only for <experimental/coroutine>,
+// which libstdc++ does not have. pkg-config, CMake and Meson pass this option. This header cannot define the macro,
+// because a program may include Asio first. With -fsanitize=undefined add -fno-sanitize=function: clang 14 cannot
+// compile this check in coroutines.
+//
 // Thread rule: as in dht/scheduler.h and dht/transport.h. Any number of threads may run an io_context. The io_contexts
 // must outlive the scheduler and the transport. When these are destroyed, no thread needs to run the io_context, and it
 // may run again later.

@@ -10,3 +10,9 @@ durable_dep = dependency('dht-rocksdb', required: false)
 if durable_dep.found()
   test('program_durable', executable('program_durable', 'program_durable.cc', dependencies: durable_dep))
 endif
+
+# Only there if the library was built with GnuTLS.
+secret_dep = dependency('dht-gnutls', required: false)
+if secret_dep.found()
+  test('program_secret', executable('program_secret', 'program_secret.cc', dependencies: secret_dep))
+endif

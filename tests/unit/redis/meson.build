@@ -1,5 +1,5 @@
 # unit tests of apps/dhtd/redis
-if not get_option('apps')
+if not builds_apps
   subdir_done()
 endif
 

@@ -1,0 +1,13 @@
+# The CMake package. Meson's module for CMake is not used, because it needs CMake on the machine that builds.
+cmake_values = {
+  'version': meson.project_version(),
+  'abi_version': abi_version,
+  'pointer_bytes': cpp.sizeof('void*'),
+  'libdir': get_option('prefix') / get_option('libdir'),
+  'includedir': get_option('prefix') / get_option('includedir'),
+  'library_type': get_option('default_library') == 'static' ? 'STATIC' : 'SHARED',
+}
+foreach name : ['dht-config.cmake', 'dht-config-version.cmake']
+  configure_file(input: name + '.in', output: name, configuration: cmake_values,
+                 install_dir: get_option('libdir') / 'cmake' / 'dht', install_tag: 'devel')
+endforeach

@@ -1,0 +1,25 @@
+#!/bin/sh
+# Builds and runs programs that have libdht as a Meson subproject, from the wrap that the README shows.
+#
+#   sh tests/consumer/subproject.sh DIRECTORY     a new directory; CXX names the compiler
+#
+# Afterwards DIRECTORY/build is a finished build of the shared libraries.
+set -eu
+[ $# -eq 1 ] || { echo 'usage: sh tests/consumer/subproject.sh DIRECTORY' >&2; exit 2; }
+root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
+mkdir "$1"
+cd "$1"
+cp "$root"/tests/consumer/program/* .
+mkdir -p subprojects/packagefiles
+sed -n '/^    \[wrap-file\]/,/^    dependency_names/s/^    //p' "$root/README.md" >subprojects/libdht.wrap
+# The archive has no apps, examples and tests, so the setup fails if the subproject wants to build them.
+tar -czf subprojects/packagefiles/libdht.tar.gz -C "$root" --transform 's|^|libdht/|' \
+  meson.build meson_options.txt libdht
+
+# The libraries are static by default. The shared libdht is then linked from the same object files.
+meson setup build --buildtype=plain -Dunity=subprojects -Dunity_size=40 --force-fallback-for=libdht
+meson test -C build --print-errorlogs program
+meson configure build -Dlibdht:default_library=shared
+ninja -C build
+meson test -C build --print-errorlogs
+objdump -p build/program | grep -E 'NEEDED +libdht\.so\.0\.[0-9]+$'
