@@ -13,6 +13,9 @@ packages_to_monitor='prometheus prometheus-redis-exporter'
 packages_for_redis='redis-server redis-tools python3-redis python3-django-redis python3-flask-caching ruby ruby-redis php-cli php-redis gcc libc6-dev libhiredis-dev'
 packages_for_security='curl iproute2 openssl python3 redis-tools'
 packages_for_ui='chromium fonts-inter'
+packages_to_package='build-essential debhelper'
+packages_to_consume='cmake'
+packages_to_boot='iproute2 mmdebstrap systemd-container'
 packages_to_compare='wrk nginx-light redis-server redis-tools etcd-server gnuplot-nox'
 
 # The packages of the list that are not installed.
