@@ -13,6 +13,8 @@
 #   redis       compares answers with redis-server, and runs real Redis clients; uses the release build
 #   security    attacks and overloads real nodes, and changes their credentials; uses the release build
 #   ui          checks the page at /ui/ in Chromium, with real nodes; uses the release build
+#   package     builds programs with the library in every supported way; builds the Debian package and, as root, runs a
+#               cluster from it in bare systems; uses the release build
 #   quickstart  runs apps/quickstart.sh twice, then stops its nodes
 #   all         everything above
 #   planted     looks for each planted bug with the simulators, for up to 20,000 seeds; takes some minutes
@@ -201,6 +203,12 @@ step_ui() {
   count 'ui' $?
 }
 
+step_package() {
+  [ -x build/release/apps/dhtd/dhtd ] || step_release
+  sh tests/package/check.sh </dev/null
+  count 'package' $?
+}
+
 step_quickstart() {
   sh apps/quickstart.sh </dev/null
   count 'quickstart' $?
@@ -220,16 +228,16 @@ step_planted() {
 [ $# -gt 0 ] || set -- release
 builds_ahead=
 if [ "$*" = all ]; then
-  set -- format release deploy redis security ui quickstart bench asan tsan fuzz
+  set -- format release deploy redis security ui package quickstart bench asan tsan fuzz
   builds_ahead=yes
   needs_clang && build_ahead asan ''
 fi
 for step in "$@"; do
   case $step in
-    format | release | asan | tsan | fuzz | bench | deploy | redis | security | ui | quickstart | planted) ;;
+    format | release | asan | tsan | fuzz | bench | deploy | redis | security | ui | package | quickstart | planted) ;;
     *)
       echo "tests/run.sh: '$step' is not a step." \
-        'Steps: format release asan tsan fuzz bench deploy redis security ui quickstart all planted' >&2
+        'Steps: format release asan tsan fuzz bench deploy redis security ui package quickstart all planted' >&2
       exit 2
       ;;
   esac
