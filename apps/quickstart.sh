@@ -3,9 +3,12 @@
 #
 #   sh apps/quickstart.sh         start (again: shows what runs)
 #   sh apps/quickstart.sh stop    stop them, one after the other
+#   sh apps/quickstart.sh setup   only install packages and set up the build
+#
+# DHT_QUICKSTART_BUILD names another build directory than build/quick.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/.." && pwd)
-build=$root/build/quick
+build=${DHT_QUICKSTART_BUILD:-$root/build/quick}
 state=$root/build/quickstart
 dhtd=$build/apps/dhtd/dhtd
 first_port=${DHT_QUICKSTART_PORT:-9876}
@@ -39,7 +42,7 @@ runs() {
   [ ! -r "/proc/$pid/comm" ] || [ "$(cat "/proc/$pid/comm")" = dhtd ]
 }
 
-build_dhtd() {
+set_up_build() {
   # shellcheck source=../tests/install.sh
   . "$root/tests/install.sh"
   # shellcheck disable=SC2154,SC2086
@@ -52,6 +55,10 @@ build_dhtd() {
       >"$build/setup.log" 2>&1 ||
       { tail -n 20 "$build/setup.log" >&2; fail "meson failed; its output is in $build/setup.log"; }
   fi
+}
+
+build_dhtd() {
+  set_up_build
   echo 'Building dhtd and dht (two to four minutes the first time)'
   ninja -C "$build" apps/dhtd/dhtd apps/dht/dht >"$build/build.log" 2>&1 &
   ninja_pid=$!
@@ -139,7 +146,7 @@ Three nodes form one table. What to try next:
   store a file, through node a       curl -T FILE http://$a/db/my/file
   read the file, through node b      curl http://$b/db/my/file
   the keys that node a holds         curl http://$a/db
-  the members, as a table            build/quick/apps/dht/dht --server $a status
+  the members, as a table            ${build#"$root"/}/apps/dht/dht --server $a status
   the cluster, in a browser          http://$a/ui/
   node c leaves; no entry is lost    curl -X POST http://$c/dht/leave
   node c joins again                 curl -d a:$a http://$c/dht/join
@@ -164,6 +171,7 @@ stop_node() {
 
 case ${1:-start} in
   start) start ;;
+  setup) set_up_build ;;
   stop) for name in c b a; do stop_node "$name"; done ;;
-  *) fail "'$1' is not a command. Usage: sh apps/quickstart.sh [start|stop]" ;;
+  *) fail "'$1' is not a command. Usage: sh apps/quickstart.sh [start|stop|setup]" ;;
 esac

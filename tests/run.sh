@@ -207,9 +207,16 @@ step_package() {
   [ -x build/release/apps/dhtd/dhtd ] || step_release
   sh tests/package/check.sh </dev/null
   count 'package' $?
+  has_built_package=yes
 }
 
 step_quickstart() {
+  # The step "package" has compiled the same groups of files with g++ and the optimizer. Do not repeat this.
+  if [ -n "$has_built_package" ]; then
+    sh apps/quickstart.sh setup </dev/null
+    count 'quickstart setup' $?
+    export DHT_QUICKSTART_BUILD="$root/build/release"
+  fi
   sh apps/quickstart.sh </dev/null
   count 'quickstart' $?
   sh apps/quickstart.sh </dev/null >build/quickstart-again.log 2>&1 &&
@@ -227,6 +234,7 @@ step_planted() {
 
 [ $# -gt 0 ] || set -- release
 builds_ahead=
+has_built_package=
 if [ "$*" = all ]; then
   set -- format release deploy redis security ui package quickstart bench asan tsan fuzz
   builds_ahead=yes
