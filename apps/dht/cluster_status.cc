@@ -20,7 +20,6 @@ MemberRow to_member(const Json& json) {
           .state = json.at("state"),
           .waits_for = json.at("waits_for"),
           .lease = json.at("lease"),
-          .durable = json.at("durable"),
           .primary = json.at("primary"),
           .backup = json.at("backup"),
           .only_copy = json.at("only_copy"),

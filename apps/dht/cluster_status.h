@@ -22,7 +22,6 @@ struct MemberRow {
   std::string state;
   std::string waits_for;
   bool lease = false;
-  bool durable = false;
   std::uint64_t primary = 0;
   std::uint64_t backup = 0;
   std::uint64_t only_copy = 0;

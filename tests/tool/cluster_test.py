@@ -76,6 +76,7 @@ class Cluster(ToolTest):
         a = self.node(f"--data-dir={self.directory}/a", "--return-patience=1000")
         b, c = (self.node(f"--data-dir={self.directory}/{name}", "--return-patience=1000", join=a) for name in "bc")
         self.servers.wait_until_safe([a, b, c])
+        self.servers.wait_for("all report their memory", lambda: all(m["memory_bytes"] for m in a.status()["members"]))
         self.dht(a, "forget", c.name, code=REFUSED)
         c.kill()
         self.servers.wait_for("the status says what to do", lambda: b"a restart, or dht forget" in self.dht(a, "status"))

@@ -31,8 +31,8 @@ void print_members(const ClusterStatus& status) {
     const double share = 100.0 * static_cast<double>(member.primary + member.backup) / static_cast<double>(all_copies);
     rows.push_back({member.name, member.address, member.zone, describe_state(status, member),
                     fmt::format("{:.1f}%", share), if_known(std::to_string(member.entries)),
-                    if_known(member.durable ? "on-disk" : format_bytes(member.memory_bytes)),
-                    if_known(std::to_string(member.load)), member.waits_for.empty() ? "-" : member.waits_for});
+                    if_known(format_bytes(member.memory_bytes)), if_known(std::to_string(member.load)),
+                    member.waits_for.empty() ? "-" : member.waits_for});
   }
   print_table("<<<<>>>><", rows);
 }

@@ -23,7 +23,7 @@ function gauge(value, most, text) {
 function row(member, status, most) {
   const hasFigures = status.has_statistics && member.lease;
   const figure = (classes, content) => element('td', { class: classes }, hasFigures ? content : UNKNOWN);
-  const memory = member.durable ? 'on disk' : formatBytes(member.memory_bytes);
+  const memory = formatBytes(member.memory_bytes);
   const waiting = member.waits_for && `waits for ${member.waits_for}`;
   const state = element('span', { class: TONES[member.state] ?? 'warning' }, member.state);
   return element(

@@ -66,7 +66,7 @@ struct RetainedCopy {
 /// A node's load, memory and age.
 struct NodeUsage {
   std::uint64_t operations_per_s = 0;  ///< gets, writes and transactions as a primary, over about the last second
-  std::uint64_t memory_bytes = 0;      ///< `Storage::memory_bytes()`: all copies count; zero if it is not known
+  std::uint64_t memory_bytes = 0;      ///< `Storage::memory_bytes()` plus `Storage::cache_bytes()`
   std::uint64_t uptime_ms = 0;         ///< time since the Node was made
 
   bool operator==(const NodeUsage&) const = default;

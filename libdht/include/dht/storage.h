@@ -243,6 +243,9 @@ class Storage {
   /// with a limit (`NodeOptions::max_memory_bytes`) every put makes this call. Zero means "not known": then there is no
   /// limit.
   virtual std::uint64_t memory_bytes() const noexcept { return 0; }
+  /// Returns the bytes of memory in caches and write buffers. They are only shown, and count for no limit. Each
+  /// heartbeat makes this call, so it must not wait for a disk.
+  virtual std::uint64_t cache_bytes() const noexcept { return 0; }
 
   // The following methods are for durable storages. Other storages keep the defaults.
 

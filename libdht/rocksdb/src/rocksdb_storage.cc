@@ -60,7 +60,7 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
   closed_ = database_.read_partitions();
   for (const auto& [name, record] : closed_)
     stored_.push_back(name);
-  if (database_.reserve().bytes() != 0) watcher_.submit([this, each = tuning.check_space_each] { watch_disk(each); });
+  watcher_.submit([this, each = tuning.check_space_each] { watch_disk_and_memory(each); });
 }
 
 RocksdbStorage::~RocksdbStorage() {
@@ -85,8 +85,14 @@ void RocksdbStorage::close(StoredPartitionId name, StoredPartitionState record) 
   if (!record.empty()) closed_.emplace(name, std::move(record));
 }
 
-void RocksdbStorage::watch_disk(std::chrono::milliseconds each) {
+void RocksdbStorage::watch_disk_and_memory(std::chrono::milliseconds each) {
   do {
+    std::uint64_t cached = 0;
+    std::uint64_t buffered = 0;
+    rocks().GetIntProperty(rocksdb::DB::Properties::kBlockCacheUsage, &cached);
+    rocks().GetIntProperty(rocksdb::DB::Properties::kSizeAllMemTables, &buffered);
+    cache_bytes_ = cached + buffered;
+    if (database_.reserve().bytes() == 0) continue;
     database_.reserve().check();
     reclaimer_.set_disk_full(is_full());
   } while (watcher_.pause(each));

@@ -3,6 +3,7 @@
 // Thread rule: that of dht/storage.h.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -36,6 +37,7 @@ class RocksdbStorage final : public Storage {
   bool is_durable() const noexcept override { return true; }
   std::vector<StoredPartitionId> stored() const override { return stored_; }
   bool is_full() const noexcept override { return database_.reserve().is_full(); }
+  std::uint64_t cache_bytes() const noexcept override { return cache_bytes_; }
   void on_failure(Function<void(std::string)> handler) override;
 
   rocksdb::DB& rocks() noexcept { return database_.rocks(); }
@@ -43,12 +45,13 @@ class RocksdbStorage final : public Storage {
  private:
   class Partition;
 
-  void watch_disk(std::chrono::milliseconds each);
+  void watch_disk_and_memory(std::chrono::milliseconds each);
 
   /// Called when a partition is closed. Keeps its record for the next `open`.
   void close(StoredPartitionId name, StoredPartitionState record);
 
   // The order matters: each member uses the members above it.
+  std::atomic<std::uint64_t> cache_bytes_ = 0;  ///< set by `watcher_`, because RocksDB takes a lock to tell it
   Database database_;
   DiskSpaceReclaimer reclaimer_;
   Syncer syncer_;

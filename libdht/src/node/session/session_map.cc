@@ -306,7 +306,7 @@ NodeReport ClusterSession::report() {
     const bool has_news = state.stopped || !state.level.empty() || !state.lost.empty() || !state.lost_backups.empty();
     if (has_news || state.sealed_at) report.partitions.push_back(std::move(state));
   }
-  report.usage.memory_bytes = parts_.storage->memory_bytes();
+  report.usage.memory_bytes = parts_.storage->memory_bytes() + parts_.storage->cache_bytes();
   std::lock_guard lock(mutex_);
   report.usage.operations_per_s = operation_rate_.update(operations, parts_.scheduler->now());
   report.copies_of.assign(copies_of_.begin(), copies_of_.end());
