@@ -26,7 +26,7 @@ MemberRow to_member(const Json& json) {
           .entries = json.at("entries"),
           .bytes = json.at("bytes"),
           .memory_bytes = json.at("memory_bytes"),
-          .load = json.at("load"),
+          .operations_per_s = json.at("operations_per_s"),
           .uptime_ms = json.at("uptime_ms")};
 }
 

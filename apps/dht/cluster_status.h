@@ -28,7 +28,7 @@ struct MemberRow {
   std::uint64_t entries = 0;
   std::uint64_t bytes = 0;
   std::uint64_t memory_bytes = 0;
-  std::uint64_t load = 0;
+  std::uint64_t operations_per_s = 0;
   std::uint64_t uptime_ms = 0;
 };
 

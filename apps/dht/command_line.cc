@@ -32,7 +32,7 @@ constexpr const char* kFooter =
     "\n"
     "Exit codes:\n"
     "  0  done\n"
-    "  1  no: the key is absent, a condition does not hold, or\n"
+    "  1  the key is absent, a condition does not hold, or\n"
     "     stop-next has no member left\n"
     "  2  wrong usage\n"
     "  3  unavailable, or the time is over: the command may be repeated\n"
@@ -82,7 +82,7 @@ class ToolParser {
   void add_file_commands();
   void add_if_version();
   void add_least_members();
-  void complete_server();
+  void finish_server_options();
   std::string explain(const CLI::ParseError& error) const;
 
   /// Adds a command. The methods below add options to the last command.
@@ -171,12 +171,12 @@ void ToolParser::add_entry_commands() {
   key();
   option("VALUE", call_.value, "", "The value (default: all bytes of the standard input)");
   option("--ttl", call_.ttl, "SECONDS", "The entry ends after this time (default: never)");
-  flag("--keep-ttl", call_.keep_ttl, "The entry keeps its end")->excludes("--ttl");
+  flag("--keep-ttl", call_.keep_ttl, "Keep the entry's time to live")->excludes("--ttl");
   add_if_version();
   flag("--if-absent", call_.if_absent, "Only if the key has no entry")->excludes("--if-version");
   json("Print the new version as JSON");
 
-  command("del", run_del, "Delete an entry", "It is no error if the key has no entry.");
+  command("del", run_del, "Delete an entry", "It is not an error if the key has no entry.");
   key();
   add_if_version();
 
@@ -232,7 +232,7 @@ void ToolParser::add_cluster_commands() {
           "    ssh $name systemctl restart dhtd || exit 1\n"
           "  done");
   option("--started-before", call_.started_before_s, "TIME",
-         "Exit with 1 if no member has run since this time, in seconds\nsince 1970")
+         "Exit with 1 if all members started after this time, in seconds\nsince 1970")
       ->check(check_seconds);
   add_least_members();
   json("Print name, address and zone as JSON");
@@ -277,7 +277,7 @@ void ToolParser::add_file_commands() {
        "left out)");
 }
 
-void ToolParser::complete_server() {
+void ToolParser::finish_server_options() {
   ServerOptions& server = call_.server;
   const bool is_plain = server.address.starts_with("http://");
   const bool is_https = server.address.starts_with("https://");
@@ -319,7 +319,7 @@ CommandFunction ToolParser::parse(int argc, const char* const* argv) {
   } catch (const CLI::ParseError& error) {
     throw CommandError(ExitCode::bad_usage, explain(error));
   }
-  complete_server();
+  finish_server_options();
   call_.rule = rule_ == "newer" ? ImportRule::newer : rule_ == "absent" ? ImportRule::absent : ImportRule::always;
   return chosen_;
 }

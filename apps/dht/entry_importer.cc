@@ -39,7 +39,7 @@ ImportCounts EntryImporter::write(const std::vector<JsonLine>& entries) {
       retried_error_ = error;
     }
     if (answering_cluster != cluster_) throw cluster_changed_error(call_.server);
-    if (std::erase_if(pending, [](const PendingEntry& one) { return one.next == Step::done; }) > 0)
+    if (std::erase_if(pending, [](const PendingEntry& one) { return one.next == ImportStep::done; }) > 0)
       without_progress = {};
     is_done = pending.empty() && !retried_error_;
     if (!retried_error_) continue;
@@ -86,9 +86,9 @@ void EntryImporter::send_batch(std::span<PendingEntry> pending, std::int64_t now
 
 void EntryImporter::append_request(std::string& batch, const PendingEntry& pending, std::int64_t now_ms) const {
   const JsonLine& entry = *pending.entry;
-  batch.append(pending.next == Step::put ? R"({"op":"put",)" : R"({"op":"get",)");
+  batch.append(pending.next == ImportStep::put ? R"({"op":"put",)" : R"({"op":"get",)");
   dhtd::http::append_bytes_field(batch, "key", entry.key);
-  if (pending.next == Step::put) {
+  if (pending.next == ImportStep::put) {
     dhtd::http::append_bytes_field(batch.append(","), "value", *entry.value);
     if (entry.ttl_s) fmt::format_to(std::back_inserter(batch), R"(,"ttl":{})", seconds_left(entry, now_ms));
     if (call_.rule != ImportRule::always)
@@ -97,16 +97,16 @@ void EntryImporter::append_request(std::string& batch, const PendingEntry& pendi
   batch.append("}\n");
 }
 
-EntryImporter::Step EntryImporter::take_answer(PendingEntry& pending, std::string_view line) {
+EntryImporter::ImportStep EntryImporter::take_answer(PendingEntry& pending, std::string_view line) {
   const JsonLine answer = parser_.parse(line).value_or(JsonLine{});
-  if (pending.next == Step::read_version && (answer.status == 200 || answer.status == 404)) {
+  if (pending.next == ImportStep::read_version && (answer.status == 200 || answer.status == 404)) {
     pending.present_version = answer.version;
-    if (answer.version < pending.entry->version) return Step::put;
+    if (answer.version < pending.entry->version) return ImportStep::put;
     ++counts_.skipped;
   } else if (answer.status == 200 || answer.status == 201) {
     ++counts_.written;
   } else if (answer.status == 412) {
-    if (call_.rule == ImportRule::newer) return Step::read_version;
+    if (call_.rule == ImportRule::newer) return ImportStep::read_version;
     ++counts_.skipped;
   } else if (answer.status == 400 || answer.status == 403 || answer.status == 413) {
     if (counts_.refused++ == 0)
@@ -119,7 +119,7 @@ EntryImporter::Step EntryImporter::take_answer(PendingEntry& pending, std::strin
     retried_error_ = error;
     return pending.next;
   }
-  return Step::done;
+  return ImportStep::done;
 }
 
 double EntryImporter::seconds_left(const JsonLine& entry, std::int64_t now_ms) const {

@@ -42,17 +42,17 @@ class EntryImporter {
   ImportCounts write(const std::vector<JsonLine>& entries);
 
  private:
-  enum class Step : std::uint8_t { put, read_version, done };
+  enum class ImportStep : std::uint8_t { put, read_version, done };
   struct PendingEntry {
     const JsonLine* entry;
-    Step next = Step::put;
+    ImportStep next = ImportStep::put;
     std::uint64_t present_version = 0;  ///< of the cluster's entry; zero if the key is absent
   };
 
   void advance(std::vector<PendingEntry>& pending);
   void send_batch(std::span<PendingEntry> pending, std::int64_t now_ms);
   void append_request(std::string& batch, const PendingEntry& pending, std::int64_t now_ms) const;
-  Step take_answer(PendingEntry& pending, std::string_view line);
+  ImportStep take_answer(PendingEntry& pending, std::string_view line);
   double seconds_left(const JsonLine& entry, std::int64_t now_ms) const;
 
   const Invocation& call_;

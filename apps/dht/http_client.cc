@@ -19,7 +19,7 @@ namespace {
 struct Transfer {
   CURL* curl;
   const NodeRequest& request;
-  double most_silence_s;
+  double max_silence_s;
   NodeAnswer answer{};
   Stopwatch silence{};
   curl_off_t sent_bytes = 0;
@@ -48,7 +48,7 @@ std::size_t on_body(char* bytes, std::size_t, std::size_t size, void* state) {
 int on_progress(void* state, curl_off_t, curl_off_t, curl_off_t, curl_off_t sent_bytes) {
   Transfer& transfer = *static_cast<Transfer*>(state);
   if (std::exchange(transfer.sent_bytes, sent_bytes) != sent_bytes) transfer.silence = {};
-  return transfer.silence.seconds() > transfer.most_silence_s ? 1 : 0;
+  return transfer.silence.seconds() > transfer.max_silence_s ? 1 : 0;
 }
 
 /// Returns the value of a field of the last answer, without quotes; empty if the answer has no such field.
@@ -60,7 +60,7 @@ std::string field_of(CURL* curl, const char* name) {
 }
 
 ExitCode exit_code_of(long status, std::string_view error) {
-  if (error == "no_such_key" || error == "precondition_failed") return ExitCode::no;
+  if (error == "no_such_key" || error == "precondition_failed") return ExitCode::negative_answer;
   if (status == 400) return ExitCode::bad_usage;
   if (status == 503 || status == 408 || error == "unreachable") return ExitCode::unavailable;
   return status == 502 || status == 504 ? ExitCode::outcome_unknown : ExitCode::refused;
@@ -78,7 +78,7 @@ NodeAnswer HttpClient::send(const NodeRequest& request) {
   const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> fields(
       curl_slist_append(nullptr, "Content-Type: application/octet-stream"), curl_slist_free_all);
   if (!server_.token.empty()) curl_slist_append(fields.get(), ("Authorization: Bearer " + server_.token).c_str());
-  if (!request.field.empty()) curl_slist_append(fields.get(), request.field.c_str());
+  if (!request.extra_header.empty()) curl_slist_append(fields.get(), request.extra_header.c_str());
   const std::string url = (server_.uses_tls ? "https://" : "http://") + server_.address + request.target;
   char detail[CURL_ERROR_SIZE] = "";
 

@@ -25,8 +25,8 @@ struct NodeRequest {
   std::string method = "GET";
   std::string target{};
   std::string_view body{};
-  std::string field{};  ///< a further header field, or empty
-  double wait_s = 0;    ///< how long the node may be silent in addition to the timeout
+  std::string extra_header{};  ///< a further header field, or empty
+  double wait_s = 0;           ///< how long the node may be silent in addition to the timeout
   /// If set, gets the body of a successful answer in pieces, and `NodeAnswer::body` stays empty. May throw.
   std::function<void(std::string_view)> take_body{};
 };

@@ -79,7 +79,7 @@ export function clusterTests() {
       node.child.kill('SIGCONT');
       await shows(page, '#health', 'Healthy');
       await node.kill();
-      await shows(page, '#health', 'Node lost');
+      await shows(page, '#health', 'No answer');
       await startNode(test, { name: 'again', port: node.port });
       await shows(page, 'main:not(.stale) #partition-bar bdi', 'again');
       await shows(page, '#alert', '');

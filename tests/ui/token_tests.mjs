@@ -25,7 +25,7 @@ export function tokenTests() {
     await node.write({ key: 'shop/today', value: 'bread' }, { key: 'salary', value: '100' });
 
     await visit(node, async (page) => {
-      // The browser's own dialog for a password would hold the request, and the page would say "Node lost".
+      // The browser's own dialog for a password would hold the request, and the page would say "No answer".
       await shows(page, '#health', 'Signed out');
       await signIn(page, 'wrong');
       await shows(page, '#alert', /^Unknown token/);

@@ -31,8 +31,8 @@ NodeRequest entry_request(const char* method, const Invocation& call) {
   NodeRequest request{.method = method, .target = "/kv/" + percent_encode(call.key)};
   if (call.ttl) add_parameter(request.target, "ttl", *call.ttl);
   if (call.keep_ttl) add_parameter(request.target, "keep-ttl", "true");
-  if (call.if_version) request.field = fmt::format("If-Match: \"{}\"", *call.if_version);
-  if (call.if_absent || call.if_version == "0") request.field = "If-None-Match: *";
+  if (call.if_version) request.extra_header = fmt::format("If-Match: \"{}\"", *call.if_version);
+  if (call.if_absent || call.if_version == "0") request.extra_header = "If-None-Match: *";
   return request;
 }
 
@@ -52,16 +52,16 @@ std::string entry_to_json(const std::string& key, const NodeAnswer& answer, bool
   return json + "}";
 }
 
-/// Like `ask_for_entry`, but an absent entry is no error.
+/// Like `ask_for_entry`, but an absent entry is not an error.
 NodeAnswer ask_for_entry_or_absence(HttpClient& client, const NodeRequest& request) try {
   return ask_for_entry(client, request);
 } catch (const CommandError& error) {
-  if (error.code() != ExitCode::no) throw;
+  if (error.code() != ExitCode::negative_answer) throw;
   return {.version = "0"};
 }
 
-/// Returns the entry when its version is not `known`. An absent entry has the version "0". If `known` is empty, it asks
-/// only once.
+/// Waits until the entry's version differs from `known`. An absent entry has the version "0". If `known` is empty, it
+/// asks only once.
 NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std::string& cluster,
                            const std::string& known) {
   Stopwatch unavailable;
@@ -70,7 +70,7 @@ NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std
     NodeRequest request = entry_request("GET", call);
     if (!known.empty() && !has_failed) {
       add_parameter(request.target, "wait", std::to_string(kWatchSeconds));
-      request.field = fmt::format("If-None-Match: \"{}\"", known);
+      request.extra_header = fmt::format("If-None-Match: \"{}\"", known);
       request.wait_s = kWatchSeconds;
     }
     NodeAnswer answer;

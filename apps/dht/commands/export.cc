@@ -16,7 +16,7 @@
 namespace dht_tool {
 namespace {
 
-/// Runs a check of the node's answer. A fault there is no fault of a file, and another export may succeed.
+/// Runs a check of the node's answer. A damaged answer counts as `unavailable`, not as `bad_file`.
 template <typename Check>
 void check_answer(Check check) {
   try {

@@ -16,12 +16,13 @@
 namespace dht_tool {
 namespace {
 
-/// Sends a join or leave to `node`, and shows its progress until the node answers.
-void post_with_progress(const ServerOptions& node, const char* target, std::string_view body, ProgressBar bar) {
+/// Sends a join or leave to `node`, and shows its progress until the node answers. `sender` is the client that has
+/// identified the node: behind a load balancer, a new connection may lead to another node.
+void post_with_progress(HttpClient& sender, const ServerOptions& node, const char* target, std::string_view body,
+                        ProgressBar bar) {
   const double wait_s = node.timeout_s ? 0 : std::numeric_limits<double>::infinity();
-  auto answer = std::async(std::launch::async, [&] {
-    HttpClient(node).send({.method = "POST", .target = target, .body = body, .wait_s = wait_s});
-  });
+  auto answer = std::async(std::launch::async,
+                           [&] { sender.send({.method = "POST", .target = target, .body = body, .wait_s = wait_s}); });
   HttpClient client(node);
   bar.show(0, 0);
   while (answer.wait_for(kPollInterval) == std::future_status::timeout) {
@@ -45,8 +46,9 @@ void wait_for_copies(Invocation call) {
     const std::uint64_t missing = status.partitions("under_replicated");
     most_missing = std::max(most_missing, missing);
     bar.show(most_missing - missing, most_missing);
-    return missing == 0 && status.json().at("ready") == true ? ""
-                                                             : "The members are removed, but copies are still missing.";
+    return missing == 0 && status.json().at("ready") == true
+               ? ""
+               : "The members are removed, but copies are still missing: see 'dht status'.";
   });
 }
 
@@ -55,7 +57,7 @@ void wait_for_copies(Invocation call) {
 void run_join(const Invocation& call) {
   HttpClient client(call.server);
   const std::string name = ClusterStatus::fetch(client).name();
-  post_with_progress(call.server, "/dht/join", call.peer, ProgressBar("Joining", "partitions", call.quiet));
+  post_with_progress(client, call.server, "/dht/join", call.peer, ProgressBar("Joining", "partitions", call.quiet));
   if (!call.quiet)
     print_notice(fmt::format("\"{}\" is a member of the cluster of {}, and has its share.", name, call.peer));
 }
@@ -73,12 +75,13 @@ void run_leave(const Invocation& call) {
   // --server may be a load balancer, so a named member is asked at its own address.
   const ServerOptions node = call.name ? call.server.at(member.address) : call.server;
   // From this machine an address such as localhost:9876 may lead to another node.
-  if (HttpClient there(node); ClusterStatus::fetch(there).json().at("id") != member.id) {
+  HttpClient sender(node);
+  if (ClusterStatus::fetch(sender).json().at("id") != member.id) {
     throw CommandError(ExitCode::refused, fmt::format("Nothing was changed: the node at {} is not \"{}\". Run 'dht "
                                                       "leave' with the member's own address as --server.",
                                                       node.address, member.name));
   }
-  post_with_progress(node, "/dht/leave", {}, ProgressBar("Leaving", "partitions", call.quiet));
+  post_with_progress(sender, node, "/dht/leave", {}, ProgressBar("Leaving", "partitions", call.quiet));
   if (call.quiet) return;
   print_notice(status.members().size() == 1
                    ? fmt::format("\"{}\" is the only member, and keeps all entries.", member.name)

@@ -31,7 +31,7 @@ struct PlannedMember {
 
 dht::NodeId to_id(const std::string& hex) { return dht::NodeId{std::strtoull(hex.c_str(), nullptr, 16)}; }
 
-std::vector<dht::NodeId> all_of(PartitionHolders holders) {
+std::vector<dht::NodeId> holders_of(PartitionHolders holders) {
   holders.backups.push_back(holders.primary);
   return holders.backups;
 }
@@ -86,10 +86,10 @@ class MovePlan {
   }
 
   void count_copies(const PartitionHolders& before, const PartitionHolders& after) {
-    const std::vector<dht::NodeId> old_holders = all_of(before);
+    const std::vector<dht::NodeId> old_holders = holders_of(before);
     for (const dht::NodeId id : old_holders)
       ++members_.at(id).copies_before;
-    for (const dht::NodeId id : all_of(after)) {
+    for (const dht::NodeId id : holders_of(after)) {
       PlannedMember& member = members_.at(id);
       ++member.copies_after;
       if (std::ranges::count(old_holders, id) != 0) continue;

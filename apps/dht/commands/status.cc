@@ -31,7 +31,7 @@ void print_members(const ClusterStatus& status) {
     const double share = 100.0 * static_cast<double>(member.primary + member.backup) / static_cast<double>(all_copies);
     rows.push_back({member.name, member.address, member.zone, describe_state(status, member),
                     fmt::format("{:.1f}%", share), if_known(std::to_string(member.entries)),
-                    if_known(format_bytes(member.memory_bytes)), if_known(std::to_string(member.load)),
+                    if_known(format_bytes(member.memory_bytes)), if_known(std::to_string(member.operations_per_s)),
                     member.waits_for.empty() ? "-" : member.waits_for});
   }
   print_table("<<<<>>>><", rows);
@@ -112,7 +112,8 @@ void run_stop_next(const Invocation& call) {
   const MemberRow& member = longest_running(status);
   const double started_s = (static_cast<double>(wall_ms()) - static_cast<double>(member.uptime_ms)) / 1000;
   if (call.started_before_s && started_s >= *call.started_before_s)
-    throw CommandError(ExitCode::no, "No member is left to stop: all have started after the time of --started-before.");
+    throw CommandError(ExitCode::negative_answer,
+                       "No member is left to stop: all have started after the time of --started-before.");
   print_line(call.json ? Json{{"name", member.name}, {"address", member.address}, {"zone", member.zone}}.dump()
                        : member.name);
 }

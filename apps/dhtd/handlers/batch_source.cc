@@ -37,7 +37,7 @@ void reset(std::string& text) noexcept {
 }
 
 /// True if a transaction has changed nothing, and some of its puts might succeed alone.
-bool may_be_due_to_one_line(std::error_code error) noexcept {
+bool should_retry_lines_alone(std::error_code error) noexcept {
   using enum dht::Errc;
   return error == too_large || error == invalid_argument || error == access_denied || error == out_of_memory ||
          error == overloaded;
@@ -180,7 +180,7 @@ void BatchSource::begin_combined(std::span<BatchItem* const> puts) {
   ++missing_;
   table_.transact(steps, {}, [this, puts](std::error_code error, const dht::TransactionResult& result) {
     // The lines keep their empty answers, so the next call of `next` runs each line alone.
-    if (may_be_due_to_one_line(error)) return end_one();
+    if (should_retry_lines_alone(error)) return end_one();
     std::string failure;
     append_batch_answer(
         failure, describe_table_error(error ? error : dht::Errc::precondition_failed, admin_, puts.front()->slot));

@@ -50,14 +50,14 @@ std::map<dht::NodeId, std::uint32_t> count_incoming_copies(const dht::NodeStatus
 
 /// Completes the sentence "The member waits for". Empty if the member waits for nothing, or this node cannot know.
 std::string waits_for(const dht::NodeStatus& status, const dht::MemberStatus& member, std::uint32_t incoming_copies) {
+  const auto copies = [](std::uint32_t count) { return fmt::format("{} {}", count, count == 1 ? "copy" : "copies"); };
   if (!status.holds_lease) return member.id == status.id ? "a majority of the voters" : "";
   if (member.state == dht::NodeState::down)
     return status.map->is_durable(member.id) ? "a restart, or dht forget" : "contact, or dht forget";
   if (member.state == dht::NodeState::joining) return "its own entries to be merged";
   if (!member.lease) return "contact with the leader";
-  if (member.state == dht::NodeState::leaving)
-    return fmt::format("{} copies to move away", member.primary + member.backup);
-  return incoming_copies == 0 ? "" : fmt::format("{} copies to arrive", incoming_copies);
+  if (member.state == dht::NodeState::leaving) return copies(member.primary + member.backup) + " to move away";
+  return incoming_copies == 0 ? "" : copies(incoming_copies) + " to arrive";
 }
 
 Json to_json(const dht::MemberStatus& member, const dht::StorageStatistics& statistics, const dht::NodeUsage& usage) {
@@ -73,7 +73,7 @@ Json to_json(const dht::MemberStatus& member, const dht::StorageStatistics& stat
           {"entries", statistics.entries},
           {"bytes", statistics.bytes},
           {"memory_bytes", usage.memory_bytes},
-          {"load", usage.operations_per_s},
+          {"operations_per_s", usage.operations_per_s},
           {"uptime_ms", usage.uptime_ms}};
 }
 

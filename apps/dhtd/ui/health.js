@@ -2,7 +2,7 @@
 import { counted } from './format.js';
 
 /** Returns {tone, text, alert} for the worst thing in an answer of /dht/status. */
-export function healthOf({ name, search, ready, members, partitions }) {
+export function healthOf({ name, search, ready, members, partitions, other_cluster: otherCluster }) {
   if (search) return { tone: 'warning', text: 'Looking for a cluster', alert: search.summary };
   if (members.some((member) => member.name === name && !member.lease)) {
     const alert = "No contact with the cluster's leader. This node refuses requests, and its view may be out of date.";
@@ -13,6 +13,9 @@ export function healthOf({ name, search, ready, members, partitions }) {
   if (unserved > 0) return { tone: 'bad', text: `${counted(unserved, 'partition')} unserved` };
   if (!ready) return { tone: 'warning', text: 'This node is not ready' };
   if (down > 0) return { tone: 'warning', text: `${counted(down, 'member')} down` };
+  const silent = members.filter((member) => member.state === 'active' && !member.lease).length;
+  if (silent > 0) return { tone: 'warning', text: `${counted(silent, 'member')} silent` };
+  if (otherCluster) return { tone: 'warning', text: 'Two clusters', alert: otherCluster };
   if (underReplicated > 0) return { tone: 'warning', text: `${counted(underReplicated, 'partition')} short of copies` };
   return { tone: 'good', text: moving > 0 ? `Moving ${counted(moving, 'partition')}` : 'Healthy' };
 }

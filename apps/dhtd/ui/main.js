@@ -70,7 +70,7 @@ function showFailure(error) {
   console.warn(error);
   const cause = error instanceof Refusal ? error.message : `No answer from ${location.host}.`;
   const age = lastAnswer ? ` The figures are from ${formatClock(lastAnswer)}.` : '';
-  showHealth({ tone: 'bad', text: 'Node lost', alert: `${cause}${age} This page keeps trying.` });
+  showHealth({ tone: 'bad', text: 'No answer', alert: `${cause}${age} This page keeps trying.` });
   panels.classList.add('stale');
 }
 

@@ -5,7 +5,7 @@ import { colourOf, memberLabel } from './member_colours.js';
 
 // Members that need attention come first, because a long table scrolls.
 const STATE_ORDER = ['down', 'leaving', 'joining', 'active'];
-const MOST_ROWS = 5;
+const MOST_MEMBERS_WITHOUT_TILES = 5;
 const TONES = { active: 'good', down: 'bad' };
 
 /** The sum of a figure over the members that run, or null if the node has no statistics. */
@@ -25,7 +25,8 @@ function row(member, status, most) {
   const figure = (classes, content) => element('td', { class: classes }, hasFigures ? content : UNKNOWN);
   const memory = formatBytes(member.memory_bytes);
   const waiting = member.waits_for && `waits for ${member.waits_for}`;
-  const state = element('span', { class: TONES[member.state] ?? 'warning' }, member.state);
+  const stateName = status.ready && member.state === 'active' && !member.lease ? 'silent' : member.state;
+  const state = element('span', { class: TONES[stateName] ?? 'warning' }, stateName);
   return element(
     'tr',
     { '--colour': colourOf(member.name), title: `${member.address} in zone ${member.zone} ${waiting}` },
@@ -33,7 +34,7 @@ function row(member, status, most) {
     element('td', {}, state, note(waiting)),
     element('td', { class: 'optional note' }, member.address),
     figure('optional number', formatCount(member.entries)),
-    figure('number', gauge(member.load, most.load, `${formatRate(member.load)}/s`)),
+    figure('number', gauge(member.operations_per_s, most.load, `${formatRate(member.operations_per_s)}/s`)),
     figure('number', gauge(member.memory_bytes, most.memory, memory)),
   );
 }
@@ -42,8 +43,8 @@ export function showMembers(status) {
   const rank = (member) => STATE_ORDER.indexOf(member.state);
   const members = status.members.toSorted((a, b) => rank(a) - rank(b) || compareNames(a.name, b.name));
   const largest = (figure) => Math.max(...members.map((member) => member[figure]));
-  const most = { load: largest('load'), memory: largest('memory_bytes') };
-  byId('member-rows').parentElement.classList.toggle('tiles', members.length > MOST_ROWS);
+  const most = { load: largest('operations_per_s'), memory: largest('memory_bytes') };
+  byId('member-rows').parentElement.classList.toggle('tiles', members.length > MOST_MEMBERS_WITHOUT_TILES);
   fill(byId('member-rows'), ...members.map((member) => row(member, status, most)));
 
   const totals = Array.from(Map.groupBy(members, ({ state }) => state), ([state, all]) => `${all.length} ${state}`);

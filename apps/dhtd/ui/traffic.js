@@ -13,6 +13,6 @@ export function showTraffic(status, metrics) {
   const sample = parseMetrics(metrics, Date.now());
   const { rate, median, p99 } = trafficBetween(previous, sample);
   previous = sample;
-  requests.add(sample.timeMs, [clusterTotal(status, 'load'), rate]);
+  requests.add(sample.timeMs, [clusterTotal(status, 'operations_per_s'), rate]);
   latency.add(sample.timeMs, [median, p99]);
 }

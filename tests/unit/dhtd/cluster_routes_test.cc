@@ -133,8 +133,8 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
     "has_statistics": true,
     "members": [{"name": "a", "id": "0000000000000001", "address": "localhost:9876", "state": "active", "lease": true,
                  "zone": "localhost", "primary": 342, "backup": 341, "only_copy": 5,
-                 "entries": 100012, "bytes": 11601392, "load": 7, "memory_bytes": 8, "uptime_ms": 9,
-                 "durable": false, "waits_for": ""}],
+                 "entries": 100012, "bytes": 11601392, "operations_per_s": 7, "memory_bytes": 8,
+                 "uptime_ms": 9, "durable": false, "waits_for": ""}],
     "operations": [{"kind": "join", "node": "d", "done": 80, "total": 256, "bytes_done": 900000, "seconds": 0.5}]})"));
 
   server.admin.statistics = nullptr;

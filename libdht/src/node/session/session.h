@@ -232,7 +232,7 @@ class ClusterSession final : public replica::ReplicaRunner {
     Instant expires{};
     RequestMemory::Reservation memory;  ///< counts the bytes of `payload`
   };
-  /// Keep this order: the members for every operation and for a new map fit into two cache lines.
+  /// Keep this order: the fields that each operation and each new map use fit into two cache lines.
   struct alignas(64) PartitionSlot {
     mutable std::mutex mutex{};
     std::unique_ptr<replica::Replica> replica{};
