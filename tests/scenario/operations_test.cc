@@ -263,6 +263,16 @@ TEST_CASE("a listing misses no entry if its node joins another cluster between t
   CHECK(rest.entries.size() == 100);
 }
 
+TEST_CASE("a listing of many empty partitions succeeds on a slow network") {
+  Cluster cluster({.nodes = 3, .node = {.partitions = 128}});
+  cluster.table(0).put("key", "value");
+  cluster.network().set_latency(std::chrono::milliseconds(50), std::chrono::milliseconds(50));
+  std::string keys;
+  for (const auto& [key, entry] : cluster.table(0).entries())
+    keys += key;
+  CHECK(keys == "key");
+}
+
 TEST_CASE("a listing can count the entries, of the whole table or of one node") {
   Cluster cluster(small());
   for (int i = 0; i < 200; ++i)
