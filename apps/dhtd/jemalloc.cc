@@ -4,6 +4,10 @@
 // By default jemalloc returns unused memory to the system only inside malloc and free. So an idle node would keep the
 // memory of deleted entries. A background thread returns this memory within seconds.
 //
+// By default jemalloc does not cut a block out of an unused range that is more than 64 times as large. When many
+// connections end together, their buffers merge into such a range, and the next connections would take new memory
+// beside it. `lg_extent_max_active_fit` lifts this limit.
+//
 // jemalloc takes each block of 8 MiB or more from the system, and returns it after use. The first write to each page of
 // a new block is a page fault: 16384 faults for a value of 64 MiB. These faults take longer than copying the value, on
 // some virtual machines ten times as long, and the event loop waits for them. With huge pages there are only 32 faults.
@@ -15,7 +19,7 @@
 #include <sys/mman.h>
 
 extern "C" const char* malloc_conf;  // jemalloc looks for a variable with this name
-const char* malloc_conf = "background_thread:true";
+const char* malloc_conf = "background_thread:true,lg_extent_max_active_fit:63";
 
 namespace {
 
