@@ -9,45 +9,21 @@ if get_option('fuzz')
   fuzz_seconds = 10
   fuzz_limits = ['-max_total_time=@0@'.format(fuzz_seconds), '-timeout=10', '-rss_limit_mb=2048']
 
-  fuzz_wire = executable('fuzz_wire',
-    files(
-      '../../libdht/src/base/assert.cc',
-      '../../libdht/src/base/crc32c.cc',
-      '../../libdht/src/base/error.cc',
-      '../../libdht/src/base/types.cc',
-      '../../libdht/src/map/cluster_map.cc',
-      '../../libdht/src/map/cluster_map_codec.cc',
-      '../../libdht/src/map/partitioner.cc',
-      '../../libdht/src/wire/agreement.cc',
-      '../../libdht/src/wire/changes.cc',
-      '../../libdht/src/wire/control.cc',
-      '../../libdht/src/wire/data.cc',
-      '../../libdht/src/wire/fragment.cc',
-      '../../libdht/src/wire/frame.cc',
-      '../../libdht/src/wire/handshake.cc',
-      '../../libdht/src/map/node_record.cc',
-      '../../libdht/src/wire/report.cc',
-      '../../libdht/src/wire/requested_settings.cc',
-      '../../libdht/src/wire/stream.cc',
-      '../../libdht/src/wire/transaction.cc',
-      '../../libdht/src/codec/tagged.cc',
-      'wire_fuzz.cc',
-    ),
-    cpp_args: fuzz_flags, link_args: fuzz_flags, include_directories: [dht_include, dht_src], dependencies: fmt_dep)
+  fuzzed_libs = []
+  foreach name, sources : {'base': dht_base_sources, 'codec': dht_codec_sources, 'map': dht_map_sources,
+                           'wire': dht_wire_sources}
+    fuzzed_libs += static_library('fuzzed_' + name, sources,
+      cpp_args: fuzz_flags, include_directories: [dht_include, dht_src], dependencies: fmt_dep)
+  endforeach
+
+  fuzz_wire = executable('fuzz_wire', 'wire_fuzz.cc',
+    cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: fuzzed_libs,
+    include_directories: [dht_include, dht_src], dependencies: fmt_dep)
   test('fuzz_wire', fuzz_wire, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
 
   if builds_apps
     fuzzed_table_lib = static_library('fuzzed_table', dhtd_common_sources,
       files(
-        '../../libdht/src/base/assert.cc',
-        '../../libdht/src/base/error.cc',
-        '../../libdht/src/base/handler_scope.cc',
-        '../../libdht/src/base/scan_order.cc',
-        '../../libdht/src/base/table.cc',
-        '../../libdht/src/base/transaction_run.cc',
-        '../../libdht/src/base/types.cc',
-        '../../libdht/src/map/cluster_map.cc',
-        '../../libdht/src/map/partitioner.cc',
         '../../libdht/testing/src/time/drifting_clock.cc',
         '../../libdht/testing/src/fake_entries.cc',
         '../../libdht/testing/src/fake_operations.cc',
@@ -59,7 +35,7 @@ if get_option('fuzz')
       dependencies: [crypto_dep, fmt_dep])
     foreach name, sources : {'http': dhtd_http_sources, 'redis': dhtd_redis_sources}
       fuzzer = executable('fuzz_' + name, sources, name + '_fuzz.cc',
-        cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: fuzzed_table_lib,
+        cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: [fuzzed_table_lib, fuzzed_libs],
         include_directories: [dhtd_include, dht_include, dht_src, dht_testing_include,
                               include_directories('../unit/dhtd', '../unit/redis')],
         dependencies: [llhttp_dep, json_dep, crypto_dep, fmt_dep, threads_dep])

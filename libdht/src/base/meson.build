@@ -1,15 +1,15 @@
-dht_base_lib = static_library('dht_base',
-  files(
-    'assert.cc',
-    'crc32c.cc',
-    'error.cc',
-    'handler_scope.cc',
-    'hybrid_clock.cc',
-    'scan_order.cc',
-    'table.cc',
-    'transaction_run.cc',
-    'types.cc',
-  ),
+dht_base_sources = files(
+  'assert.cc',
+  'crc32c.cc',
+  'error.cc',
+  'handler_scope.cc',
+  'hybrid_clock.cc',
+  'scan_order.cc',
+  'table.cc',
+  'transaction_run.cc',
+  'types.cc',
+)
+dht_base_lib = static_library('dht_base', dht_base_sources,
   # Otherwise <cassert> would find the assert.h of this folder.
   implicit_include_directories: false,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

@@ -1,5 +1,5 @@
-dht_codec_lib = static_library('dht_codec',
-  files(
-    'tagged.cc',
-  ),
+dht_codec_sources = files(
+  'tagged.cc',
+)
+dht_codec_lib = static_library('dht_codec', dht_codec_sources,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

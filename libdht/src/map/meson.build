@@ -1,14 +1,14 @@
-dht_map_lib = static_library('dht_map',
-  files(
-    'cluster_map.cc',
-    'cluster_map_codec.cc',
-    'map_change.cc',
-    'map_difference.cc',
-    'map_head.cc',
-    'node_record.cc',
-    'partition_record.cc',
-    'partitioner.cc',
-    'voters.cc',
-    'zones.cc',
-  ),
+dht_map_sources = files(
+  'cluster_map.cc',
+  'cluster_map_codec.cc',
+  'map_change.cc',
+  'map_difference.cc',
+  'map_head.cc',
+  'node_record.cc',
+  'partition_record.cc',
+  'partitioner.cc',
+  'voters.cc',
+  'zones.cc',
+)
+dht_map_lib = static_library('dht_map', dht_map_sources,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])
