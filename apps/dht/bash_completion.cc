@@ -19,8 +19,11 @@ _dht() {{
   for word in "${{COMP_WORDS[@]:1:COMP_CWORD-1}}"; do
     [[ ${{options[$command $word]+known}} ]] && command+=" $word"
   done
-  if [[ $3 && ${{values[$3]+known}} ]]; then
-    choices=${{values[$3]}}
+  # Bash splits --option=value into three words.
+  local previous=$3
+  [[ $previous == = ]] && previous=${{COMP_WORDS[COMP_CWORD-2]}}
+  if [[ $previous && ${{values[$previous]+known}} ]]; then
+    choices=${{values[$previous]}}
   elif [[ $2 == -* ]]; then
     choices="${{options[$command]}} ${{options[dht]}}"
   else

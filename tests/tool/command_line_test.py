@@ -43,6 +43,7 @@ class CommandLine(ToolTest):
         self.assertEqual(complete("dht -q plan "), ["join", "leave"])
         self.assertEqual(complete("dht plan join --z"), ["--zone"])
         self.assertEqual(complete("dht import --if a"), ["absent", "always"])
+        self.assertEqual(complete("dht import --if = a"), ["absent", "always"])
         self.assertEqual(complete("dht import "), ["files"])
         self.assertEqual(complete("dht get "), [])
 

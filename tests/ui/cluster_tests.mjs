@@ -86,6 +86,17 @@ export function clusterTests() {
     });
   });
 
+  it('warns while the loss of one zone would stop the cluster', async (test) => {
+    const first = await startNode(test, { zone: 'east' });
+    await startNode(test, { name: 'b', zone: 'west', join: first.address });
+    await visit(first, async (page) => {
+      await shows(page, '#health', 'Depends on a zone');
+      await shows(page, '#alert', /one more zone/);
+      await startNode(test, { name: 'c', zone: 'north', join: first.address });
+      await shows(page, '#health', 'Healthy');
+    });
+  });
+
   it('shows a node that has no cluster yet', async (test) => {
     const seeker = await startNode(test, { join: '127.0.0.1:1,127.0.0.1:2' });
     await visit(seeker, (page) => shows(page, '#health', 'Looking for a cluster'));

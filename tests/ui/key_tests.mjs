@@ -47,6 +47,9 @@ export function keyTests() {
       await checkFitsScreen(page);
       await screenshot(page, 'hostile');
       await checkFitsTelephone(page);
+      await page.locator('#prefix').fill('\\xff\\x00');
+      await page.keyboard.press('Enter');
+      await shows(page, '[role=option]', '\\xff\\x00k');
     });
   });
 
@@ -69,7 +72,7 @@ export function keyTests() {
       await shows(page, '#key-count', /^4 keys/);
       await page.keyboard.type('/k/\n');
       await shows(page, '[role=option]', 'k/1|k/2|k/3');
-      for (const key of ['Tab', 'Tab', 'End', 'ArrowUp']) await page.keyboard.press(key);
+      for (const key of ['ArrowDown', 'End', 'ArrowUp']) await page.keyboard.press(key);
       await shows(page, '#entry-value', 'of k/2');
       // Focus and selection survive a change of the list.
       await node.write({ key: 'k/0', value: '' });

@@ -71,7 +71,7 @@ void run_export(const Invocation& call) {
   }
   file.commit();
   if (!call.quiet)
-    print_notice(fmt::format("Exported {} from {} in {:.1f} s.", reader.summary(),
+    print_notice(fmt::format("Exported {} from a cluster of {} in {:.1f} s.", reader.summary(),
                              counted(members, "member", "members"), time.seconds()));
 }
 

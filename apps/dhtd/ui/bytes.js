@@ -4,7 +4,7 @@ const hex = (byte) => byte.toString(16).padStart(2, '0');
 const isPrintable = (byte) => byte >= 0x20 && byte < 0x7f;
 const escapeByte = (byte) => `\\x${hex(byte)}`;
 
-export const utf8 = (text) => new TextEncoder().encode(text);
+const utf8 = (text) => new TextEncoder().encode(text);
 
 /** The field `name` of a line of JSON. Bytes that are not UTF-8 come in base64, under another name. */
 export function bytesField(line, name) {
@@ -31,6 +31,12 @@ export function keyText(key) {
   const escapeCharacter = (character) => Array.from(utf8(character), escapeByte).join('');
   const byteText = (byte) => (isPrintable(byte) && byte !== 0x5c ? String.fromCharCode(byte) : escapeByte(byte));
   return decode(key)?.replace(/[\p{C}\p{Zl}\p{Zp}\\]/gu, escapeCharacter) ?? Array.from(key, byteText).join('');
+}
+
+/** The inverse of keyText. A backslash that begins no escape stands for itself. */
+export function keyBytes(text) {
+  const parts = text.split(/\\x([0-9a-fA-F]{2})/); // the parts at odd indexes are the digits of escapes
+  return Uint8Array.from(parts.flatMap((part, index) => (index % 2 ? parseInt(part, 16) : [...utf8(part)])));
 }
 
 /** Returns {text, isBinary}. The text of a binary value is hexadecimal. */

@@ -2,7 +2,7 @@
 import { counted } from './format.js';
 
 /** Returns {tone, text, alert} for the worst thing in an answer of /dht/status. */
-export function healthOf({ name, search, ready, members, partitions, other_cluster: otherCluster }) {
+export function healthOf({ name, search, ready, members, partitions, zones, other_cluster: otherCluster }) {
   if (search) return { tone: 'warning', text: 'Looking for a cluster', alert: search.summary };
   if (members.some((member) => member.name === name && !member.lease)) {
     const alert = "No contact with the cluster's leader. This node refuses requests, and its view may be out of date.";
@@ -17,5 +17,10 @@ export function healthOf({ name, search, ready, members, partitions, other_clust
   if (silent > 0) return { tone: 'warning', text: `${counted(silent, 'member')} silent` };
   if (otherCluster) return { tone: 'warning', text: 'Two clusters', alert: otherCluster };
   if (underReplicated > 0) return { tone: 'warning', text: `${counted(underReplicated, 'partition')} short of copies` };
-  return { tone: 'good', text: moving > 0 ? `Moving ${counted(moving, 'partition')}` : 'Healthy' };
+  if (moving > 0) return { tone: 'good', text: `Moving ${counted(moving, 'partition')}` };
+  // Nobody expects a cluster in one zone to survive the loss of this zone.
+  if (zones.list.length > 1 && !zones.survives_loss) {
+    return { tone: 'warning', text: 'Depends on a zone', alert: zones.advice.join(' ') };
+  }
+  return { tone: 'good', text: 'Healthy' };
 }

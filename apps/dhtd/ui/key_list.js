@@ -1,6 +1,6 @@
 // KeyList: the keys with a prefix. The visitor selects one by pointer or keyboard.
 import { explain, listKeys } from './api.js';
-import { keyText, utf8 } from './bytes.js';
+import { keyBytes, keyText } from './bytes.js';
 import { byId, element, fill } from './dom.js';
 import { compareNames, counted, formatClock } from './format.js';
 
@@ -13,7 +13,7 @@ const FIRST_CURSOR = '0';
 export class KeyList {
   #box = byId('key-list');
   #onSelect;
-  #prefix = utf8('');
+  #prefix = keyBytes('');
   #rows = []; // {key, text}
   #selectedText = null;
   #next = null;
@@ -25,9 +25,14 @@ export class KeyList {
     this.#onSelect = onSelect;
     byId('key-form').addEventListener('submit', (event) => {
       event.preventDefault();
-      this.#prefix = utf8(byId('prefix').value);
+      this.#prefix = keyBytes(byId('prefix').value);
       this.#show([], null, 'Listing…');
       this.#list(FIRST_CURSOR);
+    });
+    byId('prefix').addEventListener('keydown', (event) => {
+      if (event.key !== 'ArrowDown' || this.#rows.length === 0) return;
+      this.#box.focus();
+      this.#moveSelection(event);
     });
     byId('more-keys').addEventListener('click', () => this.#list(this.#next));
     this.#box.addEventListener('click', (event) => this.#select([...this.#box.children].indexOf(event.target)));
