@@ -5,8 +5,7 @@ if builds_apps and not many_threads_only
   compatibility_exe = executable('compatibility',
     files('control_samples.cc', 'next_version_test.cc', 'samples.cc', 'wire_test.cc'),
     include_directories: dht_src, cpp_args: '-Werror=switch',
-    link_with: [dht_membership_lib, dht_wire_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
-    dependencies: [doctest_main_dep, dht_gnutls_dep, fmt_dep], override_options: in_units)
+    dependencies: [doctest_main_dep, dht_dep, dht_gnutls_dep, fmt_dep], override_options: in_units)
   test('next_version', compatibility_exe, args: '--source-file=*/next_version_test.cc', suite: 'compatibility')
 
   python = import('python').find_installation()
