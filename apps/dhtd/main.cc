@@ -96,6 +96,10 @@ int main(int argc, char** argv) {
   std::fputs(parsed.out.c_str(), stdout);
   std::fputs(parsed.err.c_str(), stderr);
   if (!parsed.options) return parsed.exit_code;
+#if defined(__SANITIZE_THREAD__)
+  // The sanitizer of g++ 12 can lose a signal during a thread's first blocking call, so make this call now.
+  usleep(1);
+#endif
   ignore_signals();
   raise_descriptor_limit();
   try {
