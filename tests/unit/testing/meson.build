@@ -16,7 +16,9 @@ unit_testing = executable('unit_testing',
     'timeline_test.cc',
   ),
   dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], override_options: in_units)
-test('unit_testing', unit_testing, suite: ['unit', 'threads'], timeout: 90)
+# The comparison with a brute-force checker would take minutes under a sanitizer.
+skipped = get_option('b_sanitize') == 'none' ? [] : ['--test-case-exclude=small random histories*']
+test('unit_testing', unit_testing, args: skipped, suite: ['unit', 'threads'], timeout: 90)
 
 if not many_threads_only
   # Its parts are not public.
