@@ -77,6 +77,7 @@ bool Healing::lose_zone() {
 
   const std::size_t zone = setting_.zone_of(dice_.percent(50) ? *world_.leader() : dice_.pick(world_.running()));
   trace_.line("fault: zone {} is lost for good", zone);
+  lifecycle_.cancel_plans();
   for (const std::size_t place : world_.running()) {
     if (setting_.zone_of(place) == zone) lifecycle_.crash(place, MemoryNetwork::Crash::machine);
   }
@@ -88,7 +89,9 @@ bool Healing::lose_zone() {
   for (const std::string& key : workload_.home_keys()) {
     if (!recorder_.findings().empty()) break;
     use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::get});
-    use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::put, .value = "after the loss"});
+    // The write may take a connection that has been idle since the new primary's machine rebooted. It then breaks.
+    use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::put, .value = "after the loss"},
+        /*may_repeat=*/true);
   }
   return true;
 }
@@ -208,15 +211,15 @@ void Healing::use_every_key() {
   }
 }
 
-void Healing::use(std::size_t place, const std::string& key, Operation operation) {
+void Healing::use(std::size_t place, const std::string& key, Operation operation, bool may_repeat) {
   // The node may stand alone by now: a leave that has failed at the node may reach the leader later.
   if (world_.standing(place) != Standing::member) return;
   operation.by = fmt::format("the last client on {}", world_.name(place));
   const Operation::Outcome expected = operation.changed_from ? Operation::Outcome::unchanged : Operation::Outcome::done;
-  const Question question{.place = place,
-                          .key = key,
-                          .operation = std::move(operation),
-                          .deadline = expected == Operation::Outcome::unchanged ? kWait : 5s};
+  Question question{.place = place,
+                    .key = key,
+                    .operation = std::move(operation),
+                    .deadline = expected == Operation::Outcome::unchanged ? kWait : 5s};
   // A lease may still lapse because of the last fault. The deadline of a waiting read is too short for that, so the
   // read is repeated for as long as other operations may take.
   const Instant give_up_at = world_.timeline().now() + 5s;
@@ -226,12 +229,15 @@ void Healing::use(std::size_t place, const std::string& key, Operation operation
       is_done = true;
       must_ask = answered.changed_from && answered.outcome == Operation::Outcome::not_applied &&
                  world_.timeline().now() < give_up_at;
+      if (answered.outcome == Operation::Outcome::unknown) must_ask = std::exchange(may_repeat, false);
       if (answered.outcome != expected && !must_ask)
         stall(fmt::format("at rest, and yet for {}: {}", key, to_string(answered)));
     });
     run_until([&] { return is_done; }, 1min);
     world_.cluster().run_for(1us);  // so that one operation ends before the next begins
     if (!is_done) stall(fmt::format("at rest, and yet an operation on {} was never answered", key));
+    // All written values of a history must differ.
+    if (question.operation.kind == Operation::Kind::put) question.operation.value += " again";
   }
 }
 

@@ -37,7 +37,8 @@ class Healing {
   void await_ends();
   void use_every_key();
   /// Makes the operation and waits for the answer, which must be a success. For a waiting read it must be `unchanged`.
-  void use(std::size_t place, const std::string& key, Operation operation);
+  /// With `may_repeat`, a write whose outcome is unknown gets a second attempt.
+  void use(std::size_t place, const std::string& key, Operation operation, bool may_repeat = false);
 
   /// Why the cluster is not at rest.
   std::optional<Finding> restlessness();

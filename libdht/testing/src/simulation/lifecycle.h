@@ -42,6 +42,8 @@ class Lifecycle {
   void restart(std::size_t place);
   /// Lets a member that has a disk step aside and end, and starts it again after `downtime`.
   void restart_in_order(std::size_t place, Duration downtime);
+  /// Cancels the restarts, joins and leaves that are planned for later.
+  void cancel_plans() { planned_.clear(); }
   /// Whether a node is still stepping aside.
   bool awaits_orderly_end() const;
   /// A member was given up, and stands alone from now on.

@@ -58,6 +58,13 @@ TEST_CASE("without faults every run is clean, and its clients do work") {
   }
 }
 
+TEST_CASE("a zone may be lost while a connection to a rebooted machine is still half open") {
+  for (const std::uint64_t seed : {7539U, 38794U}) {
+    const SimulationReport report = simulate({.seed = seed});
+    CHECK_MESSAGE(report.ending == Ending::clean, report.reason);
+  }
+}
+
 TEST_CASE("every fault is injected in some run, and none that was not asked for") {
   for (const auto& description : testing::fault_descriptions()) {
     CAPTURE(description.name);
