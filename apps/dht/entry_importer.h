@@ -1,8 +1,8 @@
 // EntryImporter: writes entries of an export with `POST /batch`, by the rule of `dht import --if`.
 //
-// With the rule `newer` an entry is first put if its key is absent. If the key exists, the importer reads its version.
-// If this version is older than the file's, the entry is put if the key still has this version. So the import never
-// overwrites what a client writes meanwhile.
+// With the rule `newer` the importer first tries a put on the condition that the key is absent. If the key exists, the
+// importer reads the key's version. If this version is older than the file's, the importer tries a put on the condition
+// that the version is unchanged. So the import never overwrites what a client writes meanwhile.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -38,7 +38,7 @@ class EntryImporter {
   EntryImporter(const Invocation& call, std::string cluster)
       : call_(call), cluster_(std::move(cluster)), client_(call.server) {}
 
-  /// Tries again while the cluster is unavailable. Throws CommandError if no entry is done within the timeout.
+  /// Tries again while the cluster is unavailable. Throws CommandError after --timeout without progress.
   ImportCounts write(const std::vector<JsonLine>& entries);
 
  private:
@@ -60,7 +60,7 @@ class EntryImporter {
   HttpClient client_;
   JsonLineParser parser_;
   ImportCounts counts_;
-  std::optional<CommandError> retried_error_;  ///< why the last round must be repeated
+  std::optional<CommandError> retried_error_;  ///< why the last batch must be sent again
 };
 
 }  // namespace dht_tool

@@ -25,7 +25,8 @@ class File {
   File& operator=(const File&) = delete;
 
   const std::string& name() const noexcept { return name_; }
-  /// The size of a regular file that is at its beginning. Zero for other files, which `rewind` cannot read again.
+  /// Returns the size if this is a regular file whose position is 0. Otherwise returns zero, because after `rewind` the
+  /// same bytes could not be read again.
   std::size_t rereadable_bytes() const;
   void rewind();
   /// Reads to the end, and passes each piece to `take`.

@@ -18,7 +18,7 @@ namespace dht_tool {
 
 using Json = nlohmann::ordered_json;
 
-/// How long a node may be silent or unavailable without --timeout.
+/// The default of --timeout: how long a node may be silent or unavailable.
 inline constexpr double kDefaultTimeoutS = 30;
 
 struct NodeRequest {

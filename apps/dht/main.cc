@@ -13,7 +13,7 @@
 
 namespace {
 
-/// Occupies the descriptor of each closed standard stream, so that no socket gets it. Using the stream still fails.
+/// Occupies the descriptor of each closed standard stream, so that no socket gets it. Reads and writes still fail.
 void occupy_closed_streams() {
   for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (::fcntl(stream, F_GETFD) < 0) ::open("/dev/null", stream == STDIN_FILENO ? O_WRONLY : O_RDONLY);

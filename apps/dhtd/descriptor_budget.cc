@@ -22,7 +22,7 @@ constexpr std::size_t kLeastTableFiles = 20;
 /// More open files help little: each has 64 MiB, and RocksDB opens a closed file again when it reads an entry there.
 constexpr std::size_t kMostTableFiles = 256;
 
-/// Two nodes have up to six connections: each node opens one for each of the three lanes.
+/// Two members have up to six connections: each opens one for each of the three lanes. Guest connections are extra.
 constexpr std::size_t kEachMember = 6;
 constexpr std::size_t kLeastMembers = 5;
 constexpr std::size_t kReservedMembers = 100;

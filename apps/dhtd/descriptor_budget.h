@@ -29,7 +29,7 @@ struct DescriptorBudget {
 /// 2. A durable storage gets a quarter of the descriptors that are left, but no more than RocksDB can use.
 /// 3. Connections of other members get another quarter, but no more than a hundred members need.
 /// 4. Clients get the others, but no more than `max_connections`.
-/// 5. Connections of members also get what is left then, but in total no more than a thousand members need.
+/// 5. Connections of members also get any descriptors that remain, up to a total that is enough for 1000 members.
 std::optional<DescriptorBudget> divide_descriptors(std::size_t limit, const DescriptorNeeds& needs) noexcept;
 
 /// Returns the lowest limit of descriptors with which the node works.

@@ -36,7 +36,7 @@ NodeRequest entry_request(const char* method, const Invocation& call) {
   return request;
 }
 
-/// Sends a request that only succeeds if there is an entry afterwards.
+/// Sends a request whose answer must describe an entry. Throws if the answer has no version, unless it is a 304.
 NodeAnswer ask_for_entry(HttpClient& client, const NodeRequest& request) {
   NodeAnswer answer = client.send(request);
   if (answer.version.empty() && answer.status != 304) throw to_command_error(answer.status, "");
@@ -60,8 +60,8 @@ NodeAnswer ask_for_entry_or_absence(HttpClient& client, const NodeRequest& reque
   return {.version = "0"};
 }
 
-/// Waits until the entry's version differs from `known`. An absent entry has the version "0". If `known` is empty, it
-/// asks only once.
+/// Waits until the entry's version differs from `known`. An absent entry has the version "0". If `known` is empty,
+/// returns the first answer.
 NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std::string& cluster,
                            const std::string& known) {
   Stopwatch unavailable;

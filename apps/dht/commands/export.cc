@@ -27,7 +27,7 @@ void check_answer(Check check) {
 }
 
 /// A node that has left its cluster, or was restarted without its data, is alone and has few entries or none. Its
-/// export must not replace the cluster's backup.
+/// export must not replace an export of the whole cluster.
 void protect_old_export(const std::string& path, const ClusterStatus& status) {
   std::error_code ignored;
   if (path == "-" || status.members().size() != 1 || !std::filesystem::is_regular_file(path, ignored)) return;

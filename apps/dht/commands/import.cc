@@ -58,7 +58,7 @@ class ImportPipeline {
 
   std::deque<EntryImporter> importers_;
   std::deque<std::future<ImportCounts>>
-      in_flight_;  ///< after `importers_`, because its destructor waits for the threads
+      in_flight_;  ///< destroyed before `importers_`: this waits for the threads that use them
   std::vector<JsonLine> batch_;
   std::size_t batch_bytes_ = 0;
   std::size_t batches_ = 0;

@@ -36,7 +36,7 @@ void reset(std::string& text) noexcept {
   text.clear();
 }
 
-/// True if a transaction has changed nothing, and some of its puts might succeed alone.
+/// True if `error` means that the transaction has changed nothing, and that some of its puts might succeed alone.
 bool should_retry_lines_alone(std::error_code error) noexcept {
   using enum dht::Errc;
   return error == too_large || error == invalid_argument || error == access_denied || error == out_of_memory ||

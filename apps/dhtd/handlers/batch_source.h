@@ -5,9 +5,9 @@
 // answers. So the answers are never in memory as a whole. A group with many or large reads needs several
 // calls of `next`: see ReadWindow.
 //
-// If a group has many small puts in one hash slot, they run as one transaction whose steps skip if their conditions do
-// not hold. So they share one message and one write to the storage. An import has such groups, because an export is in
-// the order of the partitions.
+// If a group has many small puts in one hash slot, they run as one transaction. So they share one message and one write
+// to the storage. A put whose condition does not hold is skipped, and the other puts still run. An import has such
+// groups, because an export is in the order of the partitions.
 //
 // Thread rule: as in BodySource. The table may answer on any thread.
 #pragma once

@@ -16,7 +16,7 @@ namespace dhtd {
 /// large numbers.
 void append_version_fields(std::string& out, dht::Version version, std::optional<std::chrono::milliseconds> ttl);
 
-/// Appends the key, the fields of `append_version_fields`, and perhaps the value.
+/// Appends the key, the fields of `append_version_fields`, and the value if `with_value` is set.
 void append_entry_fields(std::string& out, const dht::ListedEntry& listed, bool with_value);
 
 }  // namespace dhtd

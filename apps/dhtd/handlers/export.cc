@@ -37,7 +37,7 @@ class ExportSource final : public http::BodySource {
   }
 
   http::BodyPiece take(const dht::TablePage& page) {
-    // The rest would come from another table, and the trailer would call the mixture complete.
+    // Fail if the cluster has changed. Otherwise the export would mix two tables, and still look complete.
     if (admin_.map()->cluster != cluster_) {
       return end_with({503, "cluster_changed",
                        "This node has joined or left a cluster during the export. Export again, from a member."});

@@ -13,7 +13,8 @@ namespace {
 constexpr std::string_view kUiFolder = "/ui/";
 
 /// The page holds a token and shows untrusted text. So the browser must run only this node's scripts, connect only to
-/// this node, and turn no string into markup. A stored value cannot serve as a script: it has another type and nosniff.
+/// this node, and turn no string into markup. The browser does not run a stored value as a script, because values are
+/// sent with another Content-Type and with nosniff.
 constexpr std::string_view kUiHeaders =
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
     "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "

@@ -6,7 +6,7 @@ const WINDOW_MS = 60_000;
 const LONGEST_LINE_MS = 5000;
 const COLOURS = ['var(--accent)', 'var(--second-accent)'];
 
-/** The next number that is round, and whose half is round. */
+/** Rounds up to 1, 2, 3, 4, 6 or 8 times a power of ten, so that the middle of the scale is round, too. */
 function roundUp(value) {
   const power = 10 ** Math.floor(Math.log10(value));
   return power * ([1, 2, 3, 4, 6, 8].find((factor) => factor * power >= value) ?? 10);

@@ -4,7 +4,7 @@ import { keyBytes, keyText } from './bytes.js';
 import { byId, element, fill } from './dom.js';
 import { compareNames, counted, formatClock } from './format.js';
 
-// A listing may read the whole table. So only the listing of a small table is repeated without being asked for.
+// A listing may read the whole table. So the page repeats a listing by itself only if the table is small.
 const MOST_ENTRIES_TO_RELIST = 1000;
 const RELIST_MS = 3000;
 const MOST_SHOWN_CHARACTERS = 200;

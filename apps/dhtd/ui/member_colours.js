@@ -1,7 +1,7 @@
 // One colour for each member, the same in all panels. A member keeps its colour while other members come and go.
 import { element } from './dom.js';
 
-// Neighbours differ much. Red and amber are missing, because they mean trouble.
+// Successive hues are far apart. Red and amber are missing, because they mean trouble.
 const HUES = [255, 170, 305, 125, 215, 340, 280, 148];
 const LIGHTNESSES = [72, 60, 84, 48];
 

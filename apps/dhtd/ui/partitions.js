@@ -1,4 +1,4 @@
-// The bar of all partitions. They are grouped by primary, because a screen may have fewer pixels than there are partitions.
+// The bar of all partitions. They are grouped by primary, because there may be more partitions than pixels.
 import { byId, element, fill } from './dom.js';
 import { compareNames, formatCount } from './format.js';
 import { colourOf, memberLabel } from './member_colours.js';

@@ -1,4 +1,4 @@
-// The visitor's token. A change of the token loads the page anew, so nothing stays that the former token has read.
+// The visitor's token. A change of the token reloads the page, which drops all data that was read with the old token.
 import { byId } from './dom.js';
 
 const STORAGE_KEY = 'dhtd-token';

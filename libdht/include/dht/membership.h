@@ -208,7 +208,8 @@ struct SearchView {
 
 /// The leader's newest information about the members.
 struct MembershipView {
-  /// The members that are silent, are full or must evict. Any other member is alive, unless it is down in the map.
+  /// The members that are silent or full, and the backups of this node's partitions that must evict. Any other member
+  /// is alive, unless it is down in the map.
   std::vector<MemberView> members{};
   std::uint64_t entries_elsewhere = 0;  ///< the number of entries of which other members are the primaries
   std::optional<SearchView> search{};   ///< set while the node has no cluster

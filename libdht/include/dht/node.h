@@ -175,7 +175,7 @@ struct NodeStatus {
   std::uint32_t under_replicated = 0;
   std::uint32_t unserved = 0;
   std::uint32_t moving = 0;
-  std::vector<PartitionHealth> health{};  ///< of each partition; here a partition that moves can be healthy
+  std::vector<PartitionHealth> health{};  ///< by partition; unlike `healthy`, ignores whether a partition moves
   std::vector<MemberStatus> members{};
   StorageStatistics statistics{};       ///< of the partitions for which this node is the primary
   std::uint64_t entries_elsewhere = 0;  ///< see `MembershipView::entries_elsewhere`

@@ -3,7 +3,8 @@
 // The elements are stored in small blocks. A copy of the list copies only pointers to the blocks. A shared block is
 // copied before it is changed (copy-on-write). A comparison skips the blocks that both lists share.
 //
-// Thread rule: several threads may read and copy a list. While one thread changes a copy, the original must stay alive.
+// Thread rule: several threads may read and copy a list. While one thread changes a copy, the original must stay alive,
+// because the test for a shared block does not synchronize with other threads.
 #pragma once
 
 #include <algorithm>

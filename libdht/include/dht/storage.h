@@ -243,7 +243,7 @@ class Storage {
   /// with a limit (`NodeOptions::max_memory_bytes`) every put makes this call. Zero means "not known": then there is no
   /// limit.
   virtual std::uint64_t memory_bytes() const noexcept { return 0; }
-  /// Returns the bytes of memory in caches and write buffers. They are only shown, and count for no limit. Each
+  /// Returns the bytes of memory in caches and write buffers. The figure is only for display: no limit uses it. Each
   /// heartbeat makes this call, so it must not wait for a disk.
   virtual std::uint64_t cache_bytes() const noexcept { return 0; }
 

@@ -51,7 +51,7 @@ class RocksdbStorage final : public Storage {
   void close(StoredPartitionId name, StoredPartitionState record);
 
   // The order matters: each member uses the members above it.
-  std::atomic<std::uint64_t> cache_bytes_ = 0;  ///< set by `watcher_`, because RocksDB takes a lock to tell it
+  std::atomic<std::uint64_t> cache_bytes_ = 0;  ///< set by `watcher_`, because asking RocksDB takes a lock
   Database database_;
   DiskSpaceReclaimer reclaimer_;
   Syncer syncer_;

@@ -31,8 +31,8 @@ class AwaitedMembers {
  public:
   AwaitedMembers(const ClusterMap& map, const MoveInputs& inputs, const AbsenceLimits& limits);
 
-  /// Returns the time until which the partition gets no new copies, because the leader waits for a member that holds it
-  /// or held it before its absence. Returns nullopt if there is no such member.
+  /// If an awaited member holds the partition, or held it before its absence, returns the end of the wait. Until then
+  /// the partition gets no new copies. Otherwise returns nullopt.
   std::optional<Instant> until(PartitionId partition, const PartitionRecord& record) const;
 
  private:

@@ -39,7 +39,8 @@ class ConditionCopy {
   /// The members that are silent or full.
   const std::map<NodeId, wire::MemberCondition>& members() const noexcept { return members_; }
 
-  /// Always takes a whole list. Ignores changes that are outdated or would leave a gap, because answers may come late.
+  /// An update with the whole list is always applied. Any other update is ignored if it is outdated or would leave a
+  /// gap, because answers may come late.
   void apply(const wire::ConditionUpdate& update);
 
  private:

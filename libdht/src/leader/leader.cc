@@ -314,8 +314,8 @@ void Leader::adopt(ClusterMapPtr map, Instant now, LeaderActions& effects) {
   push_new_map(context(now, effects));
 }
 
-/// Proposes a map change if one is needed. Then sends the orders and answers that are due. Before `next_advance_`, only
-/// notes that this work is pending.
+/// Proposes a map change if one is needed. Then sends the orders and answers that are due. If it is called before
+/// `next_advance_`, it only notes that this work is pending.
 void Leader::advance(Instant now, LeaderActions& effects) {
   is_advance_deferred_ = now < next_advance_;
   if (is_advance_deferred_) return;

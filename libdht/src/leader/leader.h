@@ -7,7 +7,7 @@
 // After every event the leader compares the newest chosen map and the newest reports with the plan. It puts everything
 // that is ready into *one* map change. Only one map change is under way at a time. Later events go into the next
 // change. A new leader needs only the map to be safe, because nodes repeat their reports, and callers repeat their
-// calls. With hundreds of nodes or moves, the leader collects the events of a few milliseconds before it compares.
+// calls. With hundreds of nodes or moves, the leader collects the events of a few milliseconds before it decides.
 //
 // Example: partition p moves from A to B, with one copy of each entry. B becomes a learner. A reports that B has every
 // change. The leader orders A to hand over. A reports that it has stopped. One map change makes B the primary in the

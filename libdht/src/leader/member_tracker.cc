@@ -50,7 +50,7 @@ void MemberTracker::adopt(const ClusterMap& before, const ClusterMap& map) {
 }
 
 /// Computes `entries_` again. Clears the statistics of each member that is down and is primary of no partition. The new
-/// primaries report the same entries, which must not count twice.
+/// primaries of its former partitions report the same entries, which must not count twice.
 void MemberTracker::count_entries(const ClusterMap& map) {
   std::set<NodeId> failed_over;
   for (const NodeRecord& node : map.nodes) {

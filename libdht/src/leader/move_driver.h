@@ -54,7 +54,7 @@ class MoveDriver {
   /// map, or null. A partition that `proposal` changes gets no order.
   void order(const ClusterMap& chosen, const ClusterMap* proposal, const MoveInputs& inputs, LeaderActions& effects);
 
-  /// By receiving node: the number of moves that run or have yet to begin, at the last `begin`.
+  /// For each receiving node: the number of moves that are running or planned, as counted by the last `begin`.
   const std::map<NodeId, std::uint64_t>& moves_left() const noexcept { return moves_left_; }
   /// The number of partitions that are not as planned. The driver's work grows with this number.
   std::size_t unsettled() const noexcept { return plan_.unsettled().size(); }
@@ -96,7 +96,7 @@ class MoveDriver {
   TargetLayout plan_;
   std::map<NodeId, std::uint64_t> moves_left_;
   std::optional<Instant> retry_at_;
-  bool is_only_rebalancing_ = false;  ///< true if the cluster uses backups, and no partition that is to move lacks one
+  bool is_only_rebalancing_ = false;  ///< true if `replicas` > 1, and no partition that can move now lacks a backup
   Instant last_batch_{Duration::min()};
   Instant next_batch_{Duration::min()};
   bool is_batch_ = true;  ///< true: the present map change may also promote learners and begin moves

@@ -13,8 +13,10 @@ namespace dht::cluster {
 
 class TargetLayout {
  public:
-  /// Makes a new plan if moves from `map` cannot reach the present plan, if other nodes can hold partitions now, if a
-  /// zone has changed, or if members report additional old copies. Returns true if the plan is new.
+  /// Keeps the plan if possible. Makes a new plan, and returns true, if one of these holds:
+  /// - Moves from `map` cannot reach the present plan.
+  /// - The set of nodes that can hold partitions, the zone of such a node, or the set of silent nodes has changed.
+  /// - Members report additional old copies.
   bool update(const ClusterMap& map, const MoveInputs& inputs);
   /// The planned nodes of each partition. Empty before the first `update`.
   const std::vector<PartitionHolders>& target() const noexcept { return target_; }

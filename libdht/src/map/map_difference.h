@@ -1,5 +1,5 @@
-// The difference between two maps of one cluster: the records that have changed. It can be applied only to the map
-// from which it was made. The *digest* of a map is a hash of its contents, by which nodes name that map.
+// The difference between two maps of one cluster: the records that have changed. A difference applies only to the
+// earlier map. Nodes identify that map by its *digest*: a hash of its contents.
 //
 // If the two maps share their unchanged records (dht/shared_list.h), the work depends on the changes only.
 //

@@ -89,7 +89,8 @@ std::string advise_on_voters(const std::vector<ZoneStatus>& zones, const Cluster
                      needed->name, cure);
 }
 
-/// A zone holds a limited number of each partition's copies. So the members of a large zone may get small shares.
+/// Each partition's copies are spread over the zones, whatever their sizes. So the members of a large zone may get
+/// small shares.
 std::string advise_on_shares(const std::vector<ZoneStatus>& zones, const ClusterMap& map) {
   const auto [smallest, largest] = std::ranges::minmax_element(zones, {}, &ZoneStatus::members);
   const auto copies_per_member = [&](const ZoneStatus& zone) {

@@ -4,8 +4,8 @@
 // Each second the seeker asks the addresses behind the names of the list. It joins a cluster in which a majority of the
 // voters runs. If there is no cluster, the seekers create one together: they agree on its first map
 // (agreement/founding.h). If there is only a cluster without such a majority, the seekers wait for it and create no
-// other, because its members have data. If the list is long, a node asks only a sample of the addresses, unless it
-// finds no working cluster there.
+// other, because its members have data. If the list is long, a node asks only a sample of the addresses. If the sample
+// shows no working cluster, the node asks all addresses.
 //
 // Internally, a seeker is alone in a cluster that nobody uses. So it joins another cluster like any other node.
 //

@@ -26,7 +26,7 @@ class ControlClient {
   using Handler = Function<void(std::error_code, wire::Answer)>;
 
   /// `on_silence` gets the peer when a call fails (except by `stop`). `history_for` returns this node's history of the
-  /// peer's cluster. If there is none, it returns the history of this node's own cluster.
+  /// peer's cluster. If this node has no such history, `history_for` returns the history of this node's own cluster.
   ControlClient(Scheduler& scheduler, Transport& transport, Function<void(const Peer&)> on_silence,
                 Function<MapHistory&(const Peer&)> history_for);
   ~ControlClient();

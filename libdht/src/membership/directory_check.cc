@@ -52,8 +52,8 @@ void DirectoryCheck::ask_all() {
   std::set<Address> addresses(also_.begin(), also_.end());
   // Also ask at this node's former address: another process of this node may run there. Also ask joining nodes: they
   // may be members now.
-  // In a large cluster ask the voters and a sample of the others. Each round adds another sample until a majority is
-  // found.
+  // In a large cluster ask the voters and a sample of the others. Each call adds another sample, until a majority of
+  // the voters is found.
   const std::size_t size = newest_->nodes.size();
   const bool needs_sample = !majority_seen_ && !has_quorum();
   for (const NodeRecord& node : newest_->nodes) {

@@ -233,8 +233,8 @@ void LocalMember::check_address(const NodeRecord& node, Duration timeout,
                                                                      const wire::Answer& answer) mutable {
                 if (error == Errc::stopped) return handler(refusal_for_now(Errc::stopped, "the node is being stopped"));
                 auto refused = judge_address(node, error ? NodeId{} : answer.who);
-                // After a refusal disconnect, so that the next check resolves the name again: it may lead to the right
-                // node later. Otherwise stay connected, because a call on a closing connection would fail.
+                // Disconnect after a refusal, so that the next check resolves the name again: the name may lead to the
+                // right node later. Otherwise stay connected, because a call on a closing connection would fail.
                 if (refused) transport_.disconnect(advertised);
                 handler(std::move(refused));
               });

@@ -51,8 +51,8 @@ struct MemberOptions {
   agreement::FoundingVoterState founding{};
 };
 
-/// Up to this number of nodes, a node greets all others and stores the claims of all. In a larger cluster a node greets
-/// a sample of about this size, and only the voters store all claims.
+/// In a cluster of up to this size, each node greets all other nodes and stores their counts of claims. In a larger
+/// cluster a node greets a sample of about this size, and only the voters store all claims.
 inline constexpr std::size_t kSmallCluster = 16;
 
 class LocalMember {
@@ -98,8 +98,8 @@ class LocalMember {
   const ClusterMapPtr& target() const noexcept { return target_; }
   void set_target(ClusterMapPtr map);
 
-  /// If a received call has its map as differences, sets `call.map`. If that is not possible, returns a refusal that
-  /// names this node's map.
+  /// If a received call has its map as differences, sets `call.map`. If that is not possible, returns a refusal with
+  /// the digest of this node's map.
   std::optional<wire::Answer> expand_map(wire::Call& call);
   /// Replaces the answer's map by differences from the caller's map, if this node has these differences.
   void shorten_map(wire::Answer& answer, std::uint64_t callers_digest);

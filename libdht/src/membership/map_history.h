@@ -1,5 +1,5 @@
-// MapHistory: a node's newest chosen map, and the differences that led to it. With these the node sends and receives
-// maps as differences. Each change is encoded once, by its proposer, and decoded once by each other node.
+// MapHistory: a node's newest chosen map, and the differences that led to it. The node uses the history to send and
+// receive maps as differences. Each change is encoded once, by its proposer, and decoded once by each other node.
 //
 // The oldest differences are dropped when all together are larger than a whole map.
 //

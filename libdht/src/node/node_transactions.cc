@@ -136,7 +136,8 @@ struct Node::Impl::Listing {
   std::size_t page_bytes = 0;
   std::uint32_t page_entries = 0;
   Instant deadline{};
-  /// After this time the page asks no further partition. On a slow network it would otherwise always miss its deadline.
+  /// After this time the page ends without a request to a further partition. Otherwise, on a slow network, every page
+  /// would miss its deadline.
   Instant last_request_at{};
   std::size_t bytes = 0;
   TablePage page{};

@@ -3,7 +3,8 @@
 //
 // There are three kinds of nodes:
 // - *Members* share the partitions.
-// - *Pinned* nodes are silent. A partition whose primary is pinned keeps its nodes, and counts in no share.
+// - *Pinned* nodes are silent. A partition whose primary is pinned keeps its nodes. The rules below ignore such a
+//   partition.
 // - All other nodes give their copies away.
 //
 // The rules, the most important first:
@@ -14,8 +15,8 @@
 // 4. As few new copies as possible are made.
 //
 // Then one holder of each partition is chosen as its primary:
-// 5. The members' numbers of primaries are as even as possible. They differ by one at most if the numbers of copies do.
-//    Among such choices, the numbers of backups are as even as possible.
+// 5. The members' numbers of primaries are as even as possible. They differ by one at most if the numbers of copies
+//    differ by one at most. Among such choices, the numbers of backups are as even as possible.
 // 6. As few primaries as possible change, for the chosen holders. Another choice of holders might need fewer changes.
 //
 // After all moves of a plan, a new plan changes nothing.

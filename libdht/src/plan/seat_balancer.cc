@@ -22,7 +22,7 @@ constexpr Distance kUnreached = std::numeric_limits<Distance>::max();
 constexpr Distance step_of(int cost) noexcept { return cost * (Distance{1} << 32) + 1; }
 
 /// The level of a member's n-th seat is n * `seat_height()` minus the member's priority. So priorities only break ties.
-/// The shares are even when no seat can be passed to a member at which it has a lower level.
+/// The shares are even when no seat can be passed so that its level falls.
 using Level = std::int64_t;
 
 class SeatBalancer {
@@ -167,7 +167,7 @@ class SeatBalancer {
       const Distance distance = members_[giver].distance + step_of(cost - saved);
       if (distance < members_[taker].distance && may_take(p, giver, taker)) reach(taker, distance);
     }
-    // A loop over all members for each seat would be slow. So skip the zones in which no member is farther away.
+    // A loop over all members for each seat would be slow. So skip each zone in which no member's distance can shrink.
     const Distance distance = members_[giver].distance + step_of(SeatTable::kFullCost - saved);
     if (table_.takers() == SeatTable::Takers::candidates || distance >= farthest_) return;
     for (PlanIndex zone = 0; zone < table_.zones(); ++zone) {
@@ -260,7 +260,8 @@ class SeatBalancer {
     return try_any(layer, give_to_zone, [](const std::vector<PlanIndex>& takers) { return takers.empty(); });
   }
 
-  /// Tries the elements in a scattered order until `succeeds` is true. Removes each failed element that `is_useless`.
+  /// Tries the elements in a scattered order until `succeeds` is true. Removes each element that has failed and for
+  /// which `is_useless` is true.
   template <typename T, typename Succeeds, typename IsUseless>
   bool try_any(std::vector<T>& elements, Succeeds succeeds, IsUseless is_useless) {
     for (std::size_t untried = elements.size(); untried > 0; --untried) {

@@ -21,7 +21,7 @@
 
 namespace dht::wire {
 
-/// The newest version of the wire format. A node also speaks the version before it, if there is one.
+/// The newest version of the wire format. A node also speaks the version before it, if that was released.
 inline constexpr std::uint16_t kProtocolVersion = 2;
 inline constexpr std::uint16_t kMinProtocolVersion = 2;
 

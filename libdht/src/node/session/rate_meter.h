@@ -15,7 +15,8 @@ class RateMeter {
   /// The count is zero at `now`.
   explicit RateMeter(Instant now) noexcept : window_begin_(now) {}
 
-  /// Returns the rate in the last complete window, rounded. A window ends with the first call after a second.
+  /// Returns the rate in the last complete window, rounded. A call ends the window if the window has lasted at least a
+  /// second.
   std::uint64_t update(std::uint64_t count, Instant now) noexcept {
     const auto window_ms = static_cast<std::uint64_t>((now - window_begin_) / std::chrono::milliseconds(1));
     if (window_ms < 1000) return per_s_;

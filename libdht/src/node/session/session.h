@@ -292,7 +292,7 @@ class ClusterSession final : public replica::ReplicaRunner {
   replica::OperationTime operation_time(Instant now) const {
     return {parts_.scheduler->wall_ms(), parts_.membership->cluster_time(now)};
   }
-  /// Counts a client's operation, and notes roughly its time. The time is written rarely, because all threads share it.
+  /// Counts a client's operation. Updates `last_client_` at most every 10 ms, because all threads share this field.
   void note_client(PartitionSlot& slot, Instant now) noexcept {
     ++slot.operations;
     constexpr Duration kPrecision = std::chrono::milliseconds(10);

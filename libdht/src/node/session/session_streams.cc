@@ -24,7 +24,7 @@ bool is_gaining_second_zone(const PartitionRecord& record, const ClusterMap& map
   return std::ranges::all_of(record.backups, is_in_zone) && !is_in_zone(record.learners.front().node);
 }
 
-/// True if a partition lacks a copy, has one on a node that is down or leaving, or gets its second zone.
+/// True if any partition lacks a copy, has a copy on a node that is down or leaving, or gets its second zone.
 bool needs_copies(const ClusterMap& map) {
   std::set<NodeId> going;
   for (const NodeRecord& node : map.nodes) {

@@ -135,7 +135,7 @@ void DiskFaults::watch_duplicate() {
   const bool lives = world_.is_running(original) && world_.incarnation(original) == duplicate_->incarnation &&
                      !world_.cluster().is_paused(original) && world_.cluster().node(original).is_ready();
   const bool is_due = world_.timeline().now() - duplicate_->since > lease_ * 3 / 4;
-  // Reading all disks of a large cluster takes long, so do it only once.
+  // Reading all disks of a large cluster takes long. So there, skip the check once it has succeeded.
   if (is_due && (!duplicate_->was_recognizable || world_.size() <= cluster::kSmallCluster))
     duplicate_->was_recognizable = is_recognizable(original, world_.cluster().disk(duplicate_->place), witnesses());
   const bool is_known = !is_due || duplicate_->was_recognizable;

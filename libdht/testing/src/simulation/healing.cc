@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 constexpr Duration kGlance = 25ms;
 /// An operator acts once in this number of glances.
 constexpr int kGlancesPerAttempt = 8;
-/// `patience` and `use_every_key` count at most this many places, so that runs of large clusters stay short.
+/// `patience` counts, and `use_every_key` uses, at most this many places, so that runs of large clusters stay short.
 constexpr std::size_t kMostPlacesCounted = 8;
 constexpr unsigned kWaitPercent = 40;
 constexpr std::size_t kMostKeysWrittenIfLarge = 4;
@@ -89,7 +89,8 @@ bool Healing::lose_zone() {
   for (const std::string& key : workload_.home_keys()) {
     if (!recorder_.findings().empty()) break;
     use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::get});
-    // The write may take a connection that has been idle since the new primary's machine rebooted. It then breaks.
+    // The write may use a connection that has been half-open since the new primary's machine rebooted. Then the
+    // connection breaks, and the outcome is unknown.
     use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::put, .value = "after the loss"},
         /*may_repeat=*/true);
   }
@@ -195,7 +196,7 @@ void Healing::use_every_key() {
     places.erase(places.begin() + static_cast<std::ptrdiff_t>(dice_.below(places.size())));
   std::size_t used_keys = 0;
   for (const std::string& key : workload_.home_keys()) {
-    // A virtual second of a large cluster takes several real seconds, so most keys are only read once.
+    // A virtual second of a large cluster takes several real seconds, so most keys get one read and no write.
     if (setting_.is_large() && ++used_keys > kMostKeysWrittenIfLarge) {
       use(dice_.pick(places), key, {.kind = Operation::Kind::get});
       continue;

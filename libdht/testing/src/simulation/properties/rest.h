@@ -16,8 +16,8 @@ namespace dht::testing::simulation {
 /// serves it.
 std::optional<std::string> unrest(std::span<const NodeStatus> members);
 
-/// Returns why the surviving `members` do not serve all partitions yet, or nullopt. The survivors must also list no
-/// other node as active.
+/// Returns nullopt if the surviving `members` serve all partitions, and list no other node as active. Otherwise returns
+/// what is missing.
 std::optional<std::string> lack_of_service(std::span<const NodeStatus> members);
 
 /// Names two members whose numbers of copies or primaries differ by more than one. If a zone is too large for even
