@@ -53,7 +53,7 @@ File::File(int descriptor, std::string name) : descriptor_(descriptor), name_(st
 
 File::~File() { ::close(descriptor_); }
 
-std::size_t File::rereadable_bytes() const {
+std::size_t File::size_if_rewindable() const {
   struct stat status {};
   const bool is_regular = ::fstat(descriptor_, &status) == 0 && S_ISREG(status.st_mode);
   return is_regular && ::lseek(descriptor_, 0, SEEK_CUR) == 0 ? static_cast<std::size_t>(status.st_size) : 0;

@@ -27,7 +27,7 @@ class File {
   const std::string& name() const noexcept { return name_; }
   /// Returns the size if this is a regular file whose position is 0. Otherwise returns zero, because after `rewind` the
   /// same bytes could not be read again.
-  std::size_t rereadable_bytes() const;
+  std::size_t size_if_rewindable() const;
   void rewind();
   /// Reads to the end, and passes each piece to `take`.
   void read(const std::function<void(std::string_view)>& take);

@@ -68,7 +68,7 @@ class ImportPipeline {
 /// Reads the whole file, and also writes its bytes to `copy` unless this is null.
 ExportReader check_file(const Invocation& call, File& file, File* copy) {
   constexpr std::uint64_t kMiB = 1024 * 1024;
-  const std::uint64_t size = file.rereadable_bytes();
+  const std::uint64_t size = file.size_if_rewindable();
   ProgressBar bar("Checking", "MiB", call.quiet);
   ExportReader reader(file.name(), [](const JsonLine&) {});
   try {
@@ -107,7 +107,7 @@ ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t ent
 }
 
 ImportCounts check_and_write(const Invocation& call, File& file) {
-  if (file.rereadable_bytes() > 0) return write_entries(call, file, check_file(call, file, nullptr).entries());
+  if (file.size_if_rewindable() > 0) return write_entries(call, file, check_file(call, file, nullptr).entries());
   File copy = File::temporary();
   return write_entries(call, copy, check_file(call, file, &copy).entries());
 }

@@ -154,9 +154,9 @@ using ClusterMapPtr = std::shared_ptr<const ClusterMap>;
 /// - The primary, the backups and the learners of a partition are different nodes. All are in the map and not joining.
 /// - No learner's `since` is greater than the map's revision.
 ///
-/// `sound` is null, or a map that has passed this check. It does not change the result. It saves work, because records
-/// that are the same in both maps need not be checked again.
-std::optional<std::string> violation(const ClusterMap& map, const ClusterMap* sound = nullptr);
+/// `checked_map` is null, or a map that has passed this check. It does not change the result. It saves work, because
+/// records that are the same in both maps need not be checked again.
+std::optional<std::string> violation(const ClusterMap& map, const ClusterMap* checked_map = nullptr);
 
 /// True if both maps are of the same cluster, and `map` is the later one. False if the settings differ, because the
 /// settings of a cluster never change.

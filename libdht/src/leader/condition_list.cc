@@ -29,7 +29,7 @@ std::optional<wire::ConditionUpdate> ConditionList::changes_since(std::uint64_t 
   return update;
 }
 
-void ConditionCopy::apply(const wire::ConditionUpdate& update) {
+void KnownConditions::apply(const wire::ConditionUpdate& update) {
   if (update.base == 0) {
     members_.clear();
   } else if (version_ < update.base || version_ >= update.version) {

@@ -33,7 +33,7 @@ class ConditionList {
 };
 
 /// A member's copy of the leader's ConditionList.
-class ConditionCopy {
+class KnownConditions {
  public:
   std::uint64_t version() const noexcept { return version_; }
   /// The members that are silent or full.

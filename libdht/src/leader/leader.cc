@@ -189,7 +189,7 @@ void Leader::on_tick(Instant now, LeaderActions& effects) {
   push_map_again(context(now, effects));
   for (const NodeRecord& node : map_->nodes)
     note_condition(node, now);
-  has_news_for_orders_ = true;
+  must_check_orders_ = true;
   advance(now, effects);
 }
 
@@ -330,7 +330,7 @@ void Leader::advance(Instant now, LeaderActions& effects) {
     leaves_.answer(at);
     forgets_.answer(at);
   }
-  if (std::exchange(has_news_for_orders_, false)) order(now, effects);
+  if (std::exchange(must_check_orders_, false)) order(now, effects);
   const Duration pause = kPausePerItem * static_cast<Duration::rep>(map_->nodes.size() + moves_.unsettled());
   if (is_busy && pause >= kShortestLeaderPause) next_advance_ = now + pause;
 }
@@ -353,7 +353,7 @@ bool Leader::may_propose(Instant now) const noexcept {
 /// Proposes one map change with everything that is ready.
 void Leader::propose(const LeaderContext& at) {
   has_news_ = false;
-  has_news_for_orders_ = true;  // the plan may change
+  must_check_orders_ = true;  // the plan may change
   MapChange change(*map_);
   change_all(at, change);
   if (change.empty()) return;

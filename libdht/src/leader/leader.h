@@ -102,7 +102,7 @@ class Leader {
   std::vector<JoinLeaveProgress> operations(Instant now) const;
   void advance_clock(Instant now);
   void note_condition(const NodeRecord& node, Instant now);
-  void note_news() noexcept { has_news_ = has_news_for_orders_ = true; }
+  void note_news() noexcept { has_news_ = must_check_orders_ = true; }
   LeaderContext context(Instant now, LeaderActions& effects);
   /// Handles the report in a heartbeat.
   void take_report(const wire::Call& call, TrackedMember& member);
@@ -133,7 +133,7 @@ class Leader {
   ClusterMapPtr proposal_;  ///< the proposed map, or null
   bool resigned_ = false;
   bool has_news_ = true;              ///< something has changed since the last proposal; a new one may be due
-  bool has_news_for_orders_ = true;   ///< something has changed since the last orders
+  bool must_check_orders_ = true;     ///< something has changed since the last orders
   bool is_advance_deferred_ = false;  ///< `advance` was skipped, and must run at `next_advance_`
   Instant next_advance_{Duration::min()};
   Instant lease_until_{Duration::min()};  ///< the end of the leader's own lease

@@ -46,12 +46,12 @@ bool has_no_more(const std::vector<std::vector<PartitionId>>& now,
 
 bool TargetLayout::update(const ClusterMap& map, const MoveInputs& inputs) {
   std::vector<ZonedMember> members;
-  std::vector<NodeId> pinned;
+  std::vector<NodeId> silent;
   for (const NodeRecord& node : map.nodes) {
     if (is_target(map, node.id, inputs)) {
       members.push_back({node.id, node.zone_name()});
     } else if (node.state != NodeState::joining && !is_alive(map, node.id, inputs)) {
-      pinned.push_back(node.id);
+      silent.push_back(node.id);
     }
   }
   std::vector<std::vector<PartitionId>> old_copies;
@@ -60,29 +60,29 @@ bool TargetLayout::update(const ClusterMap& map, const MoveInputs& inputs) {
     for (const RetainedCopy& copy : inputs.members.of(member.id).report.old_copies)
       partitions.push_back(copy.partition);
   }
-  const bool is_same = members == members_ && pinned == pinned_ && has_no_more(old_copies, old_copies_);
-  if (is_same && follow(map)) return false;
+  const bool is_same = members == members_ && silent == silent_ && has_no_more(old_copies, old_copies_);
+  if (is_same && track_changes(map)) return false;
   std::vector<PartitionHolders> now;
   now.reserve(map.partitions.size());
   for (const PartitionRecord& record : map.partitions)
     now.push_back(holding(record, map.settings.replicas));
   for (std::size_t i = 0; i < members.size(); ++i)
     add_old_copies(members[i].id, old_copies[i], map, now);
-  target_ = plan_layout(std::move(now), members, pinned, map.settings.replicas);
+  target_ = plan_layout(std::move(now), members, silent, map.settings.replicas);
   unsettled_.clear();
   for (PartitionId p = 0; p < target_.size(); ++p) {
     if (!is_settled(p, map.partitions[p])) unsettled_.insert(unsettled_.end(), p);
   }
-  begin_ = map;
+  planned_from_ = map;
   last_seen_ = map.partitions;
   members_ = std::move(members);
-  pinned_ = std::move(pinned);
+  silent_ = std::move(silent);
   old_copies_ = std::move(old_copies);
   return true;
 }
 
 /// Looks at the partitions that have changed since the last `update`. Returns false if a new plan is needed.
-bool TargetLayout::follow(const ClusterMap& map) {
+bool TargetLayout::track_changes(const ClusterMap& map) {
   // If no node could hold partitions, the plan only repeats the state at that time. Do not keep such a plan.
   if (members_.empty()) return false;
   for (const std::size_t changed : map.partitions.differing_indices(last_seen_)) {
@@ -98,11 +98,11 @@ bool TargetLayout::follow(const ClusterMap& map) {
 /// True if the partition is between its state when the plan was made and its planned state. Its primary must be the
 /// primary in one of these two states. Each backup and learner must have a role in one of them.
 bool TargetLayout::leads_to_target(PartitionId p, const PartitionRecord& record) const {
-  const PartitionRecord& begin = begin_.partitions[p];
+  const PartitionRecord& begin = planned_from_.partitions[p];
   const PartitionHolders& target = target_[p];
   if (record.primary != begin.primary && record.primary != target.primary) return false;
   // The plan leaves out each partition whose primary is silent. If such a partition has changed, make a new plan.
-  if (std::ranges::binary_search(pinned_, target.primary) && record != begin) return false;
+  if (std::ranges::binary_search(silent_, target.primary) && record != begin) return false;
   const auto is_expected = [&](NodeId node) {
     return begin.is_held_by(node) || begin.has_learner(node) || target.primary == node ||
            contains(target.backups, node);

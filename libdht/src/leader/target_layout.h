@@ -24,15 +24,15 @@ class TargetLayout {
   const std::set<PartitionId>& unsettled() const noexcept { return unsettled_; }
 
  private:
-  bool follow(const ClusterMap& map);
+  bool track_changes(const ClusterMap& map);
   bool leads_to_target(PartitionId p, const PartitionRecord& record) const;
   bool is_settled(PartitionId p, const PartitionRecord& record) const;
 
-  ClusterMap begin_;                       ///< the map for which the plan was made
+  ClusterMap planned_from_;                ///< the map for which the plan was made
   SharedList<PartitionRecord> last_seen_;  ///< the partitions at the last `update`
   std::set<PartitionId> unsettled_;
-  std::vector<ZonedMember> members_;  ///< the names of the zones point into `begin_`
-  std::vector<NodeId> pinned_;
+  std::vector<ZonedMember> members_;  ///< the names of the zones point into `planned_from_`
+  std::vector<NodeId> silent_;
   std::vector<std::vector<PartitionId>> old_copies_;  ///< for each member: the partitions that it has an old copy of
   std::vector<PartitionHolders> target_;
 };

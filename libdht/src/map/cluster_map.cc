@@ -30,18 +30,18 @@ class MapChecker {
     return broken;
   }
 
-  /// Like `run`, but skips what is the same as in `sound`.
-  std::optional<std::string> run_on_changes(const ClusterMap& sound) {
-    const auto changed = cluster::changed_nodes(sound, map_);
+  /// Like `run`, but skips what is the same as in `checked_map`.
+  std::optional<std::string> run_on_changes(const ClusterMap& checked_map) {
+    const auto changed = cluster::changed_nodes(checked_map, map_);
     const auto must_lose_roles = [](const cluster::ChangedNode& node) {
       return node.before != nullptr && (node.after == nullptr || node.after->state == NodeState::joining);
     };
-    if (!is_newer(map_, sound) || std::ranges::any_of(changed, must_lose_roles)) return run();
+    if (!is_newer(map_, checked_map) || std::ranges::any_of(changed, must_lose_roles)) return run();
     auto broken = check_settings();
     if (!broken && !changed.empty()) broken = check_nodes();
     if (!broken) broken = check_leadership();
     if (broken) return broken;
-    for (const std::size_t p : map_.partitions.differing_indices(sound.partitions)) {
+    for (const std::size_t p : map_.partitions.differing_indices(checked_map.partitions)) {
       if (!broken) broken = check_partition(p);
     }
     return broken;
@@ -227,8 +227,8 @@ bool ClusterMap::is_durable(NodeId id) const noexcept {
   return node != nullptr && node->is_durable;
 }
 
-std::optional<std::string> violation(const ClusterMap& map, const ClusterMap* sound) {
-  return sound != nullptr ? MapChecker(map).run_on_changes(*sound) : MapChecker(map).run();
+std::optional<std::string> violation(const ClusterMap& map, const ClusterMap* checked_map) {
+  return checked_map != nullptr ? MapChecker(map).run_on_changes(*checked_map) : MapChecker(map).run();
 }
 
 bool is_newer(const ClusterMap& map, const ClusterMap& than) noexcept {

@@ -110,7 +110,7 @@ void ClusterSearch::greet_sample(const std::vector<Address>& addresses) {
     if (greets_all_ || listed <= kSmallCluster || hash % listed < kSmallCluster) {
       greet(address);
     } else {
-      peers_.on_silence(address, "not asked in this round");
+      peers_.on_silence(address, "not in this node's sample of the list");
     }
   }
 }

@@ -84,7 +84,7 @@ class Heartbeats {
   lease::NodeLease target_lease_;  ///< only echoes the grants of the target's leader; gives no right to serve
   std::optional<Instant> due_;     ///< when the next extra heartbeat is due
   Instant last_beat_{Duration::min() / 2};
-  ConditionCopy conditions_;
+  KnownConditions conditions_;
   bool has_own_entries_ = false;
   bool is_running_ = false;
   bool logged_loss_ = false;

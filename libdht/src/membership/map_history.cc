@@ -24,7 +24,7 @@ void MapHistory::Successor::advance(ClusterMapPtr next, std::string difference) 
   result = {std::move(next), digest};
 }
 
-void MapHistory::expect(const ClusterMapPtr& map) {
+void MapHistory::cache_successor(const ClusterMapPtr& map) {
   if (expected_ && expected_->result.map == map) return;
   expected_ = Successor{newest_, {}};
   expected_->advance(map, encode_difference(*newest_.map, *map));
@@ -35,7 +35,7 @@ void MapHistory::add(const ClusterMapPtr& chosen) {
     *this = MapHistory(chosen);
     return;
   }
-  expect(chosen);
+  cache_successor(chosen);
   for (HistoryStep& change : expected_->changes) {
     bytes_ += change.difference.bytes.size();
     changes_.push_back(std::move(change));
@@ -64,7 +64,7 @@ std::optional<wire::MapUpdate> MapHistory::make_update(const ClusterMapPtr& map,
     return std::find_if(changes.rbegin(), changes.rend(), completes_update) != changes.rend();
   };
   const bool is_later = is_newer(*map, *newest_.map);
-  if (is_later) expect(map);
+  if (is_later) cache_successor(map);
   if (!(is_later && completes(expected_->changes)) && !completes(changes_)) return std::nullopt;
   std::ranges::reverse(update->differences);
   return update;

@@ -56,7 +56,7 @@ class MapHistory {
 
   static std::optional<Successor> apply_from(const MapWithDigest& base, const wire::MapUpdate& update);
   /// Makes `map` the `expected_` successor.
-  void expect(const ClusterMapPtr& map);
+  void cache_successor(const ClusterMapPtr& map);
 
   MapWithDigest newest_;
   std::deque<HistoryStep> changes_;  ///< lead to `newest_`

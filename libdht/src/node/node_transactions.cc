@@ -138,7 +138,7 @@ struct Node::Impl::Listing {
   Instant deadline{};
   /// After this time the page ends without a request to a further partition. Otherwise, on a slow network, every page
   /// would miss its deadline.
-  Instant last_request_at{};
+  Instant no_requests_after{};
   std::size_t bytes = 0;
   TablePage page{};
   TablePageHandler handler;
@@ -175,7 +175,7 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
   listing->page_bytes = std::clamp<std::size_t>(options.page_bytes, 1, kMaxValueBytes);
   listing->page_entries = std::max<std::uint32_t>(options.page_entries, 1);
   listing->deadline = deadline_after(options.deadline);
-  listing->last_request_at = deadline_after(options.deadline / 4);
+  listing->no_requests_after = deadline_after(options.deadline / 4);
   must_defer ? strand_.post([this, listing] { ask_next_partition(listing); }) : ask_next_partition(listing);
   return 0;
 }
@@ -212,7 +212,7 @@ void Node::Impl::take_part(const std::shared_ptr<Listing>& listing, wire::Partit
   if (part.next == kScanEnd) listing->at = {.partition = listing->at.partition + 1};
   const bool is_last = listing->at.partition >= listing->end;
   const bool is_full = listing->bytes >= listing->page_bytes || listing->page.entries.size() >= listing->page_entries;
-  const bool is_late = parts_.scheduler->now() > listing->last_request_at;
+  const bool is_late = parts_.scheduler->now() > listing->no_requests_after;
   if (!is_last && !is_full && !is_late && ++listing->requests < kMostRequestsOfPage) {
     // Answers may nest only so deep, so the next partition is asked in a task of its own.
     if (!base::HandlerScope::must_defer_answer()) return ask_next_partition(listing);

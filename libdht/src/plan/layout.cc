@@ -66,14 +66,14 @@ SeatTable choose_primaries(const SeatTable& holders) {
 }  // namespace
 
 std::vector<PartitionHolders> plan_layout(std::vector<PartitionHolders> layout, std::vector<ZonedMember> members,
-                                          std::span<const NodeId> pinned, std::size_t copies) {
+                                          std::span<const NodeId> silent, std::size_t copies) {
   DHT_ASSERT(copies >= 1);
   if (members.empty()) return layout;
   std::ranges::sort(members, {}, &ZonedMember::id);
-  const std::unordered_set<NodeId> silent(pinned.begin(), pinned.end());
+  const std::unordered_set<NodeId> silent_set(silent.begin(), silent.end());
   std::vector<PartitionHolders*> planned;
   for (PartitionHolders& partition : layout) {
-    if (!silent.contains(partition.primary)) planned.push_back(&partition);
+    if (!silent_set.contains(partition.primary)) planned.push_back(&partition);
   }
 
   const SeatTable holders = choose_holders(planned, members, copies);

@@ -3,7 +3,7 @@
 //
 // There are three kinds of nodes:
 // - *Members* share the partitions.
-// - *Pinned* nodes are silent. A partition whose primary is pinned keeps its nodes. The rules below ignore such a
+// - *Silent* nodes do not answer. A partition whose primary is silent keeps its nodes. The rules below ignore such a
 //   partition.
 // - All other nodes give their copies away.
 //
@@ -51,6 +51,6 @@ struct ZonedMember {
 /// and is at least 1. No node may be in `members` twice, or in both lists. The backups of planned partitions are in
 /// ascending order of id. Without members nothing changes.
 std::vector<PartitionHolders> plan_layout(std::vector<PartitionHolders> layout, std::vector<ZonedMember> members,
-                                          std::span<const NodeId> pinned, std::size_t copies);
+                                          std::span<const NodeId> silent, std::size_t copies);
 
 }  // namespace dht::cluster

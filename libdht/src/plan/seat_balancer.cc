@@ -21,9 +21,9 @@ constexpr Distance kUnreached = std::numeric_limits<Distance>::max();
 
 constexpr Distance step_of(int cost) noexcept { return cost * (Distance{1} << 32) + 1; }
 
-/// The level of a member's n-th seat is n * `seat_height()` minus the member's priority. So priorities only break ties.
-/// The shares are even when no seat can be passed so that its level falls.
-using Level = std::int64_t;
+/// The rank of a member's n-th seat is n * `seat_height()` minus the member's priority. So priorities only break ties.
+/// The shares are even when no seat can be passed so that its rank falls.
+using SeatRank = std::int64_t;
 
 class SeatBalancer {
  public:
@@ -38,21 +38,21 @@ class SeatBalancer {
   }
 
   void run() {
-    even_out(std::numeric_limits<Level>::min(), std::numeric_limits<Level>::max());
-    // A path that begins and ends on the same level keeps the shares even. Take such paths if they lower the cost.
-    std::set<Level> tops;
+    even_out(std::numeric_limits<SeatRank>::min(), std::numeric_limits<SeatRank>::max());
+    // A path that begins and ends at the same rank keeps the shares even. Take such paths if they lower the cost.
+    std::set<SeatRank> tops;
     for (PlanIndex member = 0; member < members_.size(); ++member)
-      tops.insert(last_level(member));
-    for (const Level level : tops)
-      pass_all({.lowest_given = level, .highest_taken = level, .shorter_than = 0});
+      tops.insert(last_rank(member));
+    for (const SeatRank rank : tops)
+      pass_all({.lowest_given = rank, .highest_taken = rank, .shorter_than = 0});
   }
 
  private:
   /// Selects the paths to take. A path begins at a *source*: a member whose last seat is at `lowest_given` or above. It
   /// ends at a *sink*: a member whose next seat would be at `highest_taken` or below.
   struct PathFilter {
-    Level lowest_given = 0;
-    Level highest_taken = 0;
+    SeatRank lowest_given = 0;
+    SeatRank highest_taken = 0;
     Distance shorter_than = kUnreached;
   };
 
@@ -71,33 +71,33 @@ class SeatBalancer {
   /// Members with the same distance, in one list for each zone.
   using Layer = std::vector<std::vector<PlanIndex>>;
 
-  Level seat_height() const { return static_cast<Level>(table_.partitions()) + 1; }
-  /// The level of the member's last seat.
-  Level last_level(PlanIndex member) const {
+  SeatRank seat_height() const { return static_cast<SeatRank>(table_.partitions()) + 1; }
+  /// The rank of the member's last seat.
+  SeatRank last_rank(PlanIndex member) const {
     return table_.loads()[member] * seat_height() - (priorities_.empty() ? 0 : priorities_[member]);
   }
-  Level next_level(PlanIndex member) const { return last_level(member) + seat_height(); }
-  bool is_source(PlanIndex member) const { return last_level(member) >= filter_.lowest_given; }
+  SeatRank next_rank(PlanIndex member) const { return last_rank(member) + seat_height(); }
+  bool is_source(PlanIndex member) const { return last_rank(member) >= filter_.lowest_given; }
   bool is_sink(PlanIndex member) const {
-    return next_level(member) <= filter_.highest_taken && members_[member].distance < filter_.shorter_than;
+    return next_rank(member) <= filter_.highest_taken && members_[member].distance < filter_.shorter_than;
   }
 
-  /// Evens out the seats with levels between `from` and `to`. First passes seats from above the average level to below
+  /// Evens out the seats with ranks between `from` and `to`. First passes seats from above the average rank to below
   /// it. After that no path crosses the average, so each half is evened out separately.
-  void even_out(Level from, Level to) {
-    Level lowest_free = to;
-    Level highest_occupied = from;
-    Level sum = 0;
-    Level count = 0;
+  void even_out(SeatRank from, SeatRank to) {
+    SeatRank lowest_free = to;
+    SeatRank highest_occupied = from;
+    SeatRank sum = 0;
+    SeatRank count = 0;
     for (PlanIndex member = 0; member < members_.size(); ++member) {
-      if (last_level(member) > to || next_level(member) < from) continue;
-      lowest_free = std::min(lowest_free, next_level(member));
-      highest_occupied = std::max(highest_occupied, last_level(member));
-      sum += last_level(member);
+      if (last_rank(member) > to || next_rank(member) < from) continue;
+      lowest_free = std::min(lowest_free, next_rank(member));
+      highest_occupied = std::max(highest_occupied, last_rank(member));
+      sum += last_rank(member);
       ++count;
     }
     if (highest_occupied <= lowest_free) return;
-    const Level average = std::clamp(sum / count, lowest_free, highest_occupied - 1);
+    const SeatRank average = std::clamp(sum / count, lowest_free, highest_occupied - 1);
     pass_all({.lowest_given = average + 1, .highest_taken = average});
     even_out(lowest_free, average);
     even_out(average + 1, highest_occupied);
@@ -117,7 +117,7 @@ class SeatBalancer {
     bool has_room = false;
     for (PlanIndex member = 0; member < members_.size(); ++member) {
       has_source = has_source || is_source(member);
-      has_room = has_room || next_level(member) <= filter_.highest_taken;
+      has_room = has_room || next_rank(member) <= filter_.highest_taken;
     }
     return has_source && has_room;
   }
@@ -188,10 +188,10 @@ class SeatBalancer {
   /// Takes shortest paths until none is left, always from the source with the most seats. Returns false if there is no
   /// path at all.
   bool take_shortest_paths() {
-    std::priority_queue<std::pair<Level, PlanIndex>> sources;
+    std::priority_queue<std::pair<SeatRank, PlanIndex>> sources;
     sinks_ = 0;
     for (PlanIndex member = 0; member < members_.size(); ++member) {
-      if (members_[member].distance == 0) sources.emplace(last_level(member), member);
+      if (members_[member].distance == 0) sources.emplace(last_rank(member), member);
       if (is_sink(member)) ++sinks_;
     }
     if (sinks_ > 0 && table_.takers() == SeatTable::Takers::all_members) list_layers();
@@ -201,7 +201,7 @@ class SeatBalancer {
       sources.pop();
       if (!is_source(source) || !give(source)) continue;
       has_passed = true;
-      sources.emplace(last_level(source), source);
+      sources.emplace(last_rank(source), source);
     }
     return has_passed;
   }

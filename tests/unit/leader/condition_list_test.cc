@@ -9,7 +9,7 @@ namespace dht::cluster {
 TEST_CASE("one answer brings a member's list up to date, whatever was lost, late, or sent by an earlier leader") {
   std::mt19937_64 random(1);
   ConditionList list(random());
-  ConditionCopy copy;
+  KnownConditions copy;
   std::map<NodeId, wire::MemberCondition> expected;
   std::vector<wire::ConditionUpdate> late(4);
   for (int step = 0; step < 5000; ++step) {

@@ -97,10 +97,10 @@ bool LeaderWorld::is_quiet() const {
     holders.push_back({record.primary, {}});
   }
   std::vector<cluster::ZonedMember> members;
-  std::vector<NodeId> pinned;
+  std::vector<NodeId> silent;
   for (const NodeRecord& node : chosen_->nodes)
-    node.state == NodeState::down ? pinned.push_back(node.id) : members.push_back({node.id});
-  return cluster::plan_layout(holders, members, pinned, 1) == holders;
+    node.state == NodeState::down ? silent.push_back(node.id) : members.push_back({node.id});
+  return cluster::plan_layout(holders, members, silent, 1) == holders;
 }
 
 bool LeaderWorld::run_until_quiet(Duration limit) {

@@ -76,7 +76,7 @@ TEST_CASE("quiet copies pause longer, but an interrupted chunk does not stop the
     return strand.pauses.at(0);
   };
   CHECK(pause_after(microseconds(100), CopyThrottle::Pace::quiet) == microseconds(4'000));
-  CHECK(pause_after(microseconds(100), CopyThrottle::Pace::quiet_start) == microseconds(12'000));
+  CHECK(pause_after(microseconds(100), CopyThrottle::Pace::quiet_first_chunk) == microseconds(12'000));
   CHECK(pause_after(microseconds(30'000), CopyThrottle::Pace::quiet) == microseconds(100'000));
 }
 

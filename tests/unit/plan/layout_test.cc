@@ -23,16 +23,16 @@ constexpr std::string_view kZoneNames = "abcdefghijklmnop";
 struct PlanInput {
   Layout now{};
   Members members{};
-  std::vector<NodeId> pinned{};
+  std::vector<NodeId> silent{};
   std::size_t copies = 1;
 
-  Layout plan() const { return plan_layout(now, members, pinned, copies); }
-  bool is_pinned(std::size_t p) const { return std::ranges::count(pinned, now[p].primary) != 0; }
+  Layout plan() const { return plan_layout(now, members, silent, copies); }
+  bool is_silent(std::size_t p) const { return std::ranges::count(silent, now[p].primary) != 0; }
 
-  Layout without_pinned(const Layout& layout) const {
+  Layout without_silent(const Layout& layout) const {
     Layout result;
     for (std::size_t p = 0; p < layout.size(); ++p) {
-      if (!is_pinned(p)) result.push_back(layout[p]);
+      if (!is_silent(p)) result.push_back(layout[p]);
     }
     return result;
   }
@@ -64,14 +64,14 @@ Members random_members(std::mt19937_64& random, std::size_t count) {
   return members;
 }
 
-/// Any node may hold any partition, and there may be too few or too many copies. Some nodes leave, and some are pinned.
+/// Any node may hold any partition, and there may be too few or too many copies. Some nodes leave, and some are silent.
 PlanInput random_cluster(std::mt19937_64& random, Members nodes, std::size_t partitions) {
   PlanInput cluster{.members = {nodes.back()}, .copies = 1 + random() % 4};
   const std::uint64_t leaving_percent = random() % 2 == 0 ? 0 : random() % 60;
-  const std::uint64_t pinned_percent = random() % 2 == 0 ? 0 : random() % 50;
+  const std::uint64_t silent_percent = random() % 2 == 0 ? 0 : random() % 50;
   for (const ZonedMember& node : std::span(nodes).first(nodes.size() - 1)) {
-    if (random() % 100 < pinned_percent) {
-      cluster.pinned.push_back(node.id);
+    if (random() % 100 < silent_percent) {
+      cluster.silent.push_back(node.id);
     } else if (random() % 100 >= leaving_percent) {
       cluster.members.push_back(node);
     }
@@ -138,7 +138,7 @@ void check_layout(const PlanInput& cluster, const Layout& layout) {
   std::map<NodeId, std::size_t> copies, primaries, backups;
   std::size_t wrong = 0;
   for (std::size_t p = 0; p < cluster.now.size(); ++p) {
-    if (cluster.is_pinned(p)) {
+    if (cluster.is_silent(p)) {
       wrong += layout.at(p) != cluster.now[p];
       continue;
     }
@@ -181,7 +181,7 @@ TEST_CASE("two members are each other's backups, also in one zone") {
   CHECK(plan_layout(Layout(4, {{1}, {}}), in_zones("aa"), {}, 5) == expected);
 }
 
-TEST_CASE("a pinned node stays primary of its partitions, and is no backup of others") {
+TEST_CASE("a silent node stays primary of its partitions, and is no backup of others") {
   const PlanInput cluster{{{{3}, {{2}, {1}}}, {{2}, {{3}}}, {{1}, {{2}}}}, in_zones("ab"), {{3}}, 2};
   CHECK(cluster.plan() == Layout{{{3}, {{2}, {1}}}, {{2}, {{1}}}, {{1}, {{2}}}});
 }
@@ -194,8 +194,8 @@ TEST_CASE("zones come before even shares: the only member of the second zone has
 
 TEST_CASE("the naive planner finds no better holders, and no better primaries among them") {
   for_many_clusters(3000, 6, 5, [](const PlanInput& cluster, std::mt19937_64&) {
-    const Layout before = cluster.without_pinned(cluster.now);
-    Layout after = cluster.without_pinned(cluster.plan());
+    const Layout before = cluster.without_silent(cluster.now);
+    Layout after = cluster.without_silent(cluster.plan());
     CHECK(naive::score_holders(before, after, cluster.members) ==
           naive::best_holders(before, cluster.members, cluster.copies));
     CHECK(naive::score_primaries(before, after) == naive::best_primaries(before, after));
@@ -213,12 +213,12 @@ TEST_CASE("any cluster is spread over its zones and members, and then stays as i
 
 TEST_CASE("the layout does not depend on the order of nodes") {
   for_many_clusters(500, 12, 64, [](PlanInput cluster, std::mt19937_64& random) {
-    const Layout layout = cluster.without_pinned(cluster.plan());
+    const Layout layout = cluster.without_silent(cluster.plan());
     std::ranges::shuffle(cluster.members, random);
-    std::ranges::shuffle(cluster.pinned, random);
+    std::ranges::shuffle(cluster.silent, random);
     for (PartitionHolders& partition : cluster.now)
       std::ranges::shuffle(partition.backups, random);
-    CHECK(cluster.without_pinned(cluster.plan()) == layout);
+    CHECK(cluster.without_silent(cluster.plan()) == layout);
   });
 }
 

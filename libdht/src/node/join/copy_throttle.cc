@@ -18,7 +18,7 @@ constexpr Duration kQuietPausePerPartition = std::chrono::milliseconds(8);
 Duration pause_after(Duration work, CopyThrottle::Pace pace) {
   if (pace == CopyThrottle::Pace::full) return kFullPaceFactor * work;
   const Duration pause = std::max(kFullPaceFactor * work, std::min(kQuietPaceFactor * work, kLongestQuietPause));
-  return pause + (pace == CopyThrottle::Pace::quiet_start ? kQuietPausePerPartition : Duration{0});
+  return pause + (pace == CopyThrottle::Pace::quiet_first_chunk ? kQuietPausePerPartition : Duration{0});
 }
 
 }  // namespace

@@ -16,10 +16,10 @@ namespace dht::node {
 class CopyThrottle {
  public:
   enum class Pace {
-    idle,         ///< there was no chunk to send
-    full,         ///< copies may take a third of the loop's time
-    quiet,        ///< clients should hardly notice the copies
-    quiet_start,  ///< like `quiet`, but with a longer pause: this was the first chunk of a partition
+    idle,               ///< there was no chunk to send
+    full,               ///< copies may take a third of the loop's time
+    quiet,              ///< clients should hardly notice the copies
+    quiet_first_chunk,  ///< like `quiet`, but with a longer pause: this was the first chunk of a partition
   };
 
   /// `give_chunk` sends one chunk, and returns how soon the next one should follow. The strand must outlive this

@@ -473,15 +473,15 @@ class ClusterSession final : public replica::ReplicaRunner {
   /// reason may be the node's absence. Later, drop such copies, or the leader would use them instead of the planned
   /// ones.
   bool keeps_what_it_loses_ = false;
-  bool is_about_to_stop_ = false;         ///< on the strand
-  std::optional<Instant> back_since_;     ///< on the strand: the time at which this node had a lease again
-  std::optional<Instant> settled_since_;  ///< on the strand: since this time no copy is missing or moving
-  PartitionId next_to_sweep_ = 0;         ///< on the strand: where `end_expired` goes on
-  PartitionId next_to_evict_ = 0;         ///< on the strand: where `evict` goes on
-  double bytes_to_check_ = 0;             ///< on the strand: negative if `evict` has checked too much
-  std::optional<Instant> last_eviction_;  ///< on the strand: the last call of `evict`, while members must evict
-  std::optional<bool> map_needs_copies_;  ///< on the strand: computed when first needed after a new map
-  std::set<PartitionId> copying_;         ///< on the strand: partitions being copied; `start_copy` removes ended ones
+  bool is_about_to_stop_ = false;              ///< on the strand
+  std::optional<Instant> back_since_;          ///< on the strand: the time at which this node had a lease again
+  std::optional<Instant> settled_since_;       ///< on the strand: since this time no copy is missing or moving
+  PartitionId next_to_sweep_ = 0;              ///< on the strand: where `end_expired` goes on
+  PartitionId next_to_evict_ = 0;              ///< on the strand: where `evict` goes on
+  double bytes_to_check_ = 0;                  ///< on the strand: negative if `evict` has checked too much
+  std::optional<Instant> last_eviction_;       ///< on the strand: the last call of `evict`, while members must evict
+  std::optional<bool> map_has_urgent_copies_;  ///< on the strand: computed when first needed after a new map
+  std::set<PartitionId> copying_;  ///< on the strand: partitions being copied; `start_copy` removes ended ones
   std::deque<replica::ReplicaActions::ChunkRequest> first_chunks_;  ///< on the strand: copies that have not begun
   ExtraEntryOrigins further_copies_;                                ///< on the strand
   std::unique_ptr<FoundingCopy> founding_;                          ///< on the strand

@@ -63,7 +63,7 @@ void ClusterSession::adopt(ClusterMapPtr map) {
     is_coming_back_ = keeps_what_it_loses_ = true;
     back_since_.reset();
   }
-  map_needs_copies_.reset();
+  map_has_urgent_copies_.reset();
   note_former_members(*before, *map);
   const bool nobody_joins = !has_joining(*map);
   const std::vector<bool> has_news = concerned_partitions(*before, *map, parts_.self);

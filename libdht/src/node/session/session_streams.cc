@@ -141,7 +141,7 @@ CopyThrottle::Pace ClusterSession::give_chunk() {
   const bool is_quiet = has_clients() && !are_copies_urgent();
   has_more_quiet_copies_ = is_quiet && !first_chunks_.empty();
   if (!is_quiet) return CopyThrottle::Pace::full;
-  return continued ? CopyThrottle::Pace::quiet : CopyThrottle::Pace::quiet_start;
+  return continued ? CopyThrottle::Pace::quiet : CopyThrottle::Pace::quiet_first_chunk;
 }
 
 /// Returns the next request of a copy that has begun. Moves the requests of other copies to `first_chunks_`.
@@ -175,8 +175,8 @@ bool ClusterSession::has_clients() const { return parts_.scheduler->now() - last
 
 /// If any copy is urgent, all copies run at full pace, because the urgent copy may be queued behind the others.
 bool ClusterSession::are_copies_urgent() {
-  if (!map_needs_copies_) map_needs_copies_ = needs_copies(*map());
-  return *map_needs_copies_ || parts_.memory->has_full_members();
+  if (!map_has_urgent_copies_) map_has_urgent_copies_ = needs_copies(*map());
+  return *map_has_urgent_copies_ || parts_.memory->has_full_members();
 }
 
 void ClusterSession::lose_streams(NodeId follower) {

@@ -151,7 +151,7 @@ std::optional<Finding> Healing::restlessness() {
     return Finding{Ending::stall, "progress", "a member is still stepping aside", {}};
   const std::vector<NodeStatus> members = this->members();
   if (auto reason = unrest(members)) return Finding{Ending::stall, "progress", std::move(*reason), {}};
-  if (auto reason = shared_zone(*members.front().map))
+  if (auto reason = zone_violation(*members.front().map))
     return Finding{Ending::stall, "zones apart", std::move(*reason), {}};
   if (auto reason = unevenness(members)) return Finding{Ending::stall, "even spread", std::move(*reason), {}};
   return std::nullopt;

@@ -103,7 +103,7 @@ std::optional<std::string> unevenness(std::span<const NodeStatus> members) {
   return std::nullopt;
 }
 
-std::optional<std::string> shared_zone(const ClusterMap& map) {
+std::optional<std::string> zone_violation(const ClusterMap& map) {
   const std::size_t zones = zone_sizes(map).size();
   for (PartitionId partition = 0; partition < map.partitions.size(); ++partition) {
     const PartitionRecord& record = map.partitions[partition];

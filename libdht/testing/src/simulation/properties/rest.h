@@ -26,6 +26,6 @@ std::optional<std::string> unevenness(std::span<const NodeStatus> members);
 
 /// Names a partition whose copies could be in more zones, or a zone that needlessly has a majority of the voters. The
 /// cluster must be at rest.
-std::optional<std::string> shared_zone(const ClusterMap& map);
+std::optional<std::string> zone_violation(const ClusterMap& map);
 
 }  // namespace dht::testing::simulation
