@@ -320,7 +320,7 @@ void CommandLineParser::add_storage() {
   add("--cache", cache_, "BYTES", "Memory for entries that were read from disk, K, M and G may follow\n(default: 256M)")
       ->check(check_byte_size);
   add("--return-patience", return_seconds_, "SECONDS",
-      "With --data-dir: how long a member may be down before other members\nmake new copies of its partitions "
+      "With --data-dir: how long a member may be down before other members\ntake over its copies and its vote "
       "(default: 20)")
       ->check(check_seconds);
 }

@@ -43,6 +43,20 @@ TEST_CASE("the leader's zone is lost: no entry is lost, and the other zones make
   }
 }
 
+TEST_CASE("a durable voter is lost for good, and later a zone: no operator is needed") {
+  const std::string zones = "aabbcc";
+  Cluster cluster(in_zones(zones, true));
+  put_all(cluster, 0, 200, "v");
+  const std::size_t voter = cluster.node(0).map()->is_voter(cluster.node(4).id()) ? 4 : 5;
+  cluster.crash(voter, MemoryNetwork::Crash::machine);
+  cluster.run_for(std::chrono::seconds(25));
+  CHECK(zones_of(cluster).survives_loss);
+  cluster.crash(0, MemoryNetwork::Crash::machine);
+  cluster.crash(1, MemoryNetwork::Crash::machine);
+  cluster.run_for(std::chrono::seconds(4));
+  CHECK(found(cluster, 2, 200, "v") == 200);
+}
+
 TEST_CASE("the copies into a second zone do not slow down for clients") {
   Cluster cluster({.nodes = 2, .node = {.zone = "a", .partitions = 256}});
   scenario::Workload workload(cluster, {0, 1});

@@ -98,8 +98,8 @@ struct NodeOptions {
   /// The limit for partitions that move to one node, or away from one node, at the same time. By default it is
   /// 1/32 of the partitions, but at least 128. Only the leader's limit counts.
   std::optional<std::uint32_t> max_moves_per_node{};
-  /// With durable storage: how long a member may be down before other nodes get its copies. If a restart takes less
-  /// time, no data moves. But during the restart the member's entries have one copy less.
+  /// With durable storage: how long a member may be down before other nodes get its copies and its vote. If a restart
+  /// takes less time, no data moves. But during the restart the member's entries have one copy less.
   std::chrono::milliseconds return_patience{20000};
   /// The number of the node's own event-loop threads, 1 to kMostThreads.
   unsigned threads = 1;

@@ -77,6 +77,12 @@ std::optional<Instant> AwaitedMembers::until(PartitionId partition, const Partit
   return found != by_former_partition_.end() ? std::optional(found->second) : std::nullopt;
 }
 
+bool is_overdue(NodeId node, const ClusterMap& map, const MemberTracker& members, Instant now, Duration patience) {
+  if (!is_down(map, node)) return false;
+  const std::optional<Absence>& absence = members.of(node).absence;
+  return patience == Duration{0} || (absence && now - absence->since >= patience);
+}
+
 std::set<NodeId> replaced_nodes(const ClusterMap& map) {
   std::set<NodeId> replaced;
   if (std::ranges::count(map.nodes, NodeState::down, &NodeRecord::state) == 0) return replaced;

@@ -40,6 +40,9 @@ class AwaitedMembers {
   std::map<PartitionId, Instant> by_former_partition_;
 };
 
+/// True if `map` lists the node as down, and the leader has waited `patience` for its return.
+bool is_overdue(NodeId node, const ClusterMap& map, const MemberTracker& members, Instant now, Duration patience);
+
 /// Returns the nodes that are down and will not come back, because a living member has their name.
 std::set<NodeId> replaced_nodes(const ClusterMap& map);
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "leader/absence.h"
 #include "leader/admission.h"
 #include "leader/failover.h"
 #include "leader/map_delivery.h"
@@ -39,6 +40,7 @@ wire::Answer no_majority() {
 Leader::Leader(NodeId self, ClusterMapPtr map, LeaderOptions options, Instant now, Duration wait)
     : self_(self),
       lease_(options.lease),
+      return_patience_(options.return_patience),
       map_(std::move(map)),
       grants_(self, options.lease, *map_, now, wait),
       members_(self, *map_),
@@ -189,6 +191,9 @@ void Leader::on_tick(Instant now, LeaderActions& effects) {
   push_map_again(context(now, effects));
   for (const NodeRecord& node : map_->nodes)
     note_condition(node, now);
+  // No other event tells that the wait for a voter is over.
+  const auto is_late = [&](NodeId voter) { return is_overdue(voter, *map_, members_, now, return_patience_); };
+  if (std::ranges::any_of(map_->voters, is_late)) note_news();
   must_check_orders_ = true;
   advance(now, effects);
 }
@@ -410,7 +415,7 @@ void Leader::remove_replaced(MapChange& change) const {
   }
 }
 
-/// True if the node keeps its vote even while it is down. A durable voter does, because it returns with all its
+/// True if the node may keep its vote while it is down. A durable voter may, because it returns with all its
 /// promises. If stopped voters lost their votes, the last running member would be the only voter, with the only copy of
 /// the map.
 bool Leader::keeps_vote(const NodeRecord& node, const ClusterMap& next) const {
@@ -426,6 +431,7 @@ void Leader::change_voters(const LeaderContext& at, MapChange& change) const {
   if (!map_->next_voters.empty()) return change.finish_voter_change();
   const std::set<NodeId> unfit = ineligible(at.now);
   std::vector<NodeId> candidates;
+  std::vector<NodeId> overdue;
   for (const NodeRecord& node : map_->nodes) {
     const NodeRecord* next = change.map().find(node.id);
     const bool stays = next != nullptr && next->state == NodeState::active && node.state == NodeState::active;
@@ -433,8 +439,15 @@ void Leader::change_voters(const LeaderContext& at, MapChange& change) const {
     // A new voter must have proved that it hears this leader, because a majority may need its vote.
     const bool is_sure = map_->is_voter(node.id) || grants_.has_proved_itself(node.id);
     const bool is_kept = next != nullptr && keeps_vote(*next, change.map());
-    if (node.id == self_ || is_kept || (is_fit && is_sure)) candidates.push_back(node.id);
+    if (is_kept && !at.is_alive(node.id) && is_overdue(node.id, *map_, members_, at.now, return_patience_)) {
+      overdue.push_back(node.id);
+    } else if (node.id == self_ || is_kept || (is_fit && is_sure)) {
+      candidates.push_back(node.id);
+    }
   }
+  // Replace voters that stay down, because with their votes missing the loss of a zone could stop the cluster. But do
+  // not reduce the cluster to one voter: see `keeps_vote`.
+  if (candidates.size() < kFewestSafeVoters) candidates.insert(candidates.end(), overdue.begin(), overdue.end());
   std::vector<NodeId> wanted = plan_voters(*map_, std::move(candidates));
   // `wanted` may include voters that are down. The new voters can decide only if a majority of them is alive.
   const auto living =

@@ -129,6 +129,7 @@ class Leader {
 
   NodeId self_;
   Duration lease_;
+  Duration return_patience_;
   ClusterMapPtr map_;       ///< the newest chosen map
   ClusterMapPtr proposal_;  ///< the proposed map, or null
   bool resigned_ = false;

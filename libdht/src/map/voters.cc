@@ -5,12 +5,10 @@
 #include <tuple>
 
 #include "base/assert.h"
+#include "map/node_roles.h"
 
 namespace dht::cluster {
 namespace {
-
-/// Three voters in three zones survive the loss of a zone.
-constexpr std::size_t kFewestSafeVoters = 3;
 
 struct RankedVoter {
   NodeId node{};
@@ -26,6 +24,7 @@ bool contains(const std::vector<NodeId>& list, NodeId node) {
 std::vector<NodeId> plan_voters(const ClusterMap& map, std::vector<NodeId> candidates) {
   DHT_ASSERT(contains(candidates, map.leader));
   std::ranges::sort(candidates);
+  std::stable_partition(candidates.begin(), candidates.end(), [&](NodeId node) { return !is_down(map, node); });
   std::stable_partition(candidates.begin(), candidates.end(), [&](NodeId node) { return contains(map.voters, node); });
   std::stable_partition(candidates.begin(), candidates.end(), [&](NodeId node) { return node == map.leader; });
 

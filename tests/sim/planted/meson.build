@@ -19,6 +19,7 @@ foreach name : [
   'confirmed_by_former_voters',
   'copy_opened_unreported',
   'cursor_kept_across_clusters',
+  'dead_voter_kept',
   'difference_on_wrong_revision',
   'end_sent_as_time_left',
   'founder_nobody_can_reach',

@@ -32,9 +32,11 @@ class LeaderBench {
   static constexpr Duration kLease = milliseconds(1000);
   static constexpr Duration kMoment = milliseconds(50);
 
-  explicit LeaderBench(ClusterMap map, std::uint32_t max_moves_per_node = 64)
+  explicit LeaderBench(ClusterMap map, std::uint32_t max_moves_per_node = 64, Duration return_patience = {})
       : leader(map.leader, std::make_shared<const ClusterMap>(map),
-               LeaderOptions{.lease = kLease, .max_moves_per_node = max_moves_per_node}, now, kLease) {
+               LeaderOptions{
+                   .lease = kLease, .max_moves_per_node = max_moves_per_node, .return_patience = return_patience},
+               now, kLease) {
     renew();
     for (const NodeRecord& node : map.nodes) {
       if (node.state != NodeState::joining) heartbeat(node.id.value);

@@ -36,7 +36,9 @@ void settle_in(LeaderBench& bench) {
 }
 
 struct SettledBench : LeaderBench {
-  explicit SettledBench(const ClusterMap& map) : LeaderBench(map) { settle_in(*this); }
+  explicit SettledBench(const ClusterMap& map, Duration return_patience = {}) : LeaderBench(map, 64, return_patience) {
+    settle_in(*this);
+  }
 };
 
 }  // namespace
@@ -183,9 +185,14 @@ TEST_CASE("the leadership goes to another voter, or, if there is none, to a memb
 
 namespace {
 
-/// Four durable members that know the newest map. The first three are the voters.
+constexpr Duration kReturnPatience = milliseconds(20'000);
+
+/// Durable members that know the newest map. The first three are the voters.
 struct DurableBench : SettledBench {
-  DurableBench() : SettledBench(durable(with_voters(4, {1, 2, 3}))) { know_newest_map = true; }
+  explicit DurableBench(std::uint32_t nodes = 4)
+      : SettledBench(durable(with_voters(nodes, {1, 2, 3})), kReturnPatience) {
+    know_newest_map = true;
+  }
 };
 
 }  // namespace
@@ -203,6 +210,19 @@ TEST_CASE("a durable voter keeps its vote while it is down") {
   bench.choose_all();
   CHECK(bench.state(2) == NodeState::active);
   CHECK(bench.map().voters == ids({1, 2, 3}));
+}
+
+TEST_CASE("a durable voter that stays down is replaced, unless fewer than three voters would be left") {
+  for (const auto& [nodes, voters] : {std::pair{4U, Ids{1, 3, 4}}, std::pair{3U, Ids{1, 2, 3}}}) {
+    DurableBench bench(nodes);
+    bench.let_die(2);
+    bench.pass(kReturnPatience / 2);
+    bench.choose_all();
+    CHECK(bench.map().voters == ids({1, 2, 3}));
+    bench.pass(kReturnPatience / 2 + milliseconds(100));
+    bench.choose_all();
+    CHECK(bench.map().voters == ids(voters));
+  }
 }
 
 TEST_CASE("a durable voter that is down loses its vote when it is forgotten") {

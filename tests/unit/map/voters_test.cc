@@ -128,4 +128,10 @@ TEST_CASE("the voters are spread over the zones, and are only three if one zone 
   CHECK(same_voters(voters_in("aaaaab", {1}), ids({1, 2, 3, 4, 6})));
 }
 
+TEST_CASE("if a zone must give up votes, its voters that are down lose them first") {
+  ClusterMap map = testing::with_zones(map_of(5, {5, 1, 2, 3, 4}), "aaaabc");
+  map.nodes.edit(0).state = NodeState::down;
+  CHECK(same_voters(plan_voters(map, ids({1, 2, 3, 4, 5, 6})), ids({2, 5, 6})));
+}
+
 }  // namespace dht::cluster

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <dht/zones.h>
+
 #include "properties/copies.h"
 #include "properties/ends.h"
 #include "properties/rest.h"
@@ -75,9 +77,11 @@ bool Healing::lose_zone() {
   if (!run_until([] { return false; }, *setting_.node.lease * 2)) return false;
   if (restlessness() || *world_.newest_map() != *at_rest) return false;
 
-  const std::size_t zone = setting_.zone_of(dice_.percent(50) ? *world_.leader() : dice_.pick(world_.running()));
-  trace_.line("fault: zone {} is lost for good", zone);
   lifecycle_.cancel_plans();
+  if (dice_.percent(50) && !lose_voter()) return false;
+  const std::optional<std::size_t> leader = dice_.percent(50) ? world_.leader() : std::nullopt;
+  const std::size_t zone = setting_.zone_of(leader ? *leader : dice_.pick(world_.running()));
+  trace_.line("fault: zone {} is lost for good", zone);
   for (const std::size_t place : world_.running()) {
     if (setting_.zone_of(place) == zone) lifecycle_.crash(place, MemoryNetwork::Crash::machine);
   }
@@ -93,6 +97,33 @@ bool Healing::lose_zone() {
     // connection breaks, and the outcome is unknown.
     use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::put, .value = "after the loss"},
         /*may_repeat=*/true);
+  }
+  return true;
+}
+
+bool Healing::lose_voter() {
+  const std::vector<std::size_t> running = world_.running();
+  std::vector<std::size_t> voters = running;
+  std::erase_if(voters, [&](std::size_t place) {
+    const auto zone_of = [this](std::size_t other) { return setting_.zone_of(other); };
+    return !world_.newest_map()->is_voter(world_.cluster().node(place).id()) ||
+           std::ranges::count(running, zone_of(place), zone_of) == 1;
+  });
+  if (voters.empty()) return true;
+  const std::size_t place = dice_.pick(voters);
+  const NodeId lost = world_.cluster().node(place).id();
+  trace_.line("fault: voter {} is lost for good", world_.name(place));
+  lifecycle_.crash(place, MemoryNetwork::Crash::machine);
+  const auto is_safe_again = [&] {
+    const ClusterMapPtr map = world_.newest_map();
+    const NodeRecord* record = map->find(lost);
+    return (record == nullptr || record->state == NodeState::down) && report_zones(*map).survives_loss;
+  };
+  const Instant limit = world_.timeline().now() + patience() + setting_.node.return_patience;
+  while (!is_safe_again()) {
+    if (world_.timeline().now() >= limit)
+      stall("a voter is lost, and the cluster would not survive the loss of a zone");
+    if (!run_until([] { return false; }, glance())) return false;
   }
   return true;
 }

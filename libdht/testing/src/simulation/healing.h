@@ -32,6 +32,9 @@ class Healing {
 
  private:
   bool come_to_rest();
+  /// Ends a voter for good, if its zone has another member. Then waits until the map promises again to survive the
+  /// loss of a zone. Partitions may still move at that time. Returns false after a finding.
+  bool lose_voter();
   void end_clients();
   /// All entries that have a time to live must end, on every copy, although nobody reads them.
   void await_ends();
