@@ -57,6 +57,21 @@ TEST_CASE("a durable voter is lost for good, and later a zone: no operator is ne
   CHECK(found(cluster, 2, 200, "v") == 200);
 }
 
+TEST_CASE("the advice tells in advance how much the loss of a large zone would put on a small one") {
+  const std::string zones = "aaaabbbbc";
+  ClusterOptions options = in_zones(zones, false);
+  options.node.partitions = 64;
+  Cluster cluster(std::move(options));
+  CHECK(zones_of(cluster).advice ==
+        std::vector<std::string>{"Without zone \"a\" a member in zone \"c\" would hold 64 partitions, but the average "
+                                 "member only 25. Add members to zone \"c\"."});
+  for (std::size_t i = 0; zones[i] == 'a'; ++i)
+    cluster.crash(i);
+  cluster.run_for(std::chrono::seconds(6));
+  for (const PartitionRecord& partition : cluster.node(8).map()->partitions)
+    CHECK(partition.is_held_by(cluster.node(8).id()));
+}
+
 TEST_CASE("the copies into a second zone do not slow down for clients") {
   Cluster cluster({.nodes = 2, .node = {.zone = "a", .partitions = 256}});
   scenario::Workload workload(cluster, {0, 1});

@@ -1,5 +1,7 @@
 #include <algorithm>
+#include <functional>
 #include <map>
+#include <numeric>
 
 #include <fmt/format.h>
 
@@ -59,7 +61,7 @@ std::string advise_more_zones(std::size_t present, std::size_t wanted) {
   return fmt::format("Start members in {} more zones (--zone).", wanted - present);
 }
 
-// In the next three functions `zones` are the zones with living members. An empty result means that all is well.
+// In the next four functions `zones` are the zones with living members. An empty result means that all is well.
 
 std::string advise_on_copies(const std::vector<ZoneStatus>& zones, std::size_t replicas) {
   if (replicas == 1) {
@@ -83,8 +85,11 @@ std::string advise_on_voters(const std::vector<ZoneStatus>& zones, const Cluster
   if (needed == zones.end() || zones.size() == 1) return {};
   const auto down = std::ranges::find_if(map.voters, [&](NodeId voter) { return cluster::is_down(map, voter); });
   std::string cure = "Wait until the leader has chosen other voters.";
+  if (down != map.voters.end()) {
+    cure = fmt::format("Voter \"{}\" is down. Start it, or remove it (POST /dht/forget) if it is lost for good.",
+                       map.find(*down)->name);
+  }
   if (zones.size() < kZonesForMajority) cure = advise_more_zones(zones.size(), kZonesForMajority);
-  if (down != map.voters.end()) cure = fmt::format("Voter \"{}\" is down: start it.", map.find(*down)->name);
   return fmt::format("Without zone \"{}\" the voters would have no majority, and all requests would be refused. {}",
                      needed->name, cure);
 }
@@ -114,6 +119,32 @@ std::string advise_on_shares(const std::vector<ZoneStatus>& zones, const Cluster
       smallest->name, most, largest->name, least);
 }
 
+/// After the loss of a large zone, a small zone may have to take a copy of every partition.
+std::string advise_on_overload(std::vector<ZoneStatus> zones, const ClusterMap& map) {
+  if (zones.size() < kZonesForMajority || map.settings.replicas == 1) return {};
+  std::ranges::stable_sort(zones, std::greater{}, &ZoneStatus::members);
+  // The loss of one of the largest zones is the worst case. A zone holds at most one copy of a partition, so no more
+  // than `replicas` zones can be too large.
+  for (std::size_t lost = 0; lost < std::min<std::size_t>(map.settings.replicas, zones.size() - 1); ++lost) {
+    std::vector<std::uint32_t> sizes;
+    for (std::size_t i = 0; i < zones.size(); ++i) {
+      if (i != lost) sizes.push_back(zones[i].members);
+    }
+    std::size_t members = std::reduce(sizes.begin(), sizes.end(), std::size_t{0});
+    std::size_t copies = std::min<std::size_t>(map.settings.replicas, sizes.size());
+    const std::size_t even_share = map.partitions.size() * map.settings.replicas / members;
+    for (auto size = sizes.begin(); copies > 1 && *size * copies > members; --copies)
+      members -= *size++;
+    const std::size_t share = map.partitions.size() * copies / members;
+    if (share <= 2 * even_share + 1) continue;
+    return fmt::format(
+        "Without zone \"{0}\" a member in zone \"{1}\" would hold {2} partitions, but the average member only {3}. "
+        "Add members to zone \"{1}\".",
+        zones[lost].name, zones.back().name, share, even_share);
+  }
+  return {};
+}
+
 /// Names a member that must be started because a partition has no living copy. Empty if there is none.
 std::string advise_on_unserved(const ClusterMap& map) {
   const auto is_down = [&](NodeId node) { return cluster::is_down(map, node); };
@@ -136,17 +167,20 @@ ZoneReport report_zones(const ClusterMap& map) {
   report.survives_loss = unserved.empty() && std::ranges::none_of(living, [](const ZoneStatus& zone) {
                            return zone.all_copies > 0 || zone.is_needed_for_majority;
                          });
+  report.advice = {unserved};
   const auto lost = std::ranges::find(report.zones, 0U, &ZoneStatus::members);
   if (lost != report.zones.end()) {
-    // Other advice could be wrong once this zone is back.
-    report.advice = {
-        unserved,
-        fmt::format(
-            "Zone \"{}\" is down. Start its members, or remove them (POST /dht/forget) if they are lost for good.",
-            lost->name)};
-  } else {
-    report.advice = {unserved, advise_on_copies(living, map.settings.replicas), advise_on_voters(living, map),
-                     advise_on_shares(living, map)};
+    report.advice.push_back(fmt::format(
+        "Zone \"{}\" is down. Start its members, or remove them (POST /dht/forget) if they are lost for good.",
+        lost->name));
+  }
+  // Do not advise to start more zones or members if the return of a zone is enough.
+  if (lost == report.zones.end() || living.size() >= std::max<std::size_t>(map.settings.replicas, kZonesForMajority))
+    report.advice.insert(report.advice.end(),
+                         {advise_on_copies(living, map.settings.replicas), advise_on_voters(living, map)});
+  if (lost == report.zones.end()) {
+    const std::string uneven = advise_on_shares(living, map);
+    report.advice.push_back(uneven.empty() ? advise_on_overload(living, map) : uneven);
   }
   std::erase(report.advice, "");
   return report;

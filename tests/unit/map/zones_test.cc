@@ -56,6 +56,17 @@ TEST_CASE("the report names the zone that must not be lost, and what would help"
     map.nodes.edit(2).state = NodeState::down;
     CHECK(advises(map, "Voter \"n3\" is down"));
   }
+  SUBCASE("a voter is down, but only a third zone would help") {
+    map = four_in("abab");
+    map.nodes.edit(2).state = NodeState::down;
+    CHECK(advises(map, "would be refused. Start members in one more zone"));
+  }
+  SUBCASE("a zone is down, and three others live") {
+    map = four_in("abcd");
+    map.nodes.edit(2).state = NodeState::down;
+    CHECK(advises(map, "Zone \"c\" is down"));
+    CHECK(advises(map, "Voter \"n3\" is down"));
+  }
   SUBCASE("a zone is down") {
     map = four_in("abcb");
     map.nodes.edit(2).state = NodeState::down;
