@@ -158,8 +158,8 @@ using ClusterMapPtr = std::shared_ptr<const ClusterMap>;
 /// records that are the same in both maps need not be checked again.
 std::optional<std::string> violation(const ClusterMap& map, const ClusterMap* checked_map = nullptr);
 
-/// True if both maps are of the same cluster, and `map` is the later one. False if the settings differ, because the
-/// settings of a cluster never change.
+/// True if both maps are of the same cluster, and `map` is the later one. False if the settings or the `former` ids
+/// differ, because these never change under one cluster id.
 bool is_newer(const ClusterMap& map, const ClusterMap& than) noexcept;
 
 /// Makes the map of a new cluster of one node, at revision 1 and epoch 1. The node is active, leads, is the only voter,

@@ -232,7 +232,8 @@ std::optional<std::string> violation(const ClusterMap& map, const ClusterMap* ch
 }
 
 bool is_newer(const ClusterMap& map, const ClusterMap& than) noexcept {
-  return map.cluster == than.cluster && map.settings == than.settings && map.revision > than.revision;
+  return map.cluster == than.cluster && map.settings == than.settings && map.former == than.former &&
+         map.revision > than.revision;
 }
 
 ClusterMap found_cluster(ClusterId cluster, const ClusterSettings& settings, NodeId founder, std::string name,

@@ -16,6 +16,7 @@ TEST_CASE("a difference turns any map into any later one, and the digest follows
     ++pairs;
     after.cluster = before.cluster;
     after.settings = before.settings;
+    after.former = before.former;
     CHECK(apply_difference(before, encode_difference(before, after)) == after);
     CHECK(digest_of(before) + change_of_digest(before, after) == digest_of(after));
     CHECK(digest_of(before) != digest_of(after));
@@ -53,6 +54,15 @@ TEST_CASE("a difference that is cut off is refused, and a damaged one never give
       if (const auto map = apply_difference(before, damaged)) CHECK_FALSE(violation(*map));
     }
   }
+}
+
+TEST_CASE("a difference cannot change the former ids of the cluster, under which its entries are stored") {
+  const ClusterMap before = testing::copied_map(3);
+  ClusterMap after = before;
+  ++after.revision;
+  REQUIRE(apply_difference(before, encode_difference(before, after)));
+  after.former.push_back(ClusterId{5});
+  CHECK_FALSE(apply_difference(before, encode_difference(before, after)));
 }
 
 }  // namespace dht::cluster
