@@ -20,6 +20,17 @@ std::size_t control_bytes_to(Cluster& cluster, std::size_t node, Function<void()
   return bytes;
 }
 
+/// Starts nodes behind the name "table", and waits until they are one cluster.
+void start_behind_one_name(Cluster& cluster, std::size_t nodes) {
+  std::vector<Address> addresses;
+  while (cluster.size() < nodes)
+    addresses.push_back(cluster.address(cluster.add_node()));
+  cluster.network().set_name({"table", 9876}, addresses);
+  cluster.run_for(std::chrono::seconds(8));
+  REQUIRE(is_whole(cluster));
+  REQUIRE(cluster.node(0).map()->nodes.size() == nodes);
+}
+
 struct FetchedStatistics {
   FetchedStatistics(Cluster& cluster, std::size_t node) {
     cluster.node(node).fetch_statistics([this](std::error_code given, ClusterStatisticsPtr result) {
@@ -150,13 +161,7 @@ TEST_CASE("after a failover the entries of the dead member are not counted twice
 TEST_CASE("nodes behind a name with many addresses found one cluster, and then greet only a sample") {
   constexpr std::size_t kNodes = 40;
   Cluster cluster({.nodes = 0, .node = {.join = "table:9876", .expect = kNodes, .partitions = 64}});
-  std::vector<Address> addresses;
-  while (cluster.size() < kNodes)
-    addresses.push_back(cluster.address(cluster.add_node()));
-  cluster.network().set_name({"table", 9876}, addresses);
-  cluster.run_for(std::chrono::seconds(8));
-  REQUIRE(is_whole(cluster));
-  CHECK(cluster.node(0).map()->nodes.size() == kNodes);
+  start_behind_one_name(cluster, kNodes);
 
   std::set<std::pair<Address, Address>> pairs;
   cluster.network().set_filter([&](const Address& from, const Address& to, Lane, Frame) {
@@ -166,6 +171,48 @@ TEST_CASE("nodes behind a name with many addresses found one cluster, and then g
   cluster.run_for(std::chrono::seconds(11));
   cluster.network().set_filter({});
   CHECK(pairs.size() < kNodes * kNodes * 3 / 4);
+}
+
+TEST_CASE("a survivor of a large cluster in memory goes on, although it meets the new cluster's nodes one by one") {
+  constexpr std::size_t kNodes = 24;
+  Cluster cluster({.nodes = 0, .node = {.join = "table:9876", .expect = kNodes - 1, .partitions = 64}});
+  start_behind_one_name(cluster, kNodes);
+  for (std::size_t i = 1; i < kNodes; ++i) {
+    cluster.network().cut(cluster.address(0), cluster.address(i));
+    cluster.crash(i);
+    cluster.restart(i);
+  }
+  REQUIRE(cluster.run_until([&] { return cluster.node(1).is_ready(); }, std::chrono::seconds(20)));
+  cluster.network().heal();
+  cluster.network().cut(cluster.address(0), cluster.address(1));
+  cluster.run_for(std::chrono::seconds(5));
+  cluster.network().heal();
+  const auto is_member_again = [&] { return cluster.node(0).map()->cluster == cluster.node(1).map()->cluster; };
+  CHECK(cluster.run_until(is_member_again, std::chrono::seconds(30)));
+}
+
+TEST_CASE("without a majority, the durable members of a large cluster do not all ask each other") {
+  constexpr std::size_t kNodes = 100;
+  Cluster cluster({.nodes = 0, .node = {.join = "table:9876", .expect = kNodes, .partitions = 16}, .durable = true});
+  start_behind_one_name(cluster, kNodes);
+  const ClusterMapPtr map = cluster.node(0).map();
+  std::vector<std::size_t> voters;
+  std::vector<std::size_t> others;
+  for (std::size_t i = 0; i < kNodes; ++i)
+    (map->is_voter(cluster.node(i).id()) ? voters : others).push_back(i);
+  for (std::size_t i = 0; i < kNodes; ++i)
+    cluster.crash(i);
+  for (const std::size_t i : others)
+    cluster.restart(i);
+  cluster.run_for(std::chrono::seconds(4));
+  std::size_t messages = 0;
+  cluster.network().set_filter([&](const Address&, const Address&, Lane, Frame) { return ++messages > 0; });
+  cluster.run_for(std::chrono::seconds(1));
+  cluster.network().set_filter({});
+  CHECK(messages < 4 * kNodes * kNodes);  // to ask everybody four times takes twice as many
+  for (const std::size_t i : voters)
+    cluster.restart(i);
+  CHECK(cluster.run_until([&] { return cluster.node(others.back()).is_ready(); }, std::chrono::seconds(10)));
 }
 
 }  // namespace dht::testing

@@ -92,13 +92,22 @@ void ClusterSearch::look() {
   } else if (!peers_.addresses().empty()) {
     consider();  // decide now, without waiting for silent addresses
   }
-  const bool has_found_cluster =
-      std::ranges::any_of(peers_.members(), [](const auto& item) { return item.second->holds_lease; });
-  greets_all_ = !is_served && !has_found_cluster && !peers_.addresses().empty();
+  greets_all_ = !is_served && !peers_.addresses().empty() && needs_all_answers();
   for (const Address& name : peers_.names())
     resolve(name);
   const std::set<Address> addresses = peers_.addresses();
   greet_sample({addresses.begin(), addresses.end()});
+}
+
+/// For a node without a lease: true if the answers of a sample are not enough.
+bool ClusterSearch::needs_all_answers() const {
+  const ClusterMapPtr own = member_.map();
+  // A durable cluster is never over. Its voters greet everybody, so members that have moved are still found.
+  if (!is_seeking() && member_.store().is_durable() && !own->is_voter(member_.id())) return false;
+  // Another cluster does not help a member: `look_for_end` needs an answer from each member of this node's cluster.
+  return std::ranges::none_of(peers_.members(), [&](const auto& item) {
+    return item.second->holds_lease && (is_seeking() || item.second->map->is_or_was(own->cluster));
+  });
 }
 
 /// Greets each address that is in this node's sample of the `join` list. Different nodes have different samples. Greets

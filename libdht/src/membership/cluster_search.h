@@ -5,7 +5,7 @@
 // voters runs. If there is no cluster, the seekers create one together: they agree on its first map
 // (agreement/founding.h). If there is only a cluster without such a majority, the seekers wait for it and create no
 // other, because its members have data. If the list is long, a node asks only a sample of the addresses. If the sample
-// shows no working cluster, the node asks all addresses.
+// shows no working cluster for this node, the node asks all addresses. Of durable members only the voters do.
 //
 // Internally, a seeker is alone in a cluster that nobody uses. So it joins another cluster like any other node.
 //
@@ -66,6 +66,7 @@ class ClusterSearch {
  private:
   void look();
   void resolve(const Address& name);
+  bool needs_all_answers() const;
   void greet_sample(const std::vector<Address>& addresses);
   void greet(const Address& address);
   /// Says hello to the found seeker again, at the address that the seeker advertises.
@@ -110,7 +111,7 @@ class ClusterSearch {
   bool is_joining_ = false;
   bool is_entering_ = false;
   bool is_looking_ = false;
-  bool greets_all_ = false;      ///< greet all addresses, because the sample has shown no working cluster
+  bool greets_all_ = false;      ///< greet all addresses, not only a sample
   bool brings_entries_ = false;  ///< this node's cluster was over, so the node takes its entries into another one
   Instant brings_entries_until_{};
   bool is_evidence_fresh_ = false;      ///< all answers came after this node lost its leader

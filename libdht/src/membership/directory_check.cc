@@ -49,21 +49,28 @@ void DirectoryCheck::ask_also(const std::vector<NamedAddress>& peers) {
 
 void DirectoryCheck::ask_all() {
   timer_ = member_.scheduler().call_later(lease::ask_interval(member_.lease()), [this] { ask_all(); });
-  std::set<Address> addresses(also_.begin(), also_.end());
+  // Each call takes another sample of a long list. If all nodes of a large cluster asked everybody after a loss of
+  // power, the questions would keep the voters from electing a leader.
+  const auto is_in_sample = [this](std::size_t listed) {
+    return listed <= kSmallCluster || member_.scheduler().random() % listed < kSmallCluster;
+  };
+  std::set<Address> addresses;
+  for (const Address& address : also_) {
+    if (is_in_sample(also_.size())) addresses.insert(address);
+  }
   // Also ask at this node's former address: another process of this node may run there. Also ask joining nodes: they
-  // may be members now.
-  // In a large cluster ask the voters and a sample of the others. Each call adds another sample, until a majority of
-  // the voters is found.
+  // may be members now. In a large cluster the voters are enough, once a majority of them is found.
   const std::size_t size = newest_->nodes.size();
-  const bool needs_sample = !majority_seen_ && !has_quorum();
+  const bool needs_others = size <= kSmallCluster || (!majority_seen_ && !has_quorum());
   for (const NodeRecord& node : newest_->nodes) {
-    const bool is_needed = size <= kSmallCluster || node.id == member_.id() || newest_->is_voter(node.id);
-    if (!is_needed && !(needs_sample && member_.scheduler().random() % size < kSmallCluster)) continue;
+    const bool is_needed = node.id == member_.id() || newest_->is_voter(node.id);
+    if (!is_needed && !(needs_others && is_in_sample(size))) continue;
     addresses.insert(node.id == member_.id() ? node.address : member_.peer_of(*newest_, node.id).address);
   }
-  // Ask again at all addresses asked before: a node that has left may be a member again, or know the members.
-  for (const auto& [address, status] : addresses_)
-    addresses.insert(address);
+  // Ask again at the addresses asked before: a node that has left may be a member again, or know the members.
+  for (const auto& [address, status] : addresses_) {
+    if (is_in_sample(addresses_.size())) addresses.insert(address);
+  }
   addresses.erase(member_.options().address);
   for (const Address& address : addresses)
     ask(address);
