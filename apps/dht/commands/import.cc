@@ -19,7 +19,7 @@ namespace dht_tool {
 namespace {
 
 /// With several batches under way, the cluster works while this process reads, and syncs of disks overlap.
-constexpr std::size_t kBatchesInFlight = 4;
+constexpr std::size_t kBatchesInFlight = 8;
 constexpr std::size_t kBatchEntries = 2048;
 constexpr std::size_t kBatchBytes = 256 * 1024;
 
@@ -98,10 +98,9 @@ ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t ent
     reader.finish();
     pipeline.finish();
   } catch (const CommandError& error) {
-    throw CommandError(
-        error.code(),
-        fmt::format("The import is incomplete. Written entries stay, and the import can be repeated. The cause: {}",
-                    error.what()));
+    throw CommandError(error.code(), fmt::format("The import is incomplete. Written entries stay, and the import can "
+                                                 "be repeated. The last request has failed: {}",
+                                                 error.what()));
   }
   return pipeline.counts();
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <rocksdb/perf_level.h>
 
 #include "directory.h"
 #include "opening.h"
@@ -14,6 +15,19 @@ namespace {
 
 rocksdb::Slice slice_of(std::string_view bytes) noexcept { return {bytes.data(), bytes.size()}; }
 std::string_view view_of(const rocksdb::Slice& slice) noexcept { return {slice.data(), slice.size()}; }
+
+/// Switches RocksDB's counters for profiling off, on this thread and for the object's lifetime. By default each
+/// comparison of two keys is counted. The thread may be the program's, so the former setting comes back.
+class WithoutPerfCounters {
+ public:
+  WithoutPerfCounters() noexcept { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
+  ~WithoutPerfCounters() { rocksdb::SetPerfLevel(before_); }
+  WithoutPerfCounters(const WithoutPerfCounters&) = delete;
+  WithoutPerfCounters& operator=(const WithoutPerfCounters&) = delete;
+
+ private:
+  const rocksdb::PerfLevel before_ = rocksdb::GetPerfLevel();
+};
 
 }  // namespace
 
@@ -74,6 +88,7 @@ std::map<StoredPartitionId, StoredPartitionState> Database::read_partitions() {
 rocksdb::Status Database::read(std::string_view key, ReadScope reach, rocksdb::PinnableSlice& value) {
   rocksdb::ReadOptions options;
   if (reach == ReadScope::memory) options.read_tier = rocksdb::kBlockCacheTier;
+  const WithoutPerfCounters uncounted;
   rocksdb::Status status = rocks_->Get(options, rocks_->DefaultColumnFamily(), slice_of(key), &value);
   const bool must_look_further = status.IsIncomplete() && reach == ReadScope::memory;
   if (status.ok() || status.IsNotFound() || must_look_further) return status;
@@ -87,6 +102,7 @@ void Database::malformed_entry() {
 rocksdb::Status Database::write(rocksdb::WriteBatch& batch) {
   rocksdb::WriteOptions options;
   options.no_slowdown = true;
+  const WithoutPerfCounters uncounted;
   rocksdb::Status status = rocks_->Write(options, &batch);
   if (status.ok()) {
     written_.fetch_add(1, std::memory_order_acq_rel);

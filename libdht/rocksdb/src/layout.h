@@ -29,8 +29,10 @@ inline constexpr char kExpiryKeys = 'x';
 inline constexpr char kPartitionKeys = 'p';
 inline constexpr std::string_view kSyncKey = "s";
 
+/// The length of the kind, the cluster and the partition, with which a key on disk begins.
+inline constexpr std::size_t kPartitionPrefixBytes = 1 + 8 + 4;
 /// How many bytes precede the entry's own key in its key on disk.
-inline constexpr std::size_t kEntryPrefixBytes = 1 + 8 + 4 + 8;
+inline constexpr std::size_t kEntryPrefixBytes = kPartitionPrefixBytes + 8;
 
 /// `position` is the place of `key` in the scan order.
 std::string entry_key(StoredPartitionId partition, ScanCursor position, std::string_view key);

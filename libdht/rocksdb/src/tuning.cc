@@ -38,14 +38,17 @@ class BackgroundErrorListener final : public rocksdb::EventListener {
   StorageFailure& failure_;
 };
 
-/// Lets RocksDB remember where in memory a partition's last record is. Each write replaces this record, so this saves a
-/// fifth of the time of a write.
+/// Lets RocksDB remember where in memory it has last inserted a partition's record, and one of its entries. The search
+/// for the next place begins there. Each write replaces the record, so this saves a fifth of the time of a write.
 class PartitionPrefixExtractor final : public rocksdb::SliceTransform {
  public:
   const char* Name() const override { return "dht.PartitionRecords"; }
-  rocksdb::Slice Transform(const rocksdb::Slice& key) const override { return key; }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override { return {key.data(), kPartitionPrefixBytes}; }
   bool InDomain(const rocksdb::Slice& key) const override {
-    return key.starts_with(rocksdb::Slice(&kPartitionKeys, 1));
+    // The first key of a deleted range has only `kEntryPrefixBytes`, and must be left out. RocksDB keeps ranges in
+    // another list, and aborts if it begins to search there from a place among the entries.
+    const bool is_entry = key.size() > kEntryPrefixBytes && key[0] == kEntryKeys;
+    return is_entry || key.starts_with(rocksdb::Slice(&kPartitionKeys, 1));
   }
 };
 
