@@ -481,4 +481,19 @@ TEST_CASE("after a short cut a backup keeps the partitions that were not written
   CHECK(cluster.node(0).map()->revision == healed);
 }
 
+TEST_CASE("a forget without a majority does not claim that nothing has happened") {
+  Cluster cluster(durable(3));
+  for (const std::size_t i : {2U, 1U}) {
+    cluster.crash(i);
+    cluster.run_for(std::chrono::seconds(3));
+  }
+  std::optional<Status> answer;
+  cluster.node(0).forget("node2", [&](Status status) { answer = std::move(status); });
+  REQUIRE(cluster.run_until([&] { return answer.has_value(); }, std::chrono::minutes(1)));
+  CHECK(answer->code == Errc::outcome_unknown);
+  cluster.restart(1);
+  cluster.run_for(std::chrono::seconds(5));
+  CHECK(cluster.node(0).map()->find_name("node2") == nullptr);
+}
+
 }  // namespace dht::testing

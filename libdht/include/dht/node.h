@@ -205,7 +205,7 @@ class Node final : public Table {
   /// Hands this node's partitions over to the other members. The node is then a cluster of one, with a copy of the
   /// entries for which it was the primary. If the node is already a cluster of one, `leave` succeeds immediately.
   /// Errors: conflict (a join or `step_aside` is under way), not_applied (there is no leader, or the leave was
-  /// interrupted), stopped.
+  /// interrupted), outcome_unknown (the leader has not answered, so the node may still leave), stopped.
   void leave(StatusHandler handler);
   /// Like `leave`, for a process that is about to end. From this call on, even if it fails, the node joins no cluster
   /// (`join` fails with stopped). It also refuses nodes that want to join it, because their entries would be lost. May
@@ -221,7 +221,7 @@ class Node final : public Table {
   /// another member has kept, or begins empty. The call succeeds when all living members know the result. The message
   /// tells how many partitions were concerned. Errors: invalid_argument (no member has that name), conflict (a member
   /// is not down or has just returned, or another member that is down may have newer copies), not_applied (there is no
-  /// leader), stopped.
+  /// leader), outcome_unknown (the leader has not answered, and may still remove the members), stopped.
   void forget(std::string_view names, StatusHandler handler);
   /// Makes this node the only voter. Use this only if an operator knows that a majority of the voters will never
   /// return. The cluster gets a new id. The other members enter the recovered cluster by themselves, with their copies,

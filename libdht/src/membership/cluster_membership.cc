@@ -206,7 +206,7 @@ void ClusterMembership::on_elected(const ClusterMapPtr& map, Duration wait) {
 void ClusterMembership::on_forgotten() {
   go_alone(
       "this node was forgotten: the cluster removed it while it was down. It is a cluster of its own now, with a copy "
-      "of its entries");
+      "of its entries. Keep clients away from it, and let it join the cluster again (POST /dht/join)");
 }
 
 void ClusterMembership::go_alone(std::string_view reason) {

@@ -218,10 +218,11 @@ void ClusterSearch::consider_as_member() {
       return join(address);
     if (!is_empty && peer->has_entries) {
       warning = fmt::format(
-          "There are two clusters with entries behind this node's list: {}, to which this node belongs, and {} at {}. "
-          "To bring this node with its entries into the other one: POST /dht/join. Of two values of a key, the newer "
-          "one is kept.",
-          to_string(own->cluster), to_string(peer->map->cluster), to_string(address));
+          "There are two clusters with entries behind this node's list: {} of size {}, to which this node belongs, and "
+          "{} of size {} at {}. Choose the cluster that goes on, usually the larger one. Send POST /dht/join to each "
+          "node of the other cluster. Of two values of a key, the newer one is kept.",
+          to_string(own->cluster), own->nodes.size(), to_string(peer->map->cluster), peer->map->nodes.size(),
+          to_string(address));
     }
   }
   // Do not report the other cluster immediately: it may be about to join this one.

@@ -220,7 +220,8 @@ struct LocalMember::RetriedCall {
   Duration patience;
   Instant asked;
   AnswerHandler handler;
-  std::uint64_t attempt = 0;  ///< counts the calls to this node itself, so that each has only one result
+  std::uint64_t attempt = 0;      ///< counts the calls to this node itself, so that each has only one result
+  bool may_have_arrived = false;  ///< true if an attempt was sent, and got no answer
 };
 
 void LocalMember::check_address(const NodeRecord& node, Duration timeout,
@@ -271,6 +272,7 @@ void LocalMember::ask(std::shared_ptr<RetriedCall> question) {
 void LocalMember::on_word(std::shared_ptr<RetriedCall> question, std::error_code error, wire::Answer answer) {
   if (error == Errc::stopped) return question->handler(refusal(Errc::stopped, "the node is being stopped"));
   const Instant now = scheduler_.now();
+  if (error == Errc::outcome_unknown) question->may_have_arrived = true;
   if (!error) {
     if (answer.map && is_newer(*answer.map, *question->map)) question->map = answer.map;
     if (!answer.error || !answer.try_later) return question->handler(std::move(answer));
@@ -279,6 +281,10 @@ void LocalMember::on_word(std::shared_ptr<RetriedCall> question, std::error_code
   const Duration lease = std::chrono::milliseconds(question->map->settings.lease_ms);
   const Duration patience = std::max(question->patience, lease);
   if (now - std::max(question->asked, leader_heard(question->map->cluster)) > patience) {
+    // A leader without a majority keeps these requests, and carries them out when the majority is back.
+    const bool is_kept = question->call.kind == wire::CallKind::forget || question->call.kind == wire::CallKind::leave;
+    if (is_kept && question->may_have_arrived)
+      return question->handler(refusal(Errc::outcome_unknown, leader_unreachable(Errc::outcome_unknown).message));
     return question->handler(error ? leader_unreachable(error) : std::move(answer));
   }
   later(jittered(kAskAgain), [this, question] { ask(question); });

@@ -52,7 +52,8 @@ std::vector<MapLogLine> describe_changes(const ClusterMap& before, const Cluster
       MapLogLine of_node = event_of(*node.after, node.before, after);
       if (!of_node.line.empty() && node.after->id != self) events.push_back(std::move(of_node));
     } else if (node.before->state != NodeState::joining && node.before->id != self) {
-      events.push_back({.line = fmt::format("{} has left: {} members", node.before->name, count_members(after))});
+      const char* const event = node.before->state == NodeState::down ? "was down, and is removed" : "has left";
+      events.push_back({.line = fmt::format("{} {}: {} members", node.before->name, event, count_members(after))});
     }
   }
   if (after.leader != before.leader)

@@ -236,7 +236,8 @@ void ClusterMembership::recover_without(const std::string& gone) {
 
 void ClusterMembership::give_up(const std::string& gone) {
   request({.kind = Request::Kind::forget, .names = gone, .handler = [this, gone](const Status& status) {
-             const bool may_succeed = status.code == Errc::conflict || status.code == Errc::not_applied;
+             const bool may_succeed = status.code == Errc::conflict || status.code == Errc::not_applied ||
+                                      status.code == Errc::outcome_unknown;
              if (may_succeed && !stopped_) member_.later(kForgetAgain, [this, gone] { give_up(gone); });
            }});
 }
