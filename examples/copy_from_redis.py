@@ -13,7 +13,9 @@ import argparse
 import collections
 import contextlib
 import os
+import re
 import sys
+import urllib.parse
 
 try:
     import redis
@@ -127,7 +129,17 @@ class Copier:
 
 
 def connect(url, password_variable):
-    return redis.Redis.from_url(url, password=os.environ.get(password_variable), socket_timeout=TIMEOUT_SECONDS)
+    """Raises ValueError if the URL is wrong."""
+    parts = urllib.parse.urlparse(url)
+    # redis-py would take the database 0.
+    if parts.scheme != "unix" and not re.fullmatch(r"/?[0-9]*", parts.path):
+        raise ValueError(f"'{parts.path[1:]}' is not the number of a database")
+    client = redis.Redis.from_url(url, password=os.environ.get(password_variable), socket_timeout=TIMEOUT_SECONDS)
+    try:
+        client.connection_pool.make_connection()  # does not connect yet
+    except TypeError as error:
+        raise ValueError(f"a URL has an unknown parameter: {error}") from None
+    return client
 
 
 def main():

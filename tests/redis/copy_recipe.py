@@ -60,6 +60,8 @@ def check_left_out_keys(source, target, ports):
 
 
 def check_errors(source, _, ports):
+    copy(f"{ports[0]}/x", ports[1], code=2, says=["'x' is not the number of a database"])
+    copy(f"{ports[0]}/0?foo=1", ports[1], code=2, says=["unknown parameter"])
     copy(ports[0], free_port(), code=1, says=["Stopped by dhtd", "refused"])
     source.config_set("requirepass", "secret")
     copy(*ports, code=1, says=["Stopped by Redis", "Authentication"])
