@@ -90,10 +90,14 @@ export function clusterTests() {
     const first = await startNode(test, { zone: 'east' });
     await startNode(test, { name: 'b', zone: 'west', join: first.address });
     await visit(first, async (page) => {
-      await shows(page, '#health', 'Depends on a zone');
+      await shows(page, '#health', 'Cannot lose a zone');
       await shows(page, '#alert', /one more zone/);
-      await startNode(test, { name: 'c', zone: 'north', join: first.address });
+      const third = await startNode(test, { name: 'c', zone: 'north', join: first.address });
       await shows(page, '#health', 'Healthy');
+      await shows(page, '#member-rows tr:last-child', / in north/);
+      await third.kill();
+      await shows(page, '#alert', /^Zone "north" is down/);
+      await screenshot(page, 'zone-down');
     });
   });
 

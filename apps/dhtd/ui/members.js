@@ -25,6 +25,8 @@ function row(member, status, most) {
   const figure = (classes, content) => element('td', { class: classes }, hasFigures ? content : UNKNOWN);
   const memory = formatBytes(member.memory_bytes);
   const waiting = member.waits_for && `waits for ${member.waits_for}`;
+  const hasOwnZone = status.zones.list.length > 1 && !member.address.startsWith(`${member.zone}:`);
+  const zone = hasOwnZone ? ` in ${member.zone}` : '';
   const stateName = status.ready && member.state === 'active' && !member.lease ? 'silent' : member.state;
   const state = element('span', { class: TONES[stateName] ?? 'warning' }, stateName);
   return element(
@@ -32,7 +34,7 @@ function row(member, status, most) {
     { '--colour': colourOf(member.name), title: `${member.address} in zone ${member.zone} ${waiting}` },
     element('th', { scope: 'row' }, memberLabel(member.name), note(member.name === status.leader && 'leader')),
     element('td', {}, state, note(waiting)),
-    element('td', { class: 'optional note' }, member.address),
+    element('td', { class: 'optional note' }, member.address + zone),
     figure('optional number', formatCount(member.entries)),
     figure('number', gauge(member.operations_per_s, most.load, `${formatRate(member.operations_per_s)}/s`)),
     figure('number', gauge(member.memory_bytes, most.memory, memory)),
@@ -40,6 +42,8 @@ function row(member, status, most) {
 }
 
 export function showMembers(status) {
+  // Give out the colours by name, so that a reload after a failure does not change them.
+  status.members.map(({ name }) => name).toSorted(compareNames).forEach(colourOf);
   const rank = (member) => STATE_ORDER.indexOf(member.state);
   const members = status.members.toSorted((a, b) => rank(a) - rank(b) || compareNames(a.name, b.name));
   const largest = (figure) => Math.max(...members.map((member) => member[figure]));
