@@ -48,6 +48,8 @@ const MemberRow& ClusterStatus::member(const std::string& name) const {
                      fmt::format("No member has the name \"{}\". 'dht status' lists the members.", name));
 }
 
+bool ClusterStatus::has_majority() const { return std::ranges::any_of(members_, &MemberRow::lease); }
+
 std::uint64_t ClusterStatus::entries() const {
   std::uint64_t sum = 0;
   for (const MemberRow& member : members_)
@@ -57,10 +59,11 @@ std::uint64_t ClusterStatus::entries() const {
 
 std::string ClusterStatus::why_not_healthy(std::size_t least_members) const {
   if (json_.contains("search")) return json_.at("search").at("summary");
-  if (std::ranges::none_of(members_, &MemberRow::lease))
-    return fmt::format("\"{}\" has no contact with a majority of the voters.", name());
+  if (!has_majority()) return fmt::format("\"{}\" has no contact with a majority of the voters.", name());
   if (const auto count = partitions("unserved"))
     return counted(count, "partition is", "partitions are") + " not served.";
+  if (const auto down = std::ranges::count(members_, "down", &MemberRow::state); down > 1)
+    return fmt::format("{} members are down.", down);
   for (const MemberRow& member : members_) {
     if (member.state != "active") return fmt::format("\"{}\" is {}.", member.name, member.state);
     if (!member.lease) return fmt::format("\"{}\" does not answer.", member.name);

@@ -46,6 +46,8 @@ class ClusterStatus {
   /// `which` is "total", "under_replicated", "unserved" or "moving".
   std::uint64_t partitions(const char* which) const { return json_.at("partitions").at(which); }
   std::uint64_t entries() const;
+  /// False if the node has no contact with a majority of the voters. Then its view of the members may be old.
+  bool has_majority() const;
   /// Returns a sentence, or an empty text if all members are active, all copies exist, and nothing moves.
   std::string why_not_healthy(std::size_t least_members = 1) const;
 

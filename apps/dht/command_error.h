@@ -21,12 +21,16 @@ enum class ExitCode {
 
 class CommandError : public std::runtime_error {
  public:
-  CommandError(ExitCode code, const std::string& sentence) : std::runtime_error(sentence), code_(code) {}
+  CommandError(ExitCode code, const std::string& sentence, long http_status = 0)
+      : std::runtime_error(sentence), code_(code), http_status_(http_status) {}
   ExitCode code() const noexcept { return code_; }
+  /// Zero if the error is not a node's answer.
+  long http_status() const noexcept { return http_status_; }
   bool is_temporary() const noexcept { return code_ == ExitCode::unavailable || code_ == ExitCode::outcome_unknown; }
 
  private:
   ExitCode code_;
+  long http_status_;
 };
 
 }  // namespace dht_tool

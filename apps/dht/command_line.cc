@@ -64,9 +64,16 @@ std::string read_token(const std::string& file) {
   std::string token = !file.empty() ? File::open(file).read_all(4096) : variable != nullptr ? variable : "";
   CLI::detail::trim(token);
   if (std::ranges::all_of(token, [](char c) { return c > ' ' && c < 0x7f; })) return token;
-  throw CommandError(
-      ExitCode::bad_usage,
-      "The token must be one word, as dhtd make-token printed it. The file of dhtd --tokens has only hashes.");
+  throw CommandError(ExitCode::bad_usage,
+                     "The token must be one word, as dhtd make-token printed it. Do not pass dhtd's --tokens file: it "
+                     "has only hashes.");
+}
+
+/// CLI11 takes ++ for the end of a command, and drops it. It takes -hello for -h and more options, and -sum for
+/// --server um. So a command would succeed without doing its work, or ask another node.
+bool would_be_misread(std::string_view argument) {
+  const bool begins_as_option = argument.starts_with("-h") || argument.starts_with("-q") || argument.starts_with("-s");
+  return argument == "++" || (begins_as_option && argument.size() > 2);
 }
 
 class ToolParser {
@@ -214,12 +221,13 @@ void ToolParser::add_cluster_commands() {
   command("join", run_join, "Let the node at --server join the cluster of PEER",
           "The node's entries are merged into that cluster. The join goes on if dht is interrupted.");
   option("PEER", call_.peer, "", "HOST:PORT of any member of the cluster")->required()->check(check_address);
+  flag("--force", call_.force, "Also if the node must first leave a cluster with other members");
 
   command("leave", run_leave, "Let a member hand its data over and leave",
           "The member's process goes on, as a cluster of its own. The leave goes on if dht is interrupted.");
   option("NAME", call_.name, "", "The member (default: the node at --server)");
 
-  command("forget", run_forget, "Remove members that are down for good",
+  command("forget", run_forget, "Remove members that will never return",
           "Entries that have no other copy are lost. The command ends when the missing copies are made.");
   option("NAME", call_.names, "", "The members")->required()->check(check_not_empty);
 
@@ -263,6 +271,7 @@ void ToolParser::add_file_commands() {
           "Each entry is as it was at some moment of the export. Only a complete export replaces the file.");
   option("FILE", call_.file, "", "The file, or - for the standard output")->required()->check(check_not_empty);
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
+  flag("--force", call_.force, "Also replace an export of another cluster");
 
   command("import", run_import, "Write the entries of an export into the cluster",
           "The whole file is checked first. An import deletes nothing, and may be interrupted and repeated.");
@@ -305,10 +314,12 @@ std::string ToolParser::explain(const CLI::ParseError& error) const {
 }
 
 CommandFunction ToolParser::parse(int argc, const char* const* argv) {
-  // CLI11 takes ++ for the end of a command, and drops it.
   const auto* const options_end = std::find(argv, argv + argc, std::string_view("--"));
-  if (std::find(argv, options_end, std::string_view("++")) != options_end)
-    throw CommandError(ExitCode::bad_usage, "Write -- before the argument ++.");
+  if (const auto* const misread = std::find_if(argv, options_end, would_be_misread); misread != options_end) {
+    throw CommandError(
+        ExitCode::bad_usage,
+        fmt::format("'{}' is not an option. Write -- before such a key or value, or use --OPTION=VALUE.", *misread));
+  }
   try {
     app_.parse(argc, argv);
   } catch (const CLI::Success& text) {

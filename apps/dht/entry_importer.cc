@@ -74,8 +74,12 @@ void EntryImporter::send_batch(std::span<PendingEntry> pending, std::int64_t now
                     lines.feed(piece, take_line);
                   }});
   } catch (const CommandError& error) {
-    if (error.is_temporary() || answers > 0 || pending.size() < 2) throw;
-    // The whole batch is refused, so it may be larger than the node's --max-batch-bytes.
+    if (error.http_status() != 413 || answers > 0) throw;
+    // The batch is larger than the node's --max-batch-bytes.
+    if (pending.size() == 1) {
+      pending.front().next = refuse(pending.front(), "It is too large for the node's --max-batch-bytes.");
+      return;
+    }
     send_batch(pending.first(pending.size() / 2), now_ms);
     return send_batch(pending.subspan(pending.size() / 2), now_ms);
   }
@@ -109,9 +113,7 @@ EntryImporter::ImportStep EntryImporter::take_answer(PendingEntry& pending, std:
     if (call_.rule == ImportRule::newer) return ImportStep::read_version;
     ++counts_.skipped;
   } else if (answer.status == 400 || answer.status == 403 || answer.status == 413) {
-    if (counts_.refused++ == 0)
-      counts_.first_refusal = fmt::format("'{}': {}", printable(pending.entry->key.substr(0, 100)),
-                                          to_command_error(answer.status, line).what());
+    return refuse(pending, to_command_error(answer.status, line).what());
   } else {
     const CommandError error = to_command_error(answer.status, line);
     // After a 507, a cluster that evicts soon has room again.
@@ -119,6 +121,12 @@ EntryImporter::ImportStep EntryImporter::take_answer(PendingEntry& pending, std:
     retried_error_ = error;
     return pending.next;
   }
+  return ImportStep::done;
+}
+
+EntryImporter::ImportStep EntryImporter::refuse(const PendingEntry& pending, std::string_view reason) {
+  if (counts_.refused++ == 0)
+    counts_.first_refusal = fmt::format("'{}': {}", printable(pending.entry->key.substr(0, 100)), reason);
   return ImportStep::done;
 }
 

@@ -53,6 +53,7 @@ class EntryImporter {
   void send_batch(std::span<PendingEntry> pending, std::int64_t now_ms);
   void append_request(std::string& batch, const PendingEntry& pending, std::int64_t now_ms) const;
   ImportStep take_answer(PendingEntry& pending, std::string_view line);
+  ImportStep refuse(const PendingEntry& pending, std::string_view reason);
   double seconds_left(const JsonLine& entry, std::int64_t now_ms) const;
 
   const Invocation& call_;

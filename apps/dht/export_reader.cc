@@ -15,10 +15,9 @@ constexpr std::string_view kTrailerBegin = R"({"count":)";
 constexpr std::string_view kErrorBegin = R"({"error":)";
 constexpr int kExportFormat = 1;
 
-/// Returns a field of a JSON object, or null. Nested values are left out, because deep nesting overflows the stack.
-Json flat_field(std::string_view line, const char* name) {
-  const auto keep = [](int depth, Json::parse_event_t, const Json&) { return depth <= 1; };
-  const Json object = Json::parse(line, keep, /*allow_exceptions=*/false);
+/// Returns a field of a JSON object, or null.
+Json json_field(std::string_view line, const char* name) {
+  const Json object = parse_json(line);
   return object.contains(name) ? object.at(name) : Json();
 }
 
@@ -34,6 +33,7 @@ void ExportReader::feed(std::string_view piece) {
 
 void ExportReader::finish() const {
   if (bytes_ == 0) refuse("it is empty");
+  if (lines_.rest().starts_with(kTrailerBegin)) refuse("it is cut off in its last line, which must end with LF");
   if (expected_ != Part::end) refuse("it is cut off after " + counted(entries_, "entry", "entries"));
 }
 
@@ -46,17 +46,18 @@ void ExportReader::take_line(std::string_view line) {
   if (expected_ == Part::end) refuse("more bytes follow the checksum");
   if (line.starts_with(kTrailerBegin)) return take_trailer(line);
   if (line.starts_with(kErrorBegin))
-    refuse("the node could not finish it (" + flat_field(line, "message").dump() + "). See 'dht status'");
+    refuse("the node could not finish it (" + json_field(line, "message").dump() + "). See 'dht status'");
   checksum_ = dht::base::extend_crc32c(checksum_, line);
   expected_ == Part::header ? take_header(line) : take_entry(line);
 }
 
 void ExportReader::take_header(std::string_view line) {
-  const Json format = flat_field(line, "dht_export");
+  if (line.ends_with("\r\n")) refuse("its lines end with CR LF. Convert them back to LF");
+  const Json format = json_field(line, "dht_export");
   if (!format.is_number()) refuse("line 1 is damaged");
   if (format != kExportFormat) refuse(fmt::format("it has the format {}, which needs a newer dht", format.dump()));
-  const Json prefix = flat_field(line, "prefix");
-  if (prefix != "") prefix_ = prefix.is_string() ? prefix.dump() : flat_field(line, "prefix64").dump() + " in base64";
+  const Json prefix = json_field(line, "prefix");
+  if (prefix != "") prefix_ = prefix.is_string() ? prefix.dump() : json_field(line, "prefix64").dump() + " in base64";
   expected_ = Part::entries;
 }
 
@@ -71,11 +72,11 @@ void ExportReader::take_entry(std::string_view line) {
 }
 
 void ExportReader::take_trailer(std::string_view line) {
-  const Json count = flat_field(line, "count");
+  const Json count = json_field(line, "count");
   if (!count.is_number()) refuse("its last line is damaged");
   if (count != entries_)
     refuse(fmt::format("it has {}, but its last line counts {}", counted(entries_, "entry", "entries"), count.dump()));
-  if (flat_field(line, "crc32c") != fmt::format("{:08x}", checksum_))
+  if (json_field(line, "crc32c") != fmt::format("{:08x}", checksum_))
     refuse("its checksum is wrong, so it was changed or damaged");
   expected_ = Part::end;
 }

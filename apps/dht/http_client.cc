@@ -145,15 +145,29 @@ CommandError HttpClient::describe_failure(CURLcode code, const char* detail, con
   return {ExitCode::outcome_unknown, silence + " The node may have carried out the request, or may still do so."};
 }
 
+Json HttpClient::get_json(std::string target) {
+  const NodeAnswer answer = send({.target = std::move(target)});
+  Json json = parse_json(answer.body);
+  if (!json.is_object()) throw to_command_error(answer.status, "");
+  return json;
+}
+
+Json parse_json(std::string_view text) {
+  constexpr int kDeepest = 16;
+  const auto keep = [](int depth, Json::parse_event_t, const Json&) { return depth <= kDeepest; };
+  return Json::parse(text, keep, /*allow_exceptions=*/false);
+}
+
 CommandError to_command_error(long status, std::string_view json) {
-  const Json failure = Json::parse(json, nullptr, /*allow_exceptions=*/false);
+  const Json failure = parse_json(json);
   if (!failure.contains("message")) {
     return {exit_code_of(status, ""),
-            fmt::format("The answer has the status {}, and does not come from a dhtd. Check --server.", status)};
+            fmt::format("The answer has the status {}, and does not come from a dhtd. Check --server.", status),
+            status};
   }
   std::string message = failure.at("message");
   if (status == 401) message += " dht takes the token from DHT_TOKEN or --token-file.";
-  return {exit_code_of(status, failure.value("error", "")), message};
+  return {exit_code_of(status, failure.value("error", "")), message, status};
 }
 
 std::string percent_encode(std::string_view bytes) {

@@ -44,7 +44,7 @@ class HttpClient {
 
   /// Returns an answer with a status of 2xx or 304. Throws for other answers, with the node's message.
   NodeAnswer send(const NodeRequest& request);
-  Json get_json(std::string target) { return Json::parse(send({.target = std::move(target)}).body); }
+  Json get_json(std::string target);
 
  private:
   CommandError describe_failure(CURLcode code, const char* detail, const NodeRequest& request) const;
@@ -53,6 +53,8 @@ class HttpClient {
   std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl_;
 };
 
+/// Returns a discarded value if `text` is malformed. Leaves deeply nested values out, because they overflow the stack.
+Json parse_json(std::string_view text);
 /// Turns an HTTP status and a node's error in JSON into an exception.
 CommandError to_command_error(long status, std::string_view json);
 std::string percent_encode(std::string_view bytes);

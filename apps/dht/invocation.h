@@ -32,6 +32,7 @@ struct Invocation {
   ServerOptions server;
   bool quiet = false;
   bool json = false;
+  bool force = false;
 
   std::string key;
   std::optional<std::string> value;

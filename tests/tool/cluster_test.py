@@ -50,6 +50,26 @@ class Cluster(ToolTest):
         self.dht(b, "plan", "leave", code=REFUSED, says="No member would be left")
         self.dht(b, "join", NOWHERE, code=UNAVAILABLE)
 
+    def test_a_member_leaves_its_cluster_for_another_only_by_force(self):
+        a, b = self.cluster(2)
+        other = self.node()
+        self.dht(b, "join", address(a))
+        self.dht(b, "join", address(other), code=REFUSED, says="would leave its cluster of 2 members")
+        self.assertEqual(len(b.status()["members"]), 2)
+        self.dht(b, "join", address(other), "--force")
+        self.assertEqual(b.status()["cluster"], other.status()["cluster"])
+
+    @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
+    def test_status_tells_how_near_the_loss_of_the_majority_is(self):
+        a = self.node(f"--data-dir={self.directory}/a")
+        b, c = (self.node(f"--data-dir={self.directory}/{name}", join=a) for name in "bc")
+        self.servers.wait_for("three voters", lambda: len(a.status()["voters"]) == 3)
+        c.kill()
+        self.servers.wait_for("two voters", lambda: b"Voters: 2 of 3 answer, 2 needed." in self.dht(a, "status"))
+        b.kill()
+        self.servers.wait_for("no majority", lambda: b"reaches 2 of these voters: " in self.dht(a, "status"))
+        self.assertNotIn(b"forget", self.dht(a, "status"))
+
     def test_stop_next_names_each_member_once(self):
         nodes = self.cluster(3)
         # The start that a member reports can be late by a heartbeat.

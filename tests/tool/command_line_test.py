@@ -1,9 +1,11 @@
 """Wrong usage, the manual pages and the completion for bash."""
+import http.server
 import re
 import subprocess
+import threading
 import unittest
 
-from tool_case import BAD_USAGE, DHT, DHTD, NOWHERE, UNAVAILABLE, ToolTest
+from tool_case import BAD_FILE, BAD_USAGE, DHT, DHTD, HOST, NOWHERE, REFUSED, UNAVAILABLE, ToolTest, address
 
 
 def output_of(*command):
@@ -22,8 +24,31 @@ class CommandLine(ToolTest):
         for line, says in {"": "dht --help", "stats": "'stats'", "get": "KEY is required", "get a b": "'b'",
                            "plan": "dht plan --help", "join nowhere": "HOST:PORT", "-s a/b status": "HOST:PORT",
                            "import f --if older": "newer", "status --timeout nan": "seconds",
-                           "put k ++": "Write --", "leave a b": "dht leave --help"}.items():
+                           "put k ++": "Write --", "put k -hello": "Write --", "del -home": "Write --",
+                           "leave a b": "dht leave --help"}.items():
             self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says=says)
+
+    def test_another_server_is_not_taken_for_a_node(self):
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def answer(self):
+                self.send_response(200)
+                self.send_header("ETag", '"abc"')
+                self.end_headers()
+                self.wfile.write(b"[" * 1_000_000 + b"]" * 1_000_000)
+
+            do_GET = do_PUT = do_POST = do_DELETE = answer
+
+        server = self.enterContext(http.server.HTTPServer((HOST, 0), Handler))
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.shutdown)
+        for line in ("get k", "put k", "del k", "add k", "where k --json", "status --json", "ls"):
+            self.dht(f"{HOST}:{server.server_port}", *line.split(), code=REFUSED, says="Check --server", stdin=b"")
+
+    def test_an_add_says_that_it_has_counted_if_it_cannot_print_the_sum(self):
+        with open("/dev/full", "w") as full:
+            run = subprocess.run([DHT, "-s", address(self.node()), "add", "k"], stdout=full, stderr=subprocess.PIPE)
+        self.assertEqual(run.returncode, BAD_FILE)
+        self.assertIn(b"The entry was changed", run.stderr)
 
     def test_the_option_overrides_the_environment(self):
         self.dht("other.invalid:1", "status", "--server", f"http://{NOWHERE}/", code=UNAVAILABLE, says=NOWHERE)

@@ -105,10 +105,30 @@ class Export(ToolTest):
         self.dht(self.b, "import", self.file, says=f"Imported {6000 - written} of")
         self.assertEqual(self.entries(self.b), self.entries(self.a))
 
-    def test_a_lone_node_does_not_replace_the_export_of_another_cluster(self):
+    def test_the_export_of_another_cluster_is_replaced_only_by_force(self):
         self.dht(self.a, "export", self.file)
         self.dht(self.b, "export", self.file, code=REFUSED, says="another cluster")
+        self.node(join=self.b)
+        self.dht(self.b, "export", self.file, code=REFUSED, says="another cluster")
         self.dht(self.a, "export", self.file)
+        self.dht(self.b, "export", self.file, "--force")
+        self.dht(self.b, "export", self.file)
+
+    def test_a_value_of_control_characters_fits_into_a_batch_of_twice_its_size(self):
+        self.dht(self.a, "put", "zeros", stdin=bytes(1 << 20))
+        self.dht(self.a, "export", self.file)
+        self.dht(self.node("--max-batch-bytes=2M"), "import", self.file, says="Imported 1 of 1")
+
+    def test_an_entry_that_fits_into_no_batch_does_not_stop_the_others(self):
+        small = self.node("--max-batch-bytes=100K", "--max-value-bytes=1000")
+        export = make_export({"key": "large", "value": "v" * 200_000}, {"key": "small", "value": "1"})
+        self.dht(small, "import", "-", stdin=export, code=REFUSED, says="'large'")
+        self.assertEqual(self.entries(small), {b"small\t1"})
+
+    def test_changed_line_ends_are_named(self):
+        export = make_export({"key": "k", "value": "v"})
+        self.dht(self.b, "import", "-", stdin=export.replace(b"\n", b"\r\n"), code=BAD_FILE, says="CR LF")
+        self.dht(self.b, "import", "-", stdin=export[:-1], code=BAD_FILE, says="in its last line")
 
     def test_an_import_adapts_to_eviction_and_to_small_batches(self):
         self.fill(self.a, 6000, value_bytes=1000)

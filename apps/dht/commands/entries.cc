@@ -39,7 +39,9 @@ NodeRequest entry_request(const char* method, const Invocation& call) {
 /// Sends a request whose answer must describe an entry. Throws if the answer has no version, unless it is a 304.
 NodeAnswer ask_for_entry(HttpClient& client, const NodeRequest& request) {
   NodeAnswer answer = client.send(request);
-  if (answer.version.empty() && answer.status != 304) throw to_command_error(answer.status, "");
+  const bool has_version =
+      !answer.version.empty() && answer.version.find_first_not_of("0123456789") == std::string::npos;
+  if (!has_version && answer.status != 304) throw to_command_error(answer.status, "");
   return answer;
 }
 
@@ -50,6 +52,11 @@ std::string entry_to_json(const std::string& key, const NodeAnswer& answer, bool
   if (!answer.ttl.empty()) json += ",\"ttl\":" + answer.ttl;
   if (with_value) dhtd::http::append_bytes_field(json.append(","), "value", answer.body);
   return json + "}";
+}
+
+void print_after_change(std::string line) try { print_line(std::move(line)); } catch (const CommandError& error) {
+  throw CommandError(error.code(),
+                     fmt::format("The entry was changed, so do not repeat the command. {}", error.what()));
 }
 
 /// Like `ask_for_entry`, but an absent entry is not an error.
@@ -109,16 +116,19 @@ void run_put(const Invocation& call) {
   request.body = value;
   HttpClient client(call.server);
   const NodeAnswer answer = ask_for_entry(client, request);
-  if (call.json) print_line(entry_to_json(call.key, answer, /*with_value=*/false));
+  if (call.json) print_after_change(entry_to_json(call.key, answer, /*with_value=*/false));
 }
 
-void run_del(const Invocation& call) { HttpClient(call.server).send(entry_request("DELETE", call)); }
+void run_del(const Invocation& call) {
+  const NodeAnswer answer = HttpClient(call.server).send(entry_request("DELETE", call));
+  if (answer.status != 204) throw to_command_error(answer.status, "");
+}
 
 void run_add(const Invocation& call) {
   NodeRequest request = entry_request("POST", call);
   add_parameter(request.target, "add", call.amount);
   HttpClient client(call.server);
-  print_line(ask_for_entry(client, request).body);
+  print_after_change(ask_for_entry(client, request).body);
 }
 
 void run_ls(const Invocation& call) {
@@ -134,7 +144,8 @@ void run_ls(const Invocation& call) {
     lines.feed(piece, [&](std::string_view line) {
       const JsonLine entry = parser.parse(line).value_or(JsonLine{});
       if (entry.key.empty()) {
-        if (Json::parse(line).contains("error")) throw to_command_error(503, line);
+        const Json last = parse_json(line);
+        if (!last.is_object() || last.contains("error")) throw to_command_error(503, line);
         is_complete = true;
       } else if (call.json) {
         text += line;

@@ -26,25 +26,26 @@ void check_answer(Check check) {
   }
 }
 
-/// A node that has left its cluster, or was restarted without its data, is alone and has few entries or none. Its
-/// export must not replace an export of the whole cluster.
+/// A node that has left its cluster is in another cluster, with few entries or none. So are nodes that have lost their
+/// data. Their export must not replace the backup that is needed just then.
 void protect_old_export(const std::string& path, const ClusterStatus& status) {
   std::error_code ignored;
-  if (path == "-" || status.members().size() != 1 || !std::filesystem::is_regular_file(path, ignored)) return;
+  if (path == "-" || status.members().empty() || !std::filesystem::is_regular_file(path, ignored)) return;
   std::string begin(128, '\0');
   std::ifstream(path).read(begin.data(), std::ssize(begin));
   if (!begin.starts_with(kExportBegin) || begin.find(status.json().at("cluster").dump()) != std::string::npos) return;
-  throw CommandError(ExitCode::refused,
-                     fmt::format("{} is an export of another cluster, and \"{}\" is alone, so it may have left that "
-                                 "cluster or lost its data. Export from a member, or into another file.",
-                                 path, status.name()));
+  throw CommandError(
+      ExitCode::refused,
+      fmt::format("{} is an export of another cluster. \"{}\" may have left that cluster or lost its data. "
+                  "Export into another file, or add --force.",
+                  path, status.name()));
 }
 
 /// Returns the number of members.
 std::size_t download(const Invocation& call, ExportReader& reader, ReplacingFile& file) {
   HttpClient client(call.server);
   const ClusterStatus status = ClusterStatus::fetch(client);
-  protect_old_export(call.file, status);
+  if (!call.force) protect_old_export(call.file, status);
   const std::uint64_t expected = call.prefix.empty() ? status.entries() : 0;
   ProgressBar bar("Exporting", "entries", call.quiet || (call.file == "-" && ::isatty(STDOUT_FILENO) == 1));
   const auto take = [&](std::string_view piece) {

@@ -38,6 +38,13 @@ void post_with_progress(HttpClient& sender, const ServerOptions& node, const cha
   answer.get();
 }
 
+/// True if `node` is in the cluster of `status`. Then a join only waits for the share, and may be repeated.
+bool is_in_cluster(const ServerOptions& node, const ClusterStatus& status) {
+  if (std::ranges::count(status.members(), node.address, &MemberRow::address) > 0) return true;
+  HttpClient client(node);
+  return fetch_cluster_id(client) == status.json().at("cluster");
+}
+
 void wait_for_copies(Invocation call) {
   ProgressBar bar("Copying", "partitions", call.quiet);
   call.quiet = true;  // the bar replaces the notices
@@ -56,7 +63,15 @@ void wait_for_copies(Invocation call) {
 
 void run_join(const Invocation& call) {
   HttpClient client(call.server);
-  const std::string name = ClusterStatus::fetch(client).name();
+  const ClusterStatus status = ClusterStatus::fetch(client);
+  const std::string name = status.name();
+  if (status.members().size() > 1 && !call.force && !is_in_cluster(call.server.at(call.peer), status)) {
+    throw CommandError(
+        ExitCode::refused,
+        fmt::format("Nothing was changed: \"{0}\" would leave its cluster of {1} members. Give the new node as "
+                    "--server, and a member as PEER. To move \"{0}\" into the other cluster, add --force.",
+                    name, status.members().size()));
+  }
   post_with_progress(client, call.server, "/dht/join", call.peer, ProgressBar("Joining", "partitions", call.quiet));
   if (!call.quiet)
     print_notice(fmt::format("\"{}\" is a member of the cluster of {}, and has its share.", name, call.peer));
@@ -89,9 +104,7 @@ void run_leave(const Invocation& call) {
 }
 
 void run_forget(const Invocation& call) {
-  std::string names;
-  for (const std::string& name : call.names)
-    names += (names.empty() ? "" : ",") + name;
+  const std::string names = comma_separated(call.names);
   // The answer says what is lost, so --quiet does not hide it.
   write_standard_output(
       HttpClient(call.server).send({.method = "POST", .target = "/dht/forget?name=" + percent_encode(names)}).body);

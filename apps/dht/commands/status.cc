@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 #include <string>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -14,8 +15,7 @@ namespace dht_tool {
 namespace {
 
 std::string describe_state(const ClusterStatus& status, const MemberRow& member) {
-  if (std::ranges::none_of(status.members(), &MemberRow::lease))
-    return member.name == status.name() ? "no-lease" : "unknown";
+  if (!status.has_majority()) return member.name == status.name() ? "no-lease" : "unknown";
   return member.state == "active" && !member.lease ? "silent" : member.state;
 }
 
@@ -37,6 +37,25 @@ void print_members(const ClusterStatus& status) {
   print_table("<<<<>>>><", rows);
 }
 
+/// Tells what works in a cluster that is not healthy, and what another failure would cost.
+void print_risks(const ClusterStatus& status) {
+  const std::vector<std::string> voters = status.json().at("voters");
+  const std::size_t needed = voters.size() / 2 + 1;
+  if (!status.has_majority()) {
+    return print_line(
+        fmt::format("\nAll requests are refused until this node reaches {} of these voters: {}. Start the "
+                    "missing ones, or check the network.",
+                    needed, comma_separated(voters)));
+  }
+  const auto living = static_cast<std::size_t>(std::ranges::count_if(status.members(), [&](const MemberRow& member) {
+    return member.lease && std::ranges::count(voters, member.name) > 0;
+  }));
+  print_line(
+      fmt::format("\nPartitions: {} not served, {} short of copies, {} moving. Voters: {} of {} answer, {} needed.",
+                  status.partitions("unserved"), status.partitions("under_replicated"), status.partitions("moving"),
+                  living, voters.size(), needed));
+}
+
 const MemberRow& longest_running(const ClusterStatus& status) {
   return *std::ranges::max_element(status.members(), {}, &MemberRow::uptime_ms);
 }
@@ -46,7 +65,7 @@ std::string why_none_may_stop(const ClusterStatus& status, std::size_t least_mem
   for (const MemberRow& member : status.members()) {
     if (member.uptime_ms == 0) return fmt::format("The leader has no report from \"{}\" yet.", member.name);
     if (member.only_copy > 0) {
-      return fmt::format("Only \"{}\" has a copy of {}. A stop is safe with at least two members and two copies.",
+      return fmt::format("Only \"{}\" has a copy of {}. A safe stop needs at least two members and --replicas 2.",
                          member.name, counted(member.only_copy, "partition", "partitions"));
     }
   }
@@ -68,6 +87,8 @@ void run_status(const Invocation& call) {
                          counted(status.partitions("total"), "partition", "partitions"),
                          counted(status.json().at("replicas"), "copy", "copies")));
   print_members(status);
+  if (!fault.empty()) print_risks(status);
+  if (!status.has_majority()) return;  // the advice would be about an old map
   for (const Json& advice : status.json().at("zones").at("advice"))
     print_line("\n" + advice.get<std::string>());
 }

@@ -53,7 +53,7 @@ std::string waits_for(const dht::NodeStatus& status, const dht::MemberStatus& me
   const auto copies = [](std::uint32_t count) { return fmt::format("{} {}", count, count == 1 ? "copy" : "copies"); };
   if (!status.holds_lease) return member.id == status.id ? "a majority of the voters" : "";
   if (member.state == dht::NodeState::down)
-    return status.map->is_durable(member.id) ? "a restart, or dht forget" : "contact, or dht forget";
+    return status.map->is_durable(member.id) ? "a restart, or dht forget" : "its return, or dht forget";
   if (member.state == dht::NodeState::joining) return "its own entries to be merged";
   if (!member.lease) return "contact with the leader";
   if (member.state == dht::NodeState::leaving) return copies(member.primary + member.backup) + " to move away";

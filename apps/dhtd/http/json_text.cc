@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::string_view kBase64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 constexpr std::uint8_t kNoDigit = 64;
+/// Text is written in base64 if escapes would make it longer than base64 by more than this.
+constexpr std::size_t kMostExtraBytes = 64 * 1024;
 
 constexpr std::array<std::uint8_t, 256> kBase64Values = [] {
   std::array<std::uint8_t, 256> values{};
@@ -108,7 +110,9 @@ void append_text_field(std::string& out, std::string_view name, std::string_view
 void append_bytes_field(std::string& out, std::string_view name, std::string_view bytes) {
   const std::size_t begin = out.size();
   begin_field(out, name);
-  if (!append_utf8(out, bytes).empty()) {
+  const bool is_text = append_utf8(out, bytes).empty();
+  // A control character takes six bytes. So a large value of zeros would not fit into a batch as text.
+  if (!is_text || out.size() - begin > bytes.size() / 3 * 4 + kMostExtraBytes) {
     out.resize(begin);
     begin_field(out, std::string(name) + "64");
     append_base64(out, bytes);

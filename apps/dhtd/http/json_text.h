@@ -15,7 +15,8 @@ void append_text(std::string& out, std::string_view text);
 /// Appends `"NAME":"TEXT"`, with the text as in `append_text`.
 void append_text_field(std::string& out, std::string_view name, std::string_view text);
 
-/// Appends `"NAME":"TEXT"`, or `"NAME64":"BASE64"` if `bytes` is not UTF-8. So no byte is lost.
+/// Appends `"NAME":"TEXT"`, or `"NAME64":"BASE64"` if `bytes` is not UTF-8. So no byte is lost. Also uses base64 for
+/// a long text that needs very many escapes.
 void append_bytes_field(std::string& out, std::string_view name, std::string_view bytes);
 
 /// Decodes base64 with padding (RFC 4648, 4). Returns nullopt if `text` is malformed.
