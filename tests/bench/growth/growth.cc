@@ -2,11 +2,11 @@
 // the leader and of the planner, and the cost of one more node.
 //
 //   bench_growth                     all figures: about a minute
-//   bench_growth NODES PARTITIONS    one size
+//   bench_growth NODES PARTITIONS    one size; with --disk behind it, the whole nodes have simulated disks
 //   bench_growth --brief             a few seconds: checks that it runs and that no figure is far too large
 //
-// It prints three tables:
-// - maps and plans alone
+// It prints these tables:
+// - maps and plans alone, with three equal zones and with very unequal ones
 // - a real leader with simulated other nodes, for clusters that are too large to run as a whole
 // - whole nodes on virtual time (libdht/testing). Virtual time stands still while a node computes, so the duration of a
 //   join is that of its messages. The processor time beside it is that of all nodes.
@@ -70,6 +70,16 @@ void print_plans(const Sizes& sizes) {
     measure(size, measure_plans(size.nodes, size.partitions));
 }
 
+void print_zone_plans(const Size& size) {
+  say("\nPlans with one shared zone, and a zone for each other node (us of the processor)");
+  say(fmt::format("{:>6} {:>10} {:>10} {:>10} {:>10}", "nodes", "partitions", "shared by", "join us", "loss us"));
+  for (const std::size_t shared : {std::size_t{1}, size.nodes / 2, size.nodes * 9 / 10}) {
+    const ZonePlans plans = measure_zone_plans(size.nodes, size.partitions, shared);
+    say(fmt::format("{:>6} {:>10} {:>10} {:>10.0f} {:>10.0f}", size.nodes, size.partitions, shared, plans.join,
+                    plans.loss));
+  }
+}
+
 std::string describe(const Rest& rest) {
   const double seconds = std::chrono::duration<double>(rest.time).count();
   const Traffic& traffic = rest.traffic;
@@ -88,13 +98,13 @@ std::string describe(const Join& join) {
                      static_cast<double>(join.traffic.maps.bytes) / 1e6, join.processor_seconds);
 }
 
-void print_whole_nodes(const Sizes& sizes, Duration time) {
+void print_whole_nodes(const Sizes& sizes, Duration time, bool is_durable = false) {
   say("\nWhole nodes on virtual time, a lease of 1 s: control messages at rest, then one more node joins");
   say(fmt::format("{:>6} {:>10} | {:>8} {:>8} {:>9} {:>9} | {:>8} {:>7} {:>7} {:>7} {:>9} {:>6} {:>8} {:>7}", "nodes",
                   "partitions", "msg/s", "leader", "kB/s", "leader", "join ms", "changes", "copies", "ideal",
                   "maps sent", "whole", "map MB", "CPU s"));
   for (const Size& size : sizes) {
-    WholeNodes nodes(size.nodes, size.partitions);
+    WholeNodes nodes(size.nodes, size.partitions, is_durable);
     const std::string rest = describe(nodes.rest(time));
     say(fmt::format("{:>6} {:>10} | {} | {}", size.nodes, size.partitions, rest, describe(nodes.join_one_more())));
   }
@@ -122,6 +132,7 @@ void print_leader(const Sizes& sizes) {
 
 void run_brief() {
   print_plans({{4, 256}, {30, 1024}});
+  print_zone_plans({30, 1024});
   print_leader({{4, 256}, {30, 1024}});
   print_whole_nodes({{4, 256}, {12, 256}}, std::chrono::seconds(1));
 }
@@ -133,21 +144,24 @@ void run_all() {
       all.push_back({nodes, partitions});
   }
   print_plans(all);
+  print_zone_plans(all.back());
   print_leader(all);
   print_whole_nodes({{10, 1024}, {10, 4096}, {10, 16384}, {100, 1024}, {100, 4096}, {1000, 1024}},
                     std::chrono::seconds(4));
 }
 
-void run_one(const Size& size) {
+void run_one(const Size& size, bool is_durable) {
   print_plans({size});
+  print_zone_plans(size);
   print_leader({size});
-  print_whole_nodes({size}, std::chrono::seconds(4));
+  print_whole_nodes({size}, std::chrono::seconds(4), is_durable);
 }
 
 void run(const std::vector<std::string>& arguments) {
   if (arguments.empty()) return run_all();
-  if (arguments.size() == 2) {
-    return run_one({std::stoul(arguments[0]), static_cast<std::uint32_t>(std::stoul(arguments[1]))});
+  const bool is_durable = arguments.size() == 3 && arguments[2] == "--disk";
+  if (arguments.size() == 2 || is_durable) {
+    return run_one({std::stoul(arguments[0]), static_cast<std::uint32_t>(std::stoul(arguments[1]))}, is_durable);
   }
   require(arguments[0] == "--brief", "the arguments");
   run_brief();

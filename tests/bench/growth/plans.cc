@@ -73,4 +73,16 @@ Plans measure_plans(std::size_t nodes, std::uint32_t partitions) {
   return plans;
 }
 
+ZonePlans measure_zone_plans(std::size_t nodes, std::uint32_t partitions, std::size_t in_first_zone) {
+  const ClusterMap map = make_map(nodes + 1, partitions);
+  const std::size_t copies = map.settings.replicas;
+  std::vector<cluster::ZonedMember> all;
+  for (const NodeRecord& node : map.nodes)
+    all.push_back({node.id, all.size() < in_first_zone ? std::string_view("first") : node.name});
+  const Layout now = cluster::plan_layout(holdings(map), {all.begin(), all.end() - 1}, {}, copies);
+  const std::vector survivors(all.begin() + static_cast<std::ptrdiff_t>(in_first_zone), all.end() - 1);
+  return {.join = median_us([&] { cluster::plan_layout(now, all, {}, copies); }),
+          .loss = median_us([&] { cluster::plan_layout(now, survivors, {}, copies); })};
+}
+
 }  // namespace dht::growth

@@ -22,4 +22,13 @@ struct Plans {
 /// `nodes` >= 2 is the size before the join or the leave.
 Plans measure_plans(std::size_t nodes, std::uint32_t partitions);
 
+/// Microseconds of processor time for one plan.
+struct ZonePlans {
+  double join = 0;
+  double loss = 0;  ///< after the loss of the first zone
+};
+
+/// Plans for a cluster in which `in_first_zone` nodes share a zone, and each other node is a zone of its own.
+ZonePlans measure_zone_plans(std::size_t nodes, std::uint32_t partitions, std::size_t in_first_zone);
+
 }  // namespace dht::growth

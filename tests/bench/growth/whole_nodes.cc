@@ -9,7 +9,8 @@ namespace dht::growth {
 
 using testing::PendingStatus;
 
-WholeNodes::WholeNodes(std::size_t nodes, std::uint32_t partitions) : cluster_({.nodes = 0, .node = {}}) {
+WholeNodes::WholeNodes(std::size_t nodes, std::uint32_t partitions, bool is_durable)
+    : cluster_({.nodes = 0, .node = {}, .durable = is_durable}) {
   cluster_.add_node({.zone = zone_of(0), .partitions = partitions, .max_moves_per_node = partitions});
   std::vector<PendingStatus> joins;
   while (cluster_.size() <= nodes)

@@ -32,7 +32,7 @@ class WholeNodes {
   /// All nodes join a founder at the same time, and then the founder leaves. The founder has no limit of simultaneous
   /// moves, because spreading many partitions would take long with the usual limit. The leader after it has the usual
   /// limit.
-  WholeNodes(std::size_t nodes, std::uint32_t partitions);
+  WholeNodes(std::size_t nodes, std::uint32_t partitions, bool is_durable);
 
   /// Measures the idle cluster for this time.
   Rest rest(Duration time);
