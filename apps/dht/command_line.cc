@@ -318,7 +318,7 @@ CommandFunction ToolParser::parse(int argc, const char* const* argv) {
   if (const auto* const misread = std::find_if(argv, options_end, would_be_misread); misread != options_end) {
     throw CommandError(
         ExitCode::bad_usage,
-        fmt::format("'{}' is not an option. Write -- before such a key or value, or use --OPTION=VALUE.", *misread));
+        fmt::format("'{}' is ambiguous. Write -- before such a key or value, or use --OPTION=VALUE.", *misread));
   }
   try {
     app_.parse(argc, argv);

@@ -63,8 +63,8 @@ TEST_CASE("the advice tells in advance how much the loss of a large zone would p
   options.node.partitions = 64;
   Cluster cluster(std::move(options));
   CHECK(zones_of(cluster).advice ==
-        std::vector<std::string>{"Without zone \"a\" a member in zone \"c\" would hold 64 partitions, but the average "
-                                 "member only 25. Add members to zone \"c\"."});
+        std::vector<std::string>{"Without zone \"a\" a member in zone \"c\" would hold 64 partitions. The average "
+                                 "would be 25. Add members to zone \"c\"."});
   for (std::size_t i = 0; zones[i] == 'a'; ++i)
     cluster.crash(i);
   cluster.run_for(std::chrono::seconds(6));

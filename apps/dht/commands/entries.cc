@@ -54,7 +54,7 @@ std::string entry_to_json(const std::string& key, const NodeAnswer& answer, bool
   return json + "}";
 }
 
-void print_after_change(std::string line) try { print_line(std::move(line)); } catch (const CommandError& error) {
+void print_result_of_write(std::string line) try { print_line(std::move(line)); } catch (const CommandError& error) {
   throw CommandError(error.code(),
                      fmt::format("The entry was changed, so do not repeat the command. {}", error.what()));
 }
@@ -116,7 +116,7 @@ void run_put(const Invocation& call) {
   request.body = value;
   HttpClient client(call.server);
   const NodeAnswer answer = ask_for_entry(client, request);
-  if (call.json) print_after_change(entry_to_json(call.key, answer, /*with_value=*/false));
+  if (call.json) print_result_of_write(entry_to_json(call.key, answer, /*with_value=*/false));
 }
 
 void run_del(const Invocation& call) {
@@ -128,7 +128,7 @@ void run_add(const Invocation& call) {
   NodeRequest request = entry_request("POST", call);
   add_parameter(request.target, "add", call.amount);
   HttpClient client(call.server);
-  print_after_change(ask_for_entry(client, request).body);
+  print_result_of_write(ask_for_entry(client, request).body);
 }
 
 void run_ls(const Invocation& call) {
@@ -145,7 +145,8 @@ void run_ls(const Invocation& call) {
       const JsonLine entry = parser.parse(line).value_or(JsonLine{});
       if (entry.key.empty()) {
         const Json last = parse_json(line);
-        if (!last.is_object() || last.contains("error")) throw to_command_error(503, line);
+        if (!last.is_object()) throw to_command_error(200, "");
+        if (last.contains("error")) throw to_command_error(503, line);
         is_complete = true;
       } else if (call.json) {
         text += line;

@@ -38,11 +38,15 @@ void post_with_progress(HttpClient& sender, const ServerOptions& node, const cha
   answer.get();
 }
 
-/// True if `node` is in the cluster of `status`. Then a join only waits for the share, and may be repeated.
-bool is_in_cluster(const ServerOptions& node, const ClusterStatus& status) {
-  if (std::ranges::count(status.members(), node.address, &MemberRow::address) > 0) return true;
+/// True if `node` is known to be in the cluster of `status`. Then a join only waits for the share, and may be repeated.
+bool is_in_cluster(const ServerOptions& node, const ClusterStatus& status) try {
+  // Another process may run at the address of a member that is down.
+  const auto is_node = [&](const MemberRow& member) { return member.lease && member.address == node.address; };
+  if (std::ranges::any_of(status.members(), is_node)) return true;
   HttpClient client(node);
   return fetch_cluster_id(client) == status.json().at("cluster");
+} catch (const CommandError&) {
+  return false;
 }
 
 void wait_for_copies(Invocation call) {

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::string_view kBase64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 constexpr std::uint8_t kNoDigit = 64;
-/// Text is written in base64 if escapes would make it longer than base64 by more than this.
+/// Escaped text may exceed its base64 form by this many bytes. Longer text is written in base64.
 constexpr std::size_t kMostExtraBytes = 64 * 1024;
 
 constexpr std::array<std::uint8_t, 256> kBase64Values = [] {

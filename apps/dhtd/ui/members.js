@@ -25,8 +25,8 @@ function row(member, status, most) {
   const figure = (classes, content) => element('td', { class: classes }, hasFigures ? content : UNKNOWN);
   const memory = formatBytes(member.memory_bytes);
   const waiting = member.waits_for && `waits for ${member.waits_for}`;
-  const hasOwnZone = status.zones.list.length > 1 && !member.address.startsWith(`${member.zone}:`);
-  const zone = hasOwnZone ? ` in ${member.zone}` : '';
+  const showsZone = status.zones.list.length > 1 && !member.address.startsWith(`${member.zone}:`);
+  const zone = showsZone ? ` in ${member.zone}` : '';
   const stateName = status.ready && member.state === 'active' && !member.lease ? 'silent' : member.state;
   const state = element('span', { class: TONES[stateName] ?? 'warning' }, stateName);
   return element(

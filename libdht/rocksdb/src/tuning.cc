@@ -38,7 +38,7 @@ class BackgroundErrorListener final : public rocksdb::EventListener {
   StorageFailure& failure_;
 };
 
-/// Lets RocksDB remember where in memory it has last inserted a partition's record, and one of its entries. The search
+/// Lets RocksDB remember two places in memory for each partition: its record, and its last written entry. The search
 /// for the next place begins there. Each write replaces the record, so this saves a fifth of the time of a write.
 class PartitionPrefixExtractor final : public rocksdb::SliceTransform {
  public:

@@ -192,8 +192,8 @@ void Leader::on_tick(Instant now, LeaderActions& effects) {
   for (const NodeRecord& node : map_->nodes)
     note_condition(node, now);
   // No other event tells that the wait for a voter is over.
-  const auto is_late = [&](NodeId voter) { return is_overdue(voter, *map_, members_, now, return_patience_); };
-  if (std::ranges::any_of(map_->voters, is_late)) note_news();
+  const auto is_overdue_voter = [&](NodeId voter) { return is_overdue(voter, *map_, members_, now, return_patience_); };
+  if (std::ranges::any_of(map_->voters, is_overdue_voter) && count_members(*map_) >= kFewestSafeVoters) note_news();
   must_check_orders_ = true;
   advance(now, effects);
 }

@@ -26,6 +26,12 @@ inline bool has_joined(const ClusterMap& map, NodeId id) {
 /// another node.
 inline bool is_alone(const ClusterMap& map, NodeId id) { return map.nodes.size() == 1 && map.nodes.front().id == id; }
 
+/// The number of members that are not down.
+inline std::size_t count_members(const ClusterMap& map) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(map.nodes, [](const NodeRecord& node) { return is_member(&node); }));
+}
+
 inline bool is_active(const ClusterMap& map, NodeId id) {
   const NodeRecord* node = map.find(id);
   return node != nullptr && node->state == NodeState::active;

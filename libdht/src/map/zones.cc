@@ -106,8 +106,7 @@ std::string advise_on_shares(const std::vector<ZoneStatus>& zones, const Cluster
     return copies / zone.members;
   };
   const auto is_moving = [](const PartitionRecord& partition) { return !partition.learners.empty(); };
-  const auto members =
-      std::ranges::count_if(map.nodes, [](const NodeRecord& node) { return cluster::is_member(&node); });
+  const std::size_t members = cluster::count_members(map);
   const bool is_too_large = largest->members * map.settings.replicas > members && largest->members > smallest->members;
   if (!is_too_large || smallest->down > 0 || std::ranges::any_of(map.partitions, is_moving)) return {};
   const std::ptrdiff_t most = copies_per_member(*smallest);
@@ -123,8 +122,7 @@ std::string advise_on_shares(const std::vector<ZoneStatus>& zones, const Cluster
 std::string advise_on_overload(std::vector<ZoneStatus> zones, const ClusterMap& map) {
   if (zones.size() < kZonesForMajority || map.settings.replicas == 1) return {};
   std::ranges::stable_sort(zones, std::greater{}, &ZoneStatus::members);
-  // The loss of one of the largest zones is the worst case. A zone holds at most one copy of a partition, so no more
-  // than `replicas` zones can be too large.
+  // The worst case is the loss of one of the `replicas` largest zones.
   for (std::size_t lost = 0; lost < std::min<std::size_t>(map.settings.replicas, zones.size() - 1); ++lost) {
     std::vector<std::uint32_t> sizes;
     for (std::size_t i = 0; i < zones.size(); ++i) {
@@ -133,12 +131,13 @@ std::string advise_on_overload(std::vector<ZoneStatus> zones, const ClusterMap& 
     std::size_t members = std::reduce(sizes.begin(), sizes.end(), std::size_t{0});
     std::size_t copies = std::min<std::size_t>(map.settings.replicas, sizes.size());
     const std::size_t even_share = map.partitions.size() * map.settings.replicas / members;
+    // A zone with more than 1/`copies` of the members holds exactly one copy: leave that zone out.
     for (auto size = sizes.begin(); copies > 1 && *size * copies > members; --copies)
       members -= *size++;
     const std::size_t share = map.partitions.size() * copies / members;
     if (share <= 2 * even_share + 1) continue;
     return fmt::format(
-        "Without zone \"{0}\" a member in zone \"{1}\" would hold {2} partitions, but the average member only {3}. "
+        "Without zone \"{0}\" a member in zone \"{1}\" would hold {2} partitions. The average would be {3}. "
         "Add members to zone \"{1}\".",
         zones[lost].name, zones.back().name, share, even_share);
   }

@@ -102,7 +102,8 @@ void ClusterSearch::look() {
 /// For a node without a lease: true if the answers of a sample are not enough.
 bool ClusterSearch::needs_all_answers() const {
   const ClusterMapPtr own = member_.map();
-  // A durable cluster is never over. Its voters greet everybody, so members that have moved are still found.
+  // Durable members skip `look_for_end`, so a sample is enough. Voters greet all addresses, to find members that have
+  // moved.
   if (!is_seeking() && member_.store().is_durable() && !own->is_voter(member_.id())) return false;
   // Another cluster does not help a member: `look_for_end` needs an answer from each member of this node's cluster.
   return std::ranges::none_of(peers_.members(), [&](const auto& item) {
@@ -221,7 +222,7 @@ void ClusterSearch::consider_as_member() {
           "There are two clusters with entries behind this node's list: {} of size {}, to which this node belongs, and "
           "{} of size {} at {}. Choose the cluster that goes on, usually the larger one. Send POST /dht/join to each "
           "node of the other cluster. Of two values of a key, the newer one is kept.",
-          to_string(own->cluster), own->nodes.size(), to_string(peer->map->cluster), peer->map->nodes.size(),
+          to_string(own->cluster), count_members(*own), to_string(peer->map->cluster), count_members(*peer->map),
           to_string(address));
     }
   }

@@ -5,7 +5,8 @@
 // voters runs. If there is no cluster, the seekers create one together: they agree on its first map
 // (agreement/founding.h). If there is only a cluster without such a majority, the seekers wait for it and create no
 // other, because its members have data. If the list is long, a node asks only a sample of the addresses. If the sample
-// shows no working cluster for this node, the node asks all addresses. Of durable members only the voters do.
+// shows no cluster that this node can use, the node asks all addresses. A durable member that is not a voter never
+// does.
 //
 // Internally, a seeker is alone in a cluster that nobody uses. So it joins another cluster like any other node.
 //

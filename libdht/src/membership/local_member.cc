@@ -221,7 +221,7 @@ struct LocalMember::RetriedCall {
   Instant asked;
   AnswerHandler handler;
   std::uint64_t attempt = 0;      ///< counts the calls to this node itself, so that each has only one result
-  bool may_have_arrived = false;  ///< true if an attempt was sent, and got no answer
+  bool may_have_arrived = false;  ///< true if an attempt may have reached a leader
 };
 
 void LocalMember::check_address(const NodeRecord& node, Duration timeout,
@@ -272,7 +272,8 @@ void LocalMember::ask(std::shared_ptr<RetriedCall> question) {
 void LocalMember::on_word(std::shared_ptr<RetriedCall> question, std::error_code error, wire::Answer answer) {
   if (error == Errc::stopped) return question->handler(refusal(Errc::stopped, "the node is being stopped"));
   const Instant now = scheduler_.now();
-  if (error == Errc::outcome_unknown) question->may_have_arrived = true;
+  // A leader that stops answers "try later" even if it has proposed the change already.
+  if (!error || error == Errc::outcome_unknown) question->may_have_arrived = true;
   if (!error) {
     if (answer.map && is_newer(*answer.map, *question->map)) question->map = answer.map;
     if (!answer.error || !answer.try_later) return question->handler(std::move(answer));
@@ -282,8 +283,9 @@ void LocalMember::on_word(std::shared_ptr<RetriedCall> question, std::error_code
   const Duration patience = std::max(question->patience, lease);
   if (now - std::max(question->asked, leader_heard(question->map->cluster)) > patience) {
     // A leader without a majority keeps these requests, and carries them out when the majority is back.
-    const bool is_kept = question->call.kind == wire::CallKind::forget || question->call.kind == wire::CallKind::leave;
-    if (is_kept && question->may_have_arrived)
+    const bool may_run_later =
+        question->call.kind == wire::CallKind::forget || question->call.kind == wire::CallKind::leave;
+    if (may_run_later && question->may_have_arrived)
       return question->handler(refusal(Errc::outcome_unknown, leader_unreachable(Errc::outcome_unknown).message));
     return question->handler(error ? leader_unreachable(error) : std::move(answer));
   }

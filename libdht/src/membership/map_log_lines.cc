@@ -10,10 +10,6 @@
 namespace dht::cluster {
 namespace {
 
-auto count_members(const ClusterMap& map) {
-  return std::count_if(map.nodes.begin(), map.nodes.end(), [](const NodeRecord& node) { return is_member(&node); });
-}
-
 bool has_learners(const PartitionRecord& partition) { return !partition.learners.empty(); }
 
 /// Describes what happens to the partitions of a primary that is down.
