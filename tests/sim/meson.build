@@ -7,6 +7,11 @@ test('sim_campaign', sim, args: ['--runs', runs, '--jobs', '2'], suite: 'sim', t
 # Above 16 members, nodes ask only samples, and only the voters store claims.
 test('sim_large', sim, args: ['--nodes', '24', '--runs', get_option('b_sanitize') == 'none' ? '40' : '1', '--jobs', '2'],
      suite: 'sim', timeout: 300)
+if get_option('b_sanitize') == 'none'
+  foreach seed : ['1008', '1038']
+    test('sim_hundred_' + seed, sim, args: ['--nodes', '100', '--first', seed, '--runs', '1'], suite: 'sim', timeout: 300)
+  endforeach
+endif
 test('sim_program', executable('sim_test', sim_parts + files('sim_test.cc'),
                                dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], override_options: in_units), suite: 'sim')
 

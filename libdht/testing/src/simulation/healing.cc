@@ -73,7 +73,8 @@ bool Healing::lose_zone() {
   // Wait for the last effects of earlier faults, such as a lease that ends.
   const ClusterMapPtr at_rest = world_.newest_map();
   for (const std::string& key : workload_.home_keys())
-    use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::put, .value = "before the loss"});
+    use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::put, .value = "before the loss"},
+        /*may_repeat=*/true);
   if (!run_until([] { return false; }, *setting_.node.lease * 2)) return false;
   if (restlessness() || *world_.newest_map() != *at_rest) return false;
 
@@ -93,8 +94,6 @@ bool Healing::lose_zone() {
   for (const std::string& key : workload_.home_keys()) {
     if (!recorder_.findings().empty()) break;
     use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::get});
-    // The write may use a connection that has been half-open since the new primary's machine rebooted. Then the
-    // connection breaks, and the outcome is unknown.
     use(dice_.pick(world_.running()), key, {.kind = Operation::Kind::put, .value = "after the loss"},
         /*may_repeat=*/true);
   }

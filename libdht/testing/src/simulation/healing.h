@@ -40,7 +40,8 @@ class Healing {
   void await_ends();
   void use_every_key();
   /// Makes the operation and waits for the answer, which must be a success. For a waiting read it must be `unchanged`.
-  /// With `may_repeat`, a write whose outcome is unknown gets a second attempt.
+  /// With `may_repeat`, a write whose outcome is unknown gets a second attempt. The first write over a connection needs
+  /// this, because the connection may be half-open since the primary's machine rebooted.
   void use(std::size_t place, const std::string& key, Operation operation, bool may_repeat = false);
 
   /// Why the cluster is not at rest.

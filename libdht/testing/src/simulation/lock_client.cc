@@ -26,6 +26,11 @@ void LockClient::learn(Version token) {
   last_token_ = token;
 }
 
-void LockClient::check_at_rest(Table& table) { learn(table.put(kLockKey, "taken for good").version); }
+void LockClient::check_at_rest(Table& table) {
+  // The connection to the primary may be half-open since its machine rebooted. A read finds that out and is repeated. A
+  // write would end with an unknown outcome.
+  table.get(kLockKey);
+  learn(table.put(kLockKey, "taken for good").version);
+}
 
 }  // namespace dht::testing::simulation
