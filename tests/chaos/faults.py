@@ -150,9 +150,18 @@ def mtu_member(trial):
     member = trial.cast()[1]
     trial.drop(f"drop large packets of {member}", large(between([member], trial.nodes)))
     expect_failover(trial, [member], MEMBER_LEASES)
-    # No symptom is demanded: a large heartbeat or map may cost the member its lease before a probe fails.
+    trial.expect_symptom("the MTU", lambda symptom: symptom.kind == "small_frames_only")
     trial.expect_down(member)
     trial.expect_not_ready(member)
+
+
+@fault()
+def mtu_everywhere(trial):
+    """All links drop large packets. Many requests fail, but the members keep their leases, and name the cause."""
+    trial.drop("drop all large packets", large(one_way(trial.nodes, trial.nodes)))
+    trial.expect_symptom("the MTU", lambda symptom: symptom.kind == "small_frames_only")
+    trial.hold(5)
+    trial.expect("all members are ready", lambda: all(node.get("/readyz") for node in trial.nodes))
 
 
 @fault()

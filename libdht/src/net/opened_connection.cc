@@ -4,9 +4,7 @@
 #include <cerrno>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include <asio/connect.hpp>
 #include <asio/ip/address.hpp>
 #include <asio/post.hpp>
 #include <fmt/format.h>
@@ -14,6 +12,7 @@
 #include <dht/peer_protocol.h>
 
 #include "net/printable.h"
+#include "net/socket_options.h"
 #include "wire/handshake.h"
 
 namespace dht::net {
@@ -37,8 +36,7 @@ std::string_view lane_name(Lane lane) {
 
 /// Returns the text for the log. If the cause is on this machine, the text says so and tells what to do.
 std::string why_unreachable(std::error_code error) {
-  // asio::async_connect reports `operation_aborted` if it cannot open a socket.
-  if (error == asio::error::no_descriptors || error == asio::error::operation_aborted) {
+  if (error == asio::error::no_descriptors || error.value() == ENFILE) {
     return "cannot be reached, because no socket can be opened for it: the process may have too many open files "
            "(ulimit -n)";
   }
@@ -104,20 +102,22 @@ bool OpenedConnection::connect_to_last_known() {
   return true;
 }
 
-void OpenedConnection::connect() {
-  std::vector<asio::ip::tcp::endpoint> endpoints;
-  for (const auto& address : addresses_)
-    endpoints.emplace_back(address, target_.peer.address.port);
-  if (!endpoints.empty())
-    std::rotate(endpoints.begin(), endpoints.begin() + static_cast<std::ptrdiff_t>(target_.first % endpoints.size()),
-                endpoints.end());
-  asio::async_connect(
-      socket(), endpoints,
-      on_strand([this, self = shared_from_this()](std::error_code error, const asio::ip::tcp::endpoint&) {
-        if (ended()) return;
-        if (error) return fail(Errc::unreachable, why_unreachable(error));
-        shake_hands();
-      }));
+void OpenedConnection::connect(std::size_t failed) {
+  const asio::ip::tcp::endpoint endpoint(addresses_[(target_.first + failed) % addresses_.size()],
+                                         target_.peer.address.port);
+  auto on_connected = [this, self = shared_from_this(), failed](std::error_code error) {
+    if (ended()) return;
+    if (!error) return shake_hands();
+    failed + 1 < addresses_.size() ? connect(failed + 1) : fail(Errc::unreachable, why_unreachable(error));
+  };
+  close_socket();
+  std::error_code error;
+  socket().open(endpoint.protocol(), error);
+  if (error) return on_connected(error);
+  // Leases and cluster maps must pass a path that drops large packets, or nobody could act on that fault. The probes
+  // that detect it use guest connections.
+  if (target_.lane == Lane::control && !target_.peer.is_guest()) use_small_segments(socket());
+  socket().async_connect(endpoint, on_strand(std::move(on_connected)));
 }
 
 void OpenedConnection::shake_hands() {

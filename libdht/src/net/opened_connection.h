@@ -57,7 +57,8 @@ class OpenedConnection final : public PeerConnection {
   void resolve();
   void on_resolved(const NameResolver::Answer& answer);
   bool connect_to_last_known();
-  void connect();
+  /// Tries the addresses in turn. `failed` of them have been tried.
+  void connect(std::size_t failed = 0);
   void shake_hands();
   void take_greeting();
   void take_hello_reply();

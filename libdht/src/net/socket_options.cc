@@ -26,4 +26,10 @@ void set_peer_socket_options(asio::ip::tcp::socket& socket, std::chrono::millise
 #endif
 }
 
+void use_small_segments(asio::ip::tcp::socket& socket) {
+  // The size to which Linux falls back if it detects such a path (net.ipv4.tcp_base_mss).
+  constexpr int kSegmentBytes = 1024;
+  ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_MAXSEG, &kSegmentBytes, sizeof kSegmentBytes);
+}
+
 }  // namespace dht::net
