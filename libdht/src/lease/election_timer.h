@@ -21,8 +21,10 @@ class ElectionTimer {
   /// that vary the time at which the voter stands for election.
   ElectionTimer(Duration lease, Instant now, std::uint64_t random);
 
-  /// Notes that the voter has confirmed another node as leader, or has accepted a map.
+  /// Notes that the voter has confirmed another node as leader, or has accepted a leader's map.
   void note_yes(Instant now, std::uint64_t random);
+  /// Notes that the voter has accepted the map of a candidate.
+  void note_vote(Instant now, std::uint64_t random);
   /// Notes that the voter has confirmed itself as leader.
   void note_own_yes(Instant now) { said_yes_ = now; }
   /// Makes the voter stand for election immediately. Call this only if no other node can have been elected.
@@ -31,6 +33,8 @@ class ElectionTimer {
   void note_attempt(Instant now, std::uint64_t random);
 
   bool forbids_election(Instant now) const;
+  /// True for a lease after a vote or a yes.
+  bool has_just_voted(Instant now) const;
   bool is_takeover_due(Instant now) const { return now >= takeover_at_; }
   /// The time since the voter last confirmed a leader (perhaps itself) or accepted a map.
   Duration quiet_for(Instant now) const { return now - said_yes_; }
@@ -38,7 +42,8 @@ class ElectionTimer {
  private:
   Duration lease_;
   Instant said_yes_;
-  Instant heard_leader_;  ///< when the voter last confirmed another node or accepted a map
+  Instant heard_leader_;  ///< when the voter last confirmed another node or accepted a leader's map
+  Instant voted_;
   Instant takeover_at_;
 };
 

@@ -131,9 +131,16 @@ void VoterDriver::on_call(const wire::Call& call, bool leads, Answerer answer) {
   });
 }
 
+/// A vote protects the winner from candidates that know of its election. Other candidates must go on, because the vote
+/// may have elected nobody. If it has, they learn this and give up.
+bool VoterDriver::refuses_candidate(const wire::VoterRequest& request, Instant now) const {
+  const bool knows_vote = !accepted_map() || request.known >= accepted_map()->revision;
+  return duty_.forbids_election(now) || (knows_vote && duty_.has_just_voted(now));
+}
+
 wire::Answer VoterDriver::judge(const wire::Call& call, bool leads) {
   const Instant now = member_.scheduler().now();
-  if (call.kind == CallKind::prepare && call.voter->election && (leads || duty_.forbids_election(now))) {
+  if (call.kind == CallKind::prepare && call.voter->election && (leads || refuses_candidate(*call.voter, now))) {
     return refusal_for_now(Errc::conflict, "this voter had contact with the present leader less than a lease ago");
   }
   const Duration quiet = duty_.quiet_for(now);
@@ -148,7 +155,8 @@ wire::Answer VoterDriver::judge(const wire::Call& call, bool leads) {
       answer.reply->confirmed_ms_ago = static_cast<std::uint64_t>(quiet_ms);
     }
     // An accepted map counts as a yes to a leader: the node that proposed the map leads or is being elected.
-    duty_.note_yes(now, member_.scheduler().random());
+    const std::uint64_t random = member_.scheduler().random();
+    call.voter->election ? duty_.note_vote(now, random) : duty_.note_yes(now, random);
   }
   return answer;
 }

@@ -48,6 +48,7 @@ class VoterDriver {
   void ask_patiently(const Peer& voter, wire::Call call, int retries, AnswerHandler handler);
   void send(const Peer& peer, wire::Call call, AnswerHandler handler);
   Duration timeout_of(const wire::Call& call, NodeId voter);
+  bool refuses_candidate(const wire::VoterRequest& request, Instant now) const;
   wire::Answer judge(const wire::Call& call, bool leads);
   wire::Answer confirm(const wire::Call& call);
   void begin(const ClusterMap& map);

@@ -60,8 +60,9 @@ struct VoterBench {
     return answer(call(CallKind::confirm, from, leader_term)).reply.value().yes;
   }
   /// Node 3 asks the voter for its promise: phase 1 of a round, of an election or not.
-  wire::Answer prepare(bool election, bool leads = false) {
+  wire::Answer prepare(bool election, bool leads = false, Revision known = 10) {
     wire::Call prepare = call(CallKind::prepare, NodeId{3});
+    prepare.voter->known = known;
     prepare.voter->ballot = {.counter = ++counter, .node = NodeId{3}, .boot = 1};
     prepare.voter->election = election;
     return answer(prepare, leads);
@@ -145,6 +146,17 @@ TEST_CASE("for a lease after a yes a voter takes part in no election, but in oth
   CHECK(bench.prepare(false).reply.value().yes);
   bench.pass(milliseconds(1));
   CHECK(bench.prepare(true).reply.value().yes);
+}
+
+TEST_CASE("a vote lets the same election go on, but forbids the next one for a lease") {
+  VoterBench bench;
+  bench.enter(3);
+  bench.accept(true, VoterBench::map_of(4, 11));
+  CHECK(bench.prepare(true, false, 10).reply.value().yes);
+  bench.pass(milliseconds(999));
+  CHECK(bench.prepare(true, false, 11).error == Errc::conflict);
+  bench.pass(milliseconds(1));
+  CHECK(bench.prepare(true, false, 11).reply.value().yes);
 }
 
 TEST_CASE("a voter that has refused the leader may take part in an election") {

@@ -35,6 +35,12 @@ class Findings {
     if (reason) add({Ending::wrong_answer, std::string(property), std::move(*reason), {}});
   }
 
+  /// A report with the first finding, if there is one, and nothing else.
+  SimulationReport report() const {
+    if (!first_) return {};
+    return {.ending = first_->ending, .property = first_->property, .reason = first_->reason, .detail = first_->detail};
+  }
+
  private:
   std::optional<Finding> first_;
 };

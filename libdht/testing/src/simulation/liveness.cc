@@ -56,7 +56,9 @@ class LivenessRun {
     if (come_to_rest() && endure_fault() && heal()) check_data();
     is_watching_ = false;
     probes_.stop();
-    end_processes();
+    for (const std::size_t place : world_.running())
+      world_.stop(place);
+    judge_answers(recorder_);
     const std::size_t undecided = judge_histories(recorder_.ledger(), findings_);
     return report_of(recorder_, undecided, {});
   }
@@ -105,6 +107,7 @@ class LivenessRun {
     watch_.on_new_map(map);
     probes_.start(*map);
     if (!run_for(dice_.between(plan_.lease() * 2, plan_.lease() * 3))) return false;
+    if (plan_.has_busy_past && !endure_busy_disks()) return false;
 
     const ClusterMapPtr before = world_.newest_map();
     InjectedFault fault = inject_frozen_fault(world_, plan_, dice_);
@@ -125,6 +128,19 @@ class LivenessRun {
     if (!victim) return true;
     crash(*victim);
     return await_copies();
+  }
+
+  bool endure_busy_disks() {
+    const Duration sync_delay = dice_.between(plan_.lease() / 4, plan_.lease() * 4 / 5);
+    trace_.line("fault: for a while a sync of any member takes {} s", in_seconds(Instant{sync_delay}));
+    is_watching_ = false;
+    for (const std::size_t place : world_.running())
+      world_.cluster().disk(place).slow_down(sync_delay);
+    if (!run_for(plan_.lease() * 4)) return false;
+    heal_frozen_fault(world_, plan_);
+    if (!run_for(dice_.between(sync_delay, plan_.lease() * 2))) return false;
+    is_watching_ = true;
+    return true;
   }
 
   bool await_copies() {
@@ -231,15 +247,6 @@ class LivenessRun {
     if (!await("answered once", plan_.allowance(kHealingLeases), [this] { return recorder_.answers().unanswered(); }))
       return;
     findings_.add("equal copies", difference_of_copies(world_, storage_watch_));
-  }
-
-  /// Ends all processes, which must answer every operation that is under way.
-  void end_processes() {
-    for (const std::size_t place : world_.running())
-      world_.stop(place);
-    world_.cluster().run_for(std::chrono::milliseconds(1));
-    if (auto unanswered = recorder_.answers().unanswered())
-      findings_.add({Ending::stall, "answered once", std::move(*unanswered), {}});
   }
 
   const LivenessPlan& plan_;

@@ -76,6 +76,7 @@ LivenessPlan draw_liveness_plan(Dice& dice, const SimulationOptions& options, bo
   draw_delays(setting, dice);
   draw_copies_and_crash(plan, dice);
   draw_zones(setting, dice);
+  plan.has_busy_past = setting.durable && ends_process(plan.fault) && dice.percent(50);
   return plan;
 }
 

@@ -26,6 +26,7 @@ struct LivenessPlan {
   std::set<std::size_t> in_memory{};  ///< the places without a disk
   FrozenFault fault = FrozenFault::none;
   LaterCrash crash = LaterCrash::none;
+  bool has_busy_past = false;  ///< all disks are busy until shortly before the fault, so timeouts are still stretched
 
   Duration lease() const { return *setting.node.lease; }
   /// The longest time for a message and its answer, with a sync at each end.

@@ -1,5 +1,6 @@
 #include "verdict.h"
 
+#include <chrono>
 #include <utility>
 
 #include <fmt/format.h>
@@ -17,6 +18,12 @@ constexpr std::size_t kMaxConfigurations = 200'000;
 
 }  // namespace
 
+void judge_answers(OperationRecorder& recorder) {
+  recorder.world().cluster().run_for(std::chrono::milliseconds(1));
+  if (auto unanswered = recorder.answers().unanswered())
+    recorder.findings().add({Ending::stall, "answered once", std::move(*unanswered), {}});
+}
+
 std::size_t judge_histories(const Ledger& ledger, Findings& findings) {
   std::size_t undecided = 0;
   for (const auto& [key, history] : ledger.histories()) {
@@ -32,13 +39,7 @@ std::size_t judge_histories(const Ledger& ledger, Findings& findings) {
 }
 
 SimulationReport report_of(OperationRecorder& recorder, std::size_t undecided, const FaultCounts& faults) {
-  SimulationReport report;
-  if (const auto& finding = recorder.findings().first()) {
-    report.ending = finding->ending;
-    report.property = finding->property;
-    report.reason = finding->reason;
-    report.detail = finding->detail;
-  }
+  SimulationReport report = recorder.findings().report();
   report.virtual_time = recorder.world().timeline().now().since_start;
   report.operations = recorder.asked();
   report.undecided = undecided;
