@@ -48,12 +48,12 @@ std::optional<Answer> judge_call(const wire::Call& join, std::uint64_t wall_ms, 
 
 std::optional<Answer> judge_address(const NodeRecord& newcomer, NodeId found) {
   if (found == newcomer.id) return std::nullopt;
+  const bool is_final = found || is_loopback(newcomer.address);
   const std::string reason = fmt::format(
       "the other nodes cannot connect to {} at {}, the address that it advertises: {}. Start {} with --advertise "
-      "HOST:PORT, an address at which they reach it",
+      "HOST:PORT, an address at which they reach it{}",
       newcomer.name, to_string(newcomer.address), found ? "another node is there" : "no dht node answers there",
-      newcomer.name);
-  const bool is_final = found || is_loopback(newcomer.address);
+      newcomer.name, is_final ? "" : ". If the address is right, check the network between the nodes");
   return is_final ? refusal(Errc::conflict, reason) : refusal_for_now(Errc::conflict, reason);
 }
 
