@@ -12,7 +12,7 @@ const dht::Symptom* find_own_fault(const dht::NodeStatus& status) {
     // Without a leader the peers may have crashed. The missing majority is then the better explanation.
     if (kind == broken_link && !status.has_leader) continue;
     for (const dht::Symptom& symptom : status.symptoms) {
-      if (symptom.kind == kind && involves(symptom, status.id)) return &symptom;
+      if (symptom.kind == kind && symptom.involves(status.id)) return &symptom;
     }
   }
   return nullptr;
@@ -24,12 +24,6 @@ const dht::Symptom* find_symptom(const dht::NodeStatus& status, dht::Symptom::Ki
   const auto found = std::ranges::find_if(
       status.symptoms, [&](const dht::Symptom& symptom) { return symptom.kind == kind && symptom.node == member; });
   return found == status.symptoms.end() ? nullptr : &*found;
-}
-
-bool involves(const dht::Symptom& symptom, dht::NodeId member) {
-  using enum dht::Symptom::Kind;
-  const bool is_of_link = symptom.kind == broken_link || symptom.kind == small_frames_only;
-  return symptom.node == member || (is_of_link && symptom.peer == member);
 }
 
 std::string symptom_message(const dht::NodeStatus& status, const dht::Symptom& symptom) {

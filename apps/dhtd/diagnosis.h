@@ -20,9 +20,6 @@ inline const dht::Symptom* find_exclusion(const dht::NodeStatus& status, dht::No
   return find_symptom(status, dht::Symptom::Kind::excluded, member);
 }
 
-/// True if the symptom would end with the process of `member`: it is the member's own, or that of a link to the member.
-bool involves(const dht::Symptom& symptom, dht::NodeId member);
-
 /// Like `dht::describe`, with the names from the status.
 std::string symptom_message(const dht::NodeStatus& status, const dht::Symptom& symptom);
 

@@ -16,6 +16,7 @@
 #include <dht/types.h>
 
 #include "data_dir.h"
+#include "diagnosis.h"
 #include "handlers/readiness.h"
 #include "http/http_protocol.h"
 #include "metrics/metrics_page.h"
@@ -44,9 +45,8 @@ constexpr std::chrono::milliseconds kClusterViewInterval{100};
 constexpr std::chrono::milliseconds kOneSignal{100};
 
 bool is_excluded_for_its_disk(const dht::NodeStatus& status) {
-  return std::ranges::any_of(status.symptoms, [&status](const dht::Symptom& symptom) {
-    return symptom.kind == dht::Symptom::Kind::excluded && symptom.node == status.id && !symptom.peer;
-  });
+  const dht::Symptom* exclusion = find_exclusion(status, status.id);
+  return exclusion != nullptr && !exclusion->peer;
 }
 
 /// These signals usually mean: read the configuration again.

@@ -56,7 +56,7 @@ std::string why_sick_node_is_needed(const dht::NodeStatus& status) {
 /// `status` must have a symptom.
 std::string why_symptoms_forbid_stop(const dht::NodeStatus& status) {
   for (const dht::Symptom& symptom : status.symptoms) {
-    if (!status.map || !involves(symptom, status.id))
+    if (!status.map || !symptom.involves(status.id))
       return symptom_message(status, symptom) + ". Repair this fault first.";
   }
   const std::string need = why_sick_node_is_needed(status);

@@ -29,6 +29,11 @@ struct Symptom {
   NodeId peer{};
   std::uint64_t duration_ms = 0;  ///< for `slow_disk`: the longest recent wait for a sync; else the symptom's age
 
+  /// True for a fault of the link between `node` and `peer`.
+  bool is_of_link() const noexcept { return kind == Kind::broken_link || kind == Kind::small_frames_only; }
+  /// True if the symptom is that of `member`, or of a link to it.
+  bool involves(NodeId member) const noexcept { return node == member || (is_of_link() && peer == member); }
+
   bool operator==(const Symptom&) const = default;
 };
 

@@ -12,9 +12,8 @@ void BrokenLinks::update(const LeaderContext& at) {
   for (const auto& [node, member] : at.members.all()) {
     for (Symptom symptom : member.report.symptoms) {
       symptom.node = node;
-      const bool is_link =
-          symptom.kind == Symptom::Kind::broken_link || symptom.kind == Symptom::Kind::small_frames_only;
-      if (!is_link || symptom.peer == node || !at.is_in_contact(node) || !at.is_in_contact(symptom.peer)) continue;
+      if (!symptom.is_of_link() || symptom.peer == node) continue;
+      if (!at.is_in_contact(node) || !at.is_in_contact(symptom.peer)) continue;
       const Ends ends{node, symptom.peer};
       const auto known = before.find(ends);
       Report& report = reports_[ends] = known != before.end() ? known->second : Report{.since = at.now};

@@ -11,14 +11,6 @@
 
 namespace dht::cluster {
 
-namespace {
-
-bool holds_any_partition(const ClusterMap& map, NodeId node) {
-  return std::ranges::any_of(map.partitions, [node](const PartitionRecord& record) { return record.is_held_by(node); });
-}
-
-}  // namespace
-
 /// True if the voter may keep its vote although it is down or leaving. Only a leave or a forget reduces the voters
 /// below three, because a sole voter is a single point of failure.
 bool Leader::keeps_vote(const NodeRecord& node, const ClusterMap& next) const {

@@ -47,6 +47,10 @@ inline std::uint64_t primaries_of(const ClusterMap& map, NodeId node) {
   return static_cast<std::uint64_t>(std::ranges::count(map.partitions, node, &PartitionRecord::primary));
 }
 
+inline bool holds_any_partition(const ClusterMap& map, NodeId node) {
+  return std::ranges::any_of(map.partitions, [node](const PartitionRecord& record) { return record.is_held_by(node); });
+}
+
 /// True if the node can be removed from the map: it has no role in any partition, and no vote.
 inline bool is_removable(const ClusterMap& map, NodeId node) {
   const auto has_role = [&](const PartitionRecord& record) {

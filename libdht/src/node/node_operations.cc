@@ -223,8 +223,7 @@ void Node::Impl::on_view(const MembershipView& view) {
   // Until the repair, no failover brings these keys into the reach of an excluded member.
   std::set<NodeId> cut_off;
   for (const Symptom& symptom : view.symptoms) {
-    const bool is_link = symptom.kind != Symptom::Kind::excluded && symptom.peer;
-    if (is_excluded_ && is_link && (symptom.node == id_ || symptom.peer == id_))
+    if (is_excluded_ && symptom.is_of_link() && symptom.involves(id_))
       cut_off.insert(symptom.node == id_ ? symptom.peer : symptom.node);
   }
   current()->set_cut_off_peers(std::move(cut_off));

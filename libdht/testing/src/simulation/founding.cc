@@ -73,12 +73,7 @@ class FoundingRun {
       findings_.add({Ending::stall, "progress", "the nodes are not in one cluster: " + describe(), {}});
     }
     if (findings_.empty()) read_all();
-    SimulationReport report;
-    if (const auto& finding = findings_.first()) {
-      report.ending = finding->ending;
-      report.property = finding->property;
-      report.reason = finding->reason;
-    }
+    SimulationReport report = findings_.report();
     report.virtual_time = cluster_.timeline().now().since_start;
     report.operations = written_.size();
     return report;

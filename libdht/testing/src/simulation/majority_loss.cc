@@ -43,12 +43,7 @@ class MajorityLossRun {
     if (findings_.empty()) forget_ended_members();
     if (findings_.empty()) read_all();
     if (findings_.empty() && dice_.percent(15)) force_second_cluster();
-    SimulationReport report;
-    if (const auto& finding = findings_.first()) {
-      report.ending = finding->ending;
-      report.property = finding->property;
-      report.reason = finding->reason;
-    }
+    SimulationReport report = findings_.report();
     report.virtual_time = cluster_.timeline().now().since_start;
     report.operations = losses_.writes().size();
     return report;

@@ -71,22 +71,15 @@ class Run {
     else if (is_healed && findings_.empty())
       outage_.run(setting_);
     observer_.look();
-    end_processes();
+    for (const std::size_t place : world_.running())
+      lifecycle_.stop(place);
+    judge_answers(recorder_);
     const std::size_t undecided = judge_histories(recorder_.ledger(), findings_);
     workload_.judge();  // last: a history explains more
     return report_of(recorder_, undecided, faults_.counts());
   }
 
  private:
-  /// Ends all processes, which must answer every operation that is under way.
-  void end_processes() {
-    for (const std::size_t place : world_.running())
-      lifecycle_.stop(place);
-    world_.cluster().run_for(std::chrono::milliseconds(1));
-    if (auto unanswered = recorder_.answers().unanswered())
-      findings_.add({Ending::stall, "answered once", std::move(*unanswered), {}});
-  }
-
   const Setting setting_;
   Findings findings_;
   StorageWatch storage_watch_;
