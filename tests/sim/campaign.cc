@@ -28,6 +28,7 @@ struct Sums {
   std::uint64_t operations = 0;
   std::uint64_t undecided = 0;
   std::uint64_t virtual_us = 0;
+  std::uint64_t fingerprint = 0;  ///< a sum, so that the order of the seeds does not matter
   dht::testing::FaultCounts faults{};
   std::vector<Outcome> failed{};
 };
@@ -92,6 +93,7 @@ class Campaign {
     sums_.operations += outcome.operations;
     sums_.undecided += outcome.undecided;
     sums_.virtual_us += outcome.virtual_us;
+    sums_.fingerprint += outcome.fingerprint;
     sums_.faults += outcome.faults;
     if (outcome.code == kClean) return;
     fmt::print("seed {}: {}\n", outcome.seed, outcome.reason);
@@ -113,8 +115,8 @@ class Campaign {
     const double seeds = static_cast<double>(std::max<std::uint64_t>(sums_.seeds, 1));
     fmt::print("{} seeds in {:.1f} s: {:.1f} a second in {} jobs, {:.1f} ms of CPU each\n", sums_.seeds, seconds,
                seeds / seconds, options_.jobs, (to_ms(used.ru_utime) + to_ms(used.ru_stime)) / seeds);
-    fmt::print("{:.2f} virtual hours, {} operations checked, {} histories undecided\n",
-               static_cast<double>(sums_.virtual_us) / 3.6e9, sums_.operations, sums_.undecided);
+    fmt::print("{:.2f} virtual hours, {} operations checked, {} histories undecided, fingerprint {:016x}\n",
+               static_cast<double>(sums_.virtual_us) / 3.6e9, sums_.operations, sums_.undecided, sums_.fingerprint);
     std::string faults;
     for (const auto& description : dht::testing::fault_descriptions())
       faults += fmt::format(" {} {},", description.name, sums_.faults[description.fault]);

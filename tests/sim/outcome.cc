@@ -31,13 +31,14 @@ Outcome outcome_of(std::uint64_t seed, const dht::testing::SimulationReport& rep
   outcome.operations = report.operations;
   outcome.undecided = report.undecided;
   outcome.virtual_us = static_cast<std::uint64_t>(report.virtual_time / std::chrono::microseconds(1));
+  outcome.fingerprint = report.fingerprint;
   outcome.faults = report.faults;
   return outcome;
 }
 
 std::string to_line(const Outcome& outcome) {
-  std::string line = fmt::format("{}{} {} {} {} {}", kMark, outcome.seed, static_cast<int>(outcome.code),
-                                 outcome.operations, outcome.undecided, outcome.virtual_us);
+  std::string line = fmt::format("{}{} {} {} {} {} {}", kMark, outcome.seed, static_cast<int>(outcome.code),
+                                 outcome.operations, outcome.undecided, outcome.virtual_us, outcome.fingerprint);
   for (const auto& description : dht::testing::fault_descriptions())
     line += fmt::format(" {}", outcome.faults[description.fault]);
   return line + " " + outcome.reason;
@@ -48,7 +49,7 @@ std::optional<Outcome> from_line(std::string_view line) {
   std::istringstream in{std::string(line.substr(kMark.size()))};
   Outcome outcome;
   int code = 0;
-  in >> outcome.seed >> code >> outcome.operations >> outcome.undecided >> outcome.virtual_us;
+  in >> outcome.seed >> code >> outcome.operations >> outcome.undecided >> outcome.virtual_us >> outcome.fingerprint;
   outcome.code = static_cast<ExitCode>(code);
   for (const auto& description : dht::testing::fault_descriptions())
     in >> outcome.faults[description.fault];

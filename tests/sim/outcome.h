@@ -21,6 +21,7 @@ struct Outcome {
   std::uint64_t operations = 0;
   std::uint64_t undecided = 0;
   std::uint64_t virtual_us = 0;
+  std::uint64_t fingerprint = 0;
   dht::testing::FaultCounts faults{};
 };
 
