@@ -50,7 +50,8 @@ Exclusions::Culprits Exclusions::find_culprits(const SlowDisks& disks, const Lea
   Culprits down_anyway;  // these stay out even if the fault is general, or if too few members are left to tell
   for (const auto& [node, member] : at.members.all()) {
     // A sync that has ended is no reason to begin an exclusion, but it shows that the disk has not recovered.
-    const std::uint64_t wait_ms = contains(node) ? member.report.sync_recent_ms : member.report.sync_pending_ms;
+    const bool is_out = contains(node) || is_down(*at.map, node);
+    const std::uint64_t wait_ms = is_out ? member.report.sync_recent_ms : member.report.sync_pending_ms;
     if (!disks.may_be_sick(wait_ms) || !at.is_in_contact(node)) continue;
     if (is_down(*at.map, node)) down_anyway[node] = {.is_confirmed = true};
     if (is_down(*at.map, node) || disks.is_sick(wait_ms)) culprits[node] = {.is_confirmed = true};
@@ -65,6 +66,7 @@ void Exclusions::cover_links(const LeaderContext& at, std::size_t most, Culprits
   struct Suspect {
     std::set<NodeId> peers{};
     Cause cause{};
+    bool has_reported = false;  ///< then it has probed its other links, too; the silent end may have more broken ones
   };
   const std::set<NodeId> needed = links_.links().empty() ? std::set<NodeId>{} : last_holders(at);
   while (culprits.size() <= most) {
@@ -75,10 +77,14 @@ void Exclusions::cover_links(const LeaderContext& at, std::size_t most, Culprits
       if (!is_confirmed && !excluded_.empty()) continue;
       // The report about a member that is down for another reason is outdated: the member may have been restarted.
       if (is_down(*at.map, symptom.peer) && !contains(symptom.peer)) continue;
+      // The leader is spared between equals. So it must first have had the time to probe its own other links.
+      const bool awaits_probes = symptom.peer == at.self && !is_down(*at.map, symptom.node) &&
+                                 std::chrono::milliseconds(symptom.duration_ms) < lease_ * 3 / 2;
       for (const auto& [one, other] : {std::pair(symptom.node, symptom.peer), std::pair(symptom.peer, symptom.node)}) {
         Suspect& suspect = suspects[one];
         suspect.peers.insert(other);
-        if (!suspect.cause.is_confirmed) suspect.cause = {other, is_confirmed};
+        suspect.has_reported = suspect.has_reported || one == symptom.node;
+        if (!suspect.cause.is_confirmed) suspect.cause = {other, is_confirmed && !awaits_probes};
       }
     }
     if (suspects.empty()) return;
@@ -88,7 +94,8 @@ void Exclusions::cover_links(const LeaderContext& at, std::size_t most, Culprits
     const auto worst = blame(*std::ranges::max_element(suspects, {}, blame));
     std::erase_if(suspects, [&](const auto& item) { return blame(item) != worst; });
     const auto cost = [&](const auto& item) {
-      return std::tuple(item.first == at.self, needed.contains(item.first), at.map->is_voter(item.first));
+      return std::tuple(item.first == at.self, needed.contains(item.first), item.second.has_reported,
+                        at.map->is_voter(item.first));
     };
     const auto& [culprit, suspect] = *std::ranges::min_element(suspects, {}, cost);
     culprits[culprit] = suspect.cause;

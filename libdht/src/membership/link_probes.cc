@@ -12,7 +12,8 @@ namespace {
 constexpr int kSmallAnswersForMtu = 2;
 }  // namespace
 
-void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsive, const std::set<NodeId>& excluded) {
+void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsive, const std::set<NodeId>& excluded,
+                         bool is_accused) {
   const ClusterMapPtr map = member_.map();
   const Instant now = member_.scheduler().now();
   const auto is_unresponsive = [&](NodeId peer) { return std::ranges::find(unresponsive, peer) != unresponsive.end(); };
@@ -23,12 +24,18 @@ void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsi
   });
   for (const NodeId peer : unresponsive)
     watch(peer);
+  const auto misses_first_answer = [&](const auto& item) {
+    return item.second.is_unanswered && item.second.silence == Duration{0} && is_unresponsive(item.first);
+  };
+  if (std::ranges::any_of(links_, misses_first_answer)) survey();
+  is_accused = is_accused || std::ranges::any_of(links_, [](const auto& item) { return item.second.is_broken; });
   for (auto& [peer, link] : links_) {
     const bool has_work = is_unresponsive(peer);
     const bool is_suspect = link.is_broken || link.is_surveyed || has_work;
     link.silence = is_suspect && link.is_unanswered ? link.silence + elapsed : Duration{0};
-    // Without work, the second silent connection is that of the next probe.
-    const Duration patience = member_.lease() / 2 + (has_work ? Duration{0} : member_.lease());
+    // Without work, the second silent connection is that of the next probe. But once a link of this node is broken, a
+    // false report can only decide which end is excluded, and a late one excludes the wrong end.
+    const Duration patience = member_.lease() / 2 + (has_work || is_accused ? Duration{0} : member_.lease());
     if (link.silence >= patience && !std::exchange(link.is_broken, true)) {
       if (link.has_small_answer) link.small_answers = kSmallAnswersForMtu;
       on_change_();
@@ -40,10 +47,13 @@ void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsi
 void LinkProbes::survey(NodeId peer) {
   const ClusterMapPtr map = member_.map();
   if (Link* link = watch(peer)) link->is_surveyed = true;
-  for (const NodeRecord& node : map->nodes) {
-    // Leave room for the links that have work.
-    if (links_.size() >= kSmallCluster / 2) break;
-    if (Link* link = watch(node.id)) link->is_surveyed = true;
+  // Each node begins with its neighbours, so that the probes of a large cluster are spread.
+  const auto own =
+      static_cast<std::size_t>(std::ranges::find(map->nodes, member_.id(), &NodeRecord::id) - map->nodes.begin());
+  // Leave room for the links that have work.
+  for (std::size_t i = 0; i < map->nodes.size() && links_.size() < kSmallCluster / 2; ++i) {
+    const NodeId other = map->nodes[(own + i) % map->nodes.size()].id;
+    if (Link* link = watch(other)) link->is_surveyed = true;
   }
 }
 

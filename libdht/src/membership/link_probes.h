@@ -32,11 +32,13 @@ class LinkProbes {
   LinkProbes(LocalMember& member, Function<void()> on_change) : member_(member), on_change_(std::move(on_change)) {}
 
   /// Call this several times in each lease. `elapsed` is the time for which the process has run since the last call.
-  /// Members that are down are probed only if they are in `excluded`.
-  void on_tick(Duration elapsed, const std::vector<NodeId>& unresponsive, const std::set<NodeId>& excluded);
+  /// Members that are down are probed only if they are in `excluded`. `is_accused`: the leader lists a broken link of
+  /// this node.
+  void on_tick(Duration elapsed, const std::vector<NodeId>& unresponsive, const std::set<NodeId>& excluded,
+               bool is_accused);
   /// Probes the links to `peer` and to a sample of the other members, even without work for them. If one link of this
   /// node is broken, the other links tell the leader which end is at fault.
-  void survey(NodeId peer);
+  void survey(NodeId peer = {});
   /// Forgets all links, and ignores the probes in flight.
   void clear() { links_.clear(); }
 

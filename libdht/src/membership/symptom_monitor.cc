@@ -40,7 +40,7 @@ void SymptomMonitor::on_tick() {
 
   // A node that does not reach the leader either is cut off itself, and must not blame its peers after its return.
   if (has_heard_leader_within(lease * 3 / 4) || is_excluded()) {
-    probes_.on_tick(elapsed, member_.client().unresponsive_peers(), excluded_);
+    probes_.on_tick(elapsed, member_.client().unresponsive_peers(), excluded_, is_accused_);
   } else {
     probes_.clear();
   }
@@ -53,8 +53,8 @@ void SymptomMonitor::on_answer(const wire::Answer& answer) {
     return symptom.peer && (symptom.node == member_.id() || symptom.peer == member_.id());
   };
   const auto own_link = std::ranges::find_if(answer.symptoms, names_own_link);
-  if (own_link != answer.symptoms.end() && std::ranges::none_of(told_, names_own_link))
-    probes_.survey(own_link->node == member_.id() ? own_link->peer : own_link->node);
+  const bool was_accused = std::exchange(is_accused_, own_link != answer.symptoms.end());
+  if (is_accused_ && !was_accused) probes_.survey(own_link->node == member_.id() ? own_link->peer : own_link->node);
   told_ = answer.symptoms;
   excluded_.clear();
   for (const Symptom& symptom : told_) {

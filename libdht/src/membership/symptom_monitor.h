@@ -54,6 +54,7 @@ class SymptomMonitor {
   Instant answered_at_{Duration::min() / 2};
   std::vector<Symptom> told_;  ///< in the leader's last answer
   std::set<NodeId> excluded_;  ///< by `told_`
+  bool is_accused_ = false;    ///< `told_` names a link of this node
 
   mutable std::mutex mutex_;  ///< the strand writes the next two fields under it
   std::vector<Symptom> shown_;
