@@ -33,7 +33,8 @@ bool SlowDisks::is_sick(std::uint64_t wait_ms) const {
 }
 
 bool SlowDisks::may_be_sick(std::uint64_t wait_ms) const {
-  return std::chrono::milliseconds(wait_ms) >= lease_ && wait_ms >= kSickDiskFactor * median_ms();
+  const bool is_only_disk = recent_ms_.size() <= 1;  // then the median is its own wait
+  return std::chrono::milliseconds(wait_ms) >= lease_ && (is_only_disk || wait_ms >= kSickDiskFactor * median_ms());
 }
 
 }  // namespace dht::cluster
