@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <iterator>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -125,6 +126,24 @@ TEST_CASE("the member with the most broken links is excluded, and no other") {
   sick.cluster.run_for(5s);
   for (std::size_t node = 0; node < 5; ++node)
     CHECK(sick.is_ready(node) == (node != 1));
+}
+
+TEST_CASE("if only one broken link of a member has work, its healthy end stays ready") {
+  for (const std::size_t asking : {std::size_t{1}, std::size_t{2}, std::size_t{3}}) {
+    CAPTURE(asking);
+    SickCluster sick(in_memory(4));
+    Cluster& cluster = sick.cluster;
+    const ClusterMapPtr map = cluster.node(0).map();
+    const NodeId primary = cluster.node(asking == 1 ? 2 : 1).id();
+    std::string key = "k";
+    while (map->partitions[HashSlotPartitioner().partition_of(key, 32)].primary != primary)
+      key += "k";
+    sick.cut(1, 2);
+    sick.cut(1, 3);
+    cluster.table(asking).get(key, [](std::error_code, const std::optional<Entry>&) {});
+    CHECK_FALSE(cluster.run_until([&] { return !sick.is_ready(2) || !sick.is_ready(3); }, 10s));
+    CHECK_FALSE(sick.is_ready(1));
+  }
 }
 
 TEST_CASE("a link that drops large frames is named as such") {
