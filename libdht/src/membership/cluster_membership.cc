@@ -268,7 +268,8 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   }
   const bool is_founding = call.voter && !call.voter->cluster;
   if (search_.is_seeking()) {
-    if ((is_founding || call.kind == push_map) && !call.map_update) return search_.on_call(call, std::move(answer));
+    if ((is_founding || call.kind == push_map) && !call.map_update)
+      return search_.bootstrap().on_call(call, std::move(answer));
     return answer(refusal_for_now(Errc::no_cluster, "the node has no cluster yet"));
   }
   if (is_founding) return answer(refusal(Errc::conflict, "the node has a cluster already"));
@@ -320,7 +321,7 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   greeting.is_padded = hello.is_padded;
   if (hello.wants_no_map) return greeting;
   if (search_.is_seeking()) {
-    search_.add_to(greeting);
+    search_.bootstrap().add_to(greeting);
     return greeting;
   }
   greeting.map = member_.map();

@@ -3,7 +3,7 @@
 //
 // Each second the seeker asks the addresses behind the names of the list. It joins a cluster in which a majority of the
 // voters runs. If there is no cluster, the seekers create one together: they agree on its first map
-// (agreement/founding.h). If there is only a cluster without such a majority, the seekers wait for it and create no
+// (bootstrap.h). If there is only a cluster without such a majority, the seekers wait for it and create no
 // other, because its members have data. If the list is long, a node asks only a sample of the addresses. If the sample
 // shows no cluster that this node can use, the node asks all addresses. A member that is not a voter never does.
 //
@@ -24,7 +24,7 @@
 
 #include <dht/membership.h>
 
-#include "agreement/founding.h"
+#include "membership/bootstrap.h"
 #include "membership/cluster_watch.h"
 #include "membership/found_peers.h"
 #include "membership/membership_parts.h"
@@ -46,21 +46,13 @@ class ClusterSearch {
   /// Ends the search. From now on it begins no join and no founding.
   void stop();
   /// True while this node has no cluster.
-  bool is_seeking() const;
+  bool is_seeking() const { return bootstrap_.is_seeking(); }
   /// Sets `view.search`, `view.other_cluster` and `view.outage`.
   void add_to(MembershipView& view) const;
   const ClusterWatch& cluster_watch() const noexcept { return watch_; }
-  /// Completes a seeker's answer to a `hello`.
-  void add_to(wire::Answer& greeting) const;
-
-  using Answerer = Function<void(wire::Answer)>;
-  /// Answers a call of another seeker: `prepare` or `accept` during a founding, `push_map` after it.
-  void on_call(const wire::Call& call, Answerer answer);
-  /// Founds a cluster of this node alone, for an operator who does not want to wait.
-  void found_alone(StatusHandler done);
+  Bootstrap& bootstrap() noexcept { return bootstrap_; }
 
  private:
-  NodeRecord record() const;
   void look();
   /// Drops all answers if they came while this node was in another cluster. Returns true if so.
   bool forget_former_cluster();
@@ -76,21 +68,6 @@ class ClusterSearch {
   void consider();
   void join(const Address& peer);
 
-  void found_if_due();
-  void begin_round(FoundPeers::Seekers seekers, std::set<NodeId> voters);
-  void ask_voters();
-  void on_reply(const wire::Ballot& ballot, NodeId voter, agreement::FoundingRound::State asked_in,
-                const wire::VoterReply* reply);
-  void announce(const ClusterMapPtr& map);
-  /// Returns the reason why this node cannot vote for the founding in `call`, or nullopt.
-  std::optional<wire::Answer> judge(const wire::Call& call) const;
-  /// Sets `refusal` to the reason, for people. In the first ten seconds ignores most reasons: they may pass by
-  /// themselves.
-  void note_refusal(const wire::Answer& refused, std::string& refusal) const;
-  /// Votes after this node has said hello to the proposer, which has found this node earlier than the other way round.
-  void meet(const wire::Call& call, Answerer answer);
-  void vote(const wire::Call& call, Answerer answer);
-  void enter(const ClusterMapPtr& map, Function<void()> then);
   void set_view(const std::string& summary);
   /// Shows `state` and `details` in the view. Logs them when `state` changes, and every 30 s.
   void publish(const std::string& state, const std::string& details);
@@ -102,26 +79,16 @@ class ClusterSearch {
   Function<bool()> is_busy_;
   FoundPeers peers_;
   ClusterWatch watch_;
-  agreement::FoundingVoter voter_;
-  const ClusterId alone_;  ///< a seeker's own cluster, which nobody uses; zero if this node did not start as a seeker
+  Bootstrap bootstrap_;
   bool is_stopped_ = false;
   bool is_joining_ = false;
-  bool is_entering_ = false;
   bool is_looking_ = false;
   bool greets_all_ = false;     ///< greet all addresses, not only a sample
-  std::string refusal_;         ///< why a node refused the last attempt to found a cluster, or empty
-  std::string refused_now_;     ///< why a node refuses the present attempt, or empty
   ClusterId looked_in_;         ///< this node's cluster at the last call of `look`
   Instant next_join_{};         ///< the earliest time for another join, after a refused one
   Instant next_member_look_{};  ///< when a member with a lease asks the addresses again
-  Instant began_{};
-  std::optional<Instant> due_;  ///< when this node may propose the first map of a cluster
   std::set<Address> resolving_;
   std::set<Address> greeting_;
-
-  std::optional<agreement::FoundingRound> round_;
-  FoundPeers::Seekers asked_;  ///< the seekers that this node has asked in its last attempt
-  std::uint64_t counter_ = 0;  ///< the highest counter of a ballot that this node has used or seen
 
   Instant logged_at_{};
   std::string logged_;

@@ -216,7 +216,7 @@ void ClusterMembership::begin_recovery(Request request) {
   recovery_handlers_.push_back(std::move(request.handler));
   if (recovery_handlers_.size() > 1) return;
   if (search_.is_seeking()) {
-    return search_.found_alone([this](const Status& status) { finish(recovery_handlers_, status); });
+    return search_.bootstrap().found_alone([this](const Status& status) { finish(recovery_handlers_, status); });
   }
   // Stop the directory check: it may wait for ever for a majority of the voters.
   const bool was_checking = check_.is_running();

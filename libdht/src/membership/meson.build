@@ -1,5 +1,6 @@
 dht_membership_lib = static_library('dht_membership',
   files(
+    'bootstrap.cc',
     'control_client.cc',
     'cluster_membership.cc',
     'heartbeats.cc',
