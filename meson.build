@@ -11,7 +11,7 @@ if host_machine.system() != 'linux'
 endif
 
 cpp = meson.get_compiler('cpp')
-add_project_arguments(cpp.get_supported_arguments('-Wshadow', '-Wconversion'), language: 'cpp')
+add_project_arguments(cpp.get_supported_arguments('-Wshadow', '-Wconversion', '-Wthread-safety'), language: 'cpp')
 if cpp.get_id() == 'gcc'
   # GCC 12 takes temporaries in aggregate initializers for uninitialized when it optimizes.
   # GCC 14 does the same with an empty std::optional that is moved.

@@ -15,5 +15,6 @@ if not many_threads_only
   subdir('leader')
   subdir('membership')
   subdir('replica')
+  subdir('session')
   subdir('redis')
 endif

@@ -188,12 +188,9 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
       drops_(*parts_.storage, strand_),
       request_memory_(limit_of_requests(options_)),
       memory_(options_.max_memory_bytes, options_.max_value_bytes, *parts_.storage),
-      route_here_([this](OperationId id) { current()->route(id); }),
-      keep_house_soon_([this] { wake_housekeeping(); }),
-      evict_soon_([this] { wake_eviction(); }),
       copies_(
-          strand_, [this] { return current()->give_chunk(options_.move_bytes_per_s); }, options_.move_bytes_per_s),
-      copy_soon_([this] { copies_.wake(); }),
+          strand_, [this] { return current()->copies().give_chunk(options_.move_bytes_per_s); },
+          options_.move_bytes_per_s),
       own_membership_(parts_.membership != nullptr
                           ? nullptr
                           : cluster::make_cluster_membership(
@@ -203,8 +200,8 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
       has_cluster_(parts_.membership != nullptr || options_.join.empty() || (past_ && !past_->founding)) {
   const ClusterMapPtr map = membership_->map();
   check_partitioner(*parts_.partitioner, *map);
-  replace_session(std::make_shared<node::ClusterSession>(session_parts(), map));
-  past_ && !past_->founding ? session_->restore() : session_->begin_empty_table();
+  replace_session(make_session(map));
+  past_ && !past_->founding ? session_->follower().restore() : session_->follower().begin_empty_table();
   parts_.transport->start({id_, map->cluster, address_}, *this);
   membership_->start(*this);
   strand_.post([this] { run_housekeeping(); });
@@ -227,27 +224,15 @@ void Node::Impl::stop() {
   }
   // Close the replicas here: this waits for running storage handlers, which may still call this node.
   for (const SessionPtr& session : {session_, joining_, former_, founding_}) {
-    if (session) session->close_replicas();
+    if (session) session->table().close_replicas();
   }
 }
 
-node::SessionParts Node::Impl::session_parts() {
-  return {.self = id_,
-          .scheduler = &strand_,
-          .transport = parts_.transport,
-          .storage = parts_.storage.get(),
-          .drops = &drops_,
-          .partitioner = parts_.partitioner,
-          .membership = membership_,
-          .operations = &operations_,
-          .memory = &memory_,
-          .request_memory = &request_memory_,
-          .metrics = &metrics_,
-          .log = &options_.log,
-          .route_elsewhere = &route_here_,
-          .run_housekeeping = &keep_house_soon_,
-          .evict_soon = &evict_soon_,
-          .copy_soon = &copy_soon_};
+Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
+  const node::SessionParts parts{
+      id_,          *this,       strand_, *parts_.transport, *parts_.storage, drops_,      *parts_.partitioner,
+      *membership_, operations_, memory_, request_memory_,   metrics_,        options_.log};
+  return std::make_shared<node::ClusterSession>(parts, std::move(map));
 }
 
 Node::Impl::SessionPtr Node::Impl::current() const {
@@ -256,7 +241,7 @@ Node::Impl::SessionPtr Node::Impl::current() const {
 }
 
 Node::Impl::SessionPtr Node::Impl::replace_session(SessionPtr next) {
-  memory_.set_when_full(next->when_full());
+  memory_.set_when_full(next->map()->settings.when_full);
   return std::exchange(session_, std::move(next));
 }
 
@@ -294,9 +279,9 @@ void Node::Impl::leave(StatusHandler handler) { membership_->leave(std::move(han
 void Node::Impl::leave_for_good(StatusHandler handler) { membership_->leave_for_good(std::move(handler)); }
 
 void Node::Impl::step_aside(StatusHandler handler) {
-  strand_.post([this] { current()->expect_stop(true); });
+  strand_.post([this] { current()->retained().expect_stop(true); });
   membership_->step_aside([this, handler = std::move(handler)](Status status) mutable {
-    if (status && status.code != Errc::stopped) strand_.post([this] { current()->expect_stop(false); });
+    if (status && status.code != Errc::stopped) strand_.post([this] { current()->retained().expect_stop(false); });
     handler(std::move(status));
   });
 }
@@ -311,7 +296,7 @@ void Node::Impl::on_map(ClusterMapPtr map) {
   const SessionPtr session = current();
   if (map->is_or_was(session->cluster())) {
     if (map->leader != session->map()->leader) ++metrics_.leader_changes;
-    session->adopt(std::move(map));
+    session->follower().adopt(map);
   }
   wake_housekeeping();
 }
@@ -321,7 +306,11 @@ void Node::Impl::on_leader_answer(Duration round_trip) {
   metrics_.peer_round_trip.add(round_trip);
 }
 
-void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) { current()->hand_over(partition, epoch); }
+void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) {
+  const SessionPtr session = current();
+  if (partition >= session->table().size()) return;
+  session->table().reenter(partition, [epoch](auto& replica, auto& effects) { replica.stop(epoch, effects); });
+}
 
 NodeReport Node::Impl::report() const {
   NodeReport report = current()->report();
@@ -331,7 +320,7 @@ NodeReport Node::Impl::report() const {
 }
 
 void Node::Impl::copy_into(ClusterMapPtr target, const JoinCopyOptions& options, StatusHandler done) {
-  auto joining = std::make_shared<node::ClusterSession>(session_parts(), std::move(target));
+  auto joining = make_session(std::move(target));
   {
     std::lock_guard lock(sessions_mutex_);
     joining_ = joining;
@@ -343,17 +332,17 @@ void Node::Impl::copy_into(ClusterMapPtr target, const JoinCopyOptions& options,
 }
 
 void Node::Impl::on_target_map(ClusterMapPtr map) {
-  if (joining_) joining_->adopt(std::move(map));
+  if (joining_) joining_->follower().adopt(map);
 }
 
 void Node::Impl::finish_copy(StatusHandler done) {
-  current()->pause();
+  current()->table().pause();
   copy_->finish(std::move(done));
 }
 
 void Node::Impl::switch_to(ClusterMapPtr map) {
   DHT_ASSERT(joining_ && joining_->cluster() == map->cluster);
-  joining_->adopt(std::move(map));
+  joining_->follower().adopt(map);
   copy_.reset();
   SessionPtr own;
   SessionPtr earlier;  // the old session, if the node was in the same cluster before
@@ -386,12 +375,14 @@ void Node::Impl::abandon_join(Function<void()> done) {
 }
 
 void Node::Impl::stand_alone(ClusterMapPtr alone, StatusHandler done) {
-  founding_ = std::make_shared<node::ClusterSession>(session_parts(), std::move(alone));
+  founding_ = make_session(std::move(alone));
   current()->drain([this, done = std::move(done)]() mutable { found_kept(std::move(done)); });
 }
 
 void Node::Impl::found_kept(StatusHandler done) {
-  founding_->begin_with_kept_entries(*current(), [this, done = std::move(done)](std::error_code error) mutable {
+  founding_copy_ = std::make_unique<node::FoundingCopy>(*current(), *founding_);
+  founding_copy_->start([this, done = std::move(done)]() mutable {
+    founding_copy_.reset();
     SessionPtr left;
     SessionPtr earlier;  // destroyed after the lock is released
     {
@@ -402,28 +393,30 @@ void Node::Impl::found_kept(StatusHandler done) {
     needs_former_ = parts_.storage->is_durable();
     left->detach();
     wake_housekeeping();
-    done({error, error ? "the node stands alone, but its copy of the entries is incomplete" : ""});
+    done({});
   });
 }
 
 void Node::Impl::enter(ClusterMapPtr map) {
-  const auto session = std::make_shared<node::ClusterSession>(session_parts(), std::move(map));
+  const auto session = make_session(std::move(map));
   SessionPtr unused;
   {
     std::lock_guard lock(sessions_mutex_);
     unused = replace_session(session);
   }
-  session->begin_empty_table();
+  session->follower().begin_empty_table();
   has_cluster_ = true;
   unused->retire();
   wake_housekeeping();
 }
 
 void Node::Impl::on_standing_alone() {
-  if (std::exchange(needs_former_, false)) former_->drop_all_kept();
+  if (std::exchange(needs_former_, false)) former_->retained().drop_all_kept();
 }
 
-void Node::Impl::on_lease() { current()->on_lease(); }
+void Node::Impl::on_lease() {
+  if (const SessionPtr session = current(); !session->table().is_paused()) session->resume();
+}
 
 void Node::Impl::on_storage_failed(const std::string& sentence) {
   membership_->fall_silent();
@@ -463,12 +456,7 @@ void Node::Impl::on_request(const LinkInfo& from, Frame frame) {
     });
     return;
   }
-  const SessionPtr session = current();
-  if (session->cluster() == from.cluster) {
-    session->on_request(from, frame);
-  } else {
-    session->refuse_former_cluster(from, frame);
-  }
+  current()->on_request(from, frame);
 }
 
 void Node::Impl::on_reply(const Peer& peer, Lane lane, Frame frame) {
@@ -492,7 +480,7 @@ void Node::Impl::on_broken(const Peer& peer, Lane lane, ConnectionId connection,
 }
 
 void Node::Impl::expect(ClusterId cluster, Lane lane, std::span<const Frame> frames) noexcept {
-  if (lane != Lane::control) session_in(cluster)->expect_frames(frames);
+  if (lane != Lane::control) session_in(cluster)->table().expect_frames(frames);
 }
 
 }  // namespace dht

@@ -22,6 +22,7 @@
 #include "node/runtime/closable_scheduler.h"
 #include "node/runtime/default_parts.h"
 #include "node/runtime/memory_limit.h"
+#include "node/session/founding_copy.h"
 #include "node/session/operation_table.h"
 #include "node/session/partition_dropper.h"
 #include "node/session/request_memory.h"
@@ -31,7 +32,7 @@ namespace dht {
 
 using node::kLongestTime;
 
-class Node::Impl final : private MembershipCallbacks, private TransportReceiver {
+class Node::Impl final : private MembershipCallbacks, private TransportReceiver, private node::SessionHost {
  public:
   Impl(NodeOptions options, NodeParts parts);
   /// Fails all operations. When `stop` returns, no other thread calls this object. Call it before the destructor.
@@ -47,7 +48,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
                        TransactionHandler handler);
   OperationId list(TableCursor from, const ListOptions& options, TablePageHandler handler);
   void cancel(OperationId id);
-  void expect(std::span<const std::string_view> keys) { current()->expect(keys); }
+  void expect(std::span<const std::string_view> keys) { current()->table().expect(keys); }
   bool runs_on_this_thread() const noexcept { return strand_.runs_on_this_thread(); }
 
   void join(std::string_view peers, JoinGoal goal, StatusHandler handler);
@@ -75,7 +76,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   void on_view(const MembershipView& view) override;
   void on_leader_answer(Duration round_trip) override;
   std::vector<NodeId> unresponsive_peers() override { return current()->unresponsive_peers(strand_.now()); }
-  bool is_table_whole() const override { return current()->serves_all(); }
+  bool is_table_whole() const override { return current()->table().serves_all(); }
   void copy_into(ClusterMapPtr target, const JoinCopyOptions& options, StatusHandler done) override;
   void on_target_map(ClusterMapPtr map) override;
   void finish_copy(StatusHandler done) override;
@@ -94,12 +95,18 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   void on_link_closed(const LinkInfo&) override {}
   void expect(ClusterId cluster, Lane lane, std::span<const Frame> frames) noexcept override;
 
+  // node::SessionHost
+  void route_in_current_session(OperationId id) override { current()->requests().route(id); }
+  void wake_housekeeping() override;
+  void wake_eviction() override;
+  void wake_copies() override { copies_.wake(); }
+
   SessionPtr current() const;
   /// Makes `next` the current session, and returns the former one. Call this under `sessions_mutex_`.
   SessionPtr replace_session(SessionPtr next);
   /// Returns the session in `cluster` or, if there is none, the current session.
   SessionPtr session_in(ClusterId cluster) const;
-  node::SessionParts session_parts();
+  SessionPtr make_session(ClusterMapPtr map);
   Instant deadline_after(std::chrono::milliseconds time) const { return strand_.now() + std::min(time, kLongestTime); }
   std::error_code check_node() const;
   std::error_code check_request(std::string_view key) const;
@@ -108,18 +115,9 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   struct Listing;
   void ask_next_partition(const std::shared_ptr<Listing>& listing);
   void take_part(const std::shared_ptr<Listing>& listing, wire::PartitionPage part);
-  /// Adds the operation to the table. Returns false if the node is stopping; the caller then keeps the operation.
-  bool add(node::OperationPtr& operation);
-  void begin(const SessionPtr& session, node::OperationPtr operation, NodeId primary);
-  /// For handlers that are nested too deeply: a task on the strand begins the operation or, with `error`, fails it.
-  void begin_later(node::OperationPtr operation, std::error_code error);
   /// Ends operations whose deadline has passed, and routes postponed operations again. Runs on the strand, and
   /// schedules its next run.
   void run_housekeeping();
-  /// Call this when there is new work: makes `run_housekeeping` run soon. May be called from any thread.
-  void wake_housekeeping();
-  /// Call this when memory must become free: makes `evict` run soon. May be called from any thread.
-  void wake_eviction();
   /// Evicts entries, and schedules its next run until no member must evict. On the strand.
   void evict();
   void evict_after(Duration wait);
@@ -141,11 +139,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   node::RequestMemory request_memory_;
   node::MemoryLimit memory_;
   node::OperationTable operations_;
-  Function<void(OperationId)> route_here_;
-  Function<void()> keep_house_soon_;
-  Function<void()> evict_soon_;
   node::CopyThrottle copies_;
-  Function<void()> copy_soon_;
   std::unique_ptr<Membership> own_membership_;
   Membership* const membership_;
 
@@ -157,6 +151,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver 
   SessionPtr founding_;        ///< the session in a new cluster of one, until it has its entries; on the strand
 
   std::unique_ptr<node::JoinUpload> copy_;
+  std::unique_ptr<node::FoundingCopy> founding_copy_;
   std::unique_ptr<Scheduler::Timer> house_timer_;
   std::unique_ptr<Scheduler::Timer> eviction_timer_;
   std::atomic<bool> has_failed_ = false;  ///< the storage cannot be used, so this node refuses all requests

@@ -43,126 +43,17 @@ std::error_code Node::Impl::check_request(std::string_view key) const {
 }
 
 OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, GetHandler handler) {
-  const bool must_defer = base::HandlerScope::must_defer_answer();
-  const base::HandlerScope scope;
-  const std::error_code error = check_request(key);
-  if (error && !must_defer) {
-    handler(error, std::nullopt);
-    return 0;
-  }
-  const OperationId id = operations_.next_id();
-  const SessionPtr session = current();
-  const auto make_operation = [&] {
-    auto operation =
-        node::make_operation(node::Operation::Kind::get, id, session->cluster(), deadline_after(options.deadline));
-    if (options.changed_from) operation->deadline = operation->deadline + node::kWaitMargin;
-    operation->changed_from = options.changed_from;
-    operation->key = key;
-    operation->on_get = std::move(handler);
-    return operation;
-  };
-  if (must_defer) {
-    begin_later(make_operation(), error);
-    return id;
-  }
-  // A repeated read uses the session in which it began: the node's current session may be in another cluster.
-  GetHandler from_replica = [asked = session.get(), id](std::error_code late_error, std::optional<Entry> entry) {
-    asked->end_read(id, late_error, std::move(entry));
-  };
-  node::OperationPtr refused;
-  auto here = session->read(key, options, from_replica, [&] {
-    node::OperationPtr operation = make_operation();
-    operation->state = node::Operation::State::in_replica;
-    if (!add(operation)) refused = std::move(operation);
-  });
-  if (refused) refused->fail(Errc::stopped);
-  if (here.outcome) {
-    handler(here.outcome->error, std::move(here.outcome->entry));
-    return 0;
-  }
-  if (!here.is_served) begin(session, make_operation(), here.primary);
-  return id;
+  return current()->requests().get(key, options, handler, check_request(key));
 }
 
 OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
   if (options.precondition.kind == Precondition::Kind::value) {
     return write_as_transaction(request, options, std::move(handler));
   }
-  const bool must_defer = base::HandlerScope::must_defer_answer();
-  const base::HandlerScope scope;
   std::error_code error = check_request(request.key);
   if (!error && request.value.size() > options_.max_value_bytes) error = Errc::too_large;
   if (!error && !options.ttl.is_valid()) error = Errc::invalid_argument;
-  if (error && !must_defer) {
-    handler(error, {});
-    return 0;
-  }
-  const OperationId id = operations_.next_id();
-  const SessionPtr session = current();
-  const auto make_operation = [&] {
-    auto operation =
-        node::make_operation(node::Operation::Kind::write, id, session->cluster(), deadline_after(options.deadline));
-    operation->on_write = std::move(handler);
-    return operation;
-  };
-  const auto make_whole_operation = [&] {
-    node::OperationPtr operation = make_operation();
-    operation->key = request.key;
-    operation->value = request.value;
-    operation->write_kind = request.kind;
-    operation->precondition = options.precondition;
-    operation->ttl = options.ttl;
-    return operation;
-  };
-  if (must_defer) {
-    begin_later(error ? make_operation() : make_whole_operation(), error);
-    return id;
-  }
-  WriteHandler from_replica = [this, id](std::error_code result_error, WriteResult result) {
-    if (auto operation = operations_.take(id)) operation->on_write(result_error, result);
-  };
-  node::OperationPtr refused;
-  auto here = session->write(request, options, from_replica, [&] {
-    node::OperationPtr operation = make_operation();
-    operation->state = node::Operation::State::in_replica;
-    if (!add(operation)) refused = std::move(operation);
-  });
-  if (refused) refused->fail(Errc::outcome_unknown);
-  if (here.outcome) {
-    handler(here.outcome->error, here.outcome->result);
-    return 0;
-  }
-  if (!here.is_served) begin(session, make_whole_operation(), here.primary);
-  return id;
-}
-
-bool Node::Impl::add(node::OperationPtr& operation) {
-  if (!operations_.add(operation)) return false;
-  wake_housekeeping();
-  return true;
-}
-
-void Node::Impl::begin(const SessionPtr& session, node::OperationPtr operation, NodeId primary) {
-  operation->memory = request_memory_.take(operation->key.size() + operation->value.size() + operation->body.size());
-  if (!operation->memory) return operation->fail(Errc::overloaded);
-  if (!session->begin(operation, primary)) return operation->fail(Errc::stopped);
-  wake_housekeeping();
-}
-
-void Node::Impl::begin_later(node::OperationPtr operation, std::error_code error) {
-  const OperationId id = operation->id;
-  if (!error) {
-    operation->memory = request_memory_.take(operation->key.size() + operation->value.size() + operation->body.size());
-    if (!operation->memory) error = Errc::overloaded;
-  }
-  if (!add(operation)) {
-    // The strand runs no more tasks: the node is being destroyed.
-    return base::HandlerScope::give([refused = std::move(operation)] { refused->fail(Errc::stopped); });
-  }
-  strand_.post([this, id, error] {
-    if (!error) return current()->route(id);
-    if (const auto refused = operations_.take(id)) refused->fail(error);
-  });
+  return current()->requests().write(request, options, handler, error);
 }
 
 void Node::Impl::cancel(OperationId id) {
@@ -176,23 +67,23 @@ void Node::Impl::run_housekeeping() {
     operation->fail(operation->given_up(Errc::not_applied));
   }
   const SessionPtr session = current();
-  session->retry_postponed();
-  session->check_streams(now, disk_allowance_);
-  session->end_writes_to_down_members(now, excluded_);
-  if (joining_) joining_->retry_postponed();
+  session->retry();
+  session->streams().check(now, disk_allowance_);
+  session->forwarder().end_writes_to_down_members(now, excluded_);
+  if (joining_) joining_->retry();
   if (former_) {
-    former_->retry_postponed();
+    former_->retry();
     if (!needs_former_ && !operations_.has_in(former_->cluster())) forget_former();
   }
   Duration until_expiry = kSweepInterval;
   if (now >= next_expiry_run_) {
-    until_expiry = session->end_expired(now);
+    until_expiry = session->expiry().run(now);
     next_expiry_run_ = now + kSweepInterval;
   }
   if (now >= next_sweep_) {
-    session->expire_parked_requests(now);
-    session->drop_old_copies(now);
-    session->watch_copies(now, disk_allowance_ > Duration{0} || copies_.is_at_rate_limit(now));
+    session->peers().expire_parked_requests(now);
+    session->retained().drop_old_copies(now);
+    session->copies().watch(now, disk_allowance_ > Duration{0} || copies_.is_at_rate_limit(now));
     session->log_merge_doubts();
     if (const auto news = memory_.news(); news && options_.log) options_.log(news->level, news->line);
     next_sweep_ = now + kSweepInterval;
@@ -226,7 +117,7 @@ void Node::Impl::on_view(const MembershipView& view) {
     if (is_excluded_ && symptom.is_of_link() && symptom.involves(id_))
       cut_off.insert(symptom.node == id_ ? symptom.peer : symptom.node);
   }
-  current()->set_cut_off_peers(std::move(cut_off));
+  current()->forwarder().set_cut_off_peers(std::move(cut_off));
   memory_.set_view(view);
   if (!memory_.parts_of_members().empty()) wake_eviction();
 }
@@ -245,7 +136,7 @@ void Node::Impl::evict_after(Duration wait) {
 
 void Node::Impl::evict() {
   is_evicting_now_ = false;
-  is_evicting_ = current()->evict(strand_.now());
+  is_evicting_ = current()->evictor().evict(strand_.now());
   if (is_evicting_) evict_after(kEvictionInterval);
 }
 

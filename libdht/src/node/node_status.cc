@@ -25,7 +25,7 @@ NodeStatus Node::Impl::status() const {
   }
   const SessionPtr session = current();
   status.map = session->map();
-  status.serving = session->serving();
+  status.serving = session->table().serving();
   const ClusterMap& map = *status.map;
   const Instant now = parts_.scheduler->now();
   const bool is_informed = membership_->may_serve(now);
@@ -49,7 +49,7 @@ NodeStatus Node::Impl::status() const {
   for (const MemberView& member : view.members) {
     if (!member.alive && map.find(member.node) != nullptr) member_of(member.node).lease = false;
   }
-  status.statistics = session->statistics();
+  status.statistics = session->table().statistics();
   status.entries_elsewhere = view.entries_elsewhere;
 
   const auto lives = [](const MemberStatus& member) { return member.lease && member.state != NodeState::down; };

@@ -21,8 +21,6 @@ static_assert(kClusterBits + kPartitionBits + node::kCursorPositionBits == 53, "
 /// table is small, or if few keys have the prefix.
 constexpr unsigned kMostRequestsOfPage = 128;
 
-bool is_read(const TransactionStep& step) noexcept { return step.action == TransactionStep::Action::read; }
-
 /// A place in the listing of one cluster.
 struct ListPlace {
   PartitionId partition = 0;
@@ -57,57 +55,15 @@ std::error_code Node::Impl::check_transaction(std::span<const TransactionStep> s
   const auto is_in_slot = [slot = hash_slot(steps.front().key)](const TransactionStep& step) {
     return hash_slot(step.key) == slot;
   };
-  const bool are_together = std::ranges::all_of(steps.subspan(1), is_in_slot) && current()->share_partition(steps);
+  const bool are_together =
+      std::ranges::all_of(steps.subspan(1), is_in_slot) && current()->table().share_partition(steps);
   return are_together ? std::error_code() : Errc::different_slots;
 }
 
 OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                                  TransactionHandler handler) {
-  const bool must_defer = base::HandlerScope::must_defer_answer();
-  const base::HandlerScope scope;
-  std::error_code error = check_node();
-  if (!error) error = check_transaction(steps);
-  if (error && !must_defer) {
-    handler(error, {});
-    return 0;
-  }
-  const OperationId id = operations_.next_id();
-  const SessionPtr session = current();
-  const bool only_reads = std::ranges::all_of(steps, is_read);
-  const auto make_operation = [&] {
-    auto operation =
-        node::make_operation(node::Operation::Kind::transact, id, session->cluster(), deadline_after(options.deadline));
-    operation->only_reads = only_reads;
-    operation->on_transact = std::move(handler);
-    return operation;
-  };
-  const auto make_whole_operation = [&] {
-    node::OperationPtr operation = make_operation();
-    operation->key = steps.front().key;
-    operation->body = wire::encode(steps);
-    return operation;
-  };
-  if (must_defer) {
-    begin_later(error ? make_operation() : make_whole_operation(), error);
-    return id;
-  }
-  TransactionHandler from_replica = [asked = session.get(), id](std::error_code late_error, TransactionResult result) {
-    asked->end_transaction(id, late_error, std::move(result));
-  };
-  node::OperationPtr refused;
-  auto here = session->transact(steps, from_replica, [&] {
-    // A transaction that only reads may have to be repeated, so it needs its steps.
-    node::OperationPtr operation = only_reads ? make_whole_operation() : make_operation();
-    operation->state = node::Operation::State::in_replica;
-    if (!add(operation)) refused = std::move(operation);
-  });
-  if (refused) refused->fail(refused->given_up(Errc::stopped));
-  if (here.outcome) {
-    handler(here.outcome->error, std::move(here.outcome->result));
-    return 0;
-  }
-  if (!here.is_served) begin(session, make_whole_operation(), here.primary);
-  return id;
+  const std::error_code error = check_node();
+  return current()->requests().transact(steps, options, handler, error ? error : check_transaction(steps));
 }
 
 /// Only a transaction can compare the value of an entry.
@@ -164,7 +120,7 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
   listing->end = map->settings.partitions;
   const bool is_in_one = has_hash_tag(options.prefix) && map->settings.partitioner == kHashSlotPartitionerName;
   if (is_in_one) {
-    const PartitionId only = session->partition_of(options.prefix);
+    const PartitionId only = session->table().partition_of(options.prefix);
     if (place->partition != only) *place = {.partition = only};
     listing->end = only + 1;
   }
@@ -199,7 +155,7 @@ void Node::Impl::ask_next_partition(const std::shared_ptr<Listing>& listing) {
     if (error) return listing->handler(error, {});
     take_part(listing, std::move(part));
   };
-  begin(listing->session, std::move(operation), {});
+  listing->session->requests().begin(std::move(operation));
 }
 
 void Node::Impl::take_part(const std::shared_ptr<Listing>& listing, wire::PartitionPage part) {

@@ -91,8 +91,7 @@ struct ReplicaActions {
   std::size_t expired = 0;  ///< numbers of entries
   std::size_t evicted = 0;
   std::size_t copied_bytes = 0;  ///< the part of `pieces` that makes copies or brings them up to date
-  bool is_due_earlier =
-      false;  ///< an entry may end, or a read may wait, that `ClusterSession::end_expired` does not know
+  bool is_due_earlier = false;   ///< an entry may end, or a read may wait, that `ExpirySweep` does not know
   /// The replica now serves: call `Replica::begin_grace` before the unlock. Waiting operations can then continue.
   bool opened = false;
 

@@ -33,15 +33,15 @@ JoinUpload::JoinUpload(Scheduler& scheduler, OperationTable& operations, Cluster
       targets_(target.map()->settings.partitions),
       alive_(std::make_shared<JoinUpload*>(this)) {}
 
-JoinUpload::~JoinUpload() { own_.note_written_keys(false); }
+JoinUpload::~JoinUpload() { own_.join_source().note_written_keys(false); }
 
 void JoinUpload::start(StatusHandler ready) {
   handler_ = std::move(ready);
   // Read the versions first, then note written keys. In the other order, a key written in between would look old to the
   // scan. If a client then erased this key, the target would keep it.
   for (PartitionId source = 0; source < sources_.size(); ++source)
-    sources_[source].at_beginning = own_.last_version(source);
-  own_.note_written_keys(true);
+    sources_[source].at_beginning = own_.join_source().last_version(source);
+  own_.join_source().note_written_keys(true);
   scan_on();
 }
 
@@ -49,7 +49,7 @@ void JoinUpload::scan_on() {
   if (phase_ != Phase::scanning || scan_under_way_ || bytes_under_way_ >= kWindowBytes) return;
   if (next_source_ == sources_.size()) return next_step();
   const PartitionId source = next_source_;
-  if (cursor_ == 0) sources_[source].at_start = own_.last_version(source);
+  if (cursor_ == 0) sources_[source].at_start = own_.join_source().last_version(source);
   scan_under_way_ = true;
   scan_own(source, cursor_, [alive = std::weak_ptr(alive_), source](StorageScanResult scanned) {
     if (const auto copy = alive.lock()) (*copy)->on_scanned(source, scanned.error, std::move(scanned.chunk));
@@ -57,7 +57,7 @@ void JoinUpload::scan_on() {
 }
 
 void JoinUpload::scan_own(PartitionId source, ScanCursor from, StorageScanHandler handler) {
-  auto scanned = own_.scan(source, from, kChunkBytes, handler);
+  auto scanned = own_.join_source().scan(source, from, kChunkBytes, handler);
   if (!scanned) return;
   // Post the result: with many small partitions, direct calls would overflow the stack.
   scheduler_.post(
@@ -77,9 +77,9 @@ void JoinUpload::on_scanned(PartitionId source, std::error_code error, ScanChunk
   std::map<PartitionId, Batch> batches;
   for (ScannedEntry& scanned : chunk.entries) {
     if (target_.map()->is_or_was(scanned.entry.copy_of)) continue;
-    if (own_.further_copies().contains(target_.cluster(), scanned.key, scanned.entry.version)) continue;
+    if (own_.join_source().further_copies().contains(target_.cluster(), scanned.key, scanned.entry.version)) continue;
     if (scanned.entry.version > sources_[source].at_beginning) sent_writes_[scanned.key] = scanned.entry.version;
-    Batch& batch = batches[target_.partition_of(scanned.key)];
+    Batch& batch = batches[target_.table().partition_of(scanned.key)];
     batch.source = source;
     batch.from_scan = true;
     batch.bytes += scanned.key.size() + scanned.entry.value.size();
@@ -110,14 +110,14 @@ void JoinUpload::next_step() {
       phase_ = Phase::rounds;
       [[fallthrough]];
     case Phase::rounds:
-      if (own_.written_keys() <= kFewKeys || rounds_ == kMaxRounds) {
+      if (own_.join_source().written_keys() <= kFewKeys || rounds_ == kMaxRounds) {
         if (handler_) end({});
         return;
       }
       ++rounds_;
       return begin_round();
     case Phase::finishing:
-      if (own_.written_keys() > 0) return begin_round();
+      if (own_.join_source().written_keys() > 0) return begin_round();
       phase_ = Phase::dropping;
       return drop_copies();
     case Phase::dropping:
@@ -129,7 +129,7 @@ void JoinUpload::next_step() {
 }
 
 void JoinUpload::finish(StatusHandler done) {
-  DHT_ASSERT(own_.is_paused() && phase_ == Phase::rounds);
+  DHT_ASSERT(own_.table().is_paused() && phase_ == Phase::rounds);
   if (!handler_) handler_ = std::move(done);
   if (operations_.has_in_replica()) {
     // Wait for changes that are still running in the storage: their results must be copied, too.
@@ -141,7 +141,7 @@ void JoinUpload::finish(StatusHandler done) {
 }
 
 void JoinUpload::begin_round() {
-  const ClusterSession::WrittenKeys keys = own_.take_written_keys();
+  const JoinSource::WrittenKeys keys = own_.join_source().take_written_keys();
   reads_under_way_ += keys.size();
   for (const auto& [key, written] : keys) {
     // The end of a mere copy must not erase the target's entry: the target ends it by its own time and grace.
@@ -150,8 +150,8 @@ void JoinUpload::begin_round() {
 }
 
 void JoinUpload::read_written(const std::string& key, Version before) {
-  own_.peek(key, [scheduler = &scheduler_, alive = std::weak_ptr(alive_), key, before](
-                     std::error_code error, std::optional<StoredEntry> entry) {
+  own_.join_source().peek(key, [scheduler = &scheduler_, alive = std::weak_ptr(alive_), key, before](
+                                   std::error_code error, std::optional<StoredEntry> entry) {
     scheduler->post([alive, key, before, error, entry = std::move(entry)]() mutable {
       if (const auto copy = alive.lock()) (*copy)->copy_written(key, before, error, std::move(entry));
     });
@@ -179,7 +179,7 @@ void JoinUpload::copy_written(const std::string& key, Version before, std::error
     sent_writes_.erase(key);
   }
   batch.bytes = change.key.size() + change.value.size();
-  add(target_.partition_of(key), std::move(batch));
+  add(target_.table().partition_of(key), std::move(batch));
 }
 
 void JoinUpload::add(PartitionId target, Batch batch) {
@@ -216,7 +216,7 @@ void JoinUpload::submit(Operation operation, Function<void(std::error_code)> don
   const OperationId id = operation.id;
   auto under_way = std::make_unique<Operation>(std::move(operation));
   if (operations_.add(under_way)) {
-    target_.route(id);
+    target_.requests().route(id);
   } else {
     under_way->fail(Errc::stopped);
   }
@@ -284,7 +284,7 @@ void JoinUpload::drop_copies() {
 void JoinUpload::undo(Function<void()> done) {
   phase_ = Phase::done;
   undone_ = std::move(done);
-  own_.note_copies_of(target_.cluster());
+  own_.origins().add(target_.cluster());
   for (const auto& [key, version] : acknowledged_writes_)
     mark(key, version, {});
   for (const Source& source : sources_) {
@@ -296,9 +296,9 @@ void JoinUpload::undo(Function<void()> done) {
 
 void JoinUpload::mark(const std::string& key, Version version, ClusterId marked) {
   if (marked && marked != target_.cluster()) {
-    own_.further_copies().add(target_.cluster(), key, version);
+    own_.join_source().further_copies().add(target_.cluster(), key, version);
   } else {
-    own_.mark_copy(key, version, target_.cluster());
+    own_.join_source().mark_copy(key, version, target_.cluster());
   }
 }
 

@@ -6,9 +6,11 @@
 // Thread rule: `OperationTable` guards the operations under way.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <system_error>
 
@@ -31,6 +33,10 @@ inline constexpr std::chrono::milliseconds kLongestTime = std::chrono::hours(24 
 /// A read that waits for a change may be answered this much later than its client wants, so that the primary's answer
 /// arrives before the operation ends without one.
 inline constexpr std::chrono::milliseconds kWaitMargin{250};
+
+inline bool only_reads(std::span<const TransactionStep> steps) noexcept {
+  return std::ranges::count(steps, TransactionStep::Action::read, &TransactionStep::action) == std::ssize(steps);
+}
 
 struct Operation : DeadlineWheel::Link {
   enum class Kind { get, write, transact, list, merge, drop_copies };

@@ -1,0 +1,119 @@
+#include "node/session/copy_sender.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace dht::node {
+namespace {
+
+/// Live writes share a connection with the copies, and wait behind all that is in flight. So these limits hold for all
+/// copies to one member together.
+constexpr std::size_t kMostBytesInFlight = 4 * 1024 * 1024;
+constexpr std::size_t kYieldingChunksInFlight = 4;
+
+/// True if the partition has several copies, all in one zone, and a learner in another zone.
+bool is_gaining_second_zone(const PartitionRecord& record, const ClusterMap& map) {
+  if (record.learners.empty() || record.backups.empty()) return false;
+  const std::string_view zone = map.find(record.primary)->zone_name();
+  const auto is_in_zone = [&](NodeId node) { return map.find(node)->zone_name() == zone; };
+  return std::ranges::all_of(record.backups, is_in_zone) && !is_in_zone(record.learners.front().node);
+}
+
+/// True if any partition lacks a copy, has a copy on a node that is down or leaving, or gets its second zone.
+bool needs_copies(const ClusterMap& map) {
+  std::set<NodeId> going;
+  for (const NodeRecord& node : map.nodes) {
+    if (node.state != NodeState::active) going.insert(node.id);
+  }
+  const auto is_going = [&](NodeId node) { return going.contains(node); };
+  return std::ranges::any_of(map.partitions, [&](const PartitionRecord& record) {
+    return record.backups.size() + 1 < map.settings.replicas || is_going(record.primary) ||
+           std::ranges::any_of(record.backups, is_going) || is_gaining_second_zone(record, map);
+  });
+}
+
+}  // namespace
+
+CopySender::CopySender(PartitionTable& table, ReplicationStreams& streams)
+    : table_(table),
+      parts_(table.parts()),
+      streams_(streams),
+      queue_([&table](const CopyQueue::Request& request) {
+        return table.with_slot(request.stream.partition, [&request](const PartitionSlot& slot) {
+          return slot.replica ? slot.replica->chunk_bytes_in_flight(request) : std::nullopt;
+        });
+      }),
+      operation_rate_(parts_.scheduler.now()) {}
+
+void CopySender::queue(const std::vector<CopyQueue::Request>& requests) {
+  {
+    const base::Lock lock(mutex_);
+    new_requests_.insert(new_requests_.end(), requests.begin(), requests.end());
+  }
+  parts_.host.wake_copies();
+}
+
+std::optional<CopyThrottle::Chunk> CopySender::give_chunk(std::uint64_t bytes_per_s) {
+  {
+    const base::Lock lock(mutex_);
+    for (const CopyQueue::Request& request : std::exchange(new_requests_, {}))
+      queue_.add(request);
+  }
+  if (queue_.is_empty()) return std::nullopt;
+  const std::optional<CopyQueue::Turn> turn = queue_.take(most_bytes_in_flight(bytes_per_s));
+  if (!turn) return std::nullopt;
+  if (const std::optional<CopyQueue::Request>& request = turn->request) {
+    watchdog_.note_progress();
+    table_.reenter(request->stream.partition,
+                   [&request](Replica& replica, ReplicaActions& effects) { replica.give_chunk(*request, effects); });
+  }
+  const double load = load_to_yield_to();
+  has_more_quiet_copies_ = load > 0 && queue_.has_waiting_copies();
+  return CopyThrottle::Chunk{.load = load,
+                             .is_first = turn->is_first,
+                             .is_held_back = !turn->request,
+                             .total_bytes = parts_.metrics.copied_bytes};
+}
+
+void CopySender::watch(Instant now, bool is_throttled) {
+  if (!watchdog_.is_due(now)) return;
+  const ClusterMapPtr map = table_.map();
+  bool has_copies = false;
+  table_.for_each_slot([&](PartitionId partition, const PartitionSlot& slot) {
+    if (!slot.replica || map->partitions[partition].learners.empty()) return;
+    has_copies = has_copies || slot.replica->is_sending_copy();
+    is_throttled = is_throttled || slot.replica->awaits_chunk_acknowledgement();
+  });
+  if (!watchdog_.check(has_copies && !is_throttled, now, table_.lease())) return;
+  streams_.step_primaries([](Replica& replica, ReplicaActions& effects) { replica.give_up_copies(effects); });
+  parts_.host.wake_copies();
+}
+
+std::size_t CopySender::most_bytes_in_flight(std::uint64_t bytes_per_s) {
+  // With a fixed rate, a tenth of a second: chunks from disk are counted late, and must not add up to a burst.
+  if (bytes_per_s != 0) return std::clamp<std::uint64_t>(bytes_per_s / 10, 1, kMostBytesInFlight);
+  const bool yields = operations_per_s() != 0 && !are_copies_urgent();
+  return yields ? kYieldingChunksInFlight * table_.chunk_bytes() : kMostBytesInFlight;
+}
+
+std::uint64_t CopySender::operations_per_s() {
+  return operation_rate_.update(parts_.scheduler.now(), [this] {
+    std::uint64_t operations = 0;
+    table_.for_each_slot([&operations](PartitionId, const PartitionSlot& slot) { operations += slot.operations; });
+    return operations;
+  });
+}
+
+double CopySender::load_to_yield_to() {
+  const double load = load_at(operations_per_s());
+  return load > 0 && are_copies_urgent() ? 0 : load;
+}
+
+/// If any copy is urgent, all copies run at full pace, because the urgent copy may be queued behind the others.
+bool CopySender::are_copies_urgent() {
+  if (!map_has_urgent_copies_) map_has_urgent_copies_ = needs_copies(*table_.map());
+  return *map_has_urgent_copies_ || parts_.memory.has_full_members();
+}
+
+}  // namespace dht::node

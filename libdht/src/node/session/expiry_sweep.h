@@ -1,0 +1,38 @@
+// ExpirySweep: erases the expired entries of this node's primaries, and ends the reads that have waited long enough.
+//
+// Thread rule: `run` on the strand, the other methods from any thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+
+#include "node/session/partition_table.h"
+
+namespace dht::node {
+
+class ExpirySweep {
+ public:
+  explicit ExpirySweep(PartitionTable& table) : table_(table), parts_(table.parts()) {}
+
+  /// Returns how long nothing more is due. Called regularly.
+  Duration run(Instant now);
+  /// Call this if something may be due earlier than the last `run` has found.
+  void look_again() noexcept { next_expiry_ms_ = 0; }
+  void note_waiting_read() {
+    if (!has_waiting_reads_.exchange(true)) parts_.host.wake_housekeeping();
+  }
+
+ private:
+  /// Ends one part of the expired entries of one partition. Returns true if there are more. Lowers `next_ms` to the end
+  /// of the partition's next entry.
+  bool run_in(PartitionId partition, Instant now, std::uint64_t& next_ms);
+
+  PartitionTable& table_;
+  const SessionParts& parts_;
+  PartitionId hand_ = 0;
+  /// Before this cluster time no entry of this node's primaries ends; zero if that is not known.
+  std::atomic<std::uint64_t> next_expiry_ms_ = 0;
+  std::atomic<bool> has_waiting_reads_ = false;
+};
+
+}  // namespace dht::node

@@ -1,0 +1,83 @@
+// Forwarder: sends operations of this node's clients to their primaries, and ends them with the replies. It knows which
+// peers are out of reach.
+//
+// Thread rule: all methods may be called from any thread, except those marked "on the strand".
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <map>
+#include <optional>
+#include <set>
+
+#include "node/session/partition_table.h"
+#include "node/session/retry_list.h"
+
+namespace dht::node {
+
+class Forwarder {
+ public:
+  struct Destination {
+    Peer peer{};
+    Revision revision = 0;
+    Instant now{};
+  };
+
+  Forwarder(PartitionTable& table, RetryList& retries) : table_(table), parts_(table.parts()), retries_(retries) {}
+
+  /// Returns nullopt if the map does not list `primary`, or a send to it has failed since `forget_failed_sends`.
+  std::optional<Destination> destination_of(NodeId primary) const;
+  void send(const Destination& way, OperationId id);
+  /// Returns false if the node's table of operations is closed; the caller then keeps the operation.
+  bool add_and_send(const Destination& way, OperationPtr& operation);
+  /// Returns an operation that must be routed again at once, or zero.
+  OperationId on_reply(const Peer& peer, Frame frame);
+  void on_broken(ConnectionId connection, std::error_code reason);
+
+  void note_failed_connection(NodeId node);
+  void forget_failed_sends();
+  /// Operations for these primaries fail at once with Errc::not_applied, and do not wait for their deadline.
+  void set_cut_off_peers(std::set<NodeId> peers);
+  /// Adds the peers that owe a reply for long, or to which a connection has just failed.
+  void add_unresponsive_peers(Instant now, std::set<NodeId>& peers);
+
+  /// Notes the members that are down in `after`, or removed. On the strand.
+  void note_changed_members(const ClusterMap& before, const ClusterMap& after);
+  /// Routes the reads again that were sent to a former primary. It may be dead, and would not see later changes.
+  void release_reads(const ClusterMap& map);
+  /// Ends the writes that were sent to a member that has been down for a quarter of a lease. A dead machine resets no
+  /// connection, but a member that still runs has refused them by then. If their connection has never answered, they
+  /// get one more lease, unless the member is in `excluded`: an attempt to connect that fails proves that they were not
+  /// delivered, and they go to the new primary. Called often, on the strand.
+  void end_writes_to_down_members(Instant now, const std::set<NodeId>& excluded);
+  /// Disconnects the removed members that have answered their last operation.
+  void disconnect_former_members();
+  bool has_former_members() const;
+
+ private:
+  /// Call this under the operation table's lock: `on_broken` must find every operation that was sent over a connection.
+  std::error_code send_under_lock(const Destination& way, Operation& operation);
+  bool is_cut_off(NodeId node) const;
+  void end_unsent(NodeId primary, OperationId id, std::error_code error);
+  /// If the reply ends its operation, removes the operation from the table and calls `end` with it.
+  template <typename End>
+  OperationId end_sent(const wire::ReplyHeader& header, Operation::Kind kind, End end);
+  OperationId on_wrong_node(const wire::ReplyHeader& header);
+
+  PartitionTable& table_;
+  const SessionParts& parts_;
+  RetryList& retries_;
+  /// Connections that have brought a reply, by their id modulo the size. Used under the operation table's lock.
+  std::array<ConnectionId, 64> answering_{};
+  std::map<NodeId, Instant> down_since_;  ///< on the strand: members that writes may still wait for
+
+  std::atomic<bool> has_out_of_reach_ = false;
+  std::atomic<bool> has_cut_off_ = false;
+  mutable base::Mutex mutex_;  ///< no other lock is taken under it
+  std::set<NodeId> out_of_reach_ DHT_GUARDED_BY(mutex_);
+  std::set<NodeId> cut_off_ DHT_GUARDED_BY(mutex_);
+  std::map<NodeId, Instant> failed_at_ DHT_GUARDED_BY(mutex_);  ///< kept for a lease
+  std::set<Peer> former_members_ DHT_GUARDED_BY(mutex_);
+};
+
+}  // namespace dht::node

@@ -1,0 +1,74 @@
+#include "node/session/founding_copy.h"
+
+#include <chrono>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "replica/copies.h"
+
+namespace dht::node {
+namespace {
+
+constexpr Duration kLookAgain = std::chrono::milliseconds(5);
+
+}  // namespace
+
+void FoundingCopy::start(Function<void()> done) {
+  done_ = std::move(done);
+  copy_next();
+}
+
+/// Begins the partitions one after the other. If a partition has entries to copy, starts the copy and returns.
+/// `finish_copy` then continues with the next partition.
+void FoundingCopy::copy_next() {
+  while (partition_ < table_.size()) {
+    PartitionStorage* const from = left_.table().with_slot(partition_, [this](PartitionSlot& slot) {
+      // The replica may still be primary: the leave may be confirmed before the map with the hand-over comes.
+      if (slot.has_role(Replica::Role::primary)) RetainedCopies::keep(slot);
+      clock_ = slot.kept ? slot.kept_clock : 0;
+      return slot.kept.get();
+    });
+    if (from == nullptr) {
+      begin_serving(nullptr);
+      continue;
+    }
+    to_ = table_.open_storage(partition_);
+    const auto post = [&scheduler = table_.parts().scheduler](Function<void()> step) {
+      scheduler.post(std::move(step));
+    };
+    return replica::copy_as_marked(*from, *to_, left_.cluster(), post, [this, post](std::error_code error) {
+      post([this, error] { finish_copy(error); });
+    });
+  }
+  end();
+}
+
+void FoundingCopy::finish_copy(std::error_code error) {
+  if (error) {
+    table_.parts().log(LogLevel::error,
+                       fmt::format("partition {}: the copy kept from the former cluster is incomplete: {}", partition_,
+                                   error.message()));
+  }
+  if (!table_.parts().storage.is_durable()) left_.retained().drop_kept(partition_);
+  begin_serving(std::move(to_));
+  copy_next();
+}
+
+void FoundingCopy::begin_serving(std::unique_ptr<PartitionStorage> storage) {
+  std::unique_ptr<Replica> replica = table_.make_replica(partition_, std::move(storage));
+  const PartitionRecord record = table_.map()->partitions[partition_];
+  table_.step(partition_++, [&](PartitionSlot& slot, ReplicaActions& effects) {
+    replica->raise_clock(clock_);
+    slot.replica = std::move(replica);
+    slot.replica->serve(record, effects);
+  });
+}
+
+/// Ends the founding when all partitions serve, because a crash then loses nothing.
+void FoundingCopy::end() {
+  if (table_.serves_all()) return std::exchange(done_, nullptr)();
+  timer_ = table_.parts().scheduler.call_later(kLookAgain, [this] { end(); });
+}
+
+}  // namespace dht::node

@@ -1,0 +1,40 @@
+// FoundingCopy: fills the table of a node that has left its cluster with the entries of which it was the primary. The
+// new entries are marked as copies from that cluster.
+//
+// Thread rule: on the strand.
+#pragma once
+
+#include <memory>
+#include <system_error>
+
+#include "node/session/session.h"
+
+namespace dht::node {
+
+class FoundingCopy {
+ public:
+  /// `left` must be drained. Its entries are dropped partition by partition, unless the storage is durable. Both
+  /// sessions must exist until `done` is called or the node ends.
+  FoundingCopy(ClusterSession& left, ClusterSession& founded) : left_(left), table_(founded.table()) {
+    founded.origins().add(left.cluster());
+  }
+
+  /// `done` may destroy this object.
+  void start(Function<void()> done);
+
+ private:
+  void copy_next();
+  void finish_copy(std::error_code error);
+  void begin_serving(std::unique_ptr<PartitionStorage> storage);
+  void end();
+
+  ClusterSession& left_;
+  PartitionTable& table_;
+  Function<void()> done_;
+  PartitionId partition_ = 0;             ///< the partition that is being copied
+  std::unique_ptr<PartitionStorage> to_;  ///< the storage of the new copy
+  Version clock_ = 0;                     ///< the last version that was given in this partition
+  std::unique_ptr<Scheduler::Timer> timer_;
+};
+
+}  // namespace dht::node

@@ -1,0 +1,53 @@
+// MapFollower: gives this node's replicas the roles that the cluster map names.
+//
+// Thread rule: on the strand.
+#pragma once
+
+#include <memory>
+#include <set>
+#include <string_view>
+
+#include "node/session/copy_sender.h"
+#include "node/session/forwarder.h"
+#include "node/session/retained_copies.h"
+
+namespace dht::node {
+
+class MapFollower {
+ public:
+  MapFollower(PartitionTable& table, Forwarder& forwarder, CopySender& copies, RetainedCopies& retained)
+      : table_(table), parts_(table.parts()), forwarder_(forwarder), copies_(copies), retained_(retained) {}
+
+  /// Begins each partition that the map gives to this node, without entries. Used in a new cluster, and with a fixed
+  /// list of members.
+  void begin_empty_table();
+  /// Call this after a restart. Uses the stored copies that are usable, and drops the other stored copies.
+  void restore();
+  void adopt(const ClusterMapPtr& map);
+  /// Begins the empty partitions that had to wait until their old data was dropped. Called regularly.
+  void retry_beginnings();
+  bool has_beginnings() const noexcept { return !to_begin_empty_.empty(); }
+
+ private:
+  void restore_partition(const StoredPartitionId& stored);
+  /// The fast path for a partition that the new map does not affect. Returns false if `adopt_slot` is still needed.
+  bool adopt_unchanged(PartitionId partition, Revision revision, bool nobody_joins);
+  /// Applies `map` to one partition. `is_news` is true if the map may have changed for this partition.
+  void adopt_slot(PartitionId partition, const ClusterMap& map, bool is_news, bool nobody_joins);
+  // These two return a replica that must be closed and dropped, or null.
+  std::unique_ptr<Replica> follow_record(PartitionId partition, PartitionSlot& slot, const ClusterMap& map,
+                                         ReplicaActions& effects);
+  std::unique_ptr<Replica> lead(PartitionId partition, PartitionSlot& slot, const ClusterMap& map,
+                                ReplicaActions& effects);
+  /// Logs that this node has no copy for its role in the map. Logs nothing without a lease: the map may be old.
+  void log_missing_copy(PartitionId partition, std::string_view role) const;
+
+  PartitionTable& table_;
+  const SessionParts& parts_;
+  Forwarder& forwarder_;
+  CopySender& copies_;
+  RetainedCopies& retained_;
+  std::set<PartitionId> to_begin_empty_;
+};
+
+}  // namespace dht::node

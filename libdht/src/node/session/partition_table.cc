@@ -1,0 +1,219 @@
+#include "node/session/partition_table.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <mutex>
+
+#include "base/fetch.h"
+#include "base/handler_scope.h"
+
+namespace dht::node {
+namespace {
+
+/// How many changed keys all partitions together remember for members that return. Each takes four bytes.
+constexpr std::size_t kIndexedKeys = 4 * 1024 * 1024;
+/// A partition's keys are sorted in one step of the event loop.
+constexpr std::size_t kMostIndexedKeysOfPartition = 64 * 1024;
+/// The most keys to prefetch together. With more, the data of the first keys would leave the caches before its use.
+constexpr std::size_t kMostExpected = 32;
+
+}  // namespace
+
+PartitionTable::PartitionTable(const SessionParts& parts, ClusterMapPtr map, EffectRunner& runner)
+    : parts_(parts),
+      runner_(runner),
+      cluster_(map->cluster),
+      id_(map->table()),
+      size_(map->settings.partitions),
+      slots_(std::make_unique<LockedSlot[]>(size_)),
+      map_(map) {
+  for_each_slot([&map](PartitionId partition, PartitionSlot& slot) {
+    slot.primary = map->partitions[partition].primary;
+    slot.revision = map->revision;
+  });
+}
+
+ClusterMapPtr PartitionTable::map() const {
+  const base::Lock lock(map_mutex_);
+  return map_;
+}
+
+void PartitionTable::set_map(ClusterMapPtr map) {
+  cluster_.store(map->cluster, std::memory_order_relaxed);
+  const base::Lock lock(map_mutex_);
+  map_.swap(map);
+}
+
+bool PartitionTable::share_partition(std::span<const TransactionStep> steps) const noexcept {
+  if (steps.size() == 1) return true;
+  return std::ranges::all_of(steps.subspan(1), [&, first = partition_of(steps.front().key)](const auto& step) {
+    return partition_of(step.key) == first;
+  });
+}
+
+void PartitionTable::reenter(PartitionId partition, replica::Step run) {
+  const base::HandlerScope scope;  // the storage may call this function on its own thread
+  step(partition, [&run](PartitionSlot& slot, ReplicaActions& effects) {
+    if (slot.replica) run(*slot.replica, effects);
+  });
+}
+
+void PartitionTable::step_primaries(replica::Step run) {
+  for (PartitionId partition = 0; partition < size_; ++partition) {
+    step(partition, [&run](PartitionSlot& slot, ReplicaActions& effects) {
+      if (slot.has_role(Replica::Role::primary)) run(*slot.replica, effects);
+    });
+  }
+}
+
+void PartitionTable::rerun_parked(PartitionId partition) {
+  rerun(with_slot(partition,
+                  [this](PartitionSlot& slot) { return is_paused_ ? Parked{} : std::exchange(slot.parked, {}); }));
+}
+
+bool PartitionTable::serves(const PartitionSlot& slot, Instant now) const {
+  return slot.replica && slot.replica->is_serving() && !is_paused_ && parts_.membership.may_serve(now);
+}
+
+std::vector<PartitionId> PartitionTable::serving() const {
+  const Instant now = parts_.scheduler.now();
+  std::vector<PartitionId> served;
+  served.reserve(size_);
+  for_each_slot([&](PartitionId partition, const PartitionSlot& slot) {
+    if (serves(slot, now)) served.push_back(partition);
+  });
+  return served;
+}
+
+bool PartitionTable::serves_all() const {
+  PartitionId count = 0;
+  for_each_slot(
+      [&count](PartitionId, const PartitionSlot& slot) { count += slot.replica && slot.replica->is_serving(); });
+  return count == size_;
+}
+
+StorageStatistics PartitionTable::statistics() const {
+  StorageStatistics sum;
+  for_each_slot([&sum](PartitionId, const PartitionSlot& slot) {
+    if (slot.has_role(Replica::Role::primary)) sum += slot.replica->statistics();
+  });
+  return sum;
+}
+
+std::unique_ptr<PartitionStorage> PartitionTable::open_storage(PartitionId partition) const {
+  const ClusterMapPtr map = this->map();
+  return parts_.storage.open({id_, partition}, {.scan_seed = map->settings.scan_seed,
+                                                .notes_reads = map->settings.when_full == WhenFull::evict});
+}
+
+std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
+                                                      std::unique_ptr<PartitionStorage> storage) {
+  if (!storage) storage = open_storage(partition);
+  replica::ReplicaOptions options;
+  options.indexed_keys = std::min(kIndexedKeys / size_, kMostIndexedKeysOfPartition);
+  options.chunk_bytes = chunk_bytes();
+  options.scan_seed = map()->settings.scan_seed;
+  options.grace = 2 * std::chrono::milliseconds(map()->settings.lease_ms);
+  options.overdue_after = 5 * std::chrono::milliseconds(map()->settings.lease_ms);  // failover 3, renewal 2
+  auto replica = std::make_unique<Replica>(partition, std::move(storage), *this, options);
+  replica->note_written_keys(notes_written_keys_);
+  return replica;
+}
+
+void PartitionTable::note_written_keys(bool note) {
+  notes_written_keys_ = note;
+  for_each_slot([note](PartitionId, PartitionSlot& slot) {
+    if (slot.replica) slot.replica->note_written_keys(note);
+  });
+}
+
+std::unique_ptr<Replica> PartitionTable::give_up(PartitionId partition, PartitionSlot& slot) {
+  parts_.drops.announce(id_, partition);
+  return std::move(slot.replica);
+}
+
+/// Closes the replica and drops its entries. Call this without the slot's lock: closing may wait for a running handler,
+/// and dropping a large partition takes long. Pending storage calls get no answer, because nobody needs their results.
+void PartitionTable::close_and_drop(PartitionId partition, std::unique_ptr<Replica> replica) {
+  if (!replica) return;
+  replica.reset();
+  parts_.drops.drop(id_, partition);
+}
+
+/// Destroys each replica after the unlock, because the replica's destructor waits for handlers that need the lock.
+void PartitionTable::close_replicas() {
+  for (PartitionId partition = 0; partition < size_; ++partition)
+    with_slot(partition, [](PartitionSlot& slot) { return std::move(slot.replica); }).reset();
+}
+
+void PartitionTable::pause() {
+  is_paused_ = true;
+  // A thread that read the flag earlier may still hold a slot's lock. Lock each slot once to wait for such threads.
+  for (PartitionId partition = 0; partition < size_; ++partition) {
+    step(partition, [](PartitionSlot& slot, ReplicaActions& effects) {
+      if (slot.replica) slot.replica->send_readers_back(effects);
+    });
+  }
+}
+
+void PartitionTable::resume() {
+  is_paused_ = false;
+  for (PartitionId partition = 0; partition < size_; ++partition)
+    rerun_parked(partition);
+}
+
+void PartitionTable::expect(std::span<const std::string_view> keys) noexcept {
+  std::array<wire::PrefetchTarget, kMostExpected> subjects;
+  const std::size_t count = std::min(keys.size(), subjects.size());
+  for (std::size_t i = 0; i < count; ++i)
+    subjects[i] = {partition_of(keys[i]), keys[i]};
+  fetch_ahead(std::span(subjects).first(count));
+}
+
+void PartitionTable::expect_frames(std::span<const Frame> frames) noexcept {
+  std::array<wire::PrefetchTarget, kMostExpected> subjects;
+  std::size_t count = 0;
+  for (const Frame& frame : frames) {
+    const auto subject = wire::peek_subject(frame.type, frame.payload);
+    if (subject && subject->partition < size_ && count < subjects.size()) subjects[count++] = *subject;
+  }
+  fetch_ahead(std::span(subjects).first(count));
+}
+
+/// Prefetches the memory for at most kMostExpected subjects. Holds the locks of their slots during all steps. Skips a
+/// slot that another thread has locked, because a hint is not worth a wait.
+void PartitionTable::fetch_ahead(std::span<const wire::PrefetchTarget> subjects) noexcept {
+  struct Expected {
+    PartitionId partition = 0;
+    const replica::Replica* replica = nullptr;
+    PartitionStorage::ExpectedKey key{};
+  };
+  std::array<Expected, kMostExpected> space;
+  const auto all = std::span(space).first(subjects.size());
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    all[i].partition = subjects[i].partition;
+    all[i].key.key = subjects[i].key;
+    base::fetch(&slots_[all[i].partition], base::kCacheLine);
+  }
+  std::array<std::unique_lock<base::Mutex>, kMostExpected> locks;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const auto before = all.first(i);
+    const auto same =
+        std::ranges::find_if(before, [&](const Expected& other) { return other.partition == all[i].partition; });
+    if (same != before.end()) {
+      all[i].replica = same->replica;
+      continue;
+    }
+    LockedSlot& locked = slots_[all[i].partition];
+    locks[i] = std::unique_lock(locked.mutex, std::try_to_lock);
+    if (locks[i]) all[i].replica = locked.slot.replica.get();
+  }
+  for (unsigned step = 0; step < Replica::kExpectSteps; ++step) {
+    for (Expected& expected : all) {
+      if (expected.replica != nullptr) expected.replica->expect(expected.key, step);
+    }
+  }
+}
+
+}  // namespace dht::node

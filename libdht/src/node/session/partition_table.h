@@ -1,0 +1,192 @@
+// PartitionTable: this node's replicas in one cluster, and the cluster map.
+//
+// Each partition has a slot with its replica, its parked requests and a lock. A slot can be reached only under this
+// lock. Each step of a replica collects effects: frames to send, and answers. Replication frames are queued under the
+// lock, to keep their order. Answers are given after the unlock.
+//
+// Thread rule: all methods may be called from any thread. Under a slot's lock, no other slot may be locked.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "node/session/session_parts.h"
+#include "replica/replica.h"
+#include "wire/data.h"
+
+namespace dht::node {
+
+using replica::Replica;
+using replica::ReplicaActions;
+
+/// Requests that wait in a slot, because this node is primary but does not serve, because no primary is known, or
+/// because the table is paused. They run again when a newer map comes, or when this node serves again.
+struct Parked {
+  struct Request {
+    LinkInfo from;
+    std::uint16_t type = 0;
+    std::string payload;
+    Instant expires{};
+    RequestMemory::Reservation memory;  ///< counts the bytes of `payload`
+  };
+  std::vector<OperationId> operations{};  ///< of this node's clients
+  std::vector<Request> requests{};        ///< of peers
+};
+
+/// Keep this order: the lock and the fields that each operation and each new map use fit into two cache lines.
+struct PartitionSlot {
+  std::unique_ptr<Replica> replica{};
+  NodeId primary{};              ///< the primary in the map of `revision`; none if it is down
+  Revision revision = 0;         ///< revision of the map that this slot has adopted
+  std::uint64_t operations = 0;  ///< counts the clients' operations that replicas in this slot have taken
+  Parked parked{};
+  /// On a leaving node: the entries of which it was primary, unchanged since the hand-over.
+  std::unique_ptr<PartitionStorage> kept{};
+  Version kept_clock = 0;  ///< the last version that was given before `kept` was set
+  LinkId stream_link = 0;  ///< the connection over which the replica's stream comes
+
+  bool has_role(Replica::Role role) const { return replica && replica->role() == role; }
+};
+
+/// Carries out what the steps of the replicas cause.
+class EffectRunner {
+ public:
+  /// For the effects whose order matters. The slot has a replica.
+  virtual void before_unlock(PartitionSlot& slot, ReplicaActions& effects) = 0;
+  virtual void after_unlock(ReplicaActions& effects) = 0;
+  virtual void rerun(Parked parked) = 0;
+
+ protected:
+  ~EffectRunner() = default;
+};
+
+class PartitionTable final : public replica::ReplicaRunner {
+ public:
+  /// `parts` and `runner` must outlive the table.
+  PartitionTable(const SessionParts& parts, ClusterMapPtr map, EffectRunner& runner);
+
+  const SessionParts& parts() const noexcept { return parts_; }
+  PartitionId size() const noexcept { return size_; }
+  /// The cluster's id. It changes if the cluster is recovered by force.
+  ClusterId cluster() const noexcept { return cluster_.load(std::memory_order_relaxed); }
+  /// The storage keeps the entries under this id; see ClusterMap::table.
+  ClusterId id() const noexcept { return id_; }
+  ClusterMapPtr map() const;
+  void set_map(ClusterMapPtr map);
+  Duration lease() const { return std::chrono::milliseconds(map()->settings.lease_ms); }
+  PartitionId partition_of(std::string_view key) const noexcept { return parts_.partitioner.partition_of(key, size_); }
+  PartitionId partition_of(const Operation& operation) const noexcept {
+    return operation.key.empty() ? operation.partition : partition_of(operation.key);
+  }
+  /// True if all keys are in one partition. A program's own partitioner may separate the keys of one hash slot.
+  bool share_partition(std::span<const TransactionStep> steps) const noexcept;
+
+  /// Calls `visit(slot)` under the slot's lock, and returns its result.
+  template <typename Visit>
+  auto with_slot(PartitionId partition, Visit visit) const {
+    LockedSlot& locked = slots_[partition];
+    const base::Lock lock(locked.mutex);
+    return visit(locked.slot);
+  }
+  /// Calls `visit(partition, slot)` for each slot, under its lock.
+  template <typename Visit>
+  void for_each_slot(Visit visit) const {
+    for (PartitionId partition = 0; partition < size_; ++partition)
+      with_slot(partition, [&](PartitionSlot& slot) { visit(partition, slot); });
+  }
+  /// Calls `run(slot, effects)` under the slot's lock, and carries the effects out.
+  template <typename Run>
+  void step(PartitionId partition, Run run) {
+    ReplicaActions effects;
+    with_slot(partition, [&](PartitionSlot& slot) {
+      run(slot, effects);
+      before_unlock(slot, effects);
+    });
+    after_unlock(partition, effects);
+  }
+  // The two halves of `step`, for callers that do more.
+  void before_unlock(PartitionSlot& slot, ReplicaActions& effects) {
+    if (slot.replica) runner_.before_unlock(slot, effects);
+  }
+  void after_unlock(PartitionId partition, ReplicaActions& effects) {
+    runner_.after_unlock(effects);
+    if (effects.opened) rerun_parked(partition);
+  }
+  void reenter(PartitionId partition, replica::Step run) override;
+  /// Calls `run` for the replica of each partition in which this node is the primary.
+  void step_primaries(replica::Step run);
+  void rerun(Parked parked) { runner_.rerun(std::move(parked)); }
+
+  bool serves(const PartitionSlot& slot, Instant now) const;
+  /// The partitions that this node serves at this moment.
+  std::vector<PartitionId> serving() const;
+  /// True if this node can serve all partitions. Does not check the lease.
+  bool serves_all() const;
+  /// Returns the statistics of all partitions whose primary is this node.
+  StorageStatistics statistics() const;
+  replica::OperationTime operation_time(Instant now) const {
+    return {parts_.scheduler.wall_ms(), parts_.membership.cluster_time(now)};
+  }
+
+  /// See Table::expect.
+  void expect(std::span<const std::string_view> keys) noexcept;
+  /// Prefetches the memory that the frames will need. The frames may be malformed, or belong to another session.
+  void expect_frames(std::span<const Frame> frames) noexcept;
+
+  std::unique_ptr<PartitionStorage> open_storage(PartitionId partition) const;
+  /// Opens the partition's storage, unless `storage` is given.
+  std::unique_ptr<Replica> make_replica(PartitionId partition, std::unique_ptr<PartitionStorage> storage = nullptr);
+  /// On disk each chunk costs a seek and a sync, and is not read on the event loop. So it is larger.
+  std::size_t chunk_bytes() const noexcept {
+    return replica::ReplicaOptions().chunk_bytes * (parts_.storage.is_durable() ? 4 : 1);
+  }
+  /// See Replica::note_written_keys. Also holds for later replicas.
+  void note_written_keys(bool note);
+  /// Removes the replica from its slot. Call `close_and_drop` after the unlock.
+  std::unique_ptr<Replica> give_up(PartitionId partition, PartitionSlot& slot);
+  void close_and_drop(PartitionId partition, std::unique_ptr<Replica> replica);
+  /// Destroys all replicas, and waits for running storage handlers.
+  void close_replicas();
+
+  /// From now on, all requests are parked.
+  void pause();
+  void resume();
+  bool is_paused() const noexcept { return is_paused_; }
+  /// After this call no newer map comes, so nothing may be parked.
+  void detach() noexcept { is_detached_ = true; }
+  bool is_detached() const noexcept { return is_detached_; }
+  /// After this call nothing is served, and operations go on in the node's current session.
+  void retire() noexcept { is_retired_ = true; }
+  bool is_retired() const noexcept { return is_retired_; }
+
+ private:
+  struct alignas(64) LockedSlot {
+    base::Mutex mutex;
+    PartitionSlot slot DHT_GUARDED_BY(mutex);
+  };
+
+  void rerun_parked(PartitionId partition);
+  void fetch_ahead(std::span<const wire::PrefetchTarget> subjects) noexcept DHT_UNCHECKED_LOCKS;
+
+  const SessionParts& parts_;
+  EffectRunner& runner_;
+  std::atomic<ClusterId> cluster_;
+  const ClusterId id_;
+  const PartitionId size_;
+  const std::unique_ptr<LockedSlot[]> slots_;
+  std::atomic<bool> is_paused_ = false;
+  std::atomic<bool> is_detached_ = false;
+  std::atomic<bool> is_retired_ = false;
+  std::atomic<bool> notes_written_keys_ = false;
+  mutable base::Mutex map_mutex_;  ///< no other lock is taken under it
+  ClusterMapPtr map_ DHT_GUARDED_BY(map_mutex_);
+};
+
+}  // namespace dht::node

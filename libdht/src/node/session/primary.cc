@@ -1,0 +1,134 @@
+#include "node/session/primary.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "base/transaction_run.h"
+
+namespace dht::node {
+namespace {
+
+/// The least size of a scan for a prefix, since most entries may lack the prefix.
+constexpr std::size_t kPrefixScanBytes = 16 * 1024;
+/// A guess at the size of an entry, so that a page of a few entries needs only a short scan.
+constexpr std::size_t kUsualEntryBytes = 256;
+
+/// Returns the first position with the same first bits as `position`.
+constexpr ScanCursor first_in_group(ScanCursor position) noexcept {
+  return position >> (64 - kCursorPositionBits) << (64 - kCursorPositionBits);
+}
+
+/// Takes whole groups from the chunk until the page is full. A group has the entries whose ScanCursors have the same
+/// first bits, because a TableCursor has only these bits. So the last group of an unfinished scan is left out.
+wire::PartitionPage page_of(ScanChunk chunk, const wire::ListRequest& request, std::uint64_t now_ms) {
+  wire::PartitionPage page{.next = chunk.next == kScanEnd ? kScanEnd : first_in_group(chunk.next)};
+  std::ranges::sort(chunk.entries, {}, &ScannedEntry::at);  // a storage may give neighbours in any order
+  std::size_t bytes = 0;
+  ScanCursor last_group = 0;
+  for (ScannedEntry& found : chunk.entries) {
+    const bool is_full = bytes >= request.page_bytes || page.entries.size() >= request.page_entries;
+    if (is_full && first_in_group(found.at) != last_group) page.next = first_in_group(found.at);
+    if (found.at >= page.next) break;
+    if (!found.key.starts_with(request.prefix)) continue;
+    if (request.only_counts) {
+      ++page.count;
+      continue;
+    }
+    last_group = first_in_group(found.at);
+    bytes += found.key.size() + (request.with_values ? found.entry.value.size() : 0);
+    page.entries.push_back({std::move(found.key),
+                            {.value = request.with_values ? std::move(found.entry.value) : Value(),
+                             .version = found.entry.version,
+                             .ttl = base::ttl_at(now_ms, found.entry.expires_at_ms)}});
+  }
+  return page;
+}
+
+std::uint64_t bytes_added_by(std::span<const TransactionStep> steps) noexcept {
+  std::uint64_t bytes = 0;
+  for (const TransactionStep& step : steps) {
+    const bool stores = step.action == TransactionStep::Action::put || step.action == TransactionStep::Action::add;
+    if (stores) bytes += MemoryLimit::bytes_of_entry(step.key, step.value);
+  }
+  return bytes;
+}
+
+}  // namespace
+
+std::optional<replica::ReadOutcome> Primary::get(std::string_view key, std::optional<Version> changed_from,
+                                                 Duration wait, GetHandler& handler) {
+  ++slot_.operations;
+  replica::ReadRequest request{.key = key, .changed_from = changed_from};
+  if (changed_from) {
+    request.until_ms = static_cast<std::uint64_t>(now_.since_start / std::chrono::milliseconds(1)) +
+                       static_cast<std::uint64_t>(std::max(wait, Duration{0}) / std::chrono::milliseconds(1));
+  }
+  return slot_.replica->get(request, table_.parts().membership.cluster_time(now_), handler, effects_);
+}
+
+std::optional<replica::WriteOutcome> Primary::write(const WriteRequest& request, const WriteOptions& options,
+                                                    WriteHandler& handler) {
+  ++slot_.operations;
+  const bool is_put = request.kind == WriteRequest::Kind::put;
+  if (is_put && table_.parts().memory.may_refuse() &&
+      !has_room(MemoryLimit::bytes_of_entry(request.key, request.value)))
+    return replica::WriteOutcome{Errc::out_of_memory, {}};
+  return slot_.replica->write(request, options, table_.operation_time(now_), handler, effects_);
+}
+
+std::optional<replica::TransactionOutcome> Primary::transact(std::span<const TransactionStep> steps,
+                                                             TransactionHandler& handler) {
+  ++slot_.operations;
+  // The node that began the transaction may be of an older release, or may have joined another cluster since.
+  if (!table_.share_partition(steps)) return replica::TransactionOutcome{.error = Errc::different_slots};
+  if (table_.parts().memory.may_refuse() && !has_room(bytes_added_by(steps)))
+    return replica::TransactionOutcome{.error = Errc::out_of_memory};
+  return slot_.replica->transact(steps, table_.operation_time(now_), handler, effects_);
+}
+
+bool Primary::has_room(std::uint64_t added_bytes) const {
+  if (added_bytes == 0) return true;
+  MemoryLimit& memory = table_.parts().memory;
+  if (memory.must_evict()) table_.parts().host.wake_eviction();
+  if (!memory.fits_here(added_bytes)) return false;
+  return !memory.has_full_members() ||
+         !memory.is_one_full(table_.map()->partitions[slot_.replica->partition()].backups);
+}
+
+void Primary::list(const wire::ListRequest& request, PageHandler handler) {
+  // The statistics count expired entries until the sweep erases them. So scan if the sweep is far behind.
+  if (request.only_counts && request.prefix.empty() && request.from == 0 &&
+      !slot_.replica->may_have_overdue(table_.parts().membership.cluster_time(now_))) {
+    // The statistics include pending writes. So answer after an empty scan, which waits for these writes.
+    StorageScanHandler on_scanned = [count = slot_.replica->statistics().entries,
+                                     handler = std::move(handler)](const StorageScanResult& scanned) mutable {
+      handler(scanned.error ? Errc::not_applied : std::error_code(), {.count = count});
+    };
+    return answer(on_scanned, slot_.replica->scan(kScanEnd - 1, 1, on_scanned, effects_));
+  }
+  const std::size_t page_bytes = std::min<std::size_t>(request.page_bytes, request.page_entries * kUsualEntryBytes);
+  const std::size_t scan_bytes = std::max(page_bytes, request.prefix.empty() ? kUsualEntryBytes : kPrefixScanBytes);
+  scan_for_page(request, scan_bytes, std::move(handler));
+}
+
+void Primary::scan_for_page(const wire::ListRequest& request, std::size_t scan_bytes, PageHandler handler) {
+  const ClusterTime time = table_.parts().membership.cluster_time(now_);
+  StorageScanHandler on_scanned = [&table = table_, partition = slot_.replica->partition(),
+                                   request = wire::ListRequest(request), scan_bytes,
+                                   now_ms = replica::upper_bound_ms(time), prefix = std::string(request.prefix),
+                                   handler = std::move(handler)](StorageScanResult scanned) mutable {
+    if (scanned.error) return handler(Errc::not_applied, {});
+    request.prefix = prefix;
+    const bool has_whole_group = scanned.chunk.next == kScanEnd || first_in_group(scanned.chunk.next) > request.from;
+    if (has_whole_group) return handler({}, page_of(std::move(scanned.chunk), request, now_ms));
+    const auto scan_more = [&](Primary& primary) {
+      primary.scan_for_page(request, scan_bytes * 4, std::move(handler));
+    };
+    if (!with_primary(table, partition, scan_more, [](PartitionSlot&) {})) handler(Errc::not_applied, {});
+  };
+  answer(on_scanned, slot_.replica->scan(request.from, scan_bytes, on_scanned, effects_, time));
+}
+
+}  // namespace dht::node

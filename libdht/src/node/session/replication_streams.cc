@@ -1,0 +1,157 @@
+#include "node/session/replication_streams.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <dht/error.h>
+
+#include "map/node_roles.h"
+#include "wire/message_type.h"
+
+namespace dht::node {
+
+void ReplicationStreams::send_pieces(PartitionSlot& slot, ReplicaActions& effects) {
+  watch_followers();
+  // If a send fails, the stream to that follower is broken. The replica may then have new pieces for other followers,
+  // so repeat. Each repetition breaks the stream to at least one more node, so the loop ends.
+  while (!effects.pieces.empty()) {
+    const std::vector<ReplicaActions::Piece> pieces = std::exchange(effects.pieces, {});
+    std::set<NodeId> lost;
+    for (const auto& [follower, piece] : pieces) {
+      if (!lost.contains(follower) && send_piece(follower, piece)) lost.insert(follower);
+    }
+    for (const NodeId follower : lost)
+      slot.replica->on_follower_unreachable(follower, effects);
+  }
+}
+
+std::error_code ReplicationStreams::send_piece(NodeId follower, const wire::StreamPiece& piece) {
+  const ClusterMapPtr map = table_.map();
+  const NodeRecord* record = map->find(follower);
+  if (record == nullptr) return Errc::unreachable;
+  const Peer peer{record->address, map->cluster, follower};
+  constexpr auto kType = static_cast<std::uint16_t>(wire::MessageType::stream_piece);
+  const std::string_view changes = piece.changes.encoded();
+  if (changes.size() < kLeastSharedBytes || !wire::ends_with_changes(piece)) {
+    return parts_.transport.send(peer, Lane::replication, {kType, wire::encode_briefly(piece)}).error;
+  }
+  const std::string front = wire::encode_without_changes(piece);
+  const SharedBytes rest{std::make_shared<const wire::Changes>(piece.changes), changes};
+  return parts_.transport.send(peer, Lane::replication, {kType, front, &rest}).error;
+}
+
+void ReplicationStreams::watch_followers() {
+  if (!awaits_followers_ && !awaits_followers_.exchange(true)) parts_.host.wake_housekeeping();
+}
+
+void ReplicationStreams::send_ack(LinkId link, const wire::StreamAck& ack) {
+  // Ignore errors: the primary notices if the connection has broken.
+  const std::string_view payload = wire::encode_briefly(ack);
+  static_cast<void>(parts_.transport.reply(link, {static_cast<std::uint16_t>(wire::MessageType::stream_ack), payload}));
+}
+
+void ReplicationStreams::on_piece(const LinkInfo& from, std::string_view payload) {
+  auto piece = wire::decode_stream_piece(payload);
+  if (!piece || piece->stream.partition >= table_.size()) return parts_.close_malformed(from, "stream");
+  const wire::StreamId stream = piece->stream;
+  table_.step(stream.partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
+    const bool is_copy = piece->start == wire::PieceKind::copy;
+    if (!slot.replica && !table_.is_retired() && is_copy && may_learn(slot, stream))
+      slot.replica = table_.make_replica(stream.partition);
+    if (!slot.replica || table_.is_retired())
+      return send_ack(from.link, {.stream = stream, .index = piece->index, .refused = true});
+    origins_.add_from(piece->changes);
+    slot.replica->on_piece(std::move(*piece), effects);
+    // Change `stream_link` only for the stream that the replica follows: a late piece may come from a former primary.
+    if (slot.replica->follows(stream)) slot.stream_link = from.link;
+    if (effects.ack) send_ack(from.link, *std::exchange(effects.ack, std::nullopt));
+  });
+  // If this node has become full, report it immediately, so that the primaries of its copies soon refuse puts or evict.
+  if (parts_.memory.must_report()) parts_.membership.report_within(Duration::zero());
+  if (parts_.memory.must_evict()) parts_.host.wake_eviction();
+}
+
+void ReplicationStreams::refuse_piece(const LinkInfo& from, std::string_view payload) {
+  const auto piece = wire::decode_stream_piece(payload);
+  if (piece) send_ack(from.link, {.stream = piece->stream, .index = piece->index, .refused = true});
+}
+
+bool ReplicationStreams::may_learn(const PartitionSlot& slot, const wire::StreamId& stream) const {
+  // The partition's old storage is still in use, and a storage must not be open twice.
+  if (slot.kept || parts_.drops.is_under_way(table_.id(), stream.partition)) return false;
+  if (stream.since > slot.revision) return true;  // a newer map, not yet received, has added this learner
+  const ClusterMapPtr map = table_.map();
+  const PartitionRecord& record = map->partitions[stream.partition];
+  return std::any_of(record.learners.begin(), record.learners.end(), [&](const LearnerRecord& learner) {
+    return learner.node == parts_.self && learner.since == stream.since;
+  });
+}
+
+void ReplicationStreams::step_primaries(replica::Step step) {
+  table_.step_primaries([&](Replica& replica, ReplicaActions& effects) {
+    step(replica, effects);
+    if (replica.awaits_followers()) watch_followers();
+  });
+}
+
+/// Without this, each idle partition would drop the backup at its next write.
+void ReplicationStreams::end_absence_of(NodeId backup) {
+  // A member that has stopped in order is down before its last acknowledgements arrive. No write may wait for it.
+  if (cluster::is_down(*table_.map(), backup)) return;
+  {
+    const base::Lock lock(mutex_);
+    if (absent_backups_.erase(backup) == 0) return;
+    has_absent_backups_ = !absent_backups_.empty();
+  }
+  step_primaries([backup](Replica& replica, ReplicaActions& effects) { replica.on_backup_up(backup, effects); });
+}
+
+void ReplicationStreams::on_ack(const Peer& peer, std::string_view payload) {
+  const auto ack = wire::decode_stream_ack(payload);
+  if (!ack || ack->stream.partition >= table_.size()) return;
+  bool has_replica = false;
+  table_.step(ack->stream.partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
+    has_replica = slot.replica != nullptr;
+    if (has_replica) slot.replica->on_ack(peer.node, *ack, effects);
+  });
+  if (has_replica && has_absent_backups_) end_absence_of(peer.node);
+}
+
+void ReplicationStreams::on_broken(NodeId follower) {
+  for (PartitionId partition = 0; partition < table_.size(); ++partition) {
+    table_.step(partition, [follower](PartitionSlot& slot, ReplicaActions& effects) {
+      if (slot.replica) slot.replica->on_follower_unreachable(follower, effects);
+    });
+  }
+  watch_followers();
+}
+
+void ReplicationStreams::check(Instant now, Duration disk_allowance) {
+  silent_followers_.clear();
+  if (!awaits_followers_.exchange(false)) return;
+  // Usually the leader ends the wait earlier: it marks a crashed backup as down, and excludes a sick member. Only the
+  // leader can tell which end of a broken link is at fault.
+  const Duration patience = 2 * table_.lease() + disk_allowance;
+  const Instant silent_since = now - table_.lease() / 4;
+  std::set<NodeId> missing;
+  const ClusterMapPtr map = table_.map();
+  step_primaries([&](Replica& replica, ReplicaActions& effects) {
+    for (const NodeId backup : replica.check_followers(now, patience, effects))
+      missing.insert(backup);
+    replica.add_followers_silent_since(silent_since, silent_followers_);
+  });
+  if (missing.empty()) return;
+  // All streams to a backup share one connection: tell every primary on this node that the backup is out of reach.
+  step_primaries([&](Replica& replica, ReplicaActions& effects) {
+    for (const NodeId backup : missing)
+      replica.on_backup_down(backup, map->is_durable(backup), effects);
+  });
+  const base::Lock lock(mutex_);
+  absent_backups_.merge(missing);
+  std::erase_if(absent_backups_, [&map](NodeId backup) { return !map->is_durable(backup); });
+  has_absent_backups_ = !absent_backups_.empty();
+}
+
+}  // namespace dht::node

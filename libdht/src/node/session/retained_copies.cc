@@ -1,0 +1,95 @@
+#include "node/session/retained_copies.h"
+
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <utility>
+
+namespace dht::node {
+namespace {
+
+/// Old copies are dropped when all partitions have had all their copies for this long.
+constexpr Duration kUntilUseless = std::chrono::seconds(5);
+
+bool is_unused(const PartitionSlot& slot, const ClusterMap& map, PartitionId partition, NodeId self) {
+  if (!slot.has_role(Replica::Role::learner) || !slot.replica->usable_at()) return false;
+  if (slot.replica->since() > map.revision) return false;  // a newer map has made this copy a learner
+  const PartitionRecord& record = map.partitions[partition];
+  return !record.has_learner(self) && !record.is_held_by(self);
+}
+
+}  // namespace
+
+void RetainedCopies::note_absence() {
+  may_have_old_copies_ = keeps_what_it_loses_ = true;
+  back_since_.reset();
+}
+
+void RetainedCopies::expect_stop(bool expected) {
+  is_about_to_stop_ = expected;
+  may_have_old_copies_ = true;
+  back_since_.reset();
+}
+
+bool RetainedCopies::retain(Replica& replica, bool has_primary, ReplicaActions& effects) {
+  const bool is_old = may_have_old_copies_ && replica.role() == Replica::Role::learner;
+  const bool is_wanted = is_old || is_about_to_stop_ || keeps_what_it_loses_ || !has_primary;
+  if (!is_wanted || !replica.usable_at() || !parts_.storage.is_durable()) return false;
+  replica.keep_without_role(effects);
+  may_have_old_copies_ = true;
+  return true;
+}
+
+bool RetainedCopies::is_old_copy(const PartitionSlot& slot, const ClusterMap& map, PartitionId partition) const {
+  return may_have_old_copies_ && is_unused(slot, map, partition, parts_.self);
+}
+
+/// While the leader carries out a plan, some partition is always moving. So no copy is dropped before the plan ends.
+void RetainedCopies::drop_old_copies(Instant now) {
+  if (!may_have_old_copies_ || is_about_to_stop_ || !parts_.membership.may_serve(now)) return settled_since_.reset();
+  const ClusterMapPtr map = table_.map();
+  if (!back_since_) back_since_ = now;
+  // For two leases after its return, this node keeps the copies that the map takes away: the reason may be its absence.
+  if (now - *back_since_ > 2 * std::chrono::milliseconds(map->settings.lease_ms)) keeps_what_it_loses_ = false;
+  const auto members = static_cast<std::size_t>(std::count_if(
+      map->nodes.begin(), map->nodes.end(), [](const NodeRecord& node) { return node.state == NodeState::active; }));
+  const std::size_t copies = std::min<std::size_t>(map->settings.replicas, members);
+  const auto is_living = [&map](NodeId id) { return map->find(id)->state != NodeState::down; };
+  const auto is_settled = [&](const PartitionRecord& record) {
+    const auto backups = std::count_if(record.backups.begin(), record.backups.end(), is_living);
+    return record.learners.empty() && is_living(record.primary) && static_cast<std::size_t>(backups) + 1 >= copies;
+  };
+  if (!std::all_of(map->partitions.begin(), map->partitions.end(), is_settled)) return settled_since_.reset();
+  if (!settled_since_) settled_since_ = now;
+  if (now - *settled_since_ < kUntilUseless) return;
+  may_have_old_copies_ = false;
+  settled_since_.reset();
+  for (PartitionId partition = 0; partition < table_.size(); ++partition) {
+    table_.close_and_drop(partition, table_.with_slot(partition, [&](PartitionSlot& slot) {
+      return is_unused(slot, *map, partition, parts_.self) ? table_.give_up(partition, slot) : nullptr;
+    }));
+  }
+}
+
+void RetainedCopies::keep(PartitionSlot& slot) {
+  slot.kept_clock = slot.replica->last_version();
+  slot.kept = std::move(*slot.replica).release();
+  slot.replica.reset();
+}
+
+void RetainedCopies::drop_kept(PartitionId partition) {
+  std::unique_ptr<PartitionStorage> closing = table_.with_slot(partition, [&](PartitionSlot& slot) {
+    if (slot.kept) parts_.drops.announce(table_.id(), partition);
+    return std::move(slot.kept);
+  });
+  if (!closing) return;
+  closing.reset();
+  parts_.drops.drop(table_.id(), partition);
+}
+
+void RetainedCopies::drop_all_kept() {
+  for (PartitionId partition = 0; partition < table_.size(); ++partition)
+    drop_kept(partition);
+}
+
+}  // namespace dht::node

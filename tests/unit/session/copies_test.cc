@@ -1,0 +1,96 @@
+// The copies of a partition: ReplicationStreams, CopySender, MapFollower and RetainedCopies. Node 1 is the primary of
+// partition 0.
+#include <chrono>
+
+#include <doctest/doctest.h>
+
+#include "session_bench.h"
+
+namespace dht::testing {
+
+using namespace std::chrono_literals;
+using cluster::MapChange;
+
+TEST_CASE("ReplicationStreams: a write is answered when the backup has it") {
+  SessionBench one(1, copied_map(2));
+  SessionBench two(2, copied_map(2));
+  one.deliver_to(two);
+  const auto answer = one.put(one.key_in(0));
+  CHECK_FALSE(answer->has_value());
+  one.deliver_to(two);
+  CHECK(has_succeeded(answer));
+  CHECK(two.entries_in(0) == 1);
+}
+
+TEST_CASE("ReplicationStreams: a silent backup is named after a quarter of a lease, and given up after two") {
+  SessionBench one(1, copied_map(2));
+  SessionBench two(2, copied_map(2));
+  one.deliver_to(two);
+  one.put(one.key_in(0));
+  const auto check_after = [&one](Duration time) {
+    one.scheduler.run_for(time);
+    one.session.streams().check(one.scheduler.now(), {});
+  };
+  check_after(0ms);
+  CHECK(one.session.streams().silent_followers().empty());
+  check_after(300ms);
+  CHECK(one.session.streams().silent_followers().contains(NodeId{2}));
+  CHECK(one.session.report().partitions.empty());
+  check_after(2s);
+  const NodeReport report = one.session.report();
+  REQUIRE_FALSE(report.partitions.empty());
+  CHECK(report.partitions.front().lost_backups == std::vector<NodeId>{NodeId{2}});
+}
+
+TEST_CASE("CopySender: a learner gets the entries only with the chunks, and is then reported as level") {
+  SessionBench one(1, even_map(2, 2));
+  SessionBench two(2, even_map(2, 2));
+  one.put(one.key_in(0));
+  for (SessionBench* bench : {&one, &two})
+    bench->adopt([](MapChange& change) { change.add_learner(0, NodeId{2}); });
+  one.deliver_to(two);
+  CHECK(two.entries_in(0).value_or(0) == 0);
+  while (one.session.copies().give_chunk(0))
+    one.deliver_to(two);
+  CHECK(two.entries_in(0) == 1);
+  const NodeReport report = one.session.report();
+  REQUIRE(report.partitions.size() == 1);
+  CHECK(report.partitions.front().level.size() == 1);
+}
+
+TEST_CASE("MapFollower: a backup takes over with its entries, and runs the operations that have waited") {
+  SessionBench one(1, copied_map(2));
+  SessionBench two(2, copied_map(2));
+  one.put(one.key_in(0));
+  one.deliver_to(two);
+  two.adopt([](MapChange& change) {
+    change.mark_down(NodeId{1});
+    change.set_leader(NodeId{2});
+  });
+  const auto answer = two.get(two.key_in(0));
+  CHECK_FALSE(answer->has_value());
+  two.adopt([](MapChange& change) { change.fail_over(0, NodeId{2}, {}); });
+  CHECK(has_succeeded(answer));
+  CHECK(two.entries_in(0) == 1);
+}
+
+TEST_CASE("RetainedCopies: a copy without a role stays only on the disk of a member that is about to stop") {
+  const ClusterMap map = durable(copied_map(2));
+  SessionBench one(1, map);
+  SessionBench two(2, map, {.is_durable = true});
+  one.put(one.key_in(0));
+  for (int round = 0; round < 3; ++round) {
+    one.deliver_to(two);
+    two.scheduler.run_until_idle();
+  }
+  bool stops = false;
+  SUBCASE("it stops") { stops = true; }
+  SUBCASE("it goes on") {}
+  if (stops) two.session.retained().expect_stop(true);
+  two.adopt([](MapChange& change) { change.remove_backup(0, NodeId{2}); });
+  two.scheduler.run_until_idle();
+  CHECK(two.entries_in(0).has_value() == stops);
+  CHECK(two.session.report().old_copies.size() == (stops ? 1 : 0));
+}
+
+}  // namespace dht::testing

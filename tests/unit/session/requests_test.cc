@@ -1,0 +1,121 @@
+// The way of a request: PartitionTable, RequestRouter, Forwarder and PeerServer. Node 1 is the primary of partition 0,
+// and node 2 of partition 1.
+#include <chrono>
+
+#include <doctest/doctest.h>
+
+#include "session_bench.h"
+
+namespace dht::testing {
+
+using namespace std::chrono_literals;
+
+TEST_CASE("PartitionTable: a partition is served only with a lease, and not during a pause") {
+  SessionBench one(1, even_map(2, 2));
+  node::PartitionTable& table = one.session.table();
+  CHECK(table.serving() == std::vector<PartitionId>{0});
+  CHECK_FALSE(table.serves_all());
+  SUBCASE("no lease") { one.membership.holds_lease = false; }
+  SUBCASE("a pause") { table.pause(); }
+  CHECK(table.serving().empty());
+}
+
+TEST_CASE("RequestRouter: the primary answers inside the call, and keeps no operation") {
+  SessionBench one(1, even_map(2, 2));
+  CHECK(has_succeeded(one.put(one.key_in(0))));
+  CHECK(one.entries_in(0) == 1);
+  CHECK(one.operations.size() == 0);
+  CHECK(one.transport.sent.empty());
+}
+
+TEST_CASE("RequestRouter: a parked write runs when the node serves again") {
+  SessionBench one(1, even_map(2, 2));
+  one.session.table().pause();
+  const auto answer = one.put(one.key_in(0));
+  CHECK_FALSE(answer->has_value());
+  CHECK(one.entries_in(0) == 0);
+  one.session.resume();
+  CHECK(has_succeeded(answer));
+  CHECK(one.entries_in(0) == 1);
+}
+
+TEST_CASE("RequestRouter: the parked operations of a retired session go on in the current one") {
+  SessionBench one(1, even_map(2, 2));
+  one.session.table().pause();
+  const auto answer = one.get(one.key_in(0));
+  one.session.retire();
+  CHECK(one.routed_elsewhere.size() == 1);
+  CHECK_FALSE(answer->has_value());
+}
+
+TEST_CASE("RequestRouter: waiting requests beyond the limit of bytes are refused") {
+  SessionBench one(1, even_map(2, 2));
+  const std::string value(600, 'v');
+  CHECK_FALSE(one.put(one.key_in(1), value)->has_value());
+  CHECK(*one.put(one.key_in(1), value) == Errc::overloaded);
+}
+
+TEST_CASE("Forwarder: a write goes to its primary, and ends with the reply") {
+  SessionBench one(1, even_map(2, 2));
+  SessionBench two(2, even_map(2, 2));
+  const auto answer = one.put(one.key_in(1));
+  CHECK(one.transport.sent.size() == 1);
+  one.deliver_to(two);
+  CHECK(has_succeeded(answer));
+  CHECK(two.entries_in(1) == 1);
+}
+
+TEST_CASE("Forwarder: after a broken connection a read is sent again, but a write is not") {
+  SessionBench one(1, even_map(2, 2));
+  const auto write = one.put(one.key_in(1));
+  const auto read = one.get(one.key_in(1));
+  one.transport.sent.clear();
+  one.session.forwarder().on_broken(RecordingTransport::kConnection, Errc::outcome_unknown);
+  CHECK(*write == Errc::outcome_unknown);
+  CHECK_FALSE(read->has_value());
+  one.session.retry();
+  CHECK(one.transport.sent.size() == 1);
+}
+
+TEST_CASE("Forwarder: a peer that is out of reach is reported, and tried again at the next retry") {
+  SessionBench one(1, even_map(2, 2));
+  one.transport.is_unreachable = true;
+  one.put(one.key_in(1));
+  CHECK(one.session.unresponsive_peers(one.scheduler.now()) == std::vector<NodeId>{NodeId{2}});
+  one.transport.is_unreachable = false;
+  one.put(one.key_in(1));
+  CHECK(one.transport.sent.empty());
+  one.session.retry();
+  CHECK(one.transport.sent.size() == 2);
+}
+
+TEST_CASE("PeerServer: a request waits for the lease, but is refused before its deadline") {
+  SessionBench one(1, even_map(2, 2));
+  SessionBench two(2, even_map(2, 2));
+  two.membership.holds_lease = false;
+  const auto answer = one.put(one.key_in(1), "v", {.deadline = 2000ms});
+  one.deliver_to(two);
+  two.session.peers().expire_parked_requests(two.scheduler.now() + 1700ms);
+  CHECK(two.transport.replies.empty());
+  SUBCASE("the lease comes") {
+    two.membership.holds_lease = true;
+    two.session.resume();
+    one.deliver_to(two);
+    CHECK(has_succeeded(answer));
+  }
+  SUBCASE("it does not") {
+    two.session.peers().expire_parked_requests(two.scheduler.now() + 1800ms);
+    one.deliver_to(two);
+    CHECK(*answer == Errc::not_applied);
+    CHECK(two.entries_in(1) == 0);
+  }
+}
+
+TEST_CASE("PeerServer: a malformed request closes its connection") {
+  SessionBench two(2, even_map(2, 2));
+  two.session.peers().on_request({.link = 1, .lane = Lane::request}, {.type = 9999, .payload = "x"});
+  CHECK(two.transport.closed_links == 1);
+  CHECK(two.transport.replies.empty());
+}
+
+}  // namespace dht::testing
