@@ -49,7 +49,7 @@ Exclusions::Culprits Exclusions::find_culprits(const SlowDisks& disks, const Lea
   Culprits culprits;
   Culprits down_anyway;  // these stay out even if the fault is general, or if too few members are left to tell
   for (const auto& [node, member] : at.members.all()) {
-    // A sync that has ended is no reason to begin an exclusion, but it shows that the disk has not recovered.
+    // A sync that has ended is no reason to exclude a serving member, but it shows that the disk has not recovered.
     const bool is_out = contains(node) || is_down(*at.map, node);
     const std::uint64_t wait_ms = is_out ? member.report.sync_recent_ms : member.report.sync_pending_ms;
     if (!disks.may_be_sick(wait_ms) || !at.is_in_contact(node)) continue;

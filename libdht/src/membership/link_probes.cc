@@ -28,14 +28,19 @@ void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsi
     return item.second.is_unanswered && item.second.silence == Duration{0} && is_unresponsive(item.first);
   };
   if (std::ranges::any_of(links_, misses_first_answer)) survey();
-  is_accused = is_accused || std::ranges::any_of(links_, [](const auto& item) { return item.second.is_broken; });
+  bool has_broken_link = false;  // perhaps only to a peer that has crashed
+  for (const auto& [peer, link] : links_) {
+    has_broken_link = has_broken_link || link.is_broken;
+    is_accused = is_accused || (link.is_broken && link.small_answers == kSmallAnswersForMtu);
+  }
   for (auto& [peer, link] : links_) {
     const bool has_work = is_unresponsive(peer);
     const bool is_suspect = link.is_broken || link.is_surveyed || has_work;
     link.silence = is_suspect && link.is_unanswered ? link.silence + elapsed : Duration{0};
-    // Without work, the second silent connection is that of the next probe. But once a link of this node is broken, a
+    // Without work, the second silent connection is that of the next probe. But if a link to a living peer is broken, a
     // false report can only decide which end is excluded, and a late one excludes the wrong end.
-    const Duration patience = member_.lease() / 2 + (has_work || is_accused ? Duration{0} : member_.lease());
+    const bool is_urgent = has_work || is_accused || (has_broken_link && !link.has_small_answer);
+    const Duration patience = member_.lease() / 2 + (is_urgent ? Duration{0} : member_.lease());
     if (link.silence >= patience && !std::exchange(link.is_broken, true)) {
       if (link.has_small_answer) link.small_answers = kSmallAnswersForMtu;
       on_change_();
