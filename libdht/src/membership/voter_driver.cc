@@ -154,7 +154,7 @@ wire::Answer VoterDriver::judge(const wire::Call& call, bool leads) {
       const auto quiet_ms = std::chrono::floor<std::chrono::milliseconds>(quiet).count();
       answer.reply->confirmed_ms_ago = static_cast<std::uint64_t>(quiet_ms);
     }
-    // An accepted map counts as a yes to a leader: the node that proposed the map leads or is being elected.
+    // A leader's map shows that the leader lives. A candidate's map does not.
     const std::uint64_t random = member_.scheduler().random();
     call.voter->election ? duty_.note_vote(now, random) : duty_.note_yes(now, random);
   }

@@ -115,7 +115,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   struct Listing;
   void ask_next_partition(const std::shared_ptr<Listing>& listing);
   void take_part(const std::shared_ptr<Listing>& listing, wire::PartitionPage part);
-  /// Ends operations whose deadline has passed, and routes postponed operations again. Runs on the strand, and
+  /// Ends operations whose deadline has passed, and routes those of the RetryList again. Runs on the strand, and
   /// schedules its next run.
   void run_housekeeping();
   /// Evicts entries, and schedules its next run until no member must evict. On the strand.

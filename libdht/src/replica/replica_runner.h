@@ -1,6 +1,6 @@
 // ReplicaRunner: gives a replica the result of a storage call that completes later.
 //
-// Implementations: the node's session (node/session/), and one in the replica's tests.
+// Implementations: node::PartitionTable, and one in the replica's tests.
 //
 // Thread rule: `reenter` is called from any thread, with no lock held.
 #pragma once
