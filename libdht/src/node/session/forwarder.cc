@@ -79,8 +79,8 @@ bool Forwarder::add_and_send(const Destination& way, OperationPtr& operation) {
 
 std::error_code Forwarder::send_under_lock(const Destination& way, Operation& operation) {
   if (is_cut_off(way.peer.node)) return Errc::not_applied;
-  const wire::RequestHeader header{operation.id, milliseconds_left(way.now, operation.deadline),
-                                   table_.partition_of(operation), way.revision};
+  const wire::RequestHeader header{operation.id, milliseconds_left(way.now, operation.deadline), operation.partition,
+                                   way.revision};
   const auto send = [&](wire::MessageType type, std::string_view payload, const SharedBytes* rest = nullptr) {
     return parts_.transport.send(way.peer, Lane::request, {static_cast<std::uint16_t>(type), payload, rest});
   };

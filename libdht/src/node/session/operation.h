@@ -58,9 +58,9 @@ struct Operation : DeadlineWheel::Link {
   Ttl ttl{};                                          ///< write
   std::string body{};                                 ///< transact, list: the encoded request (wire/transaction.h)
   bool only_reads = false;                            ///< transact
-  PartitionId partition = 0;                ///< list, merge, drop_copies; for the others it follows from the key
-  std::optional<wire::MergeBatch> batch{};  ///< merge
-  ClusterId cluster{};                      ///< drop_copies
+  PartitionId partition = 0;                          ///< list, merge, drop_copies; for the others the router sets it
+  std::optional<wire::MergeBatch> batch{};            ///< merge
+  ClusterId cluster{};                                ///< drop_copies
 
   NodeId sent_to{};             ///< sent
   Instant sent_at{};            ///< sent

@@ -166,6 +166,7 @@ void RequestRouter::begin(OperationPtr operation, NodeId primary) {
   if (!reserve_memory(*operation)) return operation->fail(Errc::overloaded);
   const OperationId id = operation->id;
   operation->in_cluster = table_.cluster();
+  operation->partition = table_.partition_of(*operation);
   const std::optional<Forwarder::Destination> way = primary ? forwarder_.destination_of(primary) : std::nullopt;
   if (!(way ? forwarder_.add_and_send(*way, operation) : parts_.operations.add(operation)))
     return operation->fail(Errc::stopped);
@@ -194,7 +195,7 @@ void RequestRouter::route(OperationId id) {
     is_of_other_table = operation.kind == Operation::Kind::list && !table_.map()->is_or_was(operation.in_cluster);
     if (is_of_other_table) return;
     operation.in_cluster = table_.cluster();
-    partition = table_.partition_of(operation);
+    partition = operation.partition = table_.partition_of(operation);
   });
   if (!under_way) return;
   if (is_of_other_table) {
