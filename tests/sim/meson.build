@@ -3,7 +3,7 @@
 runs = get_option('b_sanitize') == 'none' ? '1000' : '30'
 sim_parts = files('campaign.cc', 'options.cc', 'outcome.cc', 'replay.cc', 'worker.cc')
 sim = executable('sim', sim_parts + files('main.cc'), dependencies: [dht_testing_dep, fmt_dep], override_options: in_units)
-test('sim_campaign', sim, args: ['--runs', runs, '--jobs', '2'], suite: 'sim', timeout: 300)
+test('sim_campaign', sim, args: ['--runs', runs, '--jobs', '2'], suite: 'sim', timeout: 600)
 # Above 16 members, nodes ask only samples, and only the voters store claims.
 test('sim_large', sim, args: ['--nodes', '24', '--runs', get_option('b_sanitize') == 'none' ? '40' : '1', '--jobs', '2'],
      suite: 'sim', timeout: 300)

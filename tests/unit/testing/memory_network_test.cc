@@ -134,6 +134,17 @@ TEST_CASE_FIXTURE(Fixture, "connections closed and opened again in one breath fo
   CHECK(a.log == Log(5, "broken to b"));
 }
 
+TEST_CASE_FIXTURE(Fixture, "a stalled guest connection does not hold up the next one") {
+  const Peer guest{.address = b.address()};
+  network.limit_frames(a.address(), b.address(), 10);
+  a.send(guest, "too large to pass");
+  timeline.run_for(std::chrono::milliseconds(10));
+  a.transport().disconnect(guest);
+  a.send(guest, "small");
+  timeline.run_for(std::chrono::milliseconds(10));
+  CHECK(b.log == Log{"request small"});
+}
+
 TEST_CASE_FIXTURE(Fixture, "close_link closes once the replies have been sent") {
   exchange();
   b.transport().reply(b.last_link.link, {7, "bye"});

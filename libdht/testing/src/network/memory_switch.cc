@@ -84,8 +84,9 @@ Connection& MemorySwitch::open(MemoryTransport& from, const Peer& peer, Lane lan
   const std::vector<Address> resolved = resolve(peer.address);
   connection.at(Side::acceptor).address = resolved.empty() ? peer.address : resolved.front();
   opened_.emplace(OpenedKey{&from, peer, lane}, id);
-  // Wait until an older connection has delivered its last packets: a new one would supersede it.
-  const bool must_wait = std::ranges::any_of(by_opener_[from.address()], [&](LinkId earlier) {
+  // Wait until an older connection has delivered its last packets: a new one would supersede it, unless it is a
+  // guest's.
+  const bool must_wait = !peer.is_guest() && std::ranges::any_of(by_opener_[from.address()], [&](LinkId earlier) {
     return connections_.at(earlier).is_opened_by(from, peer, lane);
   });
   by_opener_[from.address()].insert(id);
