@@ -36,6 +36,8 @@ bool MemorySwitch::is_blocked(const Connection& connection, Side to) const {
   const End& end = connection.at(to);
   if (is_blocked(from, end.address)) return true;
   if (max_frame_bytes_.empty() || end.incoming.packets.size() <= end.incoming.arrived) return false;
+  // As in the TCP transport, which sends these frames in small segments.
+  if (connection.info.lane == Lane::control && !connection.peer.is_guest()) return false;
   const auto limit = max_frame_bytes_.find({from, end.address});
   return limit != max_frame_bytes_.end() && end.incoming.packets[end.incoming.arrived].payload.size() > limit->second;
 }

@@ -76,8 +76,8 @@ class MemoryNetwork {
   void cut_one_way(const Address& from, const Address& to);
   /// Messages from `from` to `to` take `extra` longer, until `heal`.
   void slow_one_way(const Address& from, const Address& to, Duration extra);
-  /// Between `a` and `b` only frames with up to `max_bytes` of payload pass, until `heal`, as in an MTU black hole. A
-  /// larger frame blocks its direction of its connection as a cut does. Other connections go on, and new ones open.
+  /// Until `heal`, a frame between `a` and `b` with over `max_bytes` of payload blocks its direction of its connection,
+  /// as in an MTU black hole. Other connections go on. Control connections of members are exempt, as they are over TCP.
   void limit_frames(const Address& a, const Address& b, std::size_t max_bytes);
   /// New look-ups of `name` take `time`, until `heal()`. An attempt to connect to `name` waits for a look-up, and fails
   /// as unreachable if that takes `connect_timeout` or longer. Other names are not delayed.
