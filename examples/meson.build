@@ -1,13 +1,22 @@
 # Programs to copy from; each is also run as a test.
-examples = ['three_lines', 'expiry_counter_lock', 'callbacks', 'futures', 'own_loop']
+examples = ['three_lines', 'expiry_counter_lock', 'callbacks', 'futures', 'own_loop', 'four_parts']
 if dht_rocksdb_dep.found()
   examples += 'on_disk'
 endif
 
 foreach name : examples
   example_dep = name == 'on_disk' ? dht_rocksdb_dep : dht_dep
-  test(name, executable('example_' + name, name + '.cc', dependencies: example_dep), suite: 'examples', timeout: 60)
+  test(name, executable('example_' + name, name + '.cc', dependencies: example_dep, override_options: 'optimization=0'),
+       suite: 'examples', timeout: 60)
 endforeach
+
+if dht_server_dep.found()
+  test('small_server', executable('example_small_server', 'small_server.cc', dependencies: dht_server_dep,
+                                  override_options: 'optimization=0'), suite: 'examples', timeout: 60)
+  # This program runs until it gets a signal. tests/tool has its test.
+  embedded_server_exe = executable('example_embedded_server', 'embedded_server.cc', dependencies: dht_server_dep,
+                                   override_options: 'optimization=0')
+endif
 
 # Classes to copy from, each in a header, with tests that show how to test such a class.
 if builds_tests

@@ -42,4 +42,5 @@ if builds_tests or get_option('testing_library')
 endif
 subdir('rocksdb')
 subdir('gnutls')
+subdir('server')
 subdir('cmake')

@@ -2,12 +2,11 @@
 # instructions.
 doctest_args = ['-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS', '-O1']
 doctest_dep = declare_dependency(dependencies: doctest_header_dep, compile_args: doctest_args)
-doctest_main = static_library('doctest_main', 'doctest_main.cc', dependencies: doctest_dep)
+doctest_main = static_library('doctest_main', 'doctest_main.cc', dependencies: doctest_dep, cpp_args: '-O0')
 doctest_main_dep = declare_dependency(link_with: doctest_main, dependencies: doctest_dep)
 
-# For tests that spend little time in their own code. The optimizer doubles the time to compile them with the address
-# sanitizer.
-light_test_args = get_option('b_sanitize').contains('address') ? ['-O0'] : []
+# For tests that spend little time in their own code. The optimizer doubles the time to compile them.
+light_test_args = ['-O0']
 
 # Nearly every test program is one unit. Meson 1.0 cannot extract the objects of a target, as planted bugs do, if its
 # number of files is a multiple of the size.
@@ -15,6 +14,9 @@ in_units = get_option('unity') == 'off' ? ['unity=on', 'unity_size=40'] : []
 
 # The thread sanitizer finds nothing in programs with one thread.
 many_threads_only = get_option('b_sanitize').contains('thread')
+
+# For tests in Python, which import tests/harness.
+harness_env = {'PYTHONPATH': meson.current_source_dir()}
 
 subdir('unit')
 if not many_threads_only

@@ -13,7 +13,7 @@
 #include "bash_completion.h"
 #include "command_error.h"
 #include "file.h"
-#include "man_page.h"
+#include "man_flag.h"
 
 namespace dht_tool {
 namespace {
@@ -137,7 +137,7 @@ ToolParser::ToolParser(Invocation& call) : call_(call) {
 void ToolParser::add_common_options() {
   app_.set_help_flag("-h,--help", "Print this help and exit");
   app_.set_version_flag("--version", std::string("dht ") + DHTD_VERSION, "Print the version and exit");
-  dhtd::add_man_flag(app_, "dhtd(1)");
+  add_man_flag(app_);
   app_.add_flag_callback(
       "--bash-completion", [this] { throw CLI::CallForVersion(bash_completion(app_), 0); },
       "Print the completion script for bash and exit");

@@ -7,8 +7,9 @@
 
 #include <fmt/format.h>
 
+#include <dht/export_format.h>
+
 #include "cluster_status.h"
-#include "http/json_text.h"
 #include "line_splitter.h"
 #include "output.h"
 #include "stopwatch.h"
@@ -91,9 +92,9 @@ void EntryImporter::send_batch(std::span<PendingEntry> pending, std::int64_t now
 void EntryImporter::append_request(std::string& batch, const PendingEntry& pending, std::int64_t now_ms) const {
   const JsonLine& entry = *pending.entry;
   batch.append(pending.next == ImportStep::put ? R"({"op":"put",)" : R"({"op":"get",)");
-  dhtd::http::append_bytes_field(batch, "key", entry.key);
+  dht::append_bytes_field(batch, "key", entry.key);
   if (pending.next == ImportStep::put) {
-    dhtd::http::append_bytes_field(batch.append(","), "value", *entry.value);
+    dht::append_bytes_field(batch.append(","), "value", *entry.value);
     if (entry.ttl_s) fmt::format_to(std::back_inserter(batch), R"(,"ttl":{})", seconds_left(entry, now_ms));
     if (call_.rule != ImportRule::always)
       fmt::format_to(std::back_inserter(batch), R"(,"if_version":"{}")", pending.present_version);

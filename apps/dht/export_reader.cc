@@ -4,7 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "base/crc32c.h"
+#include <dht/export_format.h>
+
 #include "http_client.h"
 #include "output.h"
 
@@ -47,7 +48,7 @@ void ExportReader::take_line(std::string_view line) {
   if (line.starts_with(kTrailerBegin)) return take_trailer(line);
   if (line.starts_with(kErrorBegin))
     refuse("the node could not finish it (" + json_field(line, "message").dump() + "). See 'dht status'");
-  checksum_ = dht::base::extend_crc32c(checksum_, line);
+  checksum_ = dht::extend_export_checksum(checksum_, line);
   expected_ == Part::header ? take_header(line) : take_entry(line);
 }
 

@@ -8,10 +8,12 @@
 #include <string>
 #include <vector>
 
+#include <dht/defaults.h>
+
 namespace dht_tool {
 
 struct ServerOptions {
-  std::string address = "localhost:9876";  ///< HOST:PORT, without a scheme
+  std::string address = "localhost:" + std::to_string(dht::kDefaultPort);  ///< HOST:PORT, without a scheme
   bool uses_tls = false;
   std::string tls_authority_file;
   std::string token;

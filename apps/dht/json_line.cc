@@ -3,7 +3,7 @@
 #include <charconv>
 #include <utility>
 
-#include "http/json_text.h"
+#include <dht/export_format.h>
 
 namespace dht_tool {
 namespace {
@@ -13,7 +13,7 @@ namespace {
 bool read_bytes(simdjson::dom::key_value_pair field, std::string& bytes) {
   std::string_view text;
   if (field.value.get(text) != simdjson::SUCCESS) return false;
-  std::optional<std::string> decoded = field.key.ends_with("64") ? dhtd::http::decode_base64(text) : std::string(text);
+  std::optional<std::string> decoded = field.key.ends_with("64") ? dht::decode_base64(text) : std::string(text);
   if (decoded) bytes = *std::move(decoded);
   return decoded.has_value();
 }

@@ -2,9 +2,9 @@ curl_dep = dependency('libcurl', version: '>=7.84')
 simdjson_dep = dependency('simdjson', version: '>=3', include_type: 'system')
 
 # CLI11 takes long to optimize, and its speed does not matter.
-dht_command_line_lib = static_library('dht_command_line', 'bash_completion.cc', 'command_line.cc',
-  include_directories: [dhtd_include, dht_include], cpp_args: dhtd_version_args, link_with: man_page_lib,
-  dependencies: [cli11_dep, fmt_dep], override_options: ['optimization=1'] + in_units)
+dht_command_line_lib = static_library('dht_command_line', 'bash_completion.cc', 'command_line.cc', 'man_flag.cc',
+  include_directories: server_headers, cpp_args: version_args,
+  dependencies: [cli11_dep, fmt_dep, man_page_dep], override_options: ['optimization=1'] + in_units)
 
 dht_exe = executable('dht',
   files(
@@ -23,9 +23,7 @@ dht_exe = executable('dht',
     'main.cc',
     'output.cc',
     'progress_bar.cc',
-    '../dhtd/http/json_text.cc',
   ),
-  include_directories: [dhtd_include, dht_include, dht_src],
-  link_with: [dht_command_line_lib, dht_plan_lib, dht_base_lib],
-  dependencies: [curl_dep, simdjson_dep, json_dep, fmt_dep, threads_dep],
-  override_options: ['unity=on', 'unity_size=40'], install: true)
+  link_with: dht_command_line_lib,
+  dependencies: [dht_dep, curl_dep, simdjson_dep, json_dep, fmt_dep, threads_dep],
+  override_options: ['unity=on', 'unity_size=40'], install: true, install_rpath: program_rpath)

@@ -5,12 +5,12 @@
 #pragma once
 
 #include <chrono>
-#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include <dht/log.h>
+#include <dht/server_options.h>
 
 namespace spdlog {
 class logger;
@@ -18,7 +18,7 @@ class logger;
 
 namespace dhtd {
 
-enum class LogFormat : std::uint8_t { text, json };
+using dht::LogFormat;
 
 /// Returns one log line with its line feed. Control characters in `message` are escaped, so a message stays on one
 /// line.

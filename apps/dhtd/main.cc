@@ -1,35 +1,60 @@
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <system_error>
 #include <vector>
 
 #include <fcntl.h>
-#include <signal.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "credentials/make_commands.h"
+#include <dht/server.h>
+#ifdef DHTD_WITH_ROCKSDB
+#include <dht/rocksdb.h>
+#endif
+
 #include "log.h"
-#include "options.h"
-#include "server.h"
+#include "man_page.h"
+#include "signals.h"
 
 namespace {
 
 constexpr int kCannotStart = 1;
+constexpr int kNotHandedOver = 3;
+constexpr int kStorageFailed = 4;
 
 /// Returns the exit code if the server cannot start. A full disk has the same exit code at the start as later.
 int exit_code_for(const std::exception& error) {
   const auto* const of_system = dynamic_cast<const std::system_error*>(&error);
   const bool is_disk_full = of_system != nullptr && of_system->code() == std::errc::no_space_on_device;
-  return is_disk_full ? dhtd::Server::kStorageFailed : kCannotStart;
+  return is_disk_full ? kStorageFailed : kCannotStart;
 }
 
-std::optional<std::string> environment(const std::string& variable) {
-  const char* value = std::getenv(variable.c_str());
-  return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+int exit_code_for(const dht::Status& end) {
+  if (end.code == std::errc::io_error) return kStorageFailed;
+  if (end.code == dht::Errc::stopped) return kCannotStart;
+  return end ? kNotHandedOver : 0;
+}
+
+std::unique_ptr<dht::Storage> open_data_dir([[maybe_unused]] const dht::RocksdbOptions& options) {
+#ifdef DHTD_WITH_ROCKSDB
+  return dht::make_rocksdb_storage(options);
+#else
+  throw std::runtime_error(
+      "--data-dir cannot be used, because this dhtd was built without RocksDB; leave the option out, or install "
+      "librocksdb-dev and build dhtd again");
+#endif
+}
+
+bool is_excluded_for_its_disk(const dht::NodeStatus& status) {
+  return std::ranges::any_of(status.symptoms, [&](const dht::Symptom& symptom) {
+    return symptom.kind == dht::Symptom::Kind::excluded && symptom.node == status.id && !symptom.peer;
+  });
 }
 
 /// Raises the limit of open files as far as the system allows, because each connection is an open file.
@@ -56,34 +81,39 @@ void open_standard_streams() {
   if (opened > STDERR_FILENO) close(opened);
 }
 
-/// Ignores signals that would end or stop the process. SIGPIPE, SIGXFSZ and SIGTTOU come from a write: to a broken
-/// connection, to a file at its size limit, or from the background to a terminal. The other signals usually mean "read
-/// your files again", and `Server` logs them.
-void ignore_signals() {
-  for (const int number : {SIGPIPE, SIGXFSZ, SIGTTOU, SIGHUP, SIGUSR1, SIGUSR2})
-    signal(number, SIG_IGN);
+/// Serves until a signal or a failure ends the server. Returns only after a clean end. Otherwise it ends the process
+/// without destructors, because closing the storage could take long.
+void serve(dht::ServerOptions options, const dhtd::Log& log) {
+  dhtd::Signals signals(log.sink());
+  std::optional<dht::Server> server;
+  options.log = log.sink();
+  options.on_end = [&](const dht::Status& end) {
+    if (!end && !signals.has_aborted()) {
+      if (!is_excluded_for_its_disk(server->status())) return signals.stop_waiting();
+      log.sink()(dht::LogLevel::warning,
+                 "the disk is slow, so this process ends without closing its storage, as after a crash");
+    }
+    log.flush();
+    std::_Exit(exit_code_for(end));
+  };
+  server.emplace(std::move(options), dht::ServerParts{.open_data_dir = open_data_dir});
+  server->start();
+  signals.pass_to(*server);
+  server->wait();
 }
 
-int serve(const dhtd::Options& options, const std::vector<std::string>& warnings) {
-  const dhtd::Log log(options.log_format, options.log_level);
-  for (const std::string& warning : warnings)
+int run(const dht::ParsedCommandLine& parsed) {
+  const dhtd::Log log(parsed.log_format, parsed.log_level);
+  for (const std::string& warning : parsed.warnings)
     log.sink()(dht::LogLevel::warning, warning);
-  int exit_code = dhtd::Server::kStartAgain;
   try {
-    while (exit_code == dhtd::Server::kStartAgain) {
-      dhtd::Server server(options, log.sink());
-      exit_code = server.run();
-      if (server.must_end_at_once()) {
-        log.flush();
-        std::_Exit(exit_code);
-      }
-    }
+    serve(*parsed.options, log);
   } catch (const std::exception& error) {
     log.sink()(dht::LogLevel::error, "cannot start: " + why_not_started(error));
     return exit_code_for(error);
   }
   log.sink()(dht::LogLevel::info, "stopped");
-  return exit_code;
+  return 0;
 }
 
 }  // namespace
@@ -91,19 +121,20 @@ int serve(const dhtd::Options& options, const std::vector<std::string>& warnings
 int main(int argc, char** argv) {
   open_standard_streams();
   const std::vector<std::string> arguments(argv + 1, argv + argc);
-  if (!arguments.empty() && arguments.front().starts_with("make-")) return dhtd::run_make_command(arguments);
-  const auto parsed = dhtd::parse_options(arguments, environment);
-  std::fputs(parsed.out.c_str(), stdout);
+  if (!arguments.empty() && arguments.front().starts_with("make-")) return dht::run_make_command(arguments);
+  const auto parsed = dht::parse_command_line(argc, argv);
+  std::fputs((parsed.manual ? dhtd::man_page("dhtd", *parsed.manual, {}, "dht(1)") + "\n" : parsed.out).c_str(),
+             stdout);
   std::fputs(parsed.err.c_str(), stderr);
   if (!parsed.options) return parsed.exit_code;
 #if defined(__SANITIZE_THREAD__)
   // The sanitizer of g++ 12 can lose a signal during a thread's first blocking call, so make this call now.
   usleep(1);
 #endif
-  ignore_signals();
+  dhtd::ignore_signals();
   raise_descriptor_limit();
   try {
-    return serve(*parsed.options, parsed.warnings);
+    return run(parsed);
   } catch (const std::exception& error) {  // the log itself has failed
     std::fputs(("cannot start: " + why_not_started(error) + "\n").c_str(), stderr);
     return kCannotStart;

@@ -4,6 +4,7 @@ cmake_values = {
   'pointer_bytes': cpp.sizeof('void*'),
   'libdir': get_option('prefix') / get_option('libdir'),
   'includedir': get_option('prefix') / get_option('includedir'),
+  'server_links': get_variable('server_links', ''),
   'library_type': get_option('default_library') == 'static' ? 'STATIC' : 'SHARED',
 }
 foreach name : ['dht-config.cmake', 'dht-config-version.cmake']

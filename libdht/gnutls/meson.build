@@ -1,6 +1,7 @@
-# The cluster secret and TLS: a library of its own, made where GnuTLS is installed. dhtd needs the hashes of GnuTLS,
-# even without TLS.
-crypto_dep = dependency('gnutls', version: '>=3.7', required: builds_apps or get_option('tls').enabled())
+# The cluster secret and TLS: a library of its own, made where GnuTLS is installed. The server needs the hashes of
+# GnuTLS, even without TLS.
+crypto_dep = dependency('gnutls', version: '>=3.7',
+                        required: builds_apps or get_option('server').enabled() or get_option('tls').enabled())
 has_tls = crypto_dep.found() and get_option('tls').allowed()
 if crypto_dep.found()
   dht_gnutls_include = include_directories('include')

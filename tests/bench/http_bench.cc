@@ -11,9 +11,9 @@
 #include <dht/error.h>
 #include <dht/table.h>
 
-#include "handlers/http_router.h"
 #include "http/request_batch.h"
 #include "http/session.h"
+#include "routes/http_router.h"
 
 namespace {
 
@@ -102,8 +102,8 @@ void serve(benchmark::State& state, const std::string& request) {
   access::AuditLog audit({}, steady_now);
   access::AccessControl control(table, audit, {.insecure = true});
   access::Login login(control, {});
-  listener::MemoryPool pool(std::size_t{256} << 20, audit);
-  listener::MemoryShare memory(pool);
+  dht::RequestMemory pool(dht::kDefaultRequestMemoryBytes);
+  listener::MemoryShare memory(pool, audit);
   metrics::RequestMeter meter("http", http_operation_labels(), {steady_now});
   HttpRouter router({admin, limits, service, audit, {}});
   http::HttpSession session(limits, login, memory, meter);

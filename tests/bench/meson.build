@@ -5,8 +5,12 @@ benchmark('table', bench_table, args: '--brief', timeout: 300)
 # Three durable nodes through restarts, a kill, a join, a leave and an export. Needs no benchmark library.
 python = find_program('python3', required: false)
 if builds_apps and dht_rocksdb_dep.found() and python.found()
-  benchmark('real_size', python, timeout: 600,
+  benchmark('real_size', python, env: harness_env, timeout: 600,
             args: ['-B', files('real_size/run.py'), dhtd_exe, dht_exe, '--brief'])
+endif
+
+if builds_apps
+  subdir('processes')
 endif
 
 # Microbenchmarks. As tests they only show that they run, and those named "large..." are left out. For figures build
@@ -42,9 +46,8 @@ if benchmark_dep.found()
   subdir('growth')
 
   if builds_apps
-    bench_http = executable('bench_http', 'http_bench.cc', include_directories: [dhtd_include, dht_include, dht_src],
-                            link_with: [dhtd_http_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
-                            dependencies: [benchmark_dep, llhttp_dep, json_dep, fmt_dep, asio_dep])
+    bench_http = executable('bench_http', 'http_bench.cc', include_directories: [server_include],
+                            dependencies: [benchmark_dep, dht_server_dep, server_uses])
     test('bench_http', bench_http, suite: 'bench', args: bench_args, timeout: 120)
 
     # The programs that compare.sh measures with. The short run here only shows that they work.
@@ -56,9 +59,9 @@ if benchmark_dep.found()
       if dht_rocksdb_dep.found()
         brief_parts += 'disk'
       endif
-      benchmark('export_import', python, depends: [dhtd_exe, dht_exe], timeout: 120,
+      benchmark('export_import', python, env: harness_env, depends: [dhtd_exe, dht_exe], timeout: 120,
                 args: ['-B', files('export_import.py'), meson.project_build_root(), '100000'])
-      benchmark('compare', python, depends: [dhtd_exe, bench_ruler, bench_mixed_load], timeout: 300,
+      benchmark('compare', python, env: harness_env, depends: [dhtd_exe, bench_ruler, bench_mixed_load], timeout: 300,
                 args: [files('compare/compare.py'), meson.project_build_root(), '--brief', brief_parts])
     endif
   endif

@@ -4,6 +4,8 @@ if get_option('b_sanitize') == 'none'
   # The test installs the project without building it, so these libraries must have been built before.
   installed = [dht_lib, dht_testing_lib] + (dht_rocksdb_dep.found() ? [dht_rocksdb_lib] : [])
   installed += dht_gnutls_dep.found() ? [dht_gnutls_lib] : []
+  installed += dht_server_dep.found() ? [dht_server_lib] : []
+  installed += builds_apps ? generated_manuals : []
   test('consumer', find_program('sh'), args: [files('run.sh'), meson.project_build_root(), 'meson'],
-       depends: installed, is_parallel: false, suite: 'consumer', timeout: 600)
+       depends: installed, suite: 'consumer', timeout: 600)
 endif

@@ -4,7 +4,7 @@
 #   sh tests/consumer/run.sh BUILD_DIR meson|cmake|pkg-config
 #
 # BUILD_DIR is a finished build of libdht. CXX names the compiler of the programs. cmake and pkg-config need a build
-# with RocksDB and GnuTLS.
+# with all optional libraries.
 set -eu
 usage() { echo 'usage: sh tests/consumer/run.sh BUILD_DIR meson|cmake|pkg-config' >&2; exit 2; }
 [ $# -eq 2 ] || usage
@@ -42,6 +42,7 @@ case $2 in
     run_with_pkg_config program_test dht-testing
     run_with_pkg_config program_durable dht-rocksdb
     run_with_pkg_config program_secret dht-gnutls
+    run_with_pkg_config program_server dht-server
     ;;
   *) usage ;;
 esac

@@ -10,7 +10,7 @@
 #include <dht/testing/fake_table.h>
 
 #include "foreign_entry.h"
-#include "handlers/http_router.h"
+#include "routes/http_router.h"
 #include "support/server_double.h"
 
 namespace {

@@ -22,7 +22,7 @@ if get_option('fuzz')
   test('fuzz_wire', fuzz_wire, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
 
   if builds_apps
-    fuzzed_table_lib = static_library('fuzzed_table', dhtd_common_sources,
+    fuzzed_table_lib = static_library('fuzzed_table', server_common_sources,
       files(
         '../../libdht/testing/src/time/drifting_clock.cc',
         '../../libdht/testing/src/fake_entries.cc',
@@ -31,13 +31,13 @@ if get_option('fuzz')
         '../../libdht/testing/src/time/manual_scheduler.cc',
         '../../libdht/testing/src/time/timeline.cc',
       ),
-      cpp_args: fuzz_flags, include_directories: [dhtd_include, dht_include, dht_src, dht_testing_include],
+      cpp_args: fuzz_flags, include_directories: [server_include, dht_testing_include],
       dependencies: [crypto_dep, fmt_dep])
-    foreach name, sources : {'http': dhtd_http_sources, 'redis': dhtd_redis_sources}
+    foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources}
       fuzzer = executable('fuzz_' + name, sources, name + '_fuzz.cc',
         cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: [fuzzed_table_lib, fuzzed_libs],
-        include_directories: [dhtd_include, dht_include, dht_src, dht_testing_include,
-                              include_directories('../unit/dhtd', '../unit/redis')],
+        include_directories: [server_include, dht_testing_include,
+                              include_directories('../unit/server', '../unit/redis')],
         dependencies: [llhttp_dep, json_dep, crypto_dep, fmt_dep, threads_dep])
       test('fuzz_' + name, fuzzer, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
     endforeach

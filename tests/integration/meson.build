@@ -91,19 +91,4 @@ if builds_apps
          is_parallel: not (is_timed and name in alone), timeout: 180,
          env: durable_env + {'DHT_TEST_LOGS': meson.current_build_dir() / 'logs' / name})
   endforeach
-
-  move_bench = executable('move_bench', 'move_bench.cc', dependencies: [doctest_dep, integration_dep])
-  move_env = integration_env + {'DHT_TEST_LOGS': meson.current_build_dir() / 'logs' / 'move'}
-  test('integration_move', move_bench, args: '30000', suite: 'integration', env: move_env, depends: dhtd_exe,
-       is_parallel: not is_timed, timeout: 120)
-  # Short runs, which show that the benchmarks still work. HACKING.md says how long to run them for figures.
-  foreach name, arguments : {'failover': '5', 'heal': '10000', 'idle': '10', 'unserved': '5'}
-    bench = executable(name + '_bench', name + '_bench.cc', dependencies: [doctest_dep, integration_dep])
-    benchmark(name, bench, args: arguments, depends: dhtd_exe, timeout: 600,
-              env: integration_env + {'DHT_TEST_LOGS': meson.current_build_dir() / 'logs' / name + '_bench'})
-  endforeach
-  storm_bench = executable('storm_bench', 'storm_bench.cc', dependencies: [doctest_dep, integration_dep])
-  benchmark('storm', storm_bench, args: ['15', '3'], depends: dhtd_exe, timeout: 300,
-            env: integration_env + {'DHT_TEST_LOGS': meson.current_build_dir() / 'logs' / 'storm_bench'})
-  benchmark('move_300000', move_bench, args: '300000', env: move_env, depends: dhtd_exe, timeout: 300)
 endif

@@ -17,7 +17,7 @@ module.exports = [
       'prefer-const': 'error',
     },
   },
-  { ignores: ['apps/dhtd/ui/**'], languageOptions: { globals: globals.node } },
+  { ignores: ['libdht/server/src/ui/**'], languageOptions: { globals: globals.node } },
   // The tests of the page have functions that run in the browser.
-  { files: ['apps/dhtd/ui/**', 'tests/ui/**'], languageOptions: { globals: globals.browser } },
+  { files: ['libdht/server/src/ui/**', 'tests/ui/**'], languageOptions: { globals: globals.browser } },
 ];

@@ -11,6 +11,7 @@ import sys
 
 PARTS_IN_QUOTES = ("base", "codec", "map", "wire", "agreement", "lease", "plan", "leader", "membership", "replica",
                    "storage", "net", "node")
+SERVER_PARTS = ("admin", "access", "metrics", "listener", "http", "routes", "redis", "config", "lifecycle")
 
 # The folders of each part. A file belongs to the first part whose folder it is in.
 PLACES = {
@@ -21,6 +22,11 @@ PLACES = {
     **{
         part: [f"libdht/src/{part}"]
         for part in PARTS_IN_QUOTES
+    },
+    "server": ["libdht/server/include"],
+    **{
+        part: [f"libdht/server/src/{part}"]
+        for part in SERVER_PARTS
     },
     "tool": ["apps/dht"],
     "apps": ["apps"],
@@ -48,15 +54,25 @@ ALLOWED = {
     "gnutls": {"contracts"},
     # The simulator reads what nodes have stored, and counts majorities, to know which faults the cluster must survive.
     "testing": {"base", "contracts", "facade", "agreement", "membership"},
-    "tool": {"base", "contracts", "plan"},
-    "apps": {"base", "contracts", "asio", "facade", "rocksdb", "gnutls"},
-    "examples": {"contracts", "asio", "facade", "rocksdb", "gnutls", "testing"},
+    "server": {"contracts", "facade"},
+    "admin": {"contracts", "facade"},
+    "access": {"base", "contracts", "gnutls", "server"},
+    "metrics": {"base", "contracts", "facade", "admin", "access"},
+    "listener": {"base", "contracts", "asio", "access", "metrics"},
+    "http": {"base", "contracts", "access", "listener"},
+    "routes": {"base", "contracts", "facade", "server", "admin", "access", "metrics", "listener", "http"},
+    "redis": {"base", "contracts", "facade", "admin", "metrics", "listener"},
+    "config": {"contracts", "facade", "server", "access", "http"},
+    "lifecycle": {"base", "contracts", "asio", "facade", "rocksdb", "server", *SERVER_PARTS},
+    "tool": {"contracts"},
+    "apps": {"contracts", "asio", "rocksdb", "server"},
+    "examples": {"contracts", "asio", "facade", "rocksdb", "gnutls", "server", "testing"},
 }
 
 # Public headers that are not contracts. allowed_for() says what they may include.
 ASIO_HEADER = "libdht/include/dht/asio.h"
 ASIO_DETAILS = "libdht/include/dht/detail/"
-FACADE_HEADER = "libdht/include/dht/node.h"
+FACADE_HEADERS = ("libdht/include/dht/node.h", "libdht/include/dht/cluster_membership.h")
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
 
@@ -72,11 +88,13 @@ def target_of(bracket, name):
     """The part that an included file belongs to; None for foreign headers and for files of the same folder."""
     if bracket == '"':
         first = name.split("/")[0] if "/" in name else None
-        return first if first in PARTS_IN_QUOTES else None
+        return first if first in PARTS_IN_QUOTES + SERVER_PARTS else None
     if name == "asio.hpp" or name.startswith("asio/") or name == "dht/asio.h" or name.startswith("dht/detail/"):
         return "asio"
-    if name == "dht/node.h":
+    if name in ("dht/node.h", "dht/cluster_membership.h"):
         return "facade"
+    if name in ("dht/server.h", "dht/server_options.h", "dht/http_route.h"):
+        return "server"
     if name.startswith("dht/testing/"):
         return "testing"
     if name == "dht/rocksdb.h":
@@ -89,8 +107,8 @@ def target_of(bracket, name):
 def allowed_for(path, part):
     if path == ASIO_HEADER or path.startswith(ASIO_DETAILS):
         return {"contracts", "asio", "facade"}
-    if path == FACADE_HEADER:
-        return {"contracts"}
+    if path in FACADE_HEADERS:
+        return {"contracts", "facade"}
     return ALLOWED[part] | {part}
 
 

@@ -20,7 +20,7 @@ def blocks(section):
 def plain(code):
     """The code without indentation. Examples listen on port 0, so that they can run at the same time."""
     lines = (line.strip() for line in code.splitlines())
-    return re.sub(r"localhost:\d+", "localhost:0", "\n".join(lines))
+    return re.sub(r"(localhost:|\.port = )\d+", r"\g<1>0", "\n".join(lines))
 
 
 def main():

@@ -7,6 +7,7 @@ if get_option('b_sanitize') == 'none'
        args: [files('check_headers.py'), meson.project_source_root() / 'libdht' / 'include',
               meson.project_source_root() / 'libdht' / 'rocksdb' / 'include',
               meson.project_source_root() / 'libdht' / 'gnutls' / 'include',
+              meson.project_source_root() / 'libdht' / 'server' / 'include',
               meson.project_source_root() / 'libdht' / 'testing' / 'include', '--', cpp.cmd_array()],
        suite: 'structure', timeout: 300)
   test('include_arrows', python, args: [files('check_includes.py'), meson.project_source_root()], suite: 'structure')

@@ -4,7 +4,7 @@ subdir('rocksdb')
 subdir('net')
 subdir('node')
 subdir('testing')
-subdir('dhtd')
+subdir('server')
 if not many_threads_only
   subdir('codec')
   subdir('map')

@@ -7,11 +7,11 @@
 #include <unistd.h>
 
 #include <dht/entry.h>
+#include <dht/export_format.h>
 
 #include "cluster_status.h"
 #include "commands/commands.h"
 #include "file.h"
-#include "http/json_text.h"
 #include "http_client.h"
 #include "json_line.h"
 #include "line_splitter.h"
@@ -47,10 +47,10 @@ NodeAnswer ask_for_entry(HttpClient& client, const NodeRequest& request) {
 
 std::string entry_to_json(const std::string& key, const NodeAnswer& answer, bool with_value) {
   std::string json = "{";
-  dhtd::http::append_bytes_field(json, "key", key);
-  dhtd::http::append_text_field(json.append(","), "version", answer.version);
+  dht::append_bytes_field(json, "key", key);
+  dht::append_text_field(json.append(","), "version", answer.version);
   if (!answer.ttl.empty()) json += ",\"ttl\":" + answer.ttl;
-  if (with_value) dhtd::http::append_bytes_field(json.append(","), "value", answer.body);
+  if (with_value) dht::append_bytes_field(json.append(","), "value", answer.body);
   return json + "}";
 }
 

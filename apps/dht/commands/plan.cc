@@ -8,15 +8,16 @@
 
 #include <fmt/format.h>
 
+#include <dht/plan.h>
+
 #include "cluster_status.h"
 #include "commands/commands.h"
 #include "output.h"
-#include "plan/layout.h"
 
 namespace dht_tool {
 namespace {
 
-using dht::cluster::PartitionHolders;
+using dht::PartitionHolders;
 
 struct PlannedMember {
   std::string name;
@@ -53,13 +54,13 @@ class MovePlan {
 
   /// Returns all old and new members, sorted by name. Call it once.
   std::vector<PlannedMember> compute() {
-    std::vector<dht::cluster::ZonedMember> staying;
+    std::vector<dht::ZonedMember> staying;
     for (const auto& [id, member] : members_) {
       if (!member.leaves) staying.push_back({id, member.zone});
     }
     if (staying.empty()) throw CommandError(ExitCode::refused, "No member would be left to take the data.");
     const std::vector<PartitionHolders> before = fetch_layout();
-    const auto after = dht::cluster::plan_layout(before, staying, {}, status_.json().at("replicas"));
+    const auto after = dht::plan_layout(before, staying, status_.json().at("replicas"));
     for (std::size_t partition = 0; partition < before.size(); ++partition)
       count_copies(before[partition], after[partition]);
     std::vector<PlannedMember> members;

@@ -1,7 +1,7 @@
 // Membership: keeps a node's newest cluster map and its lease, and lets the node join and leave clusters.
 //
-// Implementations: the default of Node, in which a leader changes the map and the members send it heartbeats; and
-// `make_static_membership`, a fixed list of nodes.
+// Implementations: `make_cluster_membership` (dht/cluster_membership.h), the default of Node, in which a leader changes
+// the map and the members send it heartbeats; and `make_static_membership`, a fixed list of nodes.
 //
 // Thread rule: `fall_silent`, `on_request`, `on_reply` and `on_broken` are called on the node's scheduler. `start` and
 // `stop` are called by the node's constructor and destructor. All other methods may be called from any thread. The

@@ -25,11 +25,13 @@
 #include <vector>
 
 #include <dht/cluster_map.h>
+#include <dht/defaults.h>
 #include <dht/error.h>
 #include <dht/log.h>
 #include <dht/membership.h>
 #include <dht/metrics.h>
 #include <dht/partitioner.h>
+#include <dht/request_memory.h>
 #include <dht/scheduler.h>
 #include <dht/security.h>
 #include <dht/storage.h>
@@ -51,7 +53,7 @@ struct NodeOptions {
   std::string name{};
   /// "host:port" for the node's own TCP transport. It listens at every address of the host. With port 0 the system
   /// chooses a free port. With an injected transport this is only the default of `advertise`.
-  std::string listen = "localhost:9876";
+  std::string listen = "localhost:" + std::to_string(kDefaultPort);
   /// "host:port" at which other nodes reach this node. By default it is the listening address. Set this if the node
   /// listens on a wildcard such as 0.0.0.0.
   std::string advertise{};
@@ -87,9 +89,9 @@ struct NodeOptions {
   /// The limit for unanswered requests that began on this node. Further requests fail with Errc::overloaded.
   std::size_t max_requests_in_flight = 65536;
   /// The limit for the bytes of keys and values in requests that wait on this node or are on their way to another node.
-  /// Further requests fail with Errc::overloaded. A request may be larger if there is no other. If `max_memory_bytes`
+  /// Further requests fail with Errc::overloaded; `RequestMemory::take` has the exceptions. If `max_memory_bytes`
   /// is set, this limit is at most a tenth of `max_memory_bytes`.
-  std::uint64_t max_request_bytes = std::uint64_t{256} << 20;
+  std::uint64_t max_request_bytes = kDefaultRequestMemoryBytes;
   /// How long a node may serve or lead without contact to a majority of the voters. If a member is silent for about
   /// this time, the leader marks it as down. Fixed like `partitions`.
   std::optional<std::chrono::milliseconds> lease{};  ///< default 1 s; 10 ms to 60 s
@@ -100,7 +102,7 @@ struct NodeOptions {
   std::optional<std::uint32_t> max_moves_per_node{};
   /// With durable storage: how long a member may be down before other nodes get its copies and its vote. If a restart
   /// takes less time, no data moves. But during the restart the member's entries have one copy less.
-  std::chrono::milliseconds return_patience{20000};
+  std::chrono::milliseconds return_patience = kDefaultReturnPatience;
   /// The number of the node's own event-loop threads, 1 to kMostThreads.
   unsigned threads = 1;
   /// For the node's own TCP transport. By default only nodes on the same machine can connect, over loopback.
@@ -139,7 +141,9 @@ struct NodeParts {
   Transport* transport = nullptr;
   NodeStorage storage{};
   const Partitioner* partitioner = nullptr;
-  Membership* membership = nullptr;
+  Membership* membership = nullptr;  ///< see dht/cluster_membership.h
+  /// A budget that the node shares with the program's own connections. It replaces `NodeOptions::max_request_bytes`.
+  std::shared_ptr<RequestMemory> request_memory{};
 };
 
 struct MemberStatus {
@@ -256,6 +260,9 @@ class Node final : public Table {
   bool is_ready() const;
   /// False if the node was started with `NodeOptions::join` and has no cluster yet.
   bool has_cluster() const noexcept;
+  /// True while this node is alone because it has left its cluster, or was forgotten. Its entries are then a copy that
+  /// the cluster does not see. False again when the node joins a cluster, or another node joins this node.
+  bool has_left() const noexcept;
   /// True if a new Node can use the same storage, after `NodeOptions::on_failure` was called.
   bool may_start_again() const noexcept;
   /// Returns the names of all members: this node's name first, then the other names in alphabetical order.

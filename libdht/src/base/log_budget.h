@@ -18,21 +18,25 @@ class LogBudget {
   static constexpr unsigned kLinesPerPeriod = 20;
   static constexpr std::chrono::seconds kPeriod{10};
 
+  LogBudget() = default;
+  explicit LogBudget(unsigned lines_per_period) noexcept : most_lines_(lines_per_period) {}
+
   /// Drops the line if this period's lines are used up. The next line then tells how many were dropped.
   void write(const LogSink& log, std::chrono::nanoseconds now, LogLevel level, std::string line) {
     std::unique_lock lock(mutex_);
     if (now >= period_end_) {
       period_end_ = now + kPeriod;
-      if (lines_ > kLinesPerPeriod)
-        line += " (" + std::to_string(lines_ - kLinesPerPeriod) + " similar lines before this one were left out)";
+      if (lines_ > most_lines_)
+        line += " (" + std::to_string(lines_ - most_lines_) + " similar lines before this one were left out)";
       lines_ = 0;
     }
-    if (++lines_ > kLinesPerPeriod) return;
+    if (++lines_ > most_lines_) return;
     lock.unlock();
     if (log) log(level, line);
   }
 
  private:
+  const unsigned most_lines_ = kLinesPerPeriod;
   std::mutex mutex_;
   std::chrono::nanoseconds period_end_ = std::chrono::nanoseconds::min();
   std::uint64_t lines_ = 0;  ///< in this period, with the dropped ones

@@ -1,4 +1,5 @@
 dht_codec_sources = files(
+  'export_format.cc',
   'tagged.cc',
 )
 dht_codec_lib = static_library('dht_codec', dht_codec_sources,

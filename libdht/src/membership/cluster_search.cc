@@ -20,6 +20,7 @@ using wire::CallKind;
 constexpr Duration kLogInterval = std::chrono::seconds(30);
 /// The time between two questions to one address, while this node is a member and holds a lease.
 constexpr Duration kMemberInterval = std::chrono::seconds(10);
+constexpr const char* kJustStarted = "This node has just started, and looks for its cluster.";
 
 }  // namespace
 
@@ -32,7 +33,9 @@ ClusterSearch::ClusterSearch(MembershipParts parts, Join join, Function<bool()> 
       watch_(parts),
       bootstrap_(
           parts, peers_, [this] { return !is_stopped_ && !is_busy_(); }, [this] { publish({}, {}); }),
-      looked_in_(member_.map()->cluster) {}
+      looked_in_(member_.map()->cluster) {
+  if (member_.begins_seeking()) view_ = SearchView{.summary = kJustStarted};
+}
 
 void ClusterSearch::add_to(MembershipView& view) const {
   watch_.add_to(view);
@@ -43,7 +46,7 @@ void ClusterSearch::add_to(MembershipView& view) const {
 void ClusterSearch::start() {
   logged_at_ = member_.scheduler().now() - kLogInterval;
   bootstrap_.start();
-  publish("This node has just started, and looks for its cluster.", {});
+  publish(kJustStarted, {});
   watch();
 }
 

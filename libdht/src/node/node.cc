@@ -67,6 +67,7 @@ ClusterMapPtr Node::map() const { return impl_->map(); }
 
 bool Node::is_ready() const { return impl_->is_ready(*impl_->map()); }
 bool Node::has_cluster() const noexcept { return impl_->has_cluster(); }
+bool Node::has_left() const noexcept { return impl_->has_left(); }
 bool Node::may_start_again() const noexcept { return impl_->may_start_again(); }
 
 std::vector<std::string> Node::peers() const {

@@ -14,103 +14,17 @@
 #include "base/handler_scope.h"
 #include "base/random_id.h"
 #include "membership/cluster_membership.h"
-#include "wire/requested_settings.h"
+#include "node/runtime/node_setup.h"
 
 namespace dht {
 namespace {
 
-void check_bytes(std::string_view setting, std::size_t value, std::size_t most) {
-  if (value >= 1 && value <= most) return;
-  throw std::invalid_argument(fmt::format("{} cannot be {}; it must be from 1 to {}", setting, value, most));
-}
-
-void check_least(std::string_view setting, std::int64_t value, std::int64_t least) {
-  if (value >= least) return;
-  throw std::invalid_argument(fmt::format("{} cannot be {}; it must be {} or more", setting, value, least));
-}
-
-void check_time(std::string_view setting, std::chrono::milliseconds value, std::chrono::milliseconds least) {
-  if (value >= least && value <= kLongestTime) return;
-  throw std::invalid_argument(fmt::format("{} cannot be {} ms; it must be from {} ms to a year ({} ms)", setting,
-                                          value.count(), least.count(), kLongestTime.count()));
-}
-
-void check_limits(const NodeOptions& options) {
-  check_bytes("max_key_bytes", options.max_key_bytes, kMaxKeyBytes);
-  check_bytes("max_value_bytes", options.max_value_bytes, kMaxValueBytes);
-  if (!options.metadata.empty()) check_bytes("metadata", options.metadata.size(), kMaxMetadataBytes);
-  check_least("max_requests_in_flight", options.max_requests_in_flight == 0 ? 0 : 1, 1);
-  check_least("max_moves_per_node", options.max_moves_per_node.value_or(1), 1);
-  check_time("join_step_timeout", options.join_step_timeout, std::chrono::milliseconds(1));
-  check_time("return_patience", options.return_patience, std::chrono::milliseconds(0));
-}
-
-/// `kind` is "node", "zone" or "partitioner".
-void check_name_of(std::string_view kind, std::string_view name) {
-  if (is_valid_name(name)) return;
-  throw std::invalid_argument(
-      fmt::format("\"{}\" cannot be a {}'s name; a name has 1 to {} bytes, no control characters, no comma, and no "
-                  "colon or blank at the ends",
-                  name, kind, kMaxNameBytes));
-}
-
-void check_options(const NodeOptions& options, const std::string& name) {
-  check_limits(options);
-  check_name_of("node", name);
-  if (!options.zone.empty()) check_name_of("zone", options.zone);
-  if (options.partitions && !is_valid_partition_count(*options.partitions)) {
-    throw std::invalid_argument(
-        fmt::format("{} partitions are not possible; the number must be a power of two from 1 to {}",
-                    *options.partitions, kHashSlots));
-  }
-  const auto lease = options.lease.value_or(std::chrono::milliseconds(kShortestLeaseMs));
-  if (lease < std::chrono::milliseconds(kShortestLeaseMs) || lease > std::chrono::milliseconds(kLongestLeaseMs)) {
-    throw std::invalid_argument(fmt::format("a lease of {} ms is not possible; it must be from {} to {} ms",
-                                            lease.count(), kShortestLeaseMs, kLongestLeaseMs));
-  }
-  const std::uint32_t replicas = options.replicas.value_or(kDefaultReplicas);
-  if (replicas == 0 || replicas > kMostReplicas) {
-    throw std::invalid_argument(
-        fmt::format("{} copies are not possible; the number must be from 1 to {}", replicas, kMostReplicas));
-  }
-}
-
-NodeOptions completed(NodeOptions options, const Address& address, const Partitioner& partitioner,
-                      const Storage& storage) {
-  if (options.name.empty()) options.name = to_string(address);
-  check_options(options, options.name);
-  if (options.when_full == WhenFull::evict && storage.is_durable()) {
-    throw std::invalid_argument(
-        "a node that keeps its entries on disk cannot ask for eviction: a delete frees no disk space at once. Start it "
-        "without this option, or without the directory");
-  }
-  check_name_of("partitioner", partitioner.name());
-  return options;
-}
-
-wire::RequestedSettings requested_settings(const NodeOptions& options, const Partitioner& partitioner) {
-  wire::RequestedSettings requested{.partitions = options.partitions,
-                                    .replicas = options.replicas,
-                                    .when_full = options.when_full,
-                                    .partitioner = std::string(partitioner.name())};
-  if (options.lease) requested.lease_ms = static_cast<std::uint32_t>(options.lease->count());
-  return requested;
-}
-
-/// Returns what this node stored before its restart, or nullopt if the node is new. Throws if `options` conflict with
-/// the stored settings.
-std::optional<cluster::StoredMembership> recall(Storage& storage, const NodeOptions& options,
-                                                const Partitioner& partitioner) {
-  auto past = cluster::recall(storage);
-  if (!past) return past;
-  const auto conflict = wire::find_conflict(requested_settings(options, partitioner), past->map->settings);
-  if (conflict) {
-    throw std::invalid_argument(
-        fmt::format("this node has {}, but its stored data belongs to a cluster that was founded with {}, which is "
-                    "fixed; nothing was changed. {}, or with an empty directory",
-                    conflict->own, conflict->founded, conflict->cure));
-  }
-  return past;
+/// An injected membership continues with the stored data only if it has the stored id and cluster.
+std::optional<cluster::StoredMembership> find_past(const NodeOptions& options, const NodeParts& parts) {
+  if (parts.membership == nullptr) return node::recall(*parts.storage, options, *parts.partitioner);
+  auto past = cluster::recall(*parts.storage);
+  const bool continues = past && past->id == options.id && past->map->cluster == parts.membership->map()->cluster;
+  return continues ? past : std::nullopt;
 }
 
 NodeId choose_id(const NodeOptions& options, const NodeParts& given,
@@ -123,45 +37,6 @@ NodeId choose_id(const NodeOptions& options, const NodeParts& given,
   return past ? past->id : base::random_id<NodeId>(scheduler);
 }
 
-std::vector<NamedAddress> parse_join_list(std::string_view list) {
-  std::string bad_item;
-  auto peers = parse_peer_list(list, &bad_item);
-  if (peers) return *std::move(peers);
-  throw std::invalid_argument(
-      fmt::format("\"{}\" in the list of nodes to join is neither HOST:PORT nor NAME:HOST:PORT", bad_item));
-}
-
-void check_reachable(const NodeOptions& options, const Address& address) {
-  if (options.join.empty() || !node::is_wildcard(address)) return;
-  throw std::invalid_argument(
-      fmt::format("this node cannot join other nodes: it listens on {}, which is no address that they can connect to. "
-                  "Start it with an address to advertise",
-                  to_string(address)));
-}
-
-cluster::MemberOptions member_options(const NodeOptions& options, NodeId id, const Address& address, Storage& storage,
-                                      const Partitioner& partitioner,
-                                      const std::optional<cluster::StoredMembership>& past) {
-  check_reachable(options, address);
-  const bool had_cluster = past && !past->founding;
-  return {.id = id,
-          .name = options.name,
-          .address = address,
-          .zone = options.zone,
-          .metadata = options.metadata,
-          .is_reachable = !node::is_wildcard(address),
-          .requested = requested_settings(options, partitioner),
-          .step_timeout = options.join_step_timeout,
-          .max_moves_per_node = options.max_moves_per_node,
-          .return_patience = options.return_patience,
-          .log = options.log,
-          .storage = &storage,
-          .past = had_cluster ? past : std::nullopt,
-          .join = parse_join_list(options.join),
-          .expect = options.expect,
-          .founding = past && past->founding ? *past->founding : agreement::FoundingVoterState{}};
-}
-
 void check_partitioner(const Partitioner& partitioner, const ClusterMap& map) {
   if (partitioner.name() == map.settings.partitioner) return;
   throw std::invalid_argument(
@@ -170,9 +45,9 @@ void check_partitioner(const Partitioner& partitioner, const ClusterMap& map) {
                   partitioner.name(), map.settings.partitioner));
 }
 
-std::uint64_t limit_of_requests(const NodeOptions& options) {
-  if (options.max_memory_bytes == 0) return options.max_request_bytes;
-  return std::min(options.max_request_bytes, options.max_memory_bytes / 10);
+std::shared_ptr<RequestMemory> make_request_memory(const NodeOptions& options) {
+  const std::uint64_t most = options.max_memory_bytes == 0 ? UINT64_MAX : options.max_memory_bytes / 10;
+  return std::make_shared<RequestMemory>(std::min(options.max_request_bytes, most));
 }
 
 }  // namespace
@@ -181,23 +56,23 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
     : own_(options, given),
       parts_(own_.parts(given)),
       address_(own_.advertised(options)),
-      options_(completed(std::move(options), address_, *parts_.partitioner, *parts_.storage)),
-      past_(parts_.membership != nullptr ? std::nullopt : recall(*parts_.storage, options_, *parts_.partitioner)),
+      options_(node::completed(std::move(options), address_, *parts_.partitioner, *parts_.storage)),
+      past_(find_past(options_, parts_)),
       id_(choose_id(options_, given, past_, *parts_.scheduler)),
       strand_(*parts_.scheduler),
       drops_(*parts_.storage, strand_),
-      request_memory_(limit_of_requests(options_)),
+      request_memory_(parts_.request_memory ? parts_.request_memory : make_request_memory(options_)),
       memory_(options_.max_memory_bytes, options_.max_value_bytes, *parts_.storage),
       copies_(
           strand_, [this] { return current()->copies().give_chunk(options_.move_bytes_per_s); },
           options_.move_bytes_per_s),
-      own_membership_(parts_.membership != nullptr
-                          ? nullptr
-                          : cluster::make_cluster_membership(
-                                member_options(options_, id_, address_, *parts_.storage, *parts_.partitioner, past_),
-                                strand_, *parts_.transport)),
+      own_membership_(parts_.membership != nullptr ? nullptr
+                                                   : cluster::make_cluster_membership(
+                                                         node::member_options(options_, id_, address_, *parts_.storage,
+                                                                              *parts_.partitioner, past_),
+                                                         strand_, *parts_.transport)),
       membership_(parts_.membership != nullptr ? parts_.membership : own_membership_.get()),
-      has_cluster_(parts_.membership != nullptr || options_.join.empty() || (past_ && !past_->founding)) {
+      has_cluster_(!membership_->view().search) {
   const ClusterMapPtr map = membership_->map();
   check_partitioner(*parts_.partitioner, *map);
   replace_session(make_session(map));
@@ -231,7 +106,7 @@ void Node::Impl::stop() {
 Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
   const node::SessionParts parts{
       id_,          *this,       strand_, *parts_.transport, *parts_.storage, drops_,      *parts_.partitioner,
-      *membership_, operations_, memory_, request_memory_,   metrics_,        options_.log};
+      *membership_, operations_, memory_, *request_memory_,  metrics_,        options_.log};
   return std::make_shared<node::ClusterSession>(parts, std::move(map));
 }
 
@@ -297,6 +172,7 @@ void Node::Impl::on_map(ClusterMapPtr map) {
   if (map->is_or_was(session->cluster())) {
     if (map->leader != session->map()->leader) ++metrics_.leader_changes;
     session->follower().adopt(map);
+    if (map->nodes.size() > 1) has_left_ = false;
   }
   wake_housekeeping();
 }
@@ -352,6 +228,7 @@ void Node::Impl::switch_to(ClusterMapPtr map) {
     if (former_ && former_->cluster() == session_->cluster()) earlier = std::exchange(former_, nullptr);
   }
   has_cluster_ = true;
+  has_left_ = false;
   own->retire();
   if (earlier) earlier->retire();
   membership_->report_within(Duration::zero());  // the leader gives this node partitions only after this report
@@ -375,6 +252,7 @@ void Node::Impl::abandon_join(Function<void()> done) {
 }
 
 void Node::Impl::stand_alone(ClusterMapPtr alone, StatusHandler done) {
+  has_left_ = true;
   founding_ = make_session(std::move(alone));
   current()->drain([this, done = std::move(done)]() mutable { found_kept(std::move(done)); });
 }

@@ -15,6 +15,7 @@
 #include <string>
 
 #include <dht/node.h>
+#include <dht/request_memory.h>
 
 #include "membership/membership_store.h"
 #include "node/join/copy_throttle.h"
@@ -25,7 +26,6 @@
 #include "node/session/founding_copy.h"
 #include "node/session/operation_table.h"
 #include "node/session/partition_dropper.h"
-#include "node/session/request_memory.h"
 #include "node/session/session.h"
 
 namespace dht {
@@ -64,6 +64,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   bool is_ready(const ClusterMap& map) const;
   bool may_start_again() const noexcept { return may_start_again_; }
   bool has_cluster() const noexcept { return has_cluster_; }
+  bool has_left() const noexcept { return has_left_; }
   const NodeMetrics& metrics() const noexcept { return metrics_; }
 
  private:
@@ -136,7 +137,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   NodeMetrics metrics_;
   node::ClosableScheduler strand_;
   node::PartitionDropper drops_;
-  node::RequestMemory request_memory_;
+  const std::shared_ptr<RequestMemory> request_memory_;
   node::MemoryLimit memory_;
   node::OperationTable operations_;
   node::CopyThrottle copies_;
@@ -157,6 +158,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::atomic<bool> has_failed_ = false;  ///< the storage cannot be used, so this node refuses all requests
   std::atomic<bool> may_start_again_ = false;
   std::atomic<bool> has_cluster_;
+  std::atomic<bool> has_left_ = false;
   std::atomic<bool> is_excluded_ = false;
   std::atomic<bool> housekeeping_sleeps_ = false;  ///< `run_housekeeping` runs after 1 s, or earlier if it is woken
   std::atomic<bool> is_evicting_ = false;          ///< `evict` will run when its timer ends, or earlier

@@ -26,26 +26,11 @@
 
 #include <cstddef>
 #include <span>
-#include <string_view>
 #include <vector>
 
-#include <dht/types.h>
+#include <dht/plan.h>
 
 namespace dht::cluster {
-
-struct PartitionHolders {
-  NodeId primary{};
-  std::vector<NodeId> backups{};
-
-  bool operator==(const PartitionHolders&) const = default;
-};
-
-struct ZonedMember {
-  NodeId id{};
-  std::string_view zone{};
-
-  bool operator==(const ZonedMember&) const = default;
-};
 
 /// Takes the present holders of each partition, and returns the planned ones. `copies` includes the primary's copy,
 /// and is at least 1. No node may be in `members` twice, or in both lists. The backups of planned partitions are in

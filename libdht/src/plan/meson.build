@@ -1,7 +1,8 @@
-dht_plan_lib = static_library('dht_plan',
-  files(
-    'layout.cc',
-    'seat_balancer.cc',
-    'seat_table.cc',
-  ),
+dht_plan_sources = files(
+  'layout.cc',
+  'plan.cc',
+  'seat_balancer.cc',
+  'seat_table.cc',
+)
+dht_plan_lib = static_library('dht_plan', dht_plan_sources,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

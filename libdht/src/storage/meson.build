@@ -1,11 +1,11 @@
-dht_storage_lib = static_library('dht_storage',
-  files(
-    'batch.cc',
-    'expiry_tree.cc',
-    'index.cc',
-    'leaf.cc',
-    'memory_partition.cc',
-    'memory_storage.cc',
-    'record.cc',
-  ),
+dht_storage_sources = files(
+  'batch.cc',
+  'expiry_tree.cc',
+  'index.cc',
+  'leaf.cc',
+  'memory_partition.cc',
+  'memory_storage.cc',
+  'record.cc',
+)
+dht_storage_lib = static_library('dht_storage', dht_storage_sources,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

@@ -36,7 +36,7 @@ ClusterMap make_map(std::size_t nodes, std::uint32_t partitions, std::uint32_t c
     map.voters.push_back(records[i].id);
   std::ranges::sort(records, {}, &NodeRecord::id);
   map.nodes = std::move(records);
-  const std::vector<cluster::PartitionHolders> layout = cluster::plan_layout(holdings(map), members(map), {}, copies);
+  const std::vector<PartitionHolders> layout = cluster::plan_layout(holdings(map), members(map), {}, copies);
   for (std::size_t p = 0; p < layout.size(); ++p) {
     map.partitions.edit(p).primary = layout[p].primary;
     map.partitions.edit(p).backups = layout[p].backups;
@@ -54,15 +54,15 @@ std::uint64_t learners_added_by(const ClusterMap& map) {
   return added;
 }
 
-std::vector<cluster::PartitionHolders> holdings(const ClusterMap& map) {
-  std::vector<cluster::PartitionHolders> result;
+std::vector<PartitionHolders> holdings(const ClusterMap& map) {
+  std::vector<PartitionHolders> result;
   for (const PartitionRecord& record : map.partitions)
     result.push_back({record.primary, record.backups});
   return result;
 }
 
-std::vector<cluster::ZonedMember> members(const ClusterMap& map) {
-  std::vector<cluster::ZonedMember> result;
+std::vector<ZonedMember> members(const ClusterMap& map) {
+  std::vector<ZonedMember> result;
   for (const NodeRecord& node : map.nodes)
     result.push_back({node.id, node.zone});
   return result;

@@ -28,8 +28,8 @@ ClusterMap make_map(std::size_t nodes, std::uint32_t partitions, std::uint32_t c
 /// The number of learners that the change to this map added.
 std::uint64_t learners_added_by(const ClusterMap& map);
 
-std::vector<cluster::PartitionHolders> holdings(const ClusterMap& map);
+std::vector<PartitionHolders> holdings(const ClusterMap& map);
 /// The zones point into `map`.
-std::vector<cluster::ZonedMember> members(const ClusterMap& map);
+std::vector<ZonedMember> members(const ClusterMap& map);
 
 }  // namespace dht::growth

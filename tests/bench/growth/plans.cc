@@ -13,7 +13,7 @@ namespace dht::growth {
 
 namespace {
 
-using Layout = std::vector<cluster::PartitionHolders>;
+using Layout = std::vector<PartitionHolders>;
 
 /// The median processor time of up to seven runs, or of fewer if a run takes long.
 template <typename Work>
@@ -30,7 +30,7 @@ double median_us(Work work) {
   return times[times.size() / 2] * 1e6;
 }
 
-bool holds(const cluster::PartitionHolders& holding, NodeId node) {
+bool holds(const PartitionHolders& holding, NodeId node) {
   return holding.primary == node || std::ranges::find(holding.backups, node) != holding.backups.end();
 }
 
@@ -76,7 +76,7 @@ Plans measure_plans(std::size_t nodes, std::uint32_t partitions) {
 ZonePlans measure_zone_plans(std::size_t nodes, std::uint32_t partitions, std::size_t in_first_zone) {
   const ClusterMap map = make_map(nodes + 1, partitions);
   const std::size_t copies = map.settings.replicas;
-  std::vector<cluster::ZonedMember> all;
+  std::vector<ZonedMember> all;
   for (const NodeRecord& node : map.nodes)
     all.push_back({node.id, all.size() < in_first_zone ? std::string_view("first") : node.name});
   const Layout now = cluster::plan_layout(holdings(map), {all.begin(), all.end() - 1}, {}, copies);

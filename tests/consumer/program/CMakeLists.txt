@@ -10,7 +10,7 @@ foreach(request "0.1" "99" "COMPONENTS;unknown")
   endif()
 endforeach()
 
-find_package(dht 0.2 REQUIRED COMPONENTS testing rocksdb gnutls)
+find_package(dht 0.2 REQUIRED COMPONENTS testing rocksdb gnutls server)
 
 function(add_program name library)
   add_executable(${name} ${name}.cc)
@@ -22,3 +22,4 @@ add_program(program dht::dht)
 add_program(program_test dht::testing)
 add_program(program_durable dht::rocksdb)
 add_program(program_secret dht::gnutls)
+add_program(program_server dht::server)

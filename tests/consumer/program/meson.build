@@ -11,6 +11,11 @@ if durable_dep.found()
   test('program_durable', executable('program_durable', 'program_durable.cc', dependencies: durable_dep))
 endif
 
+server_dep = dependency('dht-server', required: false)
+if server_dep.found()
+  test('program_server', executable('program_server', 'program_server.cc', dependencies: server_dep))
+endif
+
 # Only there if the library was built with GnuTLS.
 secret_dep = dependency('dht-gnutls', required: false)
 if secret_dep.found()

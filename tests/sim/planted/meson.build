@@ -83,67 +83,50 @@ foreach name : [
               '@OUTPUT@', '@DEPFILE@'])}
 endforeach
 
-# The unit tests of the replica must find these bugs. That also shows that the changed copy is what runs.
+# A planted bug replaces one object file of the library. So a unity build compiles each file once more, by itself. This
+# also finds missing includes.
+dht_by_file = dht_lib
+if get_option('unity') == 'on'
+  dht_by_file = static_library('dht_by_file',
+    dht_base_sources, dht_codec_sources, dht_map_sources, dht_wire_sources, dht_agreement_sources,
+    dht_lease_sources, dht_plan_sources, dht_leader_sources, dht_membership_sources, dht_replica_sources,
+    dht_storage_sources, dht_net_sources, dht_node_sources,
+    include_directories: [dht_include, dht_src], dependencies: [fmt_dep, asio_dep], build_by_default: false,
+    override_options: ['unity=off', 'optimization=0'])
+endif
+
+# For each bug: the test program that must find it, and the program's arguments.
+durable_scenarios = '--source-file=*/restart_test.cc,*/forced_recovery_test.cc,*/old_directory_test.cc'
+planted_tests = {
+  # Exclusion hides this bug in most simulated faults.
+  'acknowledgement_proves_life': [unit_lease],
+  # The simulator has a transport of its own.
+  'serial_look_ups': [unit_net, '--test-case=a name that hangs delays no other name'],
+  # A simulated operator is rarely so fast.
+  'copy_opened_unreported': [unit_leader, '--source-file=*/leader_forget*'],
+  # In most simulated networks a majority of the addresses is needed, too, and hides this bug.
+  'founders_counted_by_address': [unit_membership],
+  # These two cost only availability, or choose a worse old copy. No client gets a wrong answer.
+  'nearest_copy_opened': [scenario_exe, durable_scenarios],
+  'vote_dropped_while_down': [scenario_exe, durable_scenarios],
+  # The simulator's listings stay in one cluster, and its frozen faults do not come back.
+  'cursor_kept_across_clusters': [scenario_exe, '--test-case=a listing misses no entry*'],
+  'return_not_damped': [scenario_exe, '--test-case=each relapse doubles*'],
+}
+# The simulator finds these bugs, too. Here they show that the changed copy is what runs.
 foreach name : ['answers_before_backups', 'chunk_overtakes_write', 'clock_not_carried', 'level_learner_not_counted',
                 'merge_repeated', 'no_position_check', 'opens_before_level', 'read_past_pending_write',
                 'serves_after_hand_over', 'stopped_primary_resumes', 'expiry_from_lower_bound', 'grace_without_bound']
-  test('planted_' + name,
-    executable('unit_replica_with_' + name, planted_sources[name],
-      objects: unit_replica.extract_all_objects(recursive: false), include_directories: [dht_include, dht_src],
-      link_with: [dht_storage_lib, dht_replica_lib, dht_wire_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
-                  dependencies: [doctest_main_dep, fmt_dep]),
-    suite: 'planted', should_fail: true)
+  planted_tests += {name: [unit_replica]}
 endforeach
 
-# The unit tests of the leases must find this bug: exclusion hides it in most simulated faults.
-test('planted_acknowledgement_proves_life',
-  executable('unit_lease_with_acknowledgement_proves_life', planted_sources['acknowledgement_proves_life'],
-    objects: unit_lease.extract_all_objects(recursive: false), include_directories: [dht_include, dht_src],
-    link_with: [dht_lease_lib, dht_agreement_lib, dht_wire_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
-    dependencies: [doctest_main_dep, fmt_dep]),
-  suite: 'planted', should_fail: true)
-
-# The unit tests of the transport must find this bug: the simulator has a transport of its own.
-test('planted_serial_look_ups',
-  executable('unit_net_with_serial_look_ups', planted_sources['serial_look_ups'],
-    objects: unit_net.extract_all_objects(recursive: false), include_directories: [dht_include, dht_src],
-    dependencies: [doctest_main_dep, dht_testing_dep, dht_gnutls_dep, fmt_dep, asio_dep]),
-  args: '--test-case=a name that hangs delays no other name', suite: 'planted', should_fail: true, timeout: 120)
-
-# The unit tests of the leader must find this bug. A simulated operator is rarely so fast.
-test('planted_copy_opened_unreported',
-  executable('unit_leader_with_copy_opened_unreported', planted_sources['copy_opened_unreported'],
-    objects: unit_leader.extract_all_objects(recursive: false), include_directories: [dht_include, dht_src],
-    link_with: [dht_testing_lib, dht_leader_lib, dht_plan_lib, dht_lease_lib, dht_agreement_lib, dht_wire_lib,
-                dht_map_lib, dht_codec_lib, dht_base_lib],
-    dependencies: [doctest_main_dep, fmt_dep]),
-  suite: 'planted', should_fail: true, timeout: 150)
-
-# The unit tests of the membership must find this bug. In most simulated networks a majority of the addresses is needed,
-# too, and hides it.
-test('planted_founders_counted_by_address',
-  executable('unit_membership_with_founders_counted_by_address', planted_sources['founders_counted_by_address'],
-    objects: unit_membership.extract_all_objects(recursive: false), include_directories: [dht_include, dht_src],
-    link_with: [dht_testing_lib, dht_membership_lib, dht_leader_lib, dht_plan_lib, dht_lease_lib, dht_agreement_lib,
-                dht_wire_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
-    dependencies: [doctest_main_dep, fmt_dep]),
-  suite: 'planted', should_fail: true)
-
-# These bugs cost only availability, or choose a worse old copy. No client gets a wrong answer, so the simulator cannot
-# find them. The scenario tests must.
-foreach name : ['nearest_copy_opened', 'vote_dropped_while_down']
+foreach name, finder : planted_tests
+  program = finder[0]
+  objects = [program.extract_all_objects(recursive: false)]
+  objects += program.name() == 'unit_replica' ? [] : [dht_testing_lib.extract_all_objects(recursive: false)]
   test('planted_' + name,
-    executable('scenario_with_' + name, planted_sources[name], link_with: scenario_support, link_whole: scenario_restart,
-      include_directories: [dht_include, dht_src], dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep]),
-    suite: 'planted', should_fail: true, timeout: 300)
-endforeach
-
-# Scenarios must find these bugs: the simulator's listings stay in one cluster, and its frozen faults do not come back.
-foreach name, test_case : {'cursor_kept_across_clusters': 'a listing misses no entry*',
-                           'return_not_damped': 'each relapse doubles*'}
-  test('planted_' + name,
-    executable('scenario_with_' + name, planted_sources[name],
-      objects: scenario_exe.extract_all_objects(recursive: false), link_with: scenario_support,
-      include_directories: [dht_include, dht_src], dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep]),
-    args: '--test-case=' + test_case, suite: 'planted', should_fail: true)
+    executable(program.name() + '_with_' + name, planted_sources[name], objects: objects, link_with: dht_by_file,
+      include_directories: [dht_include, dht_src], dependencies: [doctest_main_dep, dht_gnutls_dep, fmt_dep, asio_dep],
+      cpp_args: light_test_args, override_options: 'unity=off'),
+    args: ['--abort-after=1', finder.get(1, [])], suite: 'planted', should_fail: true, timeout: 300)
 endforeach

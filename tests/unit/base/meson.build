@@ -11,6 +11,7 @@ unit_base = executable('unit_base',
     'table_test.cc',
     'types_test.cc',
   ),
+  cpp_args: light_test_args,
   include_directories: [dht_include, dht_src], link_with: [dht_base_lib], dependencies: [doctest_main_dep, fmt_dep],
   override_options: in_units)
 test('unit_base', unit_base, suite: ['unit', 'threads'])

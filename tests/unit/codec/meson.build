@@ -3,6 +3,7 @@ unit_codec = executable('unit_codec',
   files(
     'tagged_test.cc',
   ),
+  cpp_args: light_test_args,
   include_directories: [dht_include, dht_src], link_with: [dht_codec_lib, dht_base_lib],
   dependencies: [doctest_main_dep, fmt_dep], override_options: in_units)
 test('unit_codec', unit_codec, suite: 'unit')

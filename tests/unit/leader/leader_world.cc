@@ -91,12 +91,12 @@ bool LeaderWorld::is_quiet() const {
   if (handing_over_ || deposing_ || leader_->is_proposing()) return false;
   const auto is_over = [](const auto& entry) { return entry.second.step == Step::none; };
   if (!std::all_of(nodes_.begin(), nodes_.end(), is_over)) return false;
-  std::vector<cluster::PartitionHolders> holders;
+  std::vector<PartitionHolders> holders;
   for (const PartitionRecord& record : chosen_->partitions) {
     if (!record.learners.empty()) return false;
     holders.push_back({record.primary, {}});
   }
-  std::vector<cluster::ZonedMember> members;
+  std::vector<ZonedMember> members;
   std::vector<NodeId> silent;
   for (const NodeRecord& node : chosen_->nodes)
     node.state == NodeState::down ? silent.push_back(node.id) : members.push_back({node.id});

@@ -1,8 +1,8 @@
-#include "node/session/request_memory.h"
-
 #include <utility>
 
 #include <doctest/doctest.h>
+
+#include <dht/request_memory.h>
 
 namespace dht::node {
 namespace {
@@ -29,6 +29,27 @@ TEST_CASE("a request larger than the limit is accepted if there is no other") {
   const RequestMemory::Reservation large = memory.take(1000);
   CHECK(large);
   CHECK_FALSE(memory.take(1));
+}
+
+TEST_CASE("large requests leave an eighth of the limit to small ones") {
+  constexpr std::uint64_t kBudget = 16 * kSmallRequestBytes;
+  RequestMemory memory(kBudget);
+  const RequestMemory::Reservation large = memory.take(kBudget);
+  const RequestMemory::Reservation first = memory.take(kSmallRequestBytes);
+  const RequestMemory::Reservation second = memory.take(kSmallRequestBytes);
+  CHECK((large && first && second));
+  CHECK_FALSE(memory.take(1));
+  CHECK_FALSE(memory.take(kSmallRequestBytes + 1));
+}
+
+TEST_CASE("a request that a connection holds and the node forwards counts once") {
+  RequestMemory memory(100);
+  memory.update_charge(0, 80);
+  const RequestMemory::Reservation forwarded = memory.take(70);
+  CHECK(forwarded);
+  CHECK(memory.used_bytes() == 80);
+  memory.update_charge(80, 0);  // the client is gone, but the request still waits
+  CHECK(memory.used_bytes() == 70);
 }
 
 }  // namespace

@@ -267,4 +267,13 @@ TEST_CASE("in a large cluster only a joining node gets copies, and only those of
   }
 }
 
+TEST_CASE("the public planner spreads copies, and refuses lists that name a node twice") {
+  const std::vector<PartitionHolders> layout(4, {.primary = NodeId{1}});
+  const auto planned = dht::plan_layout(layout, {{NodeId{1}}, {NodeId{2}}}, 1);
+  CHECK(std::ranges::count(planned, NodeId{2}, &PartitionHolders::primary) == 2);
+  CHECK_THROWS_AS(dht::plan_layout(layout, {{NodeId{1}}}, 0), std::invalid_argument);
+  CHECK_THROWS_AS(dht::plan_layout(layout, {{NodeId{1}}, {NodeId{1}}}, 1), std::invalid_argument);
+  CHECK_THROWS_AS(dht::plan_layout({{NodeId{1}, {NodeId{1}}}}, {{NodeId{1}}}, 2), std::invalid_argument);
+}
+
 }  // namespace dht::cluster

@@ -1,4 +1,4 @@
-# unit tests of apps/dhtd/redis
+# unit tests of libdht/server/src/redis
 if not builds_apps
   subdir_done()
 endif
@@ -7,7 +7,6 @@ unit_redis = executable('unit_redis',
   files('access_test.cc', 'cluster_view_test.cc', 'glob_pattern_test.cc', 'script_test.cc', 'session_test.cc',
         'transaction_test.cc'),
   cpp_args: light_test_args,
-  include_directories: [dhtd_include, dht_include, dht_src, dht_testing_include, include_directories('../dhtd')],
-  link_with: dhtd_redis_lib,
-  dependencies: [doctest_main_dep, dht_testing_dep, fmt_dep], override_options: in_units)
+  include_directories: [server_include, include_directories('../server')],
+  dependencies: [dht_server_dep, doctest_main_dep, dht_testing_dep, fmt_dep], override_options: in_units)
 test('unit_redis', unit_redis, suite: 'unit')

@@ -144,7 +144,7 @@ struct SessionBench final : node::SessionHost {
   std::unique_ptr<Storage> storage;
   node::PartitionDropper drops{*storage, scheduler};
   HashSlotPartitioner partitioner;
-  node::RequestMemory request_memory{1000};
+  RequestMemory request_memory{1000};
   node::OperationTable operations;
   node::MemoryLimit memory;
   NodeMetrics metrics;

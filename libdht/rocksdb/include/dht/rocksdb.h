@@ -13,6 +13,7 @@
 #include <memory>
 #include <string>
 
+#include <dht/defaults.h>
 #include <dht/log.h>
 #include <dht/metrics.h>
 #include <dht/storage.h>
@@ -26,7 +27,7 @@ struct RocksdbOptions {
   /// but not when only the process crashes.
   bool sync_answers = true;
   /// Memory for a cache of entries and of their index. The newest writes take up to 96 MiB more.
-  std::uint64_t cache_bytes = std::uint64_t{256} << 20;
+  std::uint64_t cache_bytes = kDefaultCacheBytes;
   /// The number of threads for reads that need the disk. Scans have as many threads of their own.
   unsigned read_threads = 2;
   /// The most table files that stay open at a time, at least 20. The storage needs about 40 more file descriptors, for

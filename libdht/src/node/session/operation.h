@@ -16,12 +16,12 @@
 
 #include <dht/entry.h>
 #include <dht/error.h>
+#include <dht/request_memory.h>
 #include <dht/scheduler.h>
 #include <dht/table.h>
 #include <dht/transport.h>
 
 #include "node/session/deadline_wheel.h"
-#include "node/session/request_memory.h"
 #include "replica/replica_actions.h"
 #include "wire/replication.h"
 #include "wire/transaction.h"

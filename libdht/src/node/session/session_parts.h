@@ -10,6 +10,7 @@
 #include <dht/membership.h>
 #include <dht/metrics.h>
 #include <dht/partitioner.h>
+#include <dht/request_memory.h>
 #include <dht/scheduler.h>
 #include <dht/storage.h>
 #include <dht/transport.h>
@@ -17,7 +18,6 @@
 #include "node/runtime/memory_limit.h"
 #include "node/session/operation_table.h"
 #include "node/session/partition_dropper.h"
-#include "node/session/request_memory.h"
 
 namespace dht::node {
 

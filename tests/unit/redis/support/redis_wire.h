@@ -97,7 +97,8 @@ class RedisWire {
 
  private:
   struct FakeHost final : listener::SessionHost {
-    explicit FakeHost(SharedParts& shared) : its_login(shared.control, {"10.0.0.7"}), its_memory(shared.memory) {}
+    explicit FakeHost(SharedParts& shared)
+        : its_login(shared.control, {"10.0.0.7"}), its_memory(shared.memory, shared.audit) {}
 
     bool runs_here() const noexcept override { return true; }
     void post(dht::Function<void()> task) override {

@@ -8,7 +8,7 @@
 
 #include <dht/testing/cluster.h>
 
-#include "node_cluster_admin.h"
+#include "admin/node_cluster_admin.h"
 #include "support/redis_wire.h"
 
 namespace dhtd::testing {

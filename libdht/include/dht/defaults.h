@@ -1,0 +1,22 @@
+// Default values that several structs of options share. Each value stands only here.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+namespace dht {
+
+inline constexpr std::uint16_t kDefaultPort = 9876;
+inline constexpr std::size_t kDefaultRequestMemoryBytes = std::size_t{256} << 20;
+inline constexpr std::uint64_t kDefaultCacheBytes = std::uint64_t{256} << 20;
+inline constexpr std::chrono::seconds kDefaultReturnPatience{20};
+
+// Limits for the clients of a server.
+inline constexpr std::size_t kDefaultMaxBatchBytes = std::size_t{128} << 20;
+inline constexpr std::size_t kDefaultMaxConnections = 10'000;
+inline constexpr std::size_t kDefaultMaxInFlight = 128;
+inline constexpr std::chrono::seconds kDefaultIdleTimeout{60};
+inline constexpr std::chrono::seconds kDefaultHeaderTimeout{10};
+
+}  // namespace dht

@@ -1,0 +1,58 @@
+// HttpRoute: a path that a program adds to the HTTP API of its dht::Server.
+//
+// Thread rule: handlers run on the server's threads, several at once, and must not block. So use the forms of Table
+// that take a handler; the blocking forms fail with Errc::would_deadlock.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <dht/function.h>
+#include <dht/table.h>
+
+namespace dht {
+
+/// The views are valid only during the handler's call.
+struct HttpRequest {
+  std::string_view path;   ///< percent-decoded
+  std::string_view query;  ///< the text after the `?`, still percent-encoded
+  std::string_view body;   ///< at most `ServerOptions::max_value_bytes`
+  /// The table with the role and the prefix of the client's token. Use it only in the route's handler and in the
+  /// handlers of its own operations. `Server::table` has no such limits.
+  Table& table;
+
+  /// Returns the decoded value of a query parameter; nullopt if it is missing, repeated or malformed.
+  std::optional<std::string> parameter(std::string_view name) const;
+};
+
+struct HttpResponse {
+  unsigned status = 200;  ///< 200 to 599
+  std::string content_type = "text/plain; charset=utf-8";
+  std::string body{};
+  /// Further header fields. The server itself sets Content-Length, Transfer-Encoding and Connection.
+  std::vector<std::pair<std::string, std::string>> headers{};
+};
+
+/// Answers the request. Call it once, from any thread, during the handler's call or later. It does nothing if the
+/// client or the server is gone. The client gets status 500 if the responder is destroyed without a call, if the
+/// handler throws before the call, or if the response is no valid HTTP.
+using HttpResponder = Function<void(HttpResponse)>;
+
+/// The roles of tokens. `nobody` admits every client, also without a token and from other machines.
+enum class HttpRole : std::uint8_t { nobody, read, write, operate };
+
+struct HttpRoute {
+  std::string method = "GET";  ///< GET, PUT, POST or DELETE. A route for GET also answers HEAD
+  /// Such as "/hello". A path other than "/" that ends with a slash also takes all paths below it. The longest path
+  /// wins, and a program's route wins over a built-in one. Paths below /db/, /kv/ and /dht/ are reserved.
+  std::string path{};
+  std::function<void(const HttpRequest&, HttpResponder)> handler{};
+  std::optional<HttpRole> role{};  ///< the least role of a client; by default `read` for GET, otherwise `write`
+};
+
+}  // namespace dht

@@ -1,0 +1,120 @@
+// ServerOptions: the settings of a dht::Server. parse_command_line: reads them from the flags of dhtd.
+//
+// Thread rule: plain values and functions.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <dht/cluster_map.h>
+#include <dht/defaults.h>
+#include <dht/entry.h>
+#include <dht/error.h>
+#include <dht/log.h>
+
+namespace dht {
+
+enum class TlsMode : std::uint8_t { off, optional, required };
+
+/// Each setting is a flag of dhtd with the same or a similar name. `dhtd --help` describes it, and error messages name
+/// the flag.
+struct ServerOptions {
+  std::string name{};  ///< empty: the same as `advertise`
+  std::string host = "localhost";
+  std::uint16_t port = kDefaultPort;  ///< zero: a free port, which `Server::address` tells
+  std::string advertise{};            ///< empty: host:port
+  std::string join{};                 ///< addresses of the cluster's nodes; empty: the node founds a new cluster
+  std::uint32_t expect = 0;
+  std::string zone{};           ///< empty: the advertised host
+  std::string allowed_hosts{};  ///< host names that clients may use besides those in the options above
+  bool insecure = false;
+  std::string tokens_file{};  ///< this path and the paths below are empty if not given
+  std::string cluster_secret_file{};
+  std::optional<TlsMode> tls{};  ///< none: required if there is a certificate, otherwise off
+  std::string tls_certificate_file{};
+  std::string tls_key_file{};
+  std::string tls_authority_file{};
+  std::optional<std::uint16_t> redis_port{};
+  std::optional<std::uint16_t> redis_cluster_port{};
+  bool exec_needs_one_slot = false;  ///< --redis-exec one-slot
+  std::optional<std::uint32_t> partitions{};
+  std::optional<std::uint32_t> replicas{};
+  std::optional<std::chrono::milliseconds> lease{};
+  std::optional<WhenFull> when_full{};
+  unsigned threads = 0;  ///< zero: as many as the machine has cores
+  std::size_t max_key_bytes = kMaxKeyBytes;
+  std::size_t max_value_bytes = kDefaultMaxValueBytes;
+  std::size_t max_batch_bytes = kDefaultMaxBatchBytes;
+  std::size_t max_request_memory_bytes = 0;  ///< zero: derived from `max_memory_bytes` and `max_value_bytes`
+  std::uint64_t max_memory_bytes = 0;        ///< zero: no limit
+  std::string data_dir{};                    ///< needs `ServerParts::open_data_dir`, as do the next two settings
+  bool sync_answers = true;
+  std::uint64_t cache_bytes = kDefaultCacheBytes;
+  std::chrono::milliseconds return_patience = kDefaultReturnPatience;
+  std::size_t max_connections = kDefaultMaxConnections;
+  std::size_t max_in_flight = kDefaultMaxInFlight;
+  std::chrono::microseconds max_batching_delay{250};  ///< zero: threads never pause to collect requests
+  std::chrono::milliseconds idle_timeout = kDefaultIdleTimeout;
+  std::chrono::milliseconds header_timeout = kDefaultHeaderTimeout;
+  std::optional<std::chrono::milliseconds> stop_timeout{};  ///< none: a hand-over goes on while it makes progress
+  std::uint64_t move_bytes_per_s = 0;                       ///< zero: the rate follows the load
+  std::optional<std::chrono::microseconds> slow{};          ///< requests that take longer are logged
+
+  // The settings below have no flag.
+
+  /// The server's share of the process's file descriptors, for connections and the data directory. Zero: all that the
+  /// process may open (ulimit -n). Set a share if the program itself, or a second server, needs many descriptors.
+  std::size_t max_open_files = 0;
+  LogSink log{};
+  /// Called once, with the result of `Server::wait`, when a started server ends for any reason. The call comes before
+  /// the server closes its storage, which can take long on a failed disk. Do not block, and do not destroy the server.
+  std::function<void(const Status&)> on_end{};
+};
+
+enum class LogFormat : std::uint8_t { text, json };
+
+struct FlagHelp {
+  std::string names{};       ///< such as "-p,--port"
+  std::string value_name{};  ///< such as "PORT"; empty if the flag takes no value
+  std::string description{};
+};
+
+/// The parts of the text of --help.
+struct CommandLineHelp {
+  std::string description{};
+  std::vector<FlagHelp> flags{};
+  std::string footer{};
+};
+
+/// If `options` is empty, the program should print `out` and `err`, and end with `exit_code`.
+struct ParsedCommandLine {
+  std::optional<ServerOptions> options{};
+  int exit_code = 0;
+  std::string out{};                    ///< text for stdout: help or version
+  std::string err{};                    ///< text for stderr: the error, and what to do
+  std::vector<std::string> warnings{};  ///< for the program's log
+  LogLevel log_level = LogLevel::info;  ///< for the program's log
+  LogFormat log_format = LogFormat::text;
+  std::optional<CommandLineHelp> manual{};  ///< set for --man, so that the program can print another form than `out`
+};
+
+/// Reads the flags of dhtd, then the variables DHTD_*, then the file of --config. The first source of a setting wins.
+ParsedCommandLine parse_command_line(int argc, const char* const* argv);
+
+/// Returns the value of an environment variable, or nullopt.
+using Environment = std::function<std::optional<std::string>(const std::string& variable)>;
+
+/// The same for a program that has flags of its own: `arguments` has neither those nor the name of the program.
+ParsedCommandLine parse_command_line(const std::vector<std::string>& arguments, const Environment& environment);
+
+/// Runs `make-token`, `make-secret` or `make-certificate`, which write the files that the options name. `arguments`
+/// begins with the command's name. Prints the result or the error, and returns the exit code.
+int run_make_command(std::span<const std::string> arguments);
+
+}  // namespace dht

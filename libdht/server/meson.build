@@ -1,0 +1,168 @@
+# The server: a library of its own, made where its dependencies are installed. Only a build that needs the library may
+# download them.
+needs_server = builds_apps or get_option('server').enabled()
+dht_server_dep = dependency('', required: false)
+if not (needs_server or get_option('server').auto())
+  subdir_done()
+endif
+cli11_dep = needs_server ? dependency('CLI11', fallback: ['cli11', 'CLI11_dep']) : dependency(
+  'CLI11', required: false, allow_fallback: false)
+json_dep = dependency('nlohmann_json', include_type: 'system', required: needs_server, allow_fallback: needs_server)
+
+# llhttp: as a library where there is one; as C sources where Debian 12 puts them; else the wrap.
+llhttp_dep = dependency('libllhttp', required: false, allow_fallback: false)
+server_links = llhttp_dep.found() ? 'fmt gnutls llhttp' : 'fmt gnutls'
+if not llhttp_dep.found()
+  llhttp_sources = '/usr/share/llhttp'
+  llhttp_include = '/usr/share/include/llhttp'
+  fs = import('fs')
+  if fs.exists(llhttp_sources / 'llhttp.c') and fs.exists(llhttp_include / 'llhttp.h')
+    llhttp_lib = static_library('llhttp',
+      llhttp_sources / 'api.c', llhttp_sources / 'http.c', llhttp_sources / 'llhttp.c',
+      c_args: ['-DLLHTTP_STRICT_MODE=1', '-I' + llhttp_include, '-w'], gnu_symbol_visibility: 'hidden',
+      override_options: ['warning_level=0', 'werror=false', 'unity=off'])
+    llhttp_dep = declare_dependency(link_with: llhttp_lib,
+                                    compile_args: ['-DLLHTTP_STRICT_MODE=1', '-isystem' + llhttp_include])
+  elif needs_server
+    llhttp_dep = dependency('libllhttp', fallback: ['llhttp', 'llhttp_dep'])
+  endif
+endif
+if not (cli11_dep.found() and json_dep.found() and llhttp_dep.found() and crypto_dep.found())
+  message('dht-server is not built, because CLI11, nlohmann-json, llhttp or GnuTLS is missing')
+  subdir_done()
+endif
+
+server_headers = [dht_include, include_directories('include')]
+# The header of dht-rocksdb is only for its options: the program links that library.
+server_include = [server_headers, dht_src, include_directories('src', '../gnutls/include', '../rocksdb/include')]
+version_args = ['-DDHTD_VERSION="' + meson.project_version() + '"']
+
+subdir('src/ui')
+
+# What both protocols need. The fuzz targets compile the next three lists, too.
+server_common_sources = files(
+  'src/access/access_control.cc',
+  'src/access/account.cc',
+  'src/access/token.cc',
+  'src/admin/diagnosis.cc',
+  'src/metrics/request_metrics.cc',
+)
+server_http_sources = files(
+  'src/http/allowed_hosts.cc',
+  'src/http/authorization.cc',
+  'src/http/failure.cc',
+  'src/http/http_protocol.cc',
+  'src/http/parser.cc',
+  'src/http/request_batch.cc',
+  'src/http/request_head.cc',
+  'src/http/response.cc',
+  'src/http/session.cc',
+  'src/http/target.cc',
+  'src/http/text.cc',
+  'src/routes/batch.cc',
+  'src/routes/batch_answer.cc',
+  'src/routes/batch_line.cc',
+  'src/routes/batch_source.cc',
+  'src/routes/cluster.cc',
+  'src/routes/entry.cc',
+  'src/routes/entry_json.cc',
+  'src/routes/entry_listing.cc',
+  'src/routes/etag.cc',
+  'src/routes/export.cc',
+  'src/routes/health.cc',
+  'src/routes/http_router.cc',
+  'src/routes/key_listing.cc',
+  'src/routes/long_answer.cc',
+  'src/routes/parameter_reader.cc',
+  'src/routes/partition_json.cc',
+  'src/routes/path_methods.cc',
+  'src/routes/program_routes.cc',
+  'src/routes/readiness.cc',
+  'src/routes/routes.cc',
+  'src/routes/seconds.cc',
+  'src/routes/status_json.cc',
+  'src/routes/table_errors.cc',
+  'src/routes/ui.cc',
+  'src/routes/web_pages.cc',
+) + [server_ui_source]
+server_redis_sources = files(
+  'src/redis/arguments.cc',
+  'src/redis/command.cc',
+  'src/redis/command_reader.cc',
+  'src/redis/command_table.cc',
+  'src/redis/commands/cluster.cc',
+  'src/redis/commands/connection.cc',
+  'src/redis/commands/expiry.cc',
+  'src/redis/commands/introspection.cc',
+  'src/redis/commands/keys.cc',
+  'src/redis/commands/keyspace.cc',
+  'src/redis/commands/multi_get.cc',
+  'src/redis/commands/numbers.cc',
+  'src/redis/commands/scripts.cc',
+  'src/redis/commands/server.cc',
+  'src/redis/commands/strings.cc',
+  'src/redis/commands/transactions.cc',
+  'src/redis/error_texts.cc',
+  'src/redis/glob_pattern.cc',
+  'src/redis/inline_command.cc',
+  'src/redis/key_job.cc',
+  'src/redis/known_scripts.cc',
+  'src/redis/redirector.cc',
+  'src/redis/redis_session.cc',
+  'src/redis/reply_queue.cc',
+  'src/redis/reply_writer.cc',
+  'src/redis/script_text.cc',
+  'src/redis/slot_map.cc',
+  'src/redis/slot_transaction.cc',
+  'src/redis/table_walk.cc',
+  'src/redis/time_to_live.cc',
+  'src/redis/translation.cc',
+)
+server_runtime_sources = files(
+  'src/access/credential_files.cc',
+  'src/access/make_commands.cc',
+  'src/access/watched_files.cc',
+  'src/config/byte_size.cc',
+  'src/config/descriptor_budget.cc',
+  'src/config/option_checks.cc',
+  'src/lifecycle/closable_table.cc',
+  'src/lifecycle/hand_over_progress.cc',
+  'src/lifecycle/server.cc',
+  'src/lifecycle/service.cc',
+  'src/lifecycle/stable_table.cc',
+  'src/lifecycle/stop_sequence.cc',
+  'src/listener/bind.cc',
+  'src/listener/client_stream.cc',
+  'src/listener/connection.cc',
+  'src/listener/listener.cc',
+  'src/listener/socket_handle.cc',
+  'src/listener/syn_filter.cc',
+  'src/listener/watched_socket.cc',
+  'src/listener/worker.cc',
+  'src/metrics/metrics_page.cc',
+  'src/metrics/process_usage.cc',
+)
+
+server_uses = [asio_dep, cli11_dep, crypto_dep, fmt_dep, json_dep, llhttp_dep]
+server_includes_of = []
+foreach used : server_uses
+  server_includes_of += used.partial_dependency(compile_args: true, includes: true)
+endforeach
+# CLI11 takes long to optimize, and its speed does not matter.
+server_parts = [static_library('server_command_line', 'src/config/command_line.cc', 'src/config/option_sources.cc',
+  include_directories: server_include, cpp_args: version_args, dependencies: server_includes_of,
+  override_options: ['optimization=1'] + in_units)]
+foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources + server_common_sources,
+                         'runtime': server_runtime_sources}
+  server_parts += static_library('server_' + name, sources, include_directories: server_include,
+                                 cpp_args: version_args, dependencies: server_includes_of, override_options: in_units)
+endforeach
+dht_server_lib = library('dht-server', link_whole: server_parts, link_with: [dht_lib, dht_gnutls_lib],
+                         dependencies: [crypto_dep, fmt_dep, llhttp_dep, threads_dep], kwargs: installed_library)
+install_subdir('include/dht', install_dir: get_option('includedir'), install_tag: 'devel')
+
+dht_server_dep = declare_dependency(link_with: dht_server_lib, include_directories: server_headers,
+                                    dependencies: dht_dep)
+meson.override_dependency('dht-server', dht_server_dep)
+pkgconfig.generate(dht_server_lib, name: 'dht-server', filebase: 'dht-server', requires: dht_lib,
+                   description: 'A node of libdht that serves HTTP and Redis clients')

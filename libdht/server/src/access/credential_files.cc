@@ -1,0 +1,84 @@
+#include "access/credential_files.h"
+
+#include <algorithm>
+#include <functional>
+#include <sstream>
+#include <stdexcept>
+
+namespace dhtd {
+
+std::vector<std::string> secrets_in(const std::string& text) {
+  std::vector<std::string> secrets;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines >> std::ws, line);)
+    secrets.push_back(line.erase(line.find_last_not_of(" \t\r") + 1));
+  return secrets;
+}
+
+CredentialFiles::CredentialFiles(const dht::ServerOptions& options, const dht::LogSink& log) {
+  const auto watch = [&](const char* what, std::vector<std::string> paths, auto apply) {
+    std::erase(paths, "");
+    if (!paths.empty()) files_.emplace_back(what, std::move(paths), std::bind_front(apply, this), log);
+  };
+  watch("tokens", {options.tokens_file}, &CredentialFiles::apply_tokens);
+  watch("cluster secret", {options.cluster_secret_file}, &CredentialFiles::apply_secrets);
+  if (options.tls != dht::TlsMode::off) {
+    watch("certificate", {options.tls_certificate_file, options.tls_key_file, options.tls_authority_file},
+          &CredentialFiles::apply_certificate);
+    if (tls_->certificate_expiry() <
+        std::chrono::time_point_cast<std::chrono::seconds>(std::chrono::system_clock::now())) {
+      log(dht::LogLevel::error,
+          "the certificate in " + options.tls_certificate_file +
+              " has expired, so clients and other nodes refuse it. Replace the file; no restart is needed");
+    }
+  }
+  // Without a secret, a client on this machine could pose as a node, and would need no token.
+  if (!secret_ && !options.tokens_file.empty()) {
+    secret_ = std::make_shared<dht::HmacSecret>(access::random_secret());
+    log(dht::LogLevel::warning,
+        "no other node can connect, because this node has --tokens and no --cluster-secret-file. For a cluster, give "
+        "all nodes the same secret: dhtd make-secret FILE");
+  }
+  peer_security_ = {.secret = secret_,
+                    .insecure = options.insecure,
+                    .tls = tls_,
+                    .is_tls_optional = options.tls == dht::TlsMode::optional};
+}
+
+void CredentialFiles::watch_tokens(access::AccessControl& control) {
+  control_ = &control;
+  control.set_tokens(tokens_);
+}
+
+void CredentialFiles::poll() {
+  std::ranges::for_each(files_, &WatchedFiles::poll);
+  has_refused_file_ = std::ranges::any_of(files_, &WatchedFiles::is_refused);
+}
+
+void CredentialFiles::apply_tokens(const std::vector<std::string>& texts) {
+  tokens_ = access::parse_tokens(texts.front());
+  if (control_ != nullptr) control_->set_tokens(tokens_);
+}
+
+void CredentialFiles::apply_secrets(const std::vector<std::string>& texts) {
+  std::vector<std::string> secrets = secrets_in(texts.front());
+  // A comment must not become a valid secret.
+  const bool has_comment = std::ranges::any_of(secrets, [](const std::string& line) { return line.starts_with('#'); });
+  if (secrets.empty() || secrets.size() > 2 || has_comment)
+    throw std::invalid_argument(
+        "the file must have one or two lines, each with a secret, and no comment. dhtd make-secret writes such a line");
+  secrets.resize(2);
+  if (secret_) return secret_->set(secrets[0], secrets[1]);
+  secret_ = std::make_shared<dht::HmacSecret>(secrets[0], secrets[1]);
+}
+
+void CredentialFiles::apply_certificate(const std::vector<std::string>& texts) {
+  const bool has_authority = texts.size() > 2;
+  // An empty text would make the node trust all authorities of the system.
+  if (has_authority && texts[2].empty()) throw std::invalid_argument("the authority's file is empty");
+  const dht::TlsCredentials credentials{texts[0], texts[1], has_authority ? texts[2] : ""};
+  if (tls_) return tls_->replace(credentials);
+  tls_ = dht::make_tls_context(credentials);
+}
+
+}  // namespace dhtd

@@ -1,0 +1,58 @@
+// CredentialFiles: the tokens, the cluster secret and the certificate that the options name, kept up to date.
+//
+// Thread rule: one thread calls `watch_tokens` and `poll`. The const methods may be called from any thread.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <dht/gnutls.h>
+#include <dht/server_options.h>
+
+#include "access/access_control.h"
+#include "access/watched_files.h"
+
+namespace dhtd {
+
+/// Returns the lines of a file of cluster secrets, without blank lines and without blanks at their ends.
+std::vector<std::string> secrets_in(const std::string& text);
+
+class CredentialFiles {
+ public:
+  static constexpr std::chrono::milliseconds kPollInterval{500};
+
+  /// Reads all files. Throws std::runtime_error if one of them cannot be used.
+  CredentialFiles(const dht::ServerOptions& options, const dht::LogSink& log);
+
+  /// Gives `control` the tokens, now and after each change.
+  void watch_tokens(access::AccessControl& control);
+  void poll();
+  bool empty() const noexcept { return files_.empty(); }
+
+  const dht::PeerSecurity& peer_security() const noexcept { return peer_security_; }
+  std::optional<std::chrono::sys_seconds> certificate_expiry() const {
+    return tls_ ? std::optional(tls_->certificate_expiry()) : std::nullopt;
+  }
+  /// See WatchedFiles::is_refused.
+  bool has_refused_file() const noexcept { return has_refused_file_; }
+
+ private:
+  void apply_tokens(const std::vector<std::string>& texts);
+  void apply_secrets(const std::vector<std::string>& texts);
+  void apply_certificate(const std::vector<std::string>& texts);
+
+  std::vector<access::Token> tokens_;
+  access::AccessControl* control_ = nullptr;
+  std::shared_ptr<dht::HmacSecret> secret_;
+  std::shared_ptr<dht::ReplaceableTlsContext> tls_;
+  dht::PeerSecurity peer_security_;
+  std::list<WatchedFiles> files_;
+  std::atomic<bool> has_refused_file_ = false;
+};
+
+}  // namespace dhtd

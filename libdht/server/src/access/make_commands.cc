@@ -1,0 +1,120 @@
+#include "access/make_commands.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <filesystem>
+#include <stdexcept>
+#include <tuple>
+
+#include <fcntl.h>
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include "access/credential_files.h"
+
+namespace dhtd {
+namespace {
+
+constexpr mode_t kOnlyForOwner = 0600;
+constexpr mode_t kReadableForAll = 0644;
+
+/// Appends all of `text` or nothing. `mode` is for a new file.
+void append_to_file(const std::string& path, std::string_view text, mode_t mode) {
+  const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, mode);
+  if (file < 0) throw std::system_error(errno, std::generic_category(), path + " cannot be written");
+  const off_t size = ::lseek(file, 0, SEEK_END);
+  errno = ENOSPC;  // a short write sets no error
+  const bool is_written = ::write(file, text.data(), text.size()) == std::ssize(text) && ::fsync(file) == 0;
+  const int error = errno;
+  if (!is_written) std::ignore = ::ftruncate(file, size);
+  ::close(file);
+  if (!is_written) throw std::system_error(error, std::generic_category(), path + " cannot be written");
+}
+
+std::string text_if_exists(const std::string& path) {
+  return std::filesystem::exists(path) ? read_small_file(path) : "";
+}
+
+/// Returns what must be appended to `text` so that `line` is its last line.
+std::string as_next_line(const std::string& text, const std::string& line) {
+  return (text.empty() || text.ends_with('\n') ? "" : "\n") + line + '\n';
+}
+
+void make_token(const std::string& path, const std::string& name, const std::string& role, const std::string& prefix) {
+  if (name.starts_with('#') || (name + role + prefix).find_first_of(" \t\r\n\v\f") != std::string::npos)
+    throw std::invalid_argument("a name or prefix must have no blanks, and a name must not begin with #");
+  const std::string token = "dht_" + access::random_secret();
+  const std::string text = text_if_exists(path);
+  const std::string line = as_next_line(text, fmt::format("{} {} {} {}", name, role, prefix, access::sha256_of(token)));
+  try {
+    access::parse_tokens(text + line);
+  } catch (const std::invalid_argument& error) {
+    throw std::invalid_argument(fmt::format("{} would have an error in {}", path, error.what()));
+  }
+  // Print the token only if the file can be opened, and add the line only if the token was printed.
+  append_to_file(path, "", kOnlyForOwner);
+  fmt::print("{}\n", token);
+  if (std::fflush(stdout) != 0) throw std::system_error(errno, std::generic_category(), "the token cannot be printed");
+  append_to_file(path, line, kOnlyForOwner);
+}
+
+void make_secret(const std::string& path) {
+  const std::string text = text_if_exists(path);
+  if (secrets_in(text).size() > 1) {
+    throw std::invalid_argument(path + " has two secrets already. When all nodes have both, remove the first line");
+  }
+  append_to_file(path, as_next_line(text, access::random_secret()), kOnlyForOwner);
+}
+
+void make_certificate(const std::filesystem::path& directory, std::span<const std::string> further_hosts) {
+  std::vector<std::string> hosts{"localhost", "127.0.0.1", "::1"};
+  hosts.insert(hosts.end(), further_hosts.begin(), further_hosts.end());
+  const dht::TlsCredentials made = dht::make_development_certificate(hosts);
+  const std::tuple<std::string, std::string, mode_t> files[] = {
+      {directory / "key.pem", made.key, kOnlyForOwner},
+      {directory / "certificate.pem", made.certificate, kReadableForAll},
+      {directory / "authority.pem", made.authorities, kReadableForAll}};
+  for (const auto& [path, text, mode] : files) {
+    if (std::filesystem::exists(std::filesystem::symlink_status(path)))
+      throw std::invalid_argument(path + " exists already. Name another directory");
+  }
+  std::filesystem::create_directories(directory);
+  try {
+    for (const auto& [path, text, mode] : files)
+      append_to_file(path, text, mode);
+  } catch (const std::system_error&) {
+    for (const auto& [path, text, mode] : files)
+      ::unlink(path.c_str());
+    throw;
+  }
+}
+
+/// Returns false if the words are none of the commands.
+bool run_if_well_formed(std::span<const std::string> words) {
+  if (std::ranges::any_of(words, [](const std::string& word) { return word.empty() || word.front() == '-'; }))
+    return false;
+  if (words[0] == "make-token" && (words.size() == 4 || words.size() == 5)) {
+    make_token(words[1], words[2], words[3], words.size() == 5 ? words[4] : "*");
+  } else if (words[0] == "make-secret" && words.size() == 2) {
+    make_secret(words[1]);
+  } else if (words[0] == "make-certificate" && words.size() >= 2) {
+    make_certificate(words[1], words.subspan(2));
+  } else {
+    return false;
+  }
+  return true;
+}
+
+}  // namespace
+}  // namespace dhtd
+
+int dht::run_make_command(std::span<const std::string> arguments) try {
+  if (!arguments.empty() && dhtd::run_if_well_formed(arguments)) return 0;
+  const bool wants_help = !arguments.empty() && (arguments.back() == "--help" || arguments.back() == "-h");
+  fmt::print(wants_help ? stdout : stderr, "Usage:\n{}", dhtd::kMakeCommandsUsage);
+  return wants_help ? 0 : 2;
+} catch (const std::exception& error) {
+  fmt::print(stderr, "Nothing was changed: {}.\n", error.what());
+  return 1;
+}

@@ -1,0 +1,75 @@
+#include "access/watched_files.h"
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+#include <stdexcept>
+#include <utility>
+
+#include <fmt/core.h>
+
+namespace dhtd {
+namespace {
+
+std::string name_of_files(std::string what, const std::vector<std::string>& paths) {
+  for (const std::string& path : paths)
+    what += (&path == &paths.front() ? " in " : ", ") + path;
+  return what;
+}
+
+}  // namespace
+
+std::string read_small_file(const std::string& path) {
+  constexpr std::uintmax_t kLargestFile = 4 * 1024 * 1024;
+  std::error_code error;
+  const std::uintmax_t size = std::filesystem::file_size(path, error);
+  if (error == std::errc::not_supported) throw std::runtime_error(path + " is not a regular file");
+  if (!error && size > kLargestFile) throw std::runtime_error(path + " is larger than 4 MiB");
+  std::ifstream file;
+  if (!error) file.open(path, std::ios::binary);
+  if (!error && !file) error = {errno, std::generic_category()};
+  if (error) throw std::runtime_error(path + " cannot be read: " + error.message());
+  std::ostringstream text;
+  text << file.rdbuf();
+  return text.str();
+}
+
+WatchedFiles::WatchedFiles(std::string what, std::vector<std::string> paths, Apply apply, dht::LogSink log)
+    : paths_(std::move(paths)),
+      name_(name_of_files(std::move(what), paths_)),
+      apply_(std::move(apply)),
+      log_(std::move(log)),
+      applied_(read_all()) {
+  try {
+    apply_(applied_);
+  } catch (const std::exception& error) {
+    throw std::runtime_error(fmt::format("the {} cannot be used: {}", name_, error.what()));
+  }
+}
+
+std::vector<std::string> WatchedFiles::read_all() const {
+  std::vector<std::string> texts;
+  for (const std::string& path : paths_)
+    texts.push_back(read_small_file(path));
+  return texts;
+}
+
+void WatchedFiles::poll() try {
+  const std::vector<std::string> texts = read_all();
+  if (std::exchange(last_read_, texts) != texts) return;
+  if (texts != applied_) {
+    apply_(texts);
+    applied_ = texts;
+    log_(dht::LogLevel::info, "now using the changed " + name_);
+  }
+  refusal_.clear();
+} catch (const std::exception& error) {
+  if (std::exchange(refusal_, error.what()) == error.what()) return;
+  log_(dht::LogLevel::error,
+       fmt::format(
+           "the changed {} cannot be used: {}. The former contents stay in use. Correct this before the next restart",
+           name_, refusal_));
+}
+
+}  // namespace dhtd

@@ -1,0 +1,32 @@
+// Reads the symptoms in a node's status, so that all answers of the server name the same cause.
+//
+// Thread rule: may be called from any thread.
+#pragma once
+
+#include <string>
+
+#include <dht/node.h>
+#include <dht/symptom.h>
+
+#include "admin/cluster_admin.h"
+
+namespace dhtd {
+
+/// Returns the symptom of this kind that `member` has; null if there is none.
+const dht::Symptom* find_symptom(const dht::NodeStatus& status, dht::Symptom::Kind kind, dht::NodeId member);
+
+/// Returns the symptom that says why the leader excludes `member`; null if the member is not excluded.
+inline const dht::Symptom* find_exclusion(const dht::NodeStatus& status, dht::NodeId member) {
+  return find_symptom(status, dht::Symptom::Kind::excluded, member);
+}
+
+/// Like `dht::describe`, with the names from the status.
+std::string symptom_message(const dht::NodeStatus& status, const dht::Symptom& symptom);
+
+/// Returns sentences that say why this node is not ready: an outage, its exclusion, or a symptom that involves it.
+/// Empty if the node is ready, or knows no such cause.
+std::string refusal_cause(const dht::NodeStatus& status);
+/// The same from a recent status. Cheap enough for each refused request.
+std::string refusal_cause(const ClusterAdmin& admin);
+
+}  // namespace dhtd

@@ -1,0 +1,47 @@
+// NodeClusterAdmin: a ClusterAdmin that calls a dht::Node.
+//
+// Thread rule: as in ClusterAdmin.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "admin/cluster_admin.h"
+#include "admin/status_cache.h"
+
+namespace dhtd {
+
+class NodeClusterAdmin final : public ClusterAdmin {
+ public:
+  /// The node must outlive this object. If `why_no_join` is not empty, every join is refused with this sentence.
+  NodeClusterAdmin(dht::Node& node, std::string why_no_join) noexcept
+      : node_(node), why_no_join_(std::move(why_no_join)) {}
+
+  void join(std::string_view peers, dht::JoinGoal goal, dht::StatusHandler handler) override {
+    if (!why_no_join_.empty()) return handler({dht::Errc::conflict, why_no_join_});
+    node_.join(peers, goal, std::move(handler));
+  }
+  void leave(dht::StatusHandler handler) override { node_.leave(std::move(handler)); }
+  void leave_for_good(dht::StatusHandler handler) override { node_.leave_for_good(std::move(handler)); }
+  void step_aside(dht::StatusHandler handler) override { node_.step_aside(std::move(handler)); }
+  void forget(std::string_view name, dht::StatusHandler handler) override { node_.forget(name, std::move(handler)); }
+  void recover(dht::StatusHandler handler) override { node_.recover(std::move(handler)); }
+  void fetch_statistics(dht::StatisticsHandler handler) override { node_.fetch_statistics(std::move(handler)); }
+  dht::NodeId id() const override { return node_.id(); }
+  dht::NodeStatus status() const override { return node_.status(); }
+  std::shared_ptr<const dht::NodeStatus> recent_status() const override {
+    return status_cache_.get(std::chrono::steady_clock::now(), [this] { return node_.status(); });
+  }
+  dht::ClusterMapPtr map() const override { return node_.map(); }
+  bool is_ready() const override { return node_.is_ready(); }
+  std::vector<std::string> peers() const override { return node_.peers(); }
+
+ private:
+  dht::Node& node_;
+  std::string why_no_join_;
+  mutable StatusCache status_cache_;
+};
+
+}  // namespace dhtd

@@ -1,0 +1,490 @@
+#include <algorithm>
+#include <cstdlib>
+#include <sstream>
+#include <stdexcept>
+#include <utility>
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <dht/cluster_map.h>
+#include <dht/node.h>
+#include <dht/partitioner.h>
+#include <dht/server_options.h>
+#include <dht/types.h>
+
+#include "access/make_commands.h"
+#include "config/byte_size.h"
+#include "config/option_checks.h"
+#include "config/option_sources.h"
+#include "http/allowed_hosts.h"
+
+namespace dhtd {
+namespace {
+
+constexpr int kBadUsage = 2;
+constexpr std::chrono::seconds kSecond{1};
+constexpr double kLongestSeconds = std::chrono::duration<double>(kLongestTimeout).count();
+
+constexpr const char* kDescription =
+    "dhtd: one node of a distributed hash table, used over HTTP or with a Redis client.\n"
+    "\n"
+    "Start one, put a value and get it back:\n"
+    "  dhtd --port 9876\n"
+    "  curl -X PUT --data-binary 'a value' http://localhost:9876/db/a-key\n"
+    "  curl http://localhost:9876/db/a-key\n"
+    "\n"
+    "Start a second one that shares the table, and ask who is a member:\n"
+    "  dhtd --port 9877 --join localhost:9876\n"
+    "  curl http://localhost:9877/dht/peers\n"
+    "\n"
+    "Point a Redis client at --port of any node, as if the cluster were one Redis:\n"
+    "  redis-cli -p 9876 SET a-key 'a value' EX 60\n"
+    "Point a client of Redis Cluster at --redis-cluster-port. Values are byte strings only: there are no lists,\n"
+    "hashes, sets, streams or pub/sub. So caches, sessions, locks and rate limits work, but Celery, Sidekiq and\n"
+    "BullMQ do not.\n";
+
+constexpr const char* kFooter =
+    "Every option can also be set by an environment variable, DHTD_ and its name in capitals\n"
+    "(DHTD_MAX_VALUE_BYTES=2000000), or in the file of --config, one a line (max-value-bytes = 2000000;\n"
+    "the value is the rest of the line, and lines that begin with # are comments).\n"
+    "The command line overrides the environment, and the environment overrides the file.\n"
+    "\n"
+    "SIGTERM, SIGINT and SIGQUIT hand the data over to the other members, then end the process. A second signal\n"
+    "ends it at once. With --data-dir the node stays a member, hands partitions over to members that have copies,\n"
+    "and keeps its data. SIGHUP, SIGUSR1 and SIGUSR2 change nothing: a restart applies changed options.\n"
+    "Exit codes: 0 stopped as told, 1 could not start, 2 wrong usage, 3 could not hand everything over in time,\n"
+    "4 the disk of the data directory failed or is full.\n"
+    "\n"
+    "Without --tokens and --cluster-secret-file a node serves only clients and members on its own machine.\n"
+    "Changed files of tokens, secrets and certificates take effect within a second. These commands write them:\n";
+
+std::string check_name(const std::string& name) {
+  if (name.empty() || name.size() > 255) return "a name must have 1 to 255 bytes";
+  const bool printable = std::none_of(
+      name.begin(), name.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f || c == ','; });
+  if (!printable) return "a name must not have control characters or commas";
+  return dht::is_valid_name(name) ? "" : "a name must not begin or end with a blank or a colon";
+}
+
+std::string check_address(const std::string& text) {
+  if (dht::parse_address(text)) return "";
+  return fmt::format("'{}' is not of the form HOST:PORT", text);
+}
+
+std::string check_advertised(const std::string& text) {
+  const auto address = dht::parse_address(text);
+  if (address && (address->host == "0.0.0.0" || address->host == "::")) {
+    return fmt::format("'{}' is no address that other nodes can connect to", text);
+  }
+  return check_address(text);
+}
+
+std::string check_peers(const std::string& text) {
+  std::string bad;
+  const auto peers = dht::parse_peer_list(text, &bad);
+  if (!peers) return fmt::format("'{}' is not of the form HOST:PORT or NAME:HOST:PORT", bad);
+  return peers->empty() ? "the list of peers is empty" : "";
+}
+
+std::string check_hosts(const std::string& text) {
+  const std::string_view bad = http::find_bad_host(text);
+  return bad.empty() ? "" : fmt::format("'{}' is not a host name such as dht.example.com or *.example.com", bad);
+}
+
+std::string check_partitions(const std::string& text) {
+  std::uint32_t count = 0;
+  if (CLI::detail::lexical_cast(text, count) && dht::is_valid_partition_count(count)) return "";
+  return "the number of partitions must be a power of two from 1 to 16384";
+}
+
+std::string check_replicas(const std::string& text) {
+  std::uint32_t copies = 0;
+  if (CLI::detail::lexical_cast(text, copies) && copies >= 1 && copies <= dht::kMostReplicas) return "";
+  return fmt::format("the number of copies must be from 1 to {}, not '{}'", dht::kMostReplicas, text);
+}
+
+std::string check_lease(const std::string& text) {
+  std::uint32_t milliseconds = 0;
+  if (CLI::detail::lexical_cast(text, milliseconds) && milliseconds >= dht::kShortestLeaseMs &&
+      milliseconds <= dht::kLongestLeaseMs) {
+    return "";
+  }
+  return fmt::format("'{}' is not a number of milliseconds from {} to {}", text, dht::kShortestLeaseMs,
+                     dht::kLongestLeaseMs);
+}
+
+std::string check_byte_size(const std::string& text) {
+  if (parse_byte_size(text)) return "";
+  return fmt::format("'{}' is not a number of bytes, such as 1000000 or 512M", text);
+}
+
+std::string check_move_rate(const std::string& text) {
+  const std::uint64_t bytes_per_s = parse_byte_size(text).value_or(0);
+  if (bytes_per_s == 0 || bytes_per_s >= kLeastMoveBytesPerS) return "";
+  return fmt::format("{} bytes a second is too slow to move data; give at least 16K, such as 50M", bytes_per_s);
+}
+
+/// Also refuses "nan", because nan >= 0.001 is false.
+std::string check_seconds(const std::string& text) {
+  double seconds = 0;
+  if (CLI::detail::lexical_cast(text, seconds) && seconds >= 0.001 && seconds <= kLongestSeconds) return "";
+  return fmt::format("'{}' is not a number of seconds from 0.001 to {}", text, kLongestSeconds);
+}
+
+/// Parses a time with its unit, such as "100ms".
+std::optional<std::chrono::microseconds> parse_time(const std::string& text) {
+  for (const auto& [unit, unit_us] : {std::pair<std::string_view, double>("us", 1), {"ms", 1e3}, {"s", 1e6}}) {
+    double number = 0;
+    if (text.ends_with(unit) && CLI::detail::lexical_cast(text.substr(0, text.size() - unit.size()), number) &&
+        number >= 0 && number * unit_us <= kLongestSeconds * 1e6)
+      return std::chrono::microseconds(static_cast<std::int64_t>(number * unit_us));
+  }
+  return std::nullopt;
+}
+
+std::string check_time(const std::string& text) {
+  return parse_time(text) ? "" : fmt::format("'{}' is not a time such as 500us, 100ms or 2s", text);
+}
+
+std::string check_file_name(const std::string& text) { return text.empty() ? "the name of the file is empty" : ""; }
+
+dht::LogLevel to_level(std::string_view name) noexcept {
+  if (name == "debug") return dht::LogLevel::debug;
+  if (name == "warning") return dht::LogLevel::warning;
+  return name == "error" ? dht::LogLevel::error : dht::LogLevel::info;
+}
+
+dht::TlsMode to_tls_mode(std::string_view name) noexcept {
+  if (name == "off") return dht::TlsMode::off;
+  return name == "optional" ? dht::TlsMode::optional : dht::TlsMode::required;
+}
+
+/// Accepts a number from `least` to `most`. The check has no description, because the help texts name the range.
+template <typename Number, typename Most>
+CLI::Validator in_range(Number least, Most most) {
+  return CLI::Range(static_cast<Most>(least), most).description("");
+}
+
+/// The CLI11 parser, and the variables that it sets. `collect` turns these variables into ServerOptions.
+class CommandLineParser {
+ public:
+  CommandLineParser();
+  dht::ParsedCommandLine parse(std::vector<std::string> arguments, const dht::Environment& environment);
+
+ private:
+  void add_identity();
+  void add_security();
+  void add_redis();
+  void add_storage();
+  void add_limits();
+  void add_log();
+  /// `description` has a {} for each of `defaults`.
+  template <typename Value, typename... Defaults>
+  CLI::Option* add(const std::string& names, Value& value, const std::string& type, std::string_view description,
+                   const Defaults&... defaults) {
+    return app_.add_option(names, value, fmt::format(fmt::runtime(description), defaults...))->type_name(type);
+  }
+  dht::ServerOptions collect() const;
+  dht::CommandLineHelp help() const;
+
+  CLI::App app_{kDescription, "dhtd"};
+  dht::ServerOptions options_;  ///< has the default values while the help texts are made
+  std::string config_;
+  std::string tls_;
+  std::string max_request_memory_;
+  std::string slow_;
+  std::string redis_exec_;
+  std::string sync_;
+  std::string cache_;
+  std::string max_batch_;
+  std::string max_memory_;
+  std::string when_full_;
+  std::string move_rate_;
+  std::string log_level_;
+  std::string log_format_;
+  std::optional<std::uint32_t> lease_ms_;
+  std::optional<std::uint32_t> batching_delay_us_;
+  std::optional<double> return_seconds_;
+  std::optional<double> idle_seconds_;
+  std::optional<double> header_seconds_;
+  std::optional<double> stop_seconds_;
+  bool wants_manual_ = false;
+};
+
+CommandLineParser::CommandLineParser() {
+  app_.footer(std::string(kFooter) + kMakeCommandsUsage);
+  app_.set_help_flag("-h,--help", "Print this help and exit");
+  app_.set_version_flag("--version", std::string("dhtd ") + DHTD_VERSION, "Print the version and exit");
+  const auto ask_for_manual = [this] {
+    wants_manual_ = true;
+    throw CLI::CallForHelp();
+  };
+  app_.add_flag_callback("--man", ask_for_manual, "Print the manual page and exit")->configurable(false);
+  app_.option_defaults()->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
+  add("--config", config_, "FILE", "Read options from this file");
+  add_identity();
+  add_security();
+  add_redis();
+  add_storage();
+  add_limits();
+  add_log();
+}
+
+void CommandLineParser::add_identity() {
+  add("-n,--name", options_.name, "NAME", "Name of this node, unique in its cluster (default: host:port)")
+      ->check(check_name);
+  add("-k,--host", options_.host, "HOST", "Listen on every address that this resolves to (default: {})", options_.host);
+  add("-p,--port", options_.port, "PORT", "One port for clients and members; 0: a free one (default: {})",
+      options_.port)
+      ->check(in_range(0, 65535));
+  add("--advertise", options_.advertise, "HOST:PORT",
+      "Where other members reach this node (default: host:port);\nneeded in containers, behind NAT and with a wildcard "
+      "as --host")
+      ->check(check_advertised);
+  add("--zone", options_.zone, "NAME",
+      "The machine, rack or data centre of this node. Copies and voters are\nspread over the zones (default: the "
+      "advertised host)")
+      ->check(check_name);
+  add("--allowed-hosts", options_.allowed_hosts, "LIST",
+      "Names of this node that web pages, and clients on its machine, may use\nbesides localhost, IP addresses, the "
+      "machine's name and the names in\n--name, --host, --advertise and --join. Separated by commas; *.NAME: all\n"
+      "names below NAME; *: every name")
+      ->check(check_hosts)
+      ->join(',');
+  add("--join", options_.join, "LIST",
+      "Where the nodes of this node's cluster are: HOST:PORT, separated by\ncommas. A name may have several addresses. "
+      "Give all nodes the same\nlist. They refuse clients until they have found or founded their\ncluster (default: "
+      "found a new cluster at once)")
+      ->check(check_peers)
+      ->join(',');
+  add("--expect", options_.expect, "N",
+      "With --join: at least N nodes found a new cluster together. Needed if\nthe list has only one name. Best the "
+      "number of all nodes\n(default: more than half of the addresses)")
+      ->check(in_range(1u, 10'000));
+  add("--partitions", options_.partitions, "N",
+      "Partitions of a new cluster, a power of two up to 16384\n(default: {}, or what the joined cluster has)",
+      dht::kDefaultPartitions)
+      ->check(check_partitions);
+  add("--replicas", options_.replicas, "N",
+      "Copies of each entry, on as many members: 1 to 7, fixed at founding\n(default: {}, or what the joined cluster "
+      "has)",
+      dht::kDefaultReplicas)
+      ->check(check_replicas);
+  add("--lease", lease_ms_, "MS",
+      "How long a member may have no contact with the others before it refuses\nrequests and counts as down: 10 to "
+      "60000, fixed at founding\n(default: {}, or what the joined cluster has)",
+      dht::ClusterSettings().lease_ms)
+      ->check(check_lease);
+  add("--threads", options_.threads, "N", "Threads that serve requests (default: one for each core)")
+      ->check(in_range(0u, dht::kMostThreads));
+}
+
+void CommandLineParser::add_security() {
+  add("--tokens", options_.tokens_file, "FILE",
+      "Every client needs a token of this file, also on this machine\n(default: no tokens, and only clients on this "
+      "machine)")
+      ->check(check_file_name);
+  add("--cluster-secret-file", options_.cluster_secret_file, "FILE",
+      "Has one or two secrets. Other nodes must know one of them\n(default: no secret, and only nodes on this "
+      "machine)")
+      ->check(check_file_name);
+  app_.add_flag(
+      "--insecure", options_.insecure,
+      "Without --tokens, let every client do everything. Without\n--cluster-secret-file, let every node join");
+  add("--tls", tls_, "MODE",
+      "off, optional or required: for clients and nodes, on all ports\n(default: required with --tls-certificate, "
+      "otherwise off)")
+      ->check(CLI::IsMember({"off", "optional", "required"}).description(""));
+  add("--tls-certificate", options_.tls_certificate_file, "FILE",
+      "This node's certificate and intermediate ones, as PEM. It must be for\nthe host of --advertise, and for this "
+      "node's host in --join")
+      ->check(check_file_name);
+  add("--tls-key", options_.tls_key_file, "FILE", "The certificate's key, as PEM without a pass phrase")
+      ->check(check_file_name);
+  add("--tls-authority", options_.tls_authority_file, "FILE",
+      "Who may sign the certificates of other nodes, as PEM\n(default: the authorities of the system)")
+      ->check(check_file_name);
+}
+
+void CommandLineParser::add_redis() {
+  add("--redis-port", options_.redis_port, "PORT",
+      "A further port only for Redis clients, such as 6379. Unlike --port it\nalso takes clients that begin with a "
+      "typed line (default: none)")
+      ->check(in_range(0, 65535));
+  add("--redis-cluster-port", options_.redis_cluster_port, "PORT",
+      "A port for clients of Redis Cluster. Give every node one. Clients reach\nit at the host of --advertise "
+      "(default: none)")
+      ->check(in_range(0, 65535));
+  add("--redis-exec", redis_exec_, "MODE",
+      "What EXEC does with keys of several hash slots. by-slot: one transaction\nfor each slot. one-slot: refuse "
+      "(default: by-slot)")
+      ->check(CLI::IsMember({"by-slot", "one-slot"}).description(""));
+}
+
+void CommandLineParser::add_storage() {
+  add("--data-dir", options_.data_dir, "DIR",
+      "Keep the entries in this directory, which is created if it is missing.\nA restarted node continues with them "
+      "(default: in memory only).\nAn eighth of the disk, at most 128M, is held back for the time when it is full")
+      ->check([](const std::string& text) { return text.empty() ? "the name of the directory is empty" : ""; });
+  add("--sync", sync_, "WHEN",
+      "always: a write is answered when it is on disk. none: earlier; the last\nwrites are lost if the machine fails, "
+      "but not if only the process does\n(default: always)")
+      ->check(CLI::IsMember({"always", "none"}).description(""));
+  add("--cache", cache_, "BYTES", "Memory for entries that were read from disk, K, M and G may follow\n(default: {}M)",
+      options_.cache_bytes >> 20)
+      ->check(check_byte_size);
+  add("--return-patience", return_seconds_, "SECONDS",
+      "With --data-dir: how long a member may be down before other members\ntake over its copies and its vote "
+      "(default: {})",
+      options_.return_patience / kSecond)
+      ->check(check_seconds);
+}
+
+void CommandLineParser::add_limits() {
+  add("--max-key-bytes", options_.max_key_bytes, "BYTES", "Largest key (default and most: {})", options_.max_key_bytes)
+      ->check(in_range(1, dht::kMaxKeyBytes));
+  add("--max-value-bytes", options_.max_value_bytes, "BYTES", "Largest value (default: {}, most: {})",
+      options_.max_value_bytes, dht::kMaxValueBytes)
+      ->check(in_range(1, dht::kMaxValueBytes));
+  add("--max-batch-bytes", max_batch_, "BYTES",
+      "Largest body of POST /batch, and largest command, transaction or unread\npipeline of a Redis client. K, M and G "
+      "may follow (default: {}M)",
+      options_.max_batch_bytes >> 20)
+      ->check(check_byte_size);
+  add("--max-memory", max_memory_, "BYTES",
+      "Memory for entries on this node, K, M and G may follow (512M); past it\nputs are refused (507), and a tenth is "
+      "kept for copies and moves. Not\nwith --data-dir (default: 0, no limit)")
+      ->check(check_byte_size);
+  add("--max-request-memory", max_request_memory_, "BYTES",
+      "Memory for requests and answers under way; past a connection's fair\nshare, large ones are refused (503). "
+      "(default: {}M or a tenth of\n--max-memory, whichever is less; at least {}M and 16 largest values)",
+      dht::kDefaultRequestMemoryBytes >> 20, (dht::kDefaultRequestMemoryBytes >> 20) / 8)
+      ->check(check_byte_size)
+      ->check([](const std::string& text) {
+        return parse_byte_size(text) < kLeastRequestMemoryBytes ? "it must be at least 1M" : "";
+      });
+  add("--when-full", when_full_, "WHAT",
+      "What members do at --max-memory, fixed at founding. refuse: refuse puts.\nevict: delete entries that nobody has "
+      "read lately, also locks. Not with\n--data-dir (default: refuse, or what the joined cluster does)")
+      ->check(CLI::IsMember({"refuse", "evict"}).description(""));
+  add("--max-connections", options_.max_connections, "N",
+      "Connections of clients at a time. For one more, the longest idle one is\nclosed. Fewer if the limit of open "
+      "files is low (default: {})",
+      options_.max_connections)
+      ->check(in_range(1, kMostConnections));
+  add("--max-in-flight", options_.max_in_flight, "N", "Unanswered requests of one connection (default: {})",
+      options_.max_in_flight)
+      ->check(in_range(1, kMostInFlight));
+  add("--max-batching-delay", batching_delay_us_, "MICROS",
+      "How many microseconds a thread with many busy connections may collect\nrequests, to save processor time. 0: "
+      "never (default: {}, most: {})",
+      options_.max_batching_delay.count(), kLongestBatchingDelay.count())
+      ->check(in_range(0, kLongestBatchingDelay.count()));
+  add("--idle-timeout", idle_seconds_, "SECONDS", "Time until an idle HTTP connection is closed (default: {})",
+      options_.idle_timeout / kSecond)
+      ->check(check_seconds);
+  add("--header-timeout", header_seconds_, "SECONDS", "Time for the head of a request to arrive (default: {})",
+      options_.header_timeout / kSecond)
+      ->check(check_seconds);
+  add("--stop-timeout", stop_seconds_, "SECONDS",
+      "Time for handing the data over after SIGTERM (default: as long as it\nmakes progress; it ends after 60 s "
+      "without "
+      "any)")
+      ->check(check_seconds);
+  add("--move-rate", move_rate_, "BYTES",
+      "Bytes a second at which this node sends copies to other members, whatever\nits load: 16K or more "
+      "(default: 0, full speed while it has few\nclients, and slower as it gets busy)")
+      ->check(check_byte_size)
+      ->check(check_move_rate);
+}
+
+void CommandLineParser::add_log() {
+  add("--slow", slow_, "TIME", "Log requests that take longer, such as 100ms (default: none)")->check(check_time);
+  add("--log-level", log_level_, "LEVEL", "Lowest level on stderr: debug, info, warning, error (default: info)")
+      ->check(CLI::IsMember({"debug", "info", "warning", "error"}).description(""));
+  add("--log-format", log_format_, "FORMAT", "Format of the log: text or json (default: text)")
+      ->check(CLI::IsMember({"text", "json"}).description(""));
+}
+
+dht::ServerOptions CommandLineParser::collect() const {
+  const auto milliseconds = [](double seconds) {
+    return std::chrono::milliseconds(static_cast<std::int64_t>(seconds * 1000));
+  };
+  dht::ServerOptions options = options_;
+  options.exec_needs_one_slot = redis_exec_ == "one-slot";
+  options.sync_answers = sync_ != "none";
+  options.cache_bytes = parse_byte_size(cache_).value_or(options.cache_bytes);
+  options.max_batch_bytes = parse_byte_size(max_batch_).value_or(options.max_batch_bytes);
+  options.max_memory_bytes = parse_byte_size(max_memory_).value_or(options.max_memory_bytes);
+  options.move_bytes_per_s = parse_byte_size(move_rate_).value_or(options.move_bytes_per_s);
+  options.max_request_memory_bytes = parse_byte_size(max_request_memory_).value_or(options.max_request_memory_bytes);
+  if (!when_full_.empty()) options.when_full = when_full_ == "evict" ? dht::WhenFull::evict : dht::WhenFull::refuse;
+  if (lease_ms_) options.lease = std::chrono::milliseconds(*lease_ms_);
+  if (batching_delay_us_) options.max_batching_delay = std::chrono::microseconds(*batching_delay_us_);
+  if (return_seconds_) options.return_patience = milliseconds(*return_seconds_);
+  if (idle_seconds_) options.idle_timeout = milliseconds(*idle_seconds_);
+  if (header_seconds_) options.header_timeout = milliseconds(*header_seconds_);
+  if (stop_seconds_) options.stop_timeout = milliseconds(*stop_seconds_);
+  if (!tls_.empty()) options.tls = to_tls_mode(tls_);
+  options.slow = parse_time(slow_);
+  return options;
+}
+
+dht::CommandLineHelp CommandLineParser::help() const {
+  dht::CommandLineHelp help{.description = app_.get_description(), .footer = app_.get_footer()};
+  for (const CLI::Option* option : app_.get_options()) {
+    help.flags.push_back({option->get_name(true, true), option->get_expected_max() > 0 ? option->get_type_name() : "",
+                          option->get_description()});
+  }
+  return help;
+}
+
+dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> arguments,
+                                                const dht::Environment& environment) try {
+  std::reverse(arguments.begin(), arguments.end());  // CLI11 takes the last argument first
+  app_.parse(std::move(arguments));
+  OptionSources sources;
+  std::vector<std::string> warnings = take_environment(app_, environment, sources);
+  if (!config_.empty()) take_config_file(app_, config_, sources);
+  dht::ServerOptions options = collect();
+  for (const char* option : {"--sync", "--cache", "--return-patience"}) {
+    if (!options.data_dir.empty() || app_.get_option(option)->empty()) continue;
+    warnings.push_back(source_of(option, sources) +
+                       " has no effect without --data-dir: this node keeps its entries in memory");
+  }
+  const std::vector<std::string> ineffective = check_together(options, sources);
+  warnings.insert(warnings.end(), ineffective.begin(), ineffective.end());
+  return {.options = std::move(options),
+          .warnings = std::move(warnings),
+          .log_level = to_level(log_level_),
+          .log_format = log_format_ == "json" ? dht::LogFormat::json : dht::LogFormat::text};
+} catch (const CLI::ParseError& error) {
+  std::ostringstream out;
+  std::ostringstream err;
+  const int code = app_.exit(error, out, err);
+  return {.exit_code = code == 0 ? 0 : kBadUsage,
+          .out = out.str(),
+          .err = err.str(),
+          .manual = wants_manual_ ? std::optional(help()) : std::nullopt};
+} catch (const std::exception& error) {
+  return {.exit_code = kBadUsage, .err = fmt::format("{}\nRun with --help for more information.\n", error.what())};
+}
+
+}  // namespace
+}  // namespace dhtd
+
+namespace dht {
+
+ParsedCommandLine parse_command_line(const std::vector<std::string>& arguments, const Environment& environment) {
+  return dhtd::CommandLineParser().parse(arguments, environment);
+}
+
+ParsedCommandLine parse_command_line(int argc, const char* const* argv) {
+  return parse_command_line({argv + std::min(argc, 1), argv + argc}, [](const std::string& variable) {
+    const char* value = std::getenv(variable.c_str());
+    return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+  });
+}
+
+}  // namespace dht

@@ -1,0 +1,57 @@
+#include "config/descriptor_budget.h"
+
+#include <algorithm>
+
+namespace dhtd {
+namespace {
+
+/// Descriptors for standard input and output, signals, the main thread's loop, and name look-ups.
+constexpr std::size_t kProcess = 20;
+/// Descriptors of one thread's event loop.
+constexpr std::size_t kEachLoop = 3;
+/// Listening sockets of one thread on one port: one for each address of `--host`.
+constexpr std::size_t kEachPort = 3;
+/// Connections beyond those of clients. They serve operators and other members even if clients use all their
+/// connections.
+constexpr std::size_t kSpare = 16;
+
+/// Descriptors for the storage's log, its list of files, its directories, and table files that it writes or compacts.
+constexpr std::size_t kStorageOwn = 40;
+/// RocksDB accepts no lower limit of open table files.
+constexpr std::size_t kLeastTableFiles = 20;
+/// More open files help little: each has 64 MiB, and RocksDB opens a closed file again when it reads an entry there.
+constexpr std::size_t kMostTableFiles = 256;
+
+/// Two members have up to six connections: each opens one for each of the three lanes. Guest connections are extra.
+constexpr std::size_t kEachMember = 6;
+constexpr std::size_t kLeastMembers = 5;
+constexpr std::size_t kReservedMembers = 100;
+constexpr std::size_t kMostMembers = 1000;
+
+constexpr std::size_t kLeastClients = 16;
+
+std::size_t own_descriptors(const DescriptorNeeds& needs) noexcept {
+  return kProcess + (kEachLoop + kEachPort * needs.ports) * needs.threads + kSpare;
+}
+
+}  // namespace
+
+std::size_t least_descriptors(const DescriptorNeeds& needs) noexcept {
+  const std::size_t storage = needs.is_durable ? kStorageOwn + kLeastTableFiles : 0;
+  return own_descriptors(needs) + storage + kLeastMembers * kEachMember + kLeastClients;
+}
+
+std::optional<DescriptorBudget> divide_descriptors(std::size_t limit, const DescriptorNeeds& needs) noexcept {
+  if (limit < least_descriptors(needs)) return std::nullopt;
+  const std::size_t rest = limit - own_descriptors(needs);
+  std::size_t storage = 0;
+  if (needs.is_durable) storage = std::clamp(rest / 4, kStorageOwn + kLeastTableFiles, kStorageOwn + kMostTableFiles);
+  const std::size_t members = std::clamp(rest / 4, kLeastMembers * kEachMember, kReservedMembers * kEachMember);
+  const std::size_t clients = std::min(needs.max_connections, rest - storage - members);
+  return DescriptorBudget{.clients = clients,
+                          .spare = kSpare,
+                          .table_files = needs.is_durable ? storage - kStorageOwn : 0,
+                          .peers = std::min(rest - storage - clients, kMostMembers * kEachMember)};
+}
+
+}  // namespace dhtd

@@ -1,0 +1,130 @@
+#include "config/option_checks.h"
+
+#include <algorithm>
+#include <stdexcept>
+#include <string_view>
+#include <thread>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <dht/node.h>
+
+#include "http/allowed_hosts.h"
+
+namespace dhtd {
+namespace {
+
+/// Clients' puts leave a tenth of --max-memory free. Requests under way get this tenth.
+std::size_t default_request_memory(const dht::ServerOptions& options) {
+  const std::size_t usual = dht::kDefaultRequestMemoryBytes;
+  const std::size_t wanted =
+      options.max_memory_bytes == 0 ? usual : std::min<std::uint64_t>(usual, options.max_memory_bytes / 10);
+  return std::max({wanted, usual / 8, 16 * options.max_value_bytes});
+}
+
+void check_security(const dht::ServerOptions& options, std::vector<std::string>& warnings) {
+  const bool has_tokens = !options.tokens_file.empty();
+  const bool has_secret = !options.cluster_secret_file.empty();
+  if (has_tokens && !has_secret && options.insecure) {
+    throw std::invalid_argument(
+        "--tokens protects nothing with --insecure, because everybody could join as a node and read all entries; use "
+        "--cluster-secret-file instead of --insecure");
+  }
+  if (has_tokens && !has_secret && !options.join.empty()) {
+    throw std::invalid_argument(
+        "--join with --tokens needs --cluster-secret-file, or a client without a token could pose as a node; dhtd "
+        "make-secret FILE writes such a file");
+  }
+  if (has_tokens && has_secret && options.insecure)
+    warnings.push_back("--insecure has no effect with --tokens and --cluster-secret-file: both are checked");
+  const bool names_tls_file =
+      !(options.tls_certificate_file + options.tls_key_file + options.tls_authority_file).empty();
+  if (options.tls == dht::TlsMode::off) {
+    if (names_tls_file) warnings.push_back("the files of TLS have no effect with --tls off");
+  } else if ((names_tls_file || options.tls) &&
+             (options.tls_certificate_file.empty() || options.tls_key_file.empty())) {
+    throw std::invalid_argument(
+        "TLS needs both --tls-certificate and --tls-key; dhtd make-certificate DIR writes such files");
+  }
+}
+
+template <typename Number>
+void check_range(std::string_view option, Number value, Number least, Number most, std::string_view unit = "") {
+  if (value >= least && value <= most) return;
+  throw std::invalid_argument(
+      fmt::format("{} cannot be {}{}; it must be from {} to {}", option, value, unit, least, most));
+}
+
+void check_timeout(std::string_view option, std::chrono::milliseconds time) {
+  check_range<std::int64_t>(option, time.count(), 1, std::chrono::milliseconds(kLongestTimeout).count(), " ms");
+}
+
+void check_ranges(const dht::ServerOptions& options) {
+  check_range("--threads", options.threads, 0U, dht::kMostThreads);
+  check_range<std::size_t>("--max-connections", options.max_connections, 1, kMostConnections);
+  check_range<std::size_t>("--max-in-flight", options.max_in_flight, 1, kMostInFlight);
+  check_range<std::int64_t>("--max-batching-delay", options.max_batching_delay.count(), 0,
+                            kLongestBatchingDelay.count(), " us");
+  check_timeout("--idle-timeout", options.idle_timeout);
+  check_timeout("--header-timeout", options.header_timeout);
+  if (options.stop_timeout) check_timeout("--stop-timeout", *options.stop_timeout);
+  if (options.max_request_memory_bytes != 0 && options.max_request_memory_bytes < kLeastRequestMemoryBytes)
+    throw std::invalid_argument("--max-request-memory must be at least 1M");
+  if (options.move_bytes_per_s != 0 && options.move_bytes_per_s < kLeastMoveBytesPerS)
+    throw std::invalid_argument("--move-rate must be at least 16K");
+  if (const std::string_view bad = http::find_bad_host(options.allowed_hosts);
+      !options.allowed_hosts.empty() && !bad.empty())
+    throw std::invalid_argument(fmt::format("'{}' in --allowed-hosts is not a host name", bad));
+}
+
+}  // namespace
+
+std::string source_of(const std::string& option, const OptionSources& sources) {
+  const auto found = sources.find(option);
+  return found == sources.end() ? option : found->second;
+}
+
+std::vector<std::string> check_together(const dht::ServerOptions& options, const OptionSources& sources) {
+  const auto called = [&](const std::string& option) { return source_of(option, sources); };
+  if (options.expect != 0 && options.join.empty()) {
+    throw std::invalid_argument(called("--expect") + " needs the option --join, the list of the nodes to expect");
+  }
+  std::map<std::uint16_t, std::string> ports{{options.port, "--port"}};
+  for (const auto& [port, option] :
+       {std::pair(options.redis_port, "--redis-port"), std::pair(options.redis_cluster_port, "--redis-cluster-port")}) {
+    if (port.value_or(0) == 0 || ports.emplace(*port, option).second) continue;
+    throw std::invalid_argument(
+        fmt::format("{} and {} are both {}; give each a port of its own", called(ports[*port]), called(option), *port));
+  }
+  if (options.max_memory_bytes != 0 && !options.data_dir.empty()) {
+    throw std::invalid_argument(
+        fmt::format("{} cannot be used with {}, which keeps the entries on disk; leave one of the two out",
+                    called("--max-memory"), called("--data-dir")));
+  }
+  if (options.when_full == dht::WhenFull::evict && !options.data_dir.empty()) {
+    throw std::invalid_argument(
+        fmt::format("{} evict cannot be used with {}: a delete frees no space on a disk at once; leave one of the two "
+                    "out",
+                    called("--when-full"), called("--data-dir")));
+  }
+  std::vector<std::string> warnings;
+  if (options.when_full == dht::WhenFull::evict && options.max_memory_bytes == 0) {
+    warnings.push_back(called("--when-full") +
+                       " has no effect on this node's memory without --max-memory: the node has no limit");
+  }
+  check_security(options, warnings);
+  return warnings;
+}
+
+dht::ServerOptions completed(dht::ServerOptions options) {
+  check_ranges(options);
+  check_together(options, {});
+  if (!options.tls) options.tls = options.tls_certificate_file.empty() ? dht::TlsMode::off : dht::TlsMode::required;
+  if (options.threads == 0) options.threads = std::max(1U, std::thread::hardware_concurrency());
+  if (options.max_request_memory_bytes == 0) options.max_request_memory_bytes = default_request_memory(options);
+  if (!options.log) options.log = [](dht::LogLevel, std::string_view) {};
+  return options;
+}
+
+}  // namespace dhtd

@@ -1,0 +1,39 @@
+// Checks of ServerOptions, whether they come from flags or from a program.
+//
+// Thread rule: pure functions. They throw std::invalid_argument with a message that names the flag.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include <dht/server_options.h>
+
+namespace dhtd {
+
+inline constexpr std::chrono::seconds kLongestTimeout = std::chrono::hours(7 * 24);
+inline constexpr std::chrono::microseconds kLongestBatchingDelay{1000};
+inline constexpr std::size_t kMostConnections = 10'000'000;
+inline constexpr std::size_t kMostInFlight = 1'000'000;
+inline constexpr std::size_t kLeastRequestMemoryBytes = std::size_t{1} << 20;
+/// A lower rate is most likely a number of megabytes without its unit.
+inline constexpr std::uint64_t kLeastMoveBytesPerS = std::uint64_t{16} << 10;
+
+/// For error messages: where an option's value comes from if it is not on the command line. The key is the option's
+/// name, the value is the environment variable or the line in the file.
+using OptionSources = std::map<std::string, std::string>;
+
+/// Returns the source of `option`, or else its name.
+std::string source_of(const std::string& option, const OptionSources& sources);
+
+/// Throws for options that exclude or need one another. Returns a warning for each option that has no effect.
+std::vector<std::string> check_together(const dht::ServerOptions& options, const OptionSources& sources);
+
+/// Checks all options that dht::Node does not check. In the result `tls`, `threads`, `max_request_memory_bytes` and
+/// `log` are set.
+dht::ServerOptions completed(dht::ServerOptions options);
+
+}  // namespace dhtd

@@ -1,0 +1,31 @@
+// Limits: the largest sizes and numbers for one HTTP request and its connection. Each limit is checked before memory is
+// allocated.
+//
+// Thread rule: a plain value, set once at start and shared by all connections.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <string_view>
+
+#include "listener/connection_limits.h"
+
+namespace dhtd::http {
+
+/// The largest number of requests in one RequestBatch.
+inline constexpr std::size_t kMostTogether = 32;
+
+struct Limits : listener::ConnectionLimits {
+  /// The largest body of a request about the cluster, such as the list of peers for a join.
+  std::size_t max_command_bytes = 64u * 1024;
+  /// The largest size of all header fields of one request together, including fields after a chunked body.
+  std::size_t max_header_bytes = 16u * 1024;
+  std::size_t max_header_fields = 100;
+  /// If this is set, it names further paths whose body may be as large as a value.
+  std::function<bool(std::string_view path)> takes_value{};
+
+  /// Enough for the longest key with every byte percent-encoded, and for the rest of the path and a query.
+  std::size_t max_url_bytes() const noexcept { return 3 * max_key_bytes + 64; }
+};
+
+}  // namespace dhtd::http

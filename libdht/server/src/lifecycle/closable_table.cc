@@ -1,0 +1,73 @@
+#include "lifecycle/closable_table.h"
+
+#include <memory>
+#include <utility>
+
+#include "base/handler_scope.h"
+
+namespace dhtd {
+namespace {
+
+// The errors that replace a result from this node's own copy. A write may have changed this copy only, which is lost
+// when the process ends.
+constexpr dht::Errc kReadOwnCopy = dht::Errc::stopped;
+constexpr dht::Errc kWroteOwnCopy = dht::Errc::outcome_unknown;
+
+/// True for errors that depend on the entries. If the own copy gives such an error, the cluster may give a result.
+bool depends_on_entries(std::error_code error) {
+  return error == dht::Errc::precondition_failed || error == dht::Errc::unchanged ||
+         error == dht::Errc::not_an_integer || error == dht::Errc::out_of_range;
+}
+
+}  // namespace
+
+void ClosableTable::note_cluster() { cluster_ = admin_.map()->cluster; }
+
+bool ClosableTable::is_in_cluster() const {
+  return has_left_ ? !has_left_() : admin_.map()->cluster == cluster_.load();
+}
+
+template <typename Result, typename Begin>
+dht::OperationId ClosableTable::forward(dht::Function<void(std::error_code, Result)> handler, dht::Errc if_own_copy,
+                                        Begin begin) {
+  if (state() == ServiceState::serving && !has_left_) return begin(std::move(handler));
+  if (state() == ServiceState::left || !is_in_cluster()) {
+    dht::base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(dht::Errc::stopped, {}); });
+    return 0;
+  }
+  const auto began_there = std::make_shared<std::atomic<bool>>(false);
+  const auto operation = begin(
+      [this, began_there, if_own_copy, handler = std::move(handler)](std::error_code error, Result result) mutable {
+        const bool may_be_own_copy = !*began_there && !is_in_cluster();
+        if (may_be_own_copy && !error) return handler(if_own_copy, {});
+        if (may_be_own_copy && depends_on_entries(error)) return handler(dht::Errc::stopped, {});
+        handler(error, std::move(result));
+      });
+  *began_there = is_in_cluster();
+  return operation;
+}
+
+dht::OperationId ClosableTable::do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) {
+  return forward(std::move(handler), kReadOwnCopy,
+                 [&](dht::GetHandler done) { return table_.get(key, options, std::move(done)); });
+}
+
+dht::OperationId ClosableTable::do_write(const dht::WriteRequest& request, const dht::WriteOptions& options,
+                                         dht::WriteHandler handler) {
+  return forward(std::move(handler), kWroteOwnCopy,
+                 [&](dht::WriteHandler done) { return table_.write(request, options, std::move(done)); });
+}
+
+dht::OperationId ClosableTable::do_transact(std::span<const dht::TransactionStep> steps,
+                                            const dht::TransactionOptions& options, dht::TransactionHandler handler) {
+  return forward(std::move(handler), kWroteOwnCopy,
+                 [&](dht::TransactionHandler done) { return table_.transact(steps, options, std::move(done)); });
+}
+
+dht::OperationId ClosableTable::do_list(dht::TableCursor from, const dht::ListOptions& options,
+                                        dht::TablePageHandler handler) {
+  return forward(std::move(handler), kReadOwnCopy,
+                 [&](dht::TablePageHandler done) { return table_.list(from, options, std::move(done)); });
+}
+
+}  // namespace dhtd

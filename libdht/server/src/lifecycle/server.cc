@@ -1,0 +1,183 @@
+#include <mutex>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+#include <dht/server.h>
+
+#include "admin/gate.h"
+#include "base/assert.h"
+#include "base/handler_scope.h"
+#include "config/option_checks.h"
+#include "lifecycle/service.h"
+#include "lifecycle/stable_table.h"
+
+namespace dht {
+namespace {
+
+void check_storage(const ServerOptions& options, const ServerParts& parts) {
+  if (options.data_dir.empty()) return;
+  if (parts.storage) throw std::invalid_argument("--data-dir cannot be used, because this program has its own storage");
+  if (!parts.open_data_dir) {
+    throw std::invalid_argument(
+        "--data-dir cannot be used, because this program has no durable storage; link dht-rocksdb, and set "
+        "ServerParts::open_data_dir to dht::make_rocksdb_storage");
+  }
+}
+
+/// A full disk has the same code at a restart as later.
+Status restart_failure(const std::exception& error) {
+  const auto* const of_system = dynamic_cast<const std::system_error*>(&error);
+  const bool is_disk_full = of_system != nullptr && of_system->code() == std::errc::no_space_on_device;
+  return {is_disk_full ? std::make_error_code(std::errc::io_error) : make_error_code(Errc::stopped),
+          std::string("cannot start: ") + error.what()};
+}
+
+}  // namespace
+
+/// Runs one Service after the other, on a thread of its own.
+class Server::Impl {
+ public:
+  Impl(ServerOptions options, ServerParts parts)
+      : options_(dhtd::completed(std::move(options))), parts_(std::move(parts)) {
+    check_storage(options_, parts_);
+    dhtd::check_program_routes(parts_.routes);
+  }
+
+  void start() {
+    const std::lock_guard starting(thread_mutex_);
+    if (is_started_) throw std::logic_error("a server can be started only once");
+    open_service();
+    try {
+      thread_ = std::thread([this] { run(); });
+    } catch (const std::system_error&) {
+      close_service();
+      throw;
+    }
+    is_started_ = true;
+  }
+
+  void begin_stop() {
+    const std::lock_guard lock(requests_mutex_);
+    must_stop_ = true;
+    pass_requests_on();
+  }
+
+  void abort(std::string_view reason) {
+    const std::lock_guard lock(requests_mutex_);
+    abort_reason_ = reason;
+    pass_requests_on();
+  }
+
+  Status wait() {
+    if (base::HandlerScope::is_inside()) return {Errc::would_deadlock, "a handler cannot wait for the server's end"};
+    const std::lock_guard lock(thread_mutex_);
+    if (thread_.joinable()) thread_.join();
+    return end_;
+  }
+
+  Table& table() noexcept { return table_; }
+  dhtd::Gate<dhtd::Service>::Pass service() const noexcept { return gate_.enter(); }
+
+ private:
+  void run() {
+    const base::HandlerScope scope;
+    std::optional<Status> end = service_->run();
+    while (!end) {
+      close_service();
+      try {
+        open_service();
+        end = service_->run();
+      } catch (const std::exception& error) {
+        end = restart_failure(error);
+        options_.log(LogLevel::error, end->message);
+      }
+    }
+    end_ = *std::move(end);
+    if (options_.on_end) options_.on_end(end_);
+    close_service();
+  }
+
+  void open_service() {
+    auto service = std::make_unique<dhtd::Service>(options_, parts_);
+    service->start();
+    service_ = std::move(service);
+    service_->keep_ports_in(options_);
+    table_.attach(service_->table());
+    gate_.open(*service_);
+    const std::lock_guard lock(requests_mutex_);
+    pass_requests_on();
+  }
+
+  void close_service() {
+    gate_.close();
+    table_.detach();
+    service_.reset();
+  }
+
+  /// A request that comes during a restart is for the next service.
+  void pass_requests_on() {
+    const auto service = gate_.enter();
+    if (service && must_stop_) service->begin_stop();
+    if (service && abort_reason_) service->abort(*abort_reason_);
+  }
+
+  ServerOptions options_;
+  const ServerParts parts_;
+  dhtd::StableTable table_;
+  dhtd::Gate<dhtd::Service> gate_;
+  std::unique_ptr<dhtd::Service> service_;  ///< after `start` only `thread_` uses this pointer
+  Status end_;                              ///< written by `thread_`
+
+  std::mutex requests_mutex_;  // guards the next two members
+  bool must_stop_ = false;
+  std::optional<std::string> abort_reason_;
+
+  std::mutex thread_mutex_;  // guards the next two members
+  bool is_started_ = false;
+  std::thread thread_;
+};
+
+Server::Server(ServerOptions options, ServerParts parts)
+    : impl_(std::make_unique<Impl>(std::move(options), std::move(parts))) {}
+
+Server::~Server() {
+  impl_->begin_stop();
+  const bool is_destroyed_outside_of_handlers = impl_->wait().code != Errc::would_deadlock;
+  DHT_ASSERT(is_destroyed_outside_of_handlers);
+}
+
+void Server::start() { impl_->start(); }
+
+void Server::stop() {
+  if (!base::HandlerScope::is_inside()) impl_->begin_stop();
+  if (const Status end = impl_->wait()) throw std::system_error(end.code, end.message);
+}
+
+void Server::begin_stop() { impl_->begin_stop(); }
+
+void Server::abort(std::string_view reason) { impl_->abort(reason); }
+
+Status Server::wait() { return impl_->wait(); }
+
+Table& Server::table() noexcept { return impl_->table(); }
+
+bool Server::is_ready() const {
+  const auto service = impl_->service();
+  return service && service->node().is_ready();
+}
+
+Address Server::address() const {
+  const auto service = impl_->service();
+  return service ? service->node().address() : Address{};
+}
+
+NodeStatus Server::status() const {
+  const auto service = impl_->service();
+  return service ? service->node().status() : NodeStatus{};
+}
+
+}  // namespace dht

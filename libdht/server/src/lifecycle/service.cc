@@ -1,0 +1,389 @@
+#include "lifecycle/service.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <stdexcept>
+#include <utility>
+
+#include <asio/ip/host_name.hpp>
+#include <fmt/format.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <dht/rocksdb.h>
+#include <dht/types.h>
+
+#include "base/handler_scope.h"
+#include "http/http_protocol.h"
+#include "metrics/metrics_page.h"
+#include "redis/command_table.h"
+#include "redis/redis_session.h"
+#include "routes/readiness.h"
+
+namespace dhtd {
+namespace {
+
+http::Limits to_limits(const dht::ServerOptions& options) {
+  http::Limits limits;
+  limits.max_key_bytes = options.max_key_bytes;
+  limits.max_value_bytes = options.max_value_bytes;
+  limits.max_batch_bytes = options.max_batch_bytes;
+  limits.max_in_flight = options.max_in_flight;
+  return limits;
+}
+
+/// The destructor of Service waits at most this long until the last answers are sent.
+constexpr std::chrono::milliseconds kLastAnswers{1000};
+
+/// See SlotMapCache::current.
+constexpr std::chrono::milliseconds kClusterViewInterval{100};
+
+/// Throws std::runtime_error if the limit of open files is too low.
+DescriptorBudget descriptor_budget(const dht::ServerOptions& options, bool is_durable) {
+  rlimit limit{RLIM_INFINITY, RLIM_INFINITY};
+  getrlimit(RLIMIT_NOFILE, &limit);
+  const bool has_share = options.max_open_files != 0 && options.max_open_files <= limit.rlim_cur;
+  if (has_share) limit.rlim_cur = options.max_open_files;
+  const char* const setting = has_share ? "ServerOptions::max_open_files" : "ulimit -n; LimitNOFILE= for systemd";
+  const DescriptorNeeds needs{.threads = options.threads,
+                              .is_durable = is_durable,
+                              .max_connections = options.max_connections,
+                              .ports = 1U + options.redis_port.has_value() + options.redis_cluster_port.has_value()};
+  const auto budget = divide_descriptors(limit.rlim_cur, needs);
+  if (!budget) {
+    throw std::runtime_error(
+        fmt::format("the limit of open files is {}, but this node needs {} with {} threads. Raise the limit ({}), or "
+                    "lower --threads",
+                    limit.rlim_cur, least_descriptors(needs), needs.threads, setting));
+  }
+  if (budget->clients < options.max_connections) {
+    options.log(
+        dht::LogLevel::warning,
+        fmt::format(
+            "at most {} connections of clients, and not {} (option --max-connections), because the limit of open files "
+            "is {}. Raise this limit for more ({})",
+            budget->clients, options.max_connections, limit.rlim_cur, setting));
+  }
+  return *budget;
+}
+
+/// Returns the host without the brackets of an IPv6 address, because dht::Address stores it without them.
+std::string bare_host(const std::string& host) {
+  const bool bracketed = host.size() > 2 && host.front() == '[' && host.back() == ']';
+  return bracketed ? host.substr(1, host.size() - 2) : host;
+}
+
+/// Returns the host names that clients may use. They include all names in the options, which clients and nodes use.
+http::AllowedHosts allowed_hosts(const dht::ServerOptions& options) {
+  http::AllowedHosts hosts(options.allowed_hosts);
+  std::error_code ignored;  // on an error `host_name` returns an empty name
+  hosts.add(asio::ip::host_name(ignored));
+  for (const std::string& name : {options.host, options.advertise, options.name})
+    hosts.add(name);
+  for (const dht::NamedAddress& peer : dht::parse_peer_list(options.join).value_or(std::vector<dht::NamedAddress>()))
+    hosts.add(peer.address.host);
+  return hosts;
+}
+
+std::string_view warning_for_public_address(const dht::ServerOptions& options) {
+  if (!options.tokens_file.empty()) {
+    return options.tls == dht::TlsMode::required
+               ? ""
+               : "and TLS is not required: whoever sees the network can read tokens and entries (option --tls)";
+  }
+  if (options.insecure)
+    return "and with --insecure they may read and change everything: keep the port behind a firewall";
+  return options.cluster_secret_file.empty() ? "but their clients and nodes are refused. Start with --tokens and "
+                                               "--cluster-secret-file, or with --insecure"
+                                             : "but their clients are refused. Start with --tokens, or with --insecure";
+}
+
+dht::Instant steady_now() { return {std::chrono::steady_clock::now().time_since_epoch()}; }
+
+metrics::MeterOptions meter_options(const dht::ServerOptions& options, const dht::LogSink& log) {
+  return {.now = steady_now, .slow = options.slow ? *options.slow : dht::Duration::max(), .log = log};
+}
+
+std::string why_no_join(const dht::ServerOptions& options, const listener::ListeningSockets& bound) {
+  if (!options.advertise.empty() || !bound.has_wildcard()) return {};
+  return fmt::format(
+      "Nothing was changed: this node listens on '{}', which is no address that other nodes can connect to. Start the "
+      "node with --advertise HOST:PORT.",
+      options.host);
+}
+
+}  // namespace
+
+Service::Service(const dht::ServerOptions& options, const dht::ServerParts& parts)
+    : log_(options.log),
+      options_(options),
+      limits_(to_limits(options)),
+      budget_(descriptor_budget(options, parts.storage ? parts.storage->is_durable() : !options.data_dir.empty())),
+      request_memory_(std::make_shared<dht::RequestMemory>(options.max_request_memory_bytes)),
+      credentials_(options, log_),
+      audit_(log_, steady_now),
+      http_requests_("http", http_operation_labels(), meter_options(options, log_)),
+      redis_requests_("redis", redis::command_labels(), meter_options(options, log_)),
+      serving_(options.threads),
+      scheduler_(std::in_place, serving_.front()),
+      program_routes_(parts.routes, log_) {
+  ProgramRoutes* const added = parts.routes.empty() ? nullptr : &program_routes_;
+  if (added != nullptr)
+    limits_.takes_value = [added](std::string_view path) { return added->find(path, http::Method::other) != nullptr; };
+  std::vector<listener::ListenerPort> ports = open_ports();
+  const listener::ListeningSockets& bound = ports.front().sockets;
+  transport_ = dht::make_tcp_transport(loops(), {.max_queue_bytes = dht::queue_bytes_for(options.max_value_bytes),
+                                                 .security = credentials_.peer_security(),
+                                                 .max_unauthenticated = budget_.peers / 2,
+                                                 .log = log_});
+  storage_ = open_storage(parts);
+  node_ = std::make_unique<dht::Node>(node_options(), dht::NodeParts{.scheduler = &*scheduler_,
+                                                                     .transport = transport_.get(),
+                                                                     .storage = storage_,
+                                                                     .partitioner = parts.partitioner,
+                                                                     .request_memory = request_memory_});
+  admin_ = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound));
+  table_ = std::make_unique<ClosableTable>(*node_, *admin_, state_);
+  program_table_ =
+      std::make_unique<ClosableTable>(*node_, *admin_, state_, std::bind_front(&dht::Node::has_left, node_.get()));
+  access_.emplace(*table_, audit_,
+                  access::AccessPolicy{.has_tokens = !options.tokens_file.empty(),
+                                       .insecure = options.insecure,
+                                       .requires_tls = options.tls == dht::TlsMode::required});
+  credentials_.watch_tokens(*access_);
+  router_ = std::make_unique<HttpRouter>(RouterParts{.admin = *admin_,
+                                                     .limits = limits_,
+                                                     .state = state_,
+                                                     .audit = audit_,
+                                                     .metrics_page = [this] { return metrics_page(); },
+                                                     .hosts = allowed_hosts(options),
+                                                     .program_routes = added});
+  redis_.emplace(redis_parts());
+  announce(bound);
+
+  listener::ListenerOptions serve;
+  serve.tls = credentials_.peer_security().tls;
+  serve.memory = request_memory_;
+  serve.timeouts.idle = options.idle_timeout;
+  serve.timeouts.header = options.header_timeout;
+  serve.max_connections = budget_.clients;
+  serve.spare_connections = budget_.spare;
+  serve.max_batching_delay = options.max_batching_delay;
+  serve.log = log_;
+  listener_ = std::make_unique<listener::Listener>(loops(), std::move(ports), std::move(serve), *access_,
+                                                   std::bind_front(&dht::TcpTransport::adopt, transport_.get()));
+  const std::chrono::seconds longest_copy_pause(
+      options.move_bytes_per_s == 0 ? 0 : 2 * options.max_value_bytes / options.move_bytes_per_s);
+  stop_sequence_ = std::make_unique<StopSequence>(
+      StopSequence::Parts{*admin_, *scheduler_, state_, log_, [this] { listener_->finish(); },
+                          [this] { return listener_->has_finished(); }, [this] { return listener_->connections(); },
+                          [this](dht::Status result) { end(std::move(result)); }, storage_->is_durable(),
+                          [this] { return node_->metrics().copied_bytes.load(); }, longest_copy_pause},
+      options.stop_timeout);
+}
+
+void Service::end(std::optional<dht::Status> result) {
+  asio::post(control_, [this, result = std::move(result)] {
+    result_ = result;
+    control_.stop();
+  });
+}
+
+Service::~Service() {
+  // Stop the loops first: no task may run while the objects that it uses are destroyed.
+  busy_.clear();
+  for (auto& loop : serving_)
+    loop.stop();
+  for (auto& thread : threads_)
+    thread.join();
+  listener_->stop_taking_requests();
+  state_ = ServiceState::left;  // the table now refuses the further steps of unfinished commands
+  node_.reset();                // the node answers all unfinished requests
+  transport_.reset();
+  scheduler_.reset();  // destroys waiting tasks; their requests get a 503
+  program_routes_.close();
+  listener_->write_last_answers(kLastAnswers);
+}
+
+std::vector<asio::io_context*> Service::loops() {
+  std::vector<asio::io_context*> loops;
+  for (auto& loop : serving_)
+    loops.push_back(&loop);
+  return loops;
+}
+
+/// The first port is the node's own. The port of cluster clients, if there is one, is the last.
+std::vector<listener::ListenerPort> Service::open_ports() {
+  const auto make_http = [this] { return std::make_unique<http::HttpProtocol>(*router_, limits_, http_requests_); };
+  const auto make_redis = [this](redis::View view) {
+    return [this, view] { return std::make_unique<redis::RedisProtocol>(*redis_, view); };
+  };
+  std::vector<listener::ListenerPort> ports;
+  ports.push_back({bind(options_.port), {make_http, make_redis(redis::View::one_redis)}});
+  const auto add = [&](std::uint16_t& port, redis::View view, std::string_view clients) {
+    ports.push_back({bind(port), {make_redis(view)}});
+    log_(dht::LogLevel::info, fmt::format("port {} is open for {}", port, clients));
+  };
+  if (options_.redis_port) add(*options_.redis_port, redis::View::one_redis, "Redis clients");
+  if (options_.redis_cluster_port) add(*options_.redis_cluster_port, redis::View::cluster, "clients of Redis Cluster");
+  return ports;
+}
+
+redis::RedisParts Service::redis_parts() {
+  return {.unchecked_table = *table_,
+          .admin = *admin_,
+          .limits = limits_,
+          .exec_needs_one_slot = options_.exec_needs_one_slot,
+          .cluster_port = options_.redis_cluster_port.value_or(0),
+          .now = steady_now,
+          .wall_ms = [] { return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1); },
+          .process_facts =
+              [this] {
+                return redis::ProcessFacts{
+                    .version = DHTD_VERSION,
+                    .process_id = static_cast<std::uint64_t>(getpid()),
+                    .is_durable = storage_->is_durable(),
+                    .memory_bytes = storage_->memory_bytes(),
+                    .max_memory_bytes = options_.max_memory_bytes,
+                    .clients = listener_->clients(),
+                    .max_clients = budget_.clients,
+                    .rejected_connections = audit_.refusals(access::RefusalReason::too_many_connections),
+                    .expired = node_->metrics().expired,
+                    .evicted = node_->metrics().evicted,
+                    .usage = metrics::read_process_usage()};
+              },
+          .requests = redis_requests_};
+}
+
+std::string Service::metrics_page() const {
+  std::error_code has_no_disk;
+  const std::uint64_t free_bytes = std::filesystem::space(options_.data_dir, has_no_disk).available;
+  return metrics::metrics_page({.version = DHTD_VERSION,
+                                .status = current_status(*admin_, state_),
+                                .node = node_->metrics(),
+                                .storage_syncs = storage_syncs_,
+                                .audit = audit_,
+                                .protocols = {&http_requests_, &redis_requests_},
+                                .unknown_scripts = redis_->unknown_scripts,
+                                .memory_bytes = storage_->memory_bytes(),
+                                .memory_limit_bytes = options_.max_memory_bytes,
+                                .request_memory_bytes = request_memory_->used_bytes(),
+                                .request_memory_limit_bytes = request_memory_->limit_bytes(),
+                                .storage_free_bytes = has_no_disk ? std::nullopt : std::optional(free_bytes),
+                                .certificate_expiry = credentials_.certificate_expiry(),
+                                .has_refused_file = credentials_.has_refused_file(),
+                                .process = metrics::read_process_usage(),
+                                .open_descriptors = metrics::count_open_descriptors(),
+                                .started = started_});
+}
+
+void Service::repeat(asio::steady_timer& timer, std::chrono::milliseconds interval, std::function<void()> task) {
+  task();
+  timer.expires_after(interval);
+  timer.async_wait([this, &timer, interval, task = std::move(task)](std::error_code stopped) {
+    if (!stopped) repeat(timer, interval, task);
+  });
+}
+
+/// Sets `port` to the port that is really used.
+listener::ListeningSockets Service::bind(std::uint16_t& port) {
+  listener::ListeningSockets bound = listener::bind_all(options_.host, port, loops());
+  port = bound.port;
+  for (const std::string& warning : bound.warnings)
+    log_(dht::LogLevel::warning, warning);
+  return bound;
+}
+
+void Service::keep_ports_in(dht::ServerOptions& options) const {
+  options.port = options_.port;
+  options.redis_port = options_.redis_port;
+  options.redis_cluster_port = options_.redis_cluster_port;
+}
+
+dht::NodeStorage Service::open_storage(const dht::ServerParts& parts) {
+  if (parts.storage) return parts.storage;
+  if (options_.data_dir.empty()) return dht::make_memory_storage();
+  return parts.open_data_dir({.directory = options_.data_dir,
+                              .sync_answers = options_.sync_answers,
+                              .cache_bytes = options_.cache_bytes,
+                              .max_open_files = static_cast<int>(budget_.table_files),
+                              .log = log_,
+                              .sync_durations = &storage_syncs_});
+}
+
+dht::NodeOptions Service::node_options() {
+  dht::NodeOptions node;
+  node.listen = to_string(dht::Address{bare_host(options_.host), options_.port});
+  node.advertise = options_.advertise.empty() ? node.listen : options_.advertise;
+  node.name = options_.name.empty() ? node.advertise : options_.name;
+  if (options_.redis_cluster_port) node.metadata = redis::metadata_for(*options_.redis_cluster_port);
+  node.join = options_.join;
+  node.expect = options_.expect;
+  node.zone = options_.zone;
+  node.partitions = options_.partitions;
+  node.replicas = options_.replicas;
+  node.when_full = options_.when_full;
+  node.lease = options_.lease;
+  node.max_key_bytes = options_.max_key_bytes;
+  node.max_value_bytes = options_.max_value_bytes;
+  node.max_memory_bytes = options_.max_memory_bytes;
+  // The listener limits requests fairly. The node's own limit is higher, because it would refuse any client.
+  node.max_requests_in_flight = std::max<std::size_t>(1'000'000, 4 * options_.max_connections);
+  node.return_patience = options_.return_patience;
+  node.move_bytes_per_s = options_.move_bytes_per_s;
+  node.log = log_;
+  node.on_failure = [this](std::string_view cause) {
+    if (node_->may_start_again()) return end(std::nullopt);
+    end(dht::Status{std::make_error_code(std::errc::io_error), std::string(cause)});
+  };
+  return node;
+}
+
+void Service::announce(const listener::ListeningSockets& bound) const {
+  const bool public_address = std::any_of(bound.endpoints.begin(), bound.endpoints.end(),
+                                          [](const auto& endpoint) { return !endpoint.address().is_loopback(); });
+  if (const std::string_view warning = warning_for_public_address(options_); public_address && !warning.empty()) {
+    log_(dht::LogLevel::warning, fmt::format("other machines may reach {}, {}", options_.host, warning));
+  }
+  log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"",
+                                        to_string(dht::Address{bare_host(options_.host), bound.port}), node_->name()));
+}
+
+void Service::start() {
+  for (auto& loop : serving_) {
+    busy_.push_back(asio::make_work_guard(loop));
+    threads_.emplace_back([&loop] {
+      const dht::base::HandlerScope scope;  // a blocking call in a program's route would hold up other clients
+      loop.run();
+    });
+  }
+  listener_->start();
+}
+
+std::optional<dht::Status> Service::run() {
+  if (redis_->cluster_port != 0)
+    repeat(cluster_view_timer_, kClusterViewInterval, [this] { redis_->cluster.current(); });
+  if (!credentials_.empty())
+    repeat(credentials_timer_, CredentialFiles::kPollInterval, [this] { credentials_.poll(); });
+  const auto until_the_end = asio::make_work_guard(control_);
+  control_.run();
+  return result_;
+}
+
+void Service::begin_stop() {
+  scheduler_->post([this] {
+    if (state_ != ServiceState::serving) return;
+    table_->note_cluster();
+    stop_sequence_->begin();
+  });
+}
+
+void Service::abort(std::string reason) {
+  asio::post(control_, [this, reason = std::move(reason)] {
+    result_ = stop_sequence_->cut_short(reason);
+    control_.stop();
+  });
+}
+
+}  // namespace dhtd

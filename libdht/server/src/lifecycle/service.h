@@ -1,0 +1,111 @@
+// Service: one run of a dht::Server, with its event loops, transport, storage, node and listener. A node that restarts
+// as a new member gets a new Service.
+//
+// Each serving thread has an event loop. The node's scheduler runs on the first of these loops. The loop of `run` waits
+// for `end`, polls the credential files, and refreshes the view of Redis' cluster clients.
+//
+// Thread rule: `begin_stop`, `abort`, `table` and `node` from any thread; the other methods from one thread at a time.
+#pragma once
+
+#include <chrono>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <asio/executor_work_guard.hpp>
+#include <asio/io_context.hpp>
+#include <asio/post.hpp>
+#include <asio/steady_timer.hpp>
+
+#include <dht/asio.h>
+#include <dht/node.h>
+#include <dht/server.h>
+
+#include "access/credential_files.h"
+#include "admin/node_cluster_admin.h"
+#include "admin/service_state.h"
+#include "config/descriptor_budget.h"
+#include "lifecycle/closable_table.h"
+#include "lifecycle/stop_sequence.h"
+#include "listener/listener.h"
+#include "redis/service.h"
+#include "routes/http_router.h"
+
+namespace dhtd {
+
+class Service {
+ public:
+  /// Opens the ports and the storage, and starts the node. Throws std::exception on failure. `options` must be
+  /// `completed`. `parts` must outlive this object.
+  Service(const dht::ServerOptions& options, const dht::ServerParts& parts);
+  ~Service();
+  Service(const Service&) = delete;
+  Service& operator=(const Service&) = delete;
+
+  /// Starts the serving threads. Throws std::system_error if the system refuses a thread.
+  void start();
+  /// Returns the result of `dht::Server::wait` when the service ends, or nullopt if the node must start again.
+  std::optional<dht::Status> run();
+  void begin_stop();
+  void abort(std::string reason);
+
+  /// Replaces each port 0 by the port that the system has chosen, so that clients find the next Service.
+  void keep_ports_in(dht::ServerOptions& options) const;
+  const dht::Node& node() const noexcept { return *node_; }
+  dht::Table& table() noexcept { return *program_table_; }
+
+ private:
+  std::vector<asio::io_context*> loops();
+  std::vector<listener::ListenerPort> open_ports();
+  listener::ListeningSockets bind(std::uint16_t& port);
+  dht::NodeStorage open_storage(const dht::ServerParts& parts);
+  dht::NodeOptions node_options();
+  redis::RedisParts redis_parts();
+  std::string metrics_page() const;
+  void repeat(asio::steady_timer& timer, std::chrono::milliseconds interval, std::function<void()> task);
+  void announce(const listener::ListeningSockets& bound) const;
+  /// Makes `run` return. May be called from any thread.
+  void end(std::optional<dht::Status> result);
+
+  const dht::LogSink log_;
+  dht::ServerOptions options_;  ///< with the real ports, once they are open
+  const std::chrono::system_clock::time_point started_ = std::chrono::system_clock::now();
+  http::Limits limits_;
+  const DescriptorBudget budget_;
+  SharedServiceState state_{ServiceState::serving};
+  const std::shared_ptr<dht::RequestMemory> request_memory_;
+  std::optional<dht::Status> result_;
+
+  // The order matters: members are destroyed from the last to the first, and each member may call the members above it.
+  CredentialFiles credentials_;
+  access::AuditLog audit_;
+  std::optional<access::AccessControl> access_;
+  metrics::RequestMetrics http_requests_;
+  metrics::RequestMetrics redis_requests_;
+  dht::DurationHistogram storage_syncs_;
+  asio::io_context control_;  ///< the loop of `run`
+  std::list<asio::io_context> serving_;
+  asio::steady_timer cluster_view_timer_{control_};
+  asio::steady_timer credentials_timer_{control_};
+  std::unique_ptr<StopSequence> stop_sequence_;
+  /// The scheduler runs on the first serving loop. So messages of other nodes that arrive on this loop need no other
+  /// thread.
+  std::optional<dht::AsioScheduler> scheduler_;
+  std::unique_ptr<listener::Listener> listener_;
+  ProgramRoutes program_routes_;
+  std::unique_ptr<HttpRouter> router_;
+  std::optional<redis::RedisService> redis_;
+  std::unique_ptr<ClosableTable> table_;
+  std::unique_ptr<ClosableTable> program_table_;
+  std::unique_ptr<NodeClusterAdmin> admin_;
+  std::unique_ptr<dht::TcpTransport> transport_;
+  dht::NodeStorage storage_;
+  std::unique_ptr<dht::Node> node_;
+  std::vector<asio::executor_work_guard<asio::io_context::executor_type>> busy_;
+  std::vector<std::thread> threads_;
+};
+
+}  // namespace dhtd

@@ -1,0 +1,396 @@
+#include "listener/connection.h"
+
+#include <utility>
+
+#include <asio/error.hpp>
+#include <asio/post.hpp>
+
+#include <dht/asio.h>
+
+#include "base/assert.h"
+#include "listener/worker.h"
+
+namespace dhtd::listener {
+
+Connection::Connection(SocketHandle socket, Worker& worker, std::span<const std::unique_ptr<Protocol>> protocols)
+    : worker_(worker),
+      login_(worker.access(),
+             {.address = socket.remote().to_string(), .is_loopback = dht::is_loopback(socket.remote())}),
+      memory_(worker.memory(), worker.access().audit()),
+      socket_(worker.loop(), std::move(socket)),
+      stream_(socket_, worker.options().tls.get()),
+      protocol_(protocols.front().get()),
+      other_protocols_(protocols.subspan(1)),
+      session_(protocol_->open(*this)) {}
+
+void Connection::start() {
+  protocol_->meter().add_connections(1);
+  track_authentication();
+  if (socket_.watch([self = shared()] {
+        self->readable_ = true;
+        self->join_round();
+      })) {
+    close();
+  }
+}
+
+// Input.
+
+void Connection::join_round() {
+  if (!std::exchange(in_round_, true)) worker_.join_round(shared());
+}
+
+void Connection::receive() {
+  in_round_ = false;
+  if (!open_) return;
+  if (lingering_) return linger_read();
+  // Do not read while there is leftover input: `advance` parses the leftover input first.
+  if (leftover_.empty() && session_->wants_input() && !input_ended_) read();
+}
+
+void Connection::read() {
+  DHT_ASSERT(leftover_.empty() && input_.empty());
+  const ClientStream::ReadResult result = stream_.read_some(buffer_);
+  const std::error_code error = result.error;
+  received(result);
+  if (error == asio::error::would_block) return;
+  if (error == asio::error::eof) {
+    input_ended_ = true;
+    session_->end_of_input();
+  } else if (error) {
+    if (error == std::errc::protocol_error && stream_.tls() != nullptr)
+      login_.log_refusal(access::RefusalReason::tls_error, stream_.tls()->failure());
+    session_->end_of_input();
+    return close();
+  }
+  input_ = {buffer_.data(), result.bytes};
+  reads_more_ = result.has_more;
+  advancing_ = true;  // `end_round` calls `advance`, so answers need not schedule it
+}
+
+void Connection::take() {
+  if (input_.empty()) return;
+  choose_protocol(input_.front());
+  input_.remove_prefix(session_->take(input_));
+}
+
+/// Until the first byte the session is one of the port's first protocol.
+void Connection::choose_protocol(char first_byte) {
+  for (const std::unique_ptr<Protocol>& protocol : std::exchange(other_protocols_, {})) {
+    if (!protocol->recognizes(first_byte)) continue;
+    std::exchange(protocol_, protocol.get())->meter().add_connections(-1);
+    protocol_->meter().add_connections(1);
+    session_ = protocol_->open(*this);
+  }
+}
+
+void Connection::end_round() {
+  if (!std::exchange(advancing_, false) || !open_) return;
+  leftover_.append(std::exchange(input_, {}));
+  if (std::exchange(reads_more_, false)) read_more();
+  write_and_continue();
+}
+
+/// Reads more input, into the large buffer. Called after the input has filled the small buffer.
+void Connection::read_more() {
+  if (!leftover_.empty() || !session_->wants_input()) return;
+  const auto buffer = worker_.read_buffer();
+  const auto space = buffer.first(std::clamp(session_->incomplete_bytes(), kReadInOneRound, buffer.size()));
+  const ClientStream::ReadResult result = stream_.read_some(space);
+  // Ignore an error or the end of the input here: the next `read` detects that the connection has ended.
+  if (result.error && result.error != asio::error::would_block) return;
+  received(result);
+  if (result.bytes == 0) return;
+  std::string_view input(space.data(), result.bytes);
+  choose_protocol(input.front());  // the small buffer may have had only a part of a TLS record
+  handle(input);
+  leftover_.append(input);
+}
+
+/// Notes the end of a TLS handshake, and decides whether the connection must read again.
+void Connection::received(const ClientStream::ReadResult& result) {
+  if (stream_.tls() != nullptr && !login_.origin().has_tls && !stream_.may_shake_hands()) login_.note_tls();
+  const bool is_careful = careful_reads_ > 0;
+  if (is_careful) --careful_reads_;
+  readable_ = result.has_more || (!result.error && is_careful);
+  end_may_hide_ = !result.error && !readable_;
+}
+
+/// Parses `bytes` and handles the requests immediately.
+void Connection::handle(std::string_view& bytes) {
+  advancing_ = true;
+  bytes.remove_prefix(session_->take(bytes));
+  worker_.handle_batches();
+  advancing_ = false;
+}
+
+/// Parses leftover input. Returns false if there is none, or if the session takes no input now.
+bool Connection::feed_leftover() {
+  if (leftover_taken_ == leftover_.size() || !session_->wants_input()) return false;
+  std::string_view rest = std::string_view(leftover_).substr(leftover_taken_);
+  handle(rest);
+  leftover_taken_ = leftover_.size() - rest.size();
+  if (rest.empty()) {
+    std::string().swap(leftover_);
+    leftover_taken_ = 0;
+  }
+  return true;
+}
+
+// What the session calls.
+
+bool Connection::runs_here() const noexcept { return worker_.runs_here(); }
+
+void Connection::post(dht::Function<void()> task) {
+  bool is_first = false;
+  {
+    std::lock_guard lock(tasks_mutex_);
+    is_first = tasks_.empty();
+    tasks_.push_back(std::move(task));
+  }
+  if (is_first) asio::post(worker_.loop(), [self = shared()] { self->run_tasks(); });
+}
+
+/// Runs all posted tasks, and writes their answers to the socket together.
+void Connection::run_tasks() {
+  std::vector<dht::Function<void()>> tasks;
+  {
+    std::lock_guard lock(tasks_mutex_);
+    tasks.swap(tasks_);
+  }
+  advancing_ = true;
+  for (dht::Function<void()>& task : tasks)
+    task();
+  advancing_ = false;
+  advance();
+}
+
+bool Connection::admit_client() {
+  if (!is_client_) is_client_ = worker_.take_client_place();
+  return is_client_;
+}
+
+void Connection::log_refusal(std::string_view reason) { worker_.refused(login_.origin().address, reason); }
+
+// Output.
+
+void Connection::wake() {
+  if (advancing_ || advance_scheduled_) return;
+  advance_scheduled_ = true;
+  asio::post(worker_.loop(), [self = shared()] {
+    self->advance_scheduled_ = false;
+    self->advance();
+  });
+}
+
+/// Outside of a round, each call is a step of its own for the RequestMeter.
+void Connection::advance() {
+  if (!open_) return;
+  write_and_continue();
+  protocol_->meter().end_step();
+}
+
+void Connection::write_and_continue() {
+  if (!open_ || lingering_) return;
+  const std::uint64_t end_of_turn = stream_.moved_bytes() + kWrittenInOneRound;
+  bool has_turn = true;
+  do {
+    if (!flush()) return;
+    has_turn = stream_.moved_bytes() < end_of_turn;
+  } while (open_ && has_turn && feed_leftover());
+  if (!open_) return;
+  if (!has_turn && !leftover_.empty()) wake();
+  memory_.hold(session_->held_bytes() + leftover_.size() + stream_.held_bytes());
+  // Some answers cannot be refused. If very many of them wait for their clients, do not wait for the sweeps.
+  if (!session_->output().empty() && memory_.is_exceeded() &&
+      worker_.memory().used_bytes() / 2 > worker_.memory().limit_bytes())
+    return close_hoarder();
+  if (unauthenticated_) track_authentication();
+  switch (session_->output().empty() ? session_->end() : SessionEnd::none) {
+    case SessionEnd::close:
+      if (!session_->looks_complete_if_closed()) stream_.end_output();
+      return close();
+    case SessionEnd::linger:
+      return begin_linger();
+    case SessionEnd::hand_over:
+      return hand_over();
+    case SessionEnd::none:
+      if (readable_ && session_->wants_input() && !input_ended_) join_round();
+  }
+}
+
+/// Writes output until the socket takes no more. Returns false if the connection is broken. A long answer is written in
+/// several tasks, so that other connections and the node's own tasks need not wait for its end.
+bool Connection::flush() {
+  advancing_ = true;
+  session_->resume();
+  std::error_code error;
+  bool yields = false;
+  while (!awaiting_writable_ && !yields && !session_->output().empty()) {
+    const auto output = session_->output();
+    std::size_t bytes = stream_.write_some(output, error);
+    if (error == asio::error::would_block) {
+      await_writable();
+      break;
+    }
+    if (error && !session_->goes_on_without_client()) break;
+    if (std::exchange(error, {})) bytes = output.size();  // nobody reads this output
+    session_->output_written(bytes);
+    yields = bytes == output.size() && !session_->output().empty();
+  }
+  advancing_ = false;
+  if (yields) wake();
+  if (error && !awaiting_writable_) {
+    give_up();
+    return false;
+  }
+  return true;
+}
+
+void Connection::await_writable() {
+  awaiting_writable_ = true;
+  socket_.wait_writable([self = shared()] {
+    self->awaiting_writable_ = false;
+    self->advance();
+  });
+}
+
+// The end of the connection.
+
+void Connection::hand_over() {
+  const auto self = shared();  // `remove` may drop the last other reference
+  open_ = false;
+  leave_worker();
+  std::string input = std::exchange(leftover_, {}).substr(leftover_taken_);
+  std::unique_ptr<dht::TlsSession> tls = stream_.release_tls(input);
+  worker_.upgraded(socket_.release(), input, std::move(tls));
+}
+
+void Connection::leave_worker() {
+  memory_.close();
+  protocol_->meter().add_connections(-1);
+  protocol_->meter().end_step();
+  track_authentication();
+  worker_.remove(*this);
+}
+
+void Connection::track_authentication() {
+  const bool is_unauthenticated = open_ && !login_.account().is_authenticated();
+  if (is_unauthenticated == unauthenticated_.has_value()) return;
+  if (unauthenticated_) return worker_.remove_unauthenticated(*std::exchange(unauthenticated_, std::nullopt));
+  unauthenticated_ = worker_.add_unauthenticated(*this);
+  unauthenticated_since_ = std::chrono::steady_clock::now();
+}
+
+bool Connection::has_had_its_chance() const noexcept {
+  using std::chrono::milliseconds;
+  const milliseconds patience = lingering_ ? milliseconds(0) : in_round_ ? milliseconds(2000) : milliseconds(250);
+  return std::chrono::steady_clock::now() - unauthenticated_since_ >= patience;
+}
+
+/// Closes the connection while the server goes on, so its reads must stop waiting.
+void Connection::give_up() {
+  const auto self = shared();
+  close();
+  session_->end_waiting_reads();
+}
+
+void Connection::close_unauthenticated(std::string_view why) {
+  if (!lingering_) login_.log_refusal(access::RefusalReason::unauthenticated_connection, why);
+  give_up();
+}
+
+void Connection::begin_linger() {
+  stream_.end_output();
+  if (socket_.shutdown_send() || input_ended_) return close();
+  lingering_ = true;
+  linger_read();
+}
+
+void Connection::linger_read() {
+  std::error_code error;
+  socket_.read_some(worker_.read_buffer(), error);
+  if (error == asio::error::would_block) return;
+  if (error) return close();
+  join_round();
+}
+
+bool Connection::is_idle() const noexcept {
+  // While `advancing_` is true, the session may have a request that it does not count as unanswered yet.
+  if (!open_ || advancing_ || !leftover_.empty() || stream_.held_bytes() != 0) return false;
+  const bool has_begun = session_->phase() == Phase::head && !is_client_;
+  return lingering_ || ((has_begun || session_->phase() == Phase::idle) && !socket_.has_input());
+}
+
+/// Closes the connection and returns true if the client is not authenticated in time, or hoards memory.
+bool Connection::close_if_abusive() {
+  const Timeouts& timeouts = worker_.options().timeouts;
+  track_authentication();
+  if (unauthenticated_ && std::chrono::steady_clock::now() - unauthenticated_since_ > timeouts.header) {
+    close_unauthenticated("closed, because it was not authenticated in time (option --header-timeout)");
+    return true;
+  }
+  if (memory_.is_exceeded()) worker_.memory().note_shortage();
+  const bool waits_for_node = session_->phase() == Phase::answering && !session_->has_waiting_read();
+  const std::size_t held_bytes = waits_for_node ? 0 : memory_.charged_bytes();
+  if (!hoarding_.observe(timeouts.sweep_period(), {held_bytes, stream_.moved_bytes(), worker_.memory().shortages()}))
+    return false;
+  close_hoarder();
+  return true;
+}
+
+void Connection::close_hoarder() {
+  login_.log_refusal(access::RefusalReason::too_slow,
+                     "closed, because it sends or reads slowly, and other clients need its memory");
+  give_up();
+}
+
+void Connection::sweep() {
+  if (close_if_abusive()) return;
+  // A connection that takes no input does not see the end of its input.
+  if (session_->has_waiting_read() && !session_->wants_input() && socket_.has_client_closed())
+    session_->end_waiting_reads();
+  if (std::exchange(end_may_hide_, false)) {
+    careful_reads_ = 1;
+    readable_ = true;
+    join_round();
+  }
+  const Timeouts& timeouts = worker_.options().timeouts;
+  if (lingering_) {
+    if (timeouts.sweep_period() * ++linger_sweeps_ >= timeouts.linger) close();
+    return;
+  }
+  const auto phase = session_->phase();
+  const bool is_exhausted = patience_.exhausted(phase, session_->progress(), timeouts);
+  if (phase != Phase::idle || patience_.had_progress()) worker_.note_active(*this);
+  if (!is_exhausted || (phase == Phase::idle && session_->may_stay_idle())) return;
+  if (phase == Phase::head || phase == Phase::body) {
+    worker_.access().audit().count_refusal(access::RefusalReason::too_slow);
+    session_->time_out();
+    advance();
+  } else {
+    give_up();
+  }
+}
+
+void Connection::finish() {
+  session_->finish();
+  advance();
+}
+
+void Connection::stop_taking_requests() {
+  session_->stop_taking_requests();
+  advance();
+}
+
+void Connection::close() {
+  if (!open_) return;
+  const auto self = shared();  // `remove` may drop the last other reference
+  open_ = false;
+  if (session_->looks_complete_if_closed()) socket_.reset_on_close();
+  socket_.close();
+  session_->on_closed();
+  leave_worker();
+}
+
+}  // namespace dhtd::listener

@@ -1,0 +1,337 @@
+#include "listener/worker.h"
+
+#include <cerrno>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include <asio/defer.hpp>
+#include <asio/error.hpp>
+#include <asio/post.hpp>
+#include <fmt/format.h>
+
+#include "listener/connection.h"
+#include "listener/syn_filter.h"
+
+namespace dhtd::listener {
+namespace {
+
+using asio::ip::tcp;
+
+constexpr std::size_t kReadBuffer = 256u * 1024;
+/// The most connections that are accepted together. Then requests get their turn.
+constexpr unsigned kMostAccepted = 64;
+/// After this many connections the loop runs its other tasks, such as the heartbeats that renew the lease.
+constexpr std::size_t kTurnsInStep = 64;
+/// A TLS handshake costs as much as a hundred requests, and anybody can ask for one.
+constexpr std::size_t kHandshakesInStep = 4;
+constexpr std::size_t kLeastUnauthenticated = 256;
+/// How long a worker stops accepting after an error, or when the limit of connections is reached.
+constexpr std::chrono::milliseconds kAcceptPause{100};
+/// When the server stops, answers say `Connection: close` for this long before idle connections are closed. Most
+/// clients send a request in this time, and then disconnect. Clients that are already connecting are still accepted.
+constexpr std::chrono::milliseconds kFarewell{250};
+/// The most connections that are examined to find an idle one. A longer search would make each new client expensive
+/// while most connections are busy.
+constexpr unsigned kMostExamined = 128;
+/// By default Linux lets a thread sleep this much longer than the thread asks for.
+constexpr std::chrono::microseconds kTimerSlack{50};
+
+/// True if the client disconnected before it was accepted, or if no client waits. Neither is a failure of the server.
+bool is_client_gone(std::error_code error) {
+  return error == asio::error::connection_aborted || error == asio::error::connection_reset ||
+         error == asio::error::interrupted || error == asio::error::try_again || error == asio::error::would_block;
+}
+
+}  // namespace
+
+Worker::Worker(asio::io_context& loop, SharedWorkerState& service)
+    : loop_(loop),
+      service_(service),
+      next_visited_(connections_.end()),
+      pacer_(service.options.max_batching_delay),
+      read_buffer_(kReadBuffer),
+      sweep_timer_(loop),
+      farewell_(loop) {
+  service_.accepting_workers.fetch_add(1, std::memory_order_relaxed);
+}
+
+Worker::~Worker() {
+  while (!connections_.empty())
+    connections_.front()->close();
+}
+
+void Worker::add(std::vector<tcp::acceptor> acceptors, Protocols protocols) {
+  protocols_.push_back(std::move(protocols));
+  for (tcp::acceptor& acceptor : acceptors) {
+    acceptor.native_non_blocking(true);
+    // Send each answer without delay, since it is written as a whole. Accepted sockets inherit this option.
+    acceptor.set_option(tcp::no_delay(true));
+    doors_.emplace_back(std::move(acceptor), protocols_.back());
+  }
+}
+
+void Worker::start() {
+  for (ListeningSocket& door : doors_)
+    accept(door);
+  schedule_sweep();
+}
+
+/// The next step runs after the handlers that are ready now, so that their connections can join it, too.
+void Worker::join_round(std::shared_ptr<Connection> connection) {
+  if (!std::exchange(is_serving_, true)) schedule_step();
+  auto& queue = connection->may_shake_hands() ? handshakes_ : waiting_;
+  queue.push_back(std::move(connection));
+}
+
+void Worker::schedule_step() {
+  asio::post(loop_, [this] { run_step(); });
+}
+
+/// The loop polls the sockets before it runs a posted task, but runs the sockets' handlers after that task. So only the
+/// second task finds the connections whose input has arrived until now.
+void Worker::schedule_step_after_poll() {
+  asio::post(loop_, [this] { schedule_step(); });
+}
+
+void Worker::run_step() {
+  is_serving_ = !waiting_.empty() || !handshakes_.empty();
+  if (!is_serving_) return;
+  if (turns_left_ == 0) {
+    turns_left_ = waiting_.size();
+    pacer_.begin_round(RoundPacer::Clock::now());
+  }
+  for (; turns_left_ > 0 && step_.size() < kTurnsInStep; --turns_left_) {
+    step_.push_back(std::move(waiting_.front()));
+    waiting_.pop_front();
+  }
+  for (std::size_t taken = 0; taken < kHandshakesInStep && !handshakes_.empty(); ++taken) {
+    step_.push_back(std::move(handshakes_.front()));
+    handshakes_.pop_front();
+  }
+  for (const auto& connection : step_)
+    connection->receive();
+  for (const auto& connection : step_)
+    connection->take();
+  handle_batches();
+  for (const auto& connection : step_) {
+    connection->end_round();
+    connection->count_read(pacer_);
+  }
+  for (const Protocols& of_port : protocols_) {
+    for (const std::unique_ptr<Protocol>& protocol : of_port)
+      protocol->meter().end_step();
+  }
+  step_.clear();
+  if (!waiting_.empty() || !handshakes_.empty()) return schedule_step_after_poll();
+  is_serving_ = pacer_.is_pacing();
+  // The transport defers its writes. A deferred pause runs after them, so this round's peer messages do not wait.
+  if (is_serving_) asio::defer(loop_, [this] { pause_between_rounds(); });
+}
+
+/// Blocks the thread: a loop that waits for a timer would still wake for each request.
+void Worker::pause_between_rounds() {
+  const auto pause = pacer_.pause(RoundPacer::Clock::now());
+  if (pause > kTimerSlack) std::this_thread::sleep_for(pause - kTimerSlack);
+  schedule_step_after_poll();
+}
+
+void Worker::handle_batches() {
+  for (const Protocols& of_port : protocols_) {
+    for (const std::unique_ptr<Protocol>& protocol : of_port)
+      protocol->handle_batch();
+  }
+}
+
+void Worker::accept(ListeningSocket& door) {
+  door.acceptor.async_wait(tcp::acceptor::wait_read, [this, &door](std::error_code error) {
+    if (error != asio::error::operation_aborted) on_acceptable(door, error);
+  });
+}
+
+void Worker::on_acceptable(ListeningSocket& door, std::error_code error) {
+  if (!door.acceptor.is_open()) return;
+  if (!error && !accept_waiting(door, error)) return pause(door);
+  if (!error || is_client_gone(error)) return accept(door);
+  const bool lacks_descriptor = error == asio::error::no_descriptors || error.value() == ENFILE;
+  if (lacks_descriptor && close_longest_idle(service_.connections)) return accept(door);
+  log(service_.accept_failures, dht::LogLevel::error,
+      fmt::format("cannot accept new connections at the moment: {}; existing connections are served", error.message()));
+  pause(door);
+}
+
+/// Stops accepting for a short time. New connections wait in the kernel.
+void Worker::pause(ListeningSocket& door) {
+  door.pause.expires_after(kAcceptPause);
+  door.pause.async_wait([this, &door](std::error_code stopped) {
+    if (!stopped) on_acceptable(door, {});
+  });
+}
+
+/// Accepts up to `kMostAccepted` connections. `error` is the first error, or would_block if no more connections wait.
+/// Returns false if the limit of connections is reached.
+bool Worker::accept_waiting(ListeningSocket& door, std::error_code& error) {
+  error.clear();
+  for (unsigned count = 0; count < kMostAccepted; ++count) {
+    if (!door.accepted) {
+      SocketHandle socket = SocketHandle::accept(door.acceptor, error);
+      if (error) return true;
+      door.accepted.emplace(std::move(socket));
+    }
+    if (!make_room_for_unauthenticated() || !take_place(service_.connections)) return false;
+    admit(*std::move(door.accepted), door.protocols);
+    door.accepted.reset();
+  }
+  return true;
+}
+
+void Worker::admit(SocketHandle socket, const Protocols& protocols) {
+  const auto connection = std::make_shared<Connection>(std::move(socket), *this, protocols);
+  connection->set_place(connections_.insert(connections_.begin(), connection));
+  connection->start();
+  if (finishing_) connection->announce_end();
+}
+
+bool Worker::take_client_place() {
+  if (take_place(service_.clients)) return true;
+  access().audit().count_refusal(access::RefusalReason::too_many_connections);
+  log(service_.turned_away, dht::LogLevel::warning,
+      fmt::format("refusing new clients: {} connections are in use, which is the limit (option --max-connections). "
+                  "Operators and other members are still served",
+                  service_.clients.most()));
+  return false;
+}
+
+/// Counts one more connection. At the limit, first closes an idle connection of this worker. If this worker has none,
+/// asks the other workers to close an idle connection, and returns false. A later attempt can then succeed.
+bool Worker::take_place(ConnectionQuota& places) {
+  while (!places.take()) {
+    if (close_longest_idle(places)) continue;
+    ask_other_workers();
+    return false;
+  }
+  return true;
+}
+
+/// Closes the longest idle connection of this worker that `places` counts. Returns false if none was found.
+bool Worker::close_longest_idle(const ConnectionQuota& places) {
+  const bool only_clients = &places == &service_.clients;
+  // An unauthenticated connection is closed first, so that a flood cannot displace authenticated clients.
+  if (!only_clients && !unauthenticated_.empty()) return close_oldest_unauthenticated();
+  unsigned examined = 0;
+  for (auto at = connections_.rbegin(); at != connections_.rend() && examined < kMostExamined; ++at, ++examined) {
+    Connection& connection = **at;
+    if ((only_clients && !connection.is_client()) || !connection.is_idle()) continue;
+    log(service_.idle_closed, dht::LogLevel::info,
+        fmt::format("closing idle connections, the longest idle first, to make room for new ones: {} are open",
+                    service_.connections.taken()));
+    connection.close();
+    return true;
+  }
+  return false;
+}
+
+void Worker::ask_other_workers() {
+  for (Worker* other : service_.workers) {
+    if (other == this || other->was_asked_.exchange(true)) continue;
+    asio::post(other->loop_, [other] {
+      other->was_asked_ = false;
+      for (const ConnectionQuota* places : {&other->service_.clients, &other->service_.connections}) {
+        if (places->taken() >= places->most()) other->close_longest_idle(*places);
+      }
+    });
+  }
+}
+
+void Worker::note_active(Connection& connection) {
+  connections_.splice(connections_.begin(), connections_, connection.place());
+}
+
+void Worker::remove(Connection& connection) {
+  if (next_visited_ == connection.place()) ++next_visited_;
+  connections_.erase(connection.place());
+  service_.connections.give_back();
+  if (connection.is_client()) service_.clients.give_back();
+}
+
+/// Connections that are not authenticated get a tenth of all places. Returns false if a new one must wait.
+bool Worker::make_room_for_unauthenticated() {
+  const std::size_t most = std::max(kLeastUnauthenticated, service_.clients.most() / 10 / service_.workers.size());
+  return unauthenticated_.size() < most || close_oldest_unauthenticated();
+}
+
+bool Worker::close_oldest_unauthenticated() {
+  Connection& oldest = *unauthenticated_.front();
+  if (!oldest.has_had_its_chance()) return false;
+  oldest.close_unauthenticated("closed, because too many connections are not authenticated");
+  return true;
+}
+
+void Worker::upgraded(tcp::socket socket, std::string_view leftover, std::unique_ptr<dht::TlsSession> tls) {
+  service_.upgrade(std::move(socket), leftover, std::move(tls));
+}
+
+void Worker::refused(std::string_view client, std::string_view reason) {
+  access().audit().count_refusal(access::RefusalReason::malformed);
+  log(service_.refusals, dht::LogLevel::warning,
+      fmt::format("refusing requests that are malformed or over a limit; the first came from {}: {}", client, reason));
+}
+
+void Worker::schedule_sweep() {
+  sweep_timer_.expires_after(service_.options.timeouts.sweep_period());
+  sweep_timer_.async_wait([this](std::error_code stopped) {
+    if (stopped) return;
+    for_each_connection(&Connection::sweep);
+    schedule_sweep();
+  });
+}
+
+void Worker::for_each_connection(void (Connection::*action)()) {
+  for (next_visited_ = connections_.begin(); next_visited_ != connections_.end();) {
+    const auto connection = *next_visited_++;  // the action may remove this connection and others from the list
+    (*connection.*action)();
+  }
+}
+
+void Worker::stop_accepting() {
+  for (ListeningSocket& door : doors_) {
+    std::error_code error;
+    bool has_place = true;
+    do {
+      has_place = accept_waiting(door, error);
+    } while (has_place && (!error || (is_client_gone(error) && error != asio::error::would_block)));
+    std::error_code ignored;
+    door.acceptor.close(ignored);
+    door.pause.cancel();
+    door.accepted.reset();
+  }
+  service_.accepting_workers.fetch_sub(1, std::memory_order_relaxed);
+}
+
+void Worker::finish() {
+  finishing_ = true;
+  for (ListeningSocket& door : doors_)
+    drop_syns(door.acceptor);
+  for (const auto& connection : connections_)
+    connection->announce_end();
+  farewell_.expires_after(kFarewell);
+  farewell_.async_wait([this](std::error_code stopped) {
+    if (stopped) return;
+    stop_accepting();
+    for_each_connection(&Connection::finish);
+  });
+}
+
+void Worker::stop_taking_requests() {
+  for (ListeningSocket& door : doors_) {
+    std::error_code ignored;
+    door.acceptor.close(ignored);
+  }
+  for_each_connection(&Connection::stop_taking_requests);
+}
+
+void Worker::log(dht::base::LogBudget& budget, dht::LogLevel level, std::string line) const {
+  budget.write(service_.options.log, std::chrono::steady_clock::now().time_since_epoch(), level, std::move(line));
+}
+
+}  // namespace dhtd::listener

@@ -1,0 +1,57 @@
+#include "redis/error_texts.h"
+
+#include <dht/error.h>
+
+#include "admin/diagnosis.h"
+#include "redis/arguments.h"
+
+namespace dhtd::redis {
+namespace {
+
+using dht::Errc;
+
+std::string cause_of(std::error_code error) {
+  if (error == Errc::not_applied) return "no primary took it in time. GET /dht/status on the HTTP port tells why.";
+  if (error == Errc::no_cluster) return "this node has no cluster yet. GET /readyz on the HTTP port tells why.";
+  if (error == Errc::overloaded) return "too many requests, or too many bytes, are under way.";
+  if (error == Errc::stopped) return "this node is stopping. Connect to another member.";
+  if (error == Errc::conflict) return "other clients changed its keys again and again.";
+  if (error == Errc::out_of_memory)
+    return "a member has a full disk, or is at its limit of memory (option --max-memory).";
+  if (error == Errc::invalid_argument) return "a key must not be empty.";
+  if (error == Errc::too_large) {
+    return "it is over a limit. By default a value has at most 1 MiB (option --max-value-bytes), a key 64 KiB, and a "
+           "reply 128 MiB. A transaction has at most 1024 steps and 8 MiB in one hash slot.";
+  }
+  return error.message() + ".";
+}
+
+}  // namespace
+
+std::string error_text(std::error_code error) {
+  if (error == Errc::not_an_integer) return kNotAnInteger;
+  if (error == Errc::out_of_range) return "ERR increment or decrement would overflow";
+  if (error == Errc::access_denied)
+    return "NOPERM the command was not carried out: a key is outside the token's prefix.";
+  if (error == Errc::different_slots) return kCrossSlot;
+  if (error == Errc::out_of_memory) return "OOM command not allowed when used memory > 'maxmemory'.";
+  if (error == Errc::outcome_unknown) {
+    return "OUTCOMEUNKNOWN the write was done or was not: no answer came from the primary. Read the keys to find out.";
+  }
+  const bool is_final = error == Errc::invalid_argument || error == Errc::too_large;
+  return (is_final ? "ERR" : "TRYAGAIN") + (" the command was not carried out: " + cause_of(error));
+}
+
+std::string error_text(std::error_code error, const ClusterAdmin& admin) {
+  const std::string cause = error == Errc::not_applied ? refusal_cause(admin) : std::string();
+  if (cause.empty()) return error_text(error);
+  return "TRYAGAIN the command was not carried out: this node is not ready. " + cause;
+}
+
+std::string error_text_after_changes(std::error_code error) {
+  if (error == Errc::outcome_unknown) return error_text(error);
+  return "OUTCOMEUNKNOWN the write was done at least in part, so read the keys. Then the command failed: " +
+         cause_of(error);
+}
+
+}  // namespace dhtd::redis

@@ -1,0 +1,72 @@
+// RedisService: everything that the Redis connections of one node share.
+//
+// Thread rule: all members may be used from any thread. The parts do not change while clients are served.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include <dht/scheduler.h>
+#include <dht/table.h>
+
+#include "admin/cluster_admin.h"
+#include "listener/connection_limits.h"
+#include "metrics/process_usage.h"
+#include "metrics/request_metrics.h"
+#include "redis/script_cache.h"
+#include "redis/slot_map.h"
+
+namespace dhtd::redis {
+
+/// Clients choose their features by this version. The tests compare dhtd's replies with this Redis.
+inline constexpr std::string_view kRedisVersion = "7.0.15";
+
+/// How long an operation may wait for a primary. Some clients send a command again if they have no reply after 5 s.
+inline constexpr std::chrono::milliseconds kDeadline{4000};
+
+/// The facts about the process that INFO and CONFIG GET tell.
+struct ProcessFacts {
+  std::string version{};
+  std::uint64_t process_id = 0;
+  bool is_durable = false;
+  std::uint64_t memory_bytes = 0;  ///< of the entries and their index
+  std::uint64_t max_memory_bytes = 0;
+  std::size_t clients = 0;
+  std::size_t max_clients = 0;
+  std::uint64_t rejected_connections = 0;
+  std::uint64_t expired = 0;
+  std::uint64_t evicted = 0;
+  metrics::ProcessUsage usage{};
+};
+
+/// The referenced objects must outlive the service.
+struct RedisParts {
+  dht::Table& unchecked_table;  ///< only for hints and probes; a command uses `CommandCall::table`
+  const ClusterAdmin& admin;
+  const listener::ConnectionLimits& limits;
+  bool exec_needs_one_slot = false;  ///< true: EXEC refuses keys of several hash slots
+  std::uint16_t cluster_port = 0;    ///< zero if the node has no cluster view
+  std::function<dht::Instant()> now;
+  std::function<std::int64_t()> wall_ms;  ///< since 1970
+  std::function<ProcessFacts()> process_facts;
+  metrics::RequestMetrics& requests;  ///< made with `command_labels()`
+};
+
+struct RedisService : RedisParts {
+  explicit RedisService(const RedisParts& parts) : RedisParts(parts) {}
+
+  const dht::Instant started = now();
+  SlotMapCache cluster{admin, cluster_port};
+  ScriptCache scripts{};
+  std::atomic<dht::TableCursor> random_key_cursor = 0;  ///< where the next RANDOMKEY looks
+
+  // Counted since the start.
+  std::atomic<std::uint64_t> connections = 0;
+  std::atomic<std::uint64_t> unknown_scripts = 0;
+};
+
+}  // namespace dhtd::redis

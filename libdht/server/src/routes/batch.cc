@@ -1,0 +1,87 @@
+#include "routes/batch.h"
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include <dht/partitioner.h>
+
+#include "base/transaction_run.h"
+#include "routes/batch_answer.h"
+#include "routes/batch_line.h"
+#include "routes/batch_source.h"
+#include "routes/long_answer.h"
+#include "routes/parameter_reader.h"
+#include "routes/table_errors.h"
+
+namespace dhtd {
+namespace {
+
+/// A batch that is carried out as one transaction.
+struct AtomicBatch {
+  std::vector<BatchLine> lines;
+  http::Responder responder;
+
+  void fail(http::HttpFailure failure, std::size_t index) {
+    failure.message = fmt::format("Request {} of the batch: {}", index + 1, failure.message);
+    send_failure(responder, failure);
+  }
+};
+
+void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, std::string_view body, http::Responder responder) {
+  auto batch = std::make_unique<AtomicBatch>(AtomicBatch{.lines = {}, .responder = std::move(responder)});
+  dht::base::TransactionSize size;
+  for (skip_blank_lines(body); !body.empty(); skip_blank_lines(body)) {
+    if (batch->lines.size() == dht::kMaxTransactionSteps) {
+      return batch->responder.fail(
+          {413, "too_large",
+           fmt::format("Nothing was changed: with 'atomic' a batch has at most {} lines. Send it without 'atomic', or "
+                       "in several parts.",
+                       dht::kMaxTransactionSteps)});
+    }
+    const std::string error = parse_batch_line(take_line(body), batch->lines.emplace_back());
+    if (!error.empty()) {
+      return batch->fail({400, "bad_request", "Nothing was changed: " + error}, batch->lines.size() - 1);
+    }
+    size.add(batch->lines.back().step());
+    if (size.is_too_large()) return batch->responder.fail(describe_table_error(dht::Errc::too_large, admin));
+  }
+  if (batch->lines.empty()) return batch->responder.send({200, http::ContentType::json_lines, 0, {}, {}});
+  std::vector<dht::TransactionStep> steps;
+  for (const BatchLine& line : batch->lines)
+    steps.push_back(line.step());
+  table.transact(steps, {},
+                 [&admin, batch = std::move(batch)](std::error_code error, const dht::TransactionResult& result) {
+                   if (error) {
+                     const auto slot = dht::hash_slot(batch->lines.front().key);
+                     const http::HttpFailure failure = describe_table_error(error, admin, slot);
+                     if (result.failed_step) return batch->fail(failure, *result.failed_step);
+                     return send_failure(batch->responder, failure);
+                   }
+                   std::string answer;
+                   for (std::size_t i = 0; i < result.steps.size(); ++i)
+                     append_batch_answer(answer, batch->lines[i].action, result.steps[i]);
+                   batch->responder.send({200, http::ContentType::json_lines, 0, {}, answer});
+                 });
+}
+
+}  // namespace
+
+void run_batch(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits, const http::Request& request,
+               http::Responder responder) {
+  ParameterReader reader(request.query);
+  const bool is_atomic = reader.flag("atomic");
+  reader.refuse_others();
+  if (reader.failure()) return responder.fail(*reader.failure());
+  if (is_atomic) return run_atomic_batch(table, admin, request.body, std::move(responder));
+  send_long_answer(std::move(responder), http::ContentType::json_lines,
+                   std::make_unique<BatchSource>(table, admin, limits, request.take_body()));
+}
+
+}  // namespace dhtd

@@ -1,0 +1,189 @@
+#include "routes/cluster.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <dht/partitioner.h>
+#include <dht/peer_protocol.h>
+
+#include "base/assert.h"
+#include "http/target.h"
+#include "http/text.h"
+#include "routes/parameter_reader.h"
+#include "routes/partition_json.h"
+#include "routes/readiness.h"
+#include "routes/status_json.h"
+#include "routes/table_errors.h"
+
+namespace dhtd {
+namespace {
+
+using http::ContentType;
+using http::Field;
+using http::Method;
+using http::Responder;
+
+const char* const kForgetUsage =
+    "Nothing was changed. Name the member to remove, percent-encoded: POST /dht/forget?name=NAME. Separate several "
+    "names with commas.";
+const char* const kRecoverUsage =
+    "Nothing was changed. Recover only if a majority of the voters is lost for good. This node then decides alone, and "
+    "the other members that run follow it. If the missing voters still run, there are two clusters, and both take "
+    "writes. To recover: POST /dht/recover?force=true.";
+const char* const kFoundedAlone =
+    "This node had no cluster, and has founded a new one alone. It is empty, and the other nodes that look for a "
+    "cluster "
+    "join it.";
+const char* const kRecovered =
+    "This node decides alone now. The other members that run follow it within seconds, with their copies: see GET "
+    "/dht/status. When all of them are ready, remove the members that are lost for good: POST "
+    "/dht/forget?name=NAME,NAME.";
+
+http::HttpFailure describe_forget_error(const dht::Status& status) {
+  if (status.code == dht::Errc::invalid_argument) return {404, "no_such_member", status.message};
+  return describe_cluster_error(status);
+}
+
+/// Returns a handler that answers with `done` and the node's message, or with the failure from `describe`.
+dht::StatusHandler answer_with(Responder responder, std::string done,
+                               http::HttpFailure (*describe)(const dht::Status&)) {
+  return [responder = std::move(responder), done = std::move(done), describe](const dht::Status& status) mutable {
+    if (status) return send_failure(responder, describe(status));
+    responder.send({200, ContentType::text, 0, {}, done + status.message + "\n"});
+  };
+}
+
+}  // namespace
+
+bool is_peer_upgrade(const http::Request& request) noexcept {
+  const bool asks = http::list_contains(request.field(Field::connection).value_or(""), "upgrade") &&
+                    http::list_contains(request.field(Field::upgrade).value_or(""), dht::kPeerUpgrade);
+  return asks && request.method == Method::get && request.keep_alive && !request.http_1_0 && request.body.empty();
+}
+
+void ClusterHandler::handle(HttpOperation operation, const http::Request& request, Responder responder) {
+  switch (operation) {
+    case HttpOperation::peers:
+      return peers(std::move(responder));
+    case HttpOperation::status:
+      return status(std::move(responder));
+    case HttpOperation::partitions:
+      return partitions(std::move(responder));
+    case HttpOperation::where:
+      return where(request, std::move(responder));
+    case HttpOperation::safe_to_stop:
+      return safe_to_stop(std::move(responder));
+    case HttpOperation::join:
+      return join(request, std::move(responder));
+    case HttpOperation::leave:
+      return leave(request, std::move(responder));
+    case HttpOperation::forget:
+      return forget(request, std::move(responder));
+    case HttpOperation::recover:
+      return recover(request, std::move(responder));
+    default:
+      DHT_ASSERT(operation == HttpOperation::peer);
+      return take_peer(request, std::move(responder));
+  }
+}
+
+/// Logs who asks for a change. Returns a handler that logs the result, and then calls `handler`.
+dht::StatusHandler ClusterHandler::audited(const std::string& change, const http::Request& request,
+                                           dht::StatusHandler handler) {
+  std::string subject = change + " requested by " + request.client_name();
+  audit_.log_change(subject);
+  return
+      [&audit = audit_, subject = std::move(subject), handler = std::move(handler)](const dht::Status& status) mutable {
+        audit.log_change(subject + (status ? " has failed: " + status.code.message() : " is done"));
+        handler(status);
+      };
+}
+
+/// Passes the connection of another node to the transport. Any other request gets a 426.
+void ClusterHandler::take_peer(const http::Request& request, Responder responder) {
+  if (is_peer_upgrade(request)) return responder.upgrade();
+  responder.fail({426, "upgrade_required", "This path is only for connections between nodes."},
+                 "Connection: Upgrade\r\nUpgrade: dht/1\r\n");
+}
+
+void ClusterHandler::join(const http::Request& request, Responder responder) {
+  auto answer = [responder = std::move(responder)](dht::Status status) mutable {
+    if (!status) return responder.send({});
+    auto failure = describe_cluster_error(status);
+    if (failure.status == 400) {
+      failure.message += " (curl -d @FILE removes line ends; --data-binary @FILE keeps them.)";
+    }
+    send_failure(responder, failure);
+  };
+  admin_.join(request.body, dht::JoinGoal::one_peer, audited("join", request, std::move(answer)));
+}
+
+void ClusterHandler::leave(const http::Request& request, Responder responder) {
+  admin_.leave(audited("leave", request, [responder = std::move(responder)](dht::Status status) mutable {
+    if (!status) return responder.send({});
+    send_failure(responder, describe_cluster_error(status));
+  }));
+}
+
+void ClusterHandler::forget(const http::Request& request, Responder responder) {
+  const auto name = http::query_value(request.query, "name");
+  if (!name || name->empty()) return responder.fail({400, "bad_request", kForgetUsage});
+  admin_.forget(
+      *name, audited(fmt::format("forget \"{}\"", name->substr(0, dht::kMaxNameBytes)), request,
+                     answer_with(std::move(responder), fmt::format("Removed \"{}\": ", *name), describe_forget_error)));
+}
+
+void ClusterHandler::recover(const http::Request& request, Responder responder) {
+  if (http::query_value(request.query, "force") != "true") return responder.fail({400, "bad_request", kRecoverUsage});
+  const bool founds = !why_no_cluster(admin_).empty();
+  admin_.recover(
+      audited("recover", request,
+              answer_with(std::move(responder), founds ? kFoundedAlone : kRecovered, describe_cluster_error)));
+}
+
+void ClusterHandler::peers(Responder responder) {
+  std::string text;
+  for (const std::string& name : admin_.peers())
+    text.append(name).append("\r\n");
+  responder.send({200, ContentType::text, 0, {}, text});
+}
+
+void ClusterHandler::partitions(Responder responder) {
+  const dht::NodeStatus status = admin_.status();
+  if (!status.map) return send_failure(responder, describe_table_error(dht::Errc::no_cluster, admin_));
+  responder.send({200, ContentType::json, 0, {}, partitions_to_json(status)});
+}
+
+void ClusterHandler::where(const http::Request& request, Responder responder) {
+  ParameterReader reader(request.query);
+  const std::string key = reader.text("key").value_or("");
+  reader.refuse_others();
+  if (key.empty()) reader.refuse("'key' is missing. Ask for /dht/where?key=KEY, with the key percent-encoded.");
+  if (reader.failure()) return responder.fail(*reader.failure());
+  const dht::NodeStatus status = admin_.status();
+  if (!status.map) return send_failure(responder, describe_table_error(dht::Errc::no_cluster, admin_));
+  const dht::PartitionId partition = dht::HashSlotPartitioner().partition_of(key, status.map->settings.partitions);
+  responder.send({200, ContentType::json, 0, {}, partition_to_json(status, partition)});
+}
+
+void ClusterHandler::safe_to_stop(Responder responder) {
+  const std::string reason = why_not_safe_to_stop(current_status(admin_, state_));
+  if (!reason.empty()) return responder.fail({503, "not_safe_to_stop", reason});
+  responder.send({200, ContentType::text, 0, {}, "safe\n"});
+}
+
+void ClusterHandler::status(Responder responder) {
+  admin_.fetch_statistics([this, responder = std::move(responder)](
+                              std::error_code error, const dht::ClusterStatisticsPtr& statistics) mutable {
+    if (error == dht::Errc::stopped) return;  // the responder's destructor answers
+    const dht::ClusterStatistics none;
+    responder.send(
+        {200, ContentType::json, 0, {}, to_json(current_status(admin_, state_), statistics ? *statistics : none)});
+  });
+}
+
+}  // namespace dhtd

@@ -1,0 +1,45 @@
+// ClusterHandler: answers requests to `/dht/...`, such as status, join and leave.
+//
+// Thread rule: called from many threads at once; keeps no state of its own.
+#pragma once
+
+#include <string_view>
+
+#include "admin/cluster_admin.h"
+#include "admin/service_state.h"
+#include "http/responder.h"
+#include "routes/routes.h"
+
+namespace dhtd {
+
+/// True if a request for dht::kPeerPath asks for the protocol between nodes.
+bool is_peer_upgrade(const http::Request& request) noexcept;
+
+class ClusterHandler {
+ public:
+  /// All arguments must outlive the handler.
+  ClusterHandler(ClusterAdmin& admin, const SharedServiceState& state, access::AuditLog& audit) noexcept
+      : admin_(admin), state_(state), audit_(audit) {}
+
+  /// `operation` must be that of a route below /dht/.
+  void handle(HttpOperation operation, const http::Request& request, http::Responder responder);
+
+ private:
+  dht::StatusHandler audited(const std::string& change, const http::Request& request, dht::StatusHandler handler);
+  void peers(http::Responder responder);
+  void status(http::Responder responder);
+  void partitions(http::Responder responder);
+  void where(const http::Request& request, http::Responder responder);
+  void safe_to_stop(http::Responder responder);
+  void join(const http::Request& request, http::Responder responder);
+  void leave(const http::Request& request, http::Responder responder);
+  void forget(const http::Request& request, http::Responder responder);
+  void recover(const http::Request& request, http::Responder responder);
+  void take_peer(const http::Request& request, http::Responder responder);
+
+  ClusterAdmin& admin_;
+  const SharedServiceState& state_;
+  access::AuditLog& audit_;
+};
+
+}  // namespace dhtd

@@ -1,0 +1,63 @@
+// EntryHandler: reads, writes and deletes one entry of the table: `/kv/KEY` and `/db/KEY`.
+//
+// Both routes take the same requests. They differ in the status of their answers. `/kv` follows the usual rules of
+// REST.
+// `/db` always answers 200, also for an absent key, because its clients rely on that. `/db` also ignores parameters
+// that it does not know.
+//
+// Thread rule: called from many threads at once; keeps no state of its own.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <system_error>
+
+#include <dht/table.h>
+
+#include "admin/cluster_admin.h"
+#include "http/limits.h"
+#include "http/responder.h"
+
+namespace dhtd {
+
+class EntryHandler {
+ public:
+  /// All arguments must outlive the handler.
+  EntryHandler(const ClusterAdmin& admin, const http::Limits& limits, access::AuditLog& audit) noexcept
+      : admin_(admin), limits_(limits), audit_(audit) {}
+
+  /// Returns the key in the path of an entry, still percent-encoded.
+  static std::string_view key_in(std::string_view path) noexcept { return path.substr(kPrefixBytes); }
+  /// Answers a request for one entry.
+  void handle(const http::Request& request, http::Responder responder);
+
+ private:
+  static constexpr std::size_t kPrefixBytes = 4;  ///< the length of "/kv/" and "/db/"
+
+  /// What an answer depends on besides the result. It has the slot and not the key, because a copy of the key would
+  /// need an allocation.
+  struct AnswerContext {
+    std::uint32_t slot;
+    bool is_strict;  ///< the route is `/kv`, and not `/db`
+  };
+
+  void get(std::string_view key, const http::Request& request, AnswerContext context, http::Responder responder);
+  void wait(std::string_view key, std::chrono::milliseconds time, const http::Request& request, AnswerContext context,
+            http::Responder responder);
+  void write(dht::Table& table, const dht::WriteRequest& write, const dht::WriteOptions& options, AnswerContext context,
+             http::Responder responder);
+  void add(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder responder);
+
+  void send_error(http::Responder& responder, std::error_code error, AnswerContext context) const;
+  void send_entry(http::Responder& responder, std::error_code error, const std::optional<dht::Entry>& entry,
+                  AnswerContext context) const;
+
+  const ClusterAdmin& admin_;
+  const http::Limits& limits_;
+  access::AuditLog& audit_;
+};
+
+}  // namespace dhtd

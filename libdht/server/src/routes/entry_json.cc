@@ -1,0 +1,29 @@
+#include "routes/entry_json.h"
+
+#include <iterator>
+
+#include <fmt/format.h>
+
+#include <dht/export_format.h>
+
+#include "routes/seconds.h"
+
+namespace dhtd {
+
+void append_version_fields(std::string& out, dht::Version version, std::optional<std::chrono::milliseconds> ttl) {
+  fmt::format_to(std::back_inserter(out), "\"version\":\"{}\"", version);
+  if (!ttl) return;
+  out.append(",\"ttl\":");
+  append_seconds(out, *ttl);
+}
+
+void append_entry_fields(std::string& out, const dht::ListedEntry& listed, bool with_value) {
+  dht::append_bytes_field(out, "key", listed.key);
+  out.push_back(',');
+  append_version_fields(out, listed.entry.version, listed.entry.ttl);
+  if (!with_value) return;
+  out.push_back(',');
+  dht::append_bytes_field(out, "value", listed.entry.value.view());
+}
+
+}  // namespace dhtd

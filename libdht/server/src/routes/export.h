@@ -1,0 +1,23 @@
+// send_export: answers `GET /dht/export` with a header, a line for each entry, and a trailer with their count and a
+// checksum. libdht/doc/tool.md describes the format. The export is sent page by page as the client reads.
+//
+// Thread rule: call it on the connection's thread, inside RequestHandler::handle.
+#pragma once
+
+#include <chrono>
+#include <functional>
+
+#include "admin/cluster_admin.h"
+#include "http/limits.h"
+#include "http/responder.h"
+
+namespace dhtd {
+
+/// May be called from any thread.
+using WallClock = std::function<std::chrono::system_clock::time_point()>;
+
+/// `admin` and `clock` must outlive the answer.
+void send_export(const ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
+                 const http::Request& request, http::Responder responder);
+
+}  // namespace dhtd

@@ -1,0 +1,111 @@
+#include "routes/http_router.h"
+
+#include <algorithm>
+#include <array>
+#include <memory>
+
+#include "routes/batch.h"
+#include "routes/entry_listing.h"
+#include "routes/health.h"
+#include "routes/key_listing.h"
+#include "routes/long_answer.h"
+#include "routes/table_errors.h"
+#include "routes/ui.h"
+#include "routes/web_pages.h"
+
+namespace dhtd {
+
+const Route& HttpRouter::route_of(const http::Request& request) const noexcept {
+  const Route* const added =
+      parts_.program_routes ? parts_.program_routes->find(request.path, request.method) : nullptr;
+  return added != nullptr ? *added : find_route(request.path);
+}
+
+http::RequestKind HttpRouter::classify(const http::Request& request) const {
+  const Route& route = route_of(request);
+  return {.operation = static_cast<std::size_t>(route.operation_of(request)),
+          .is_for_clients = route.is_for_clients(),
+          .is_denied = !request.account->has_role(route.role_for(request.method)),
+          .is_upgrade =
+              route.operation == HttpOperation::peer && is_peer_upgrade(request) && parts_.state != ServiceState::left};
+}
+
+void HttpRouter::handle(const http::Request& request, http::Responder responder) {
+  const Route& route = route_of(request);
+  if (!request.account->has_role(route.role_for(request.method))) return deny(route, request, responder);
+  const bool is_health_check = route.operation == HttpOperation::healthz || route.operation == HttpOperation::readyz;
+  if (!is_health_check && parts_.state.load(std::memory_order_acquire) == ServiceState::left) {
+    return send_failure(responder, describe_table_error(dht::Errc::stopped, parts_.admin));
+  }
+  if (&route == &kNoRoute) {
+    return responder.fail(
+        {404, "no_such_route",
+         "There is nothing at this path; entries are at /kv/KEY and /db/KEY, and GET /dht/status describes the "
+         "cluster."});
+  }
+  const bool asks_for_methods = request.method == http::Method::options;
+  if (!asks_for_methods && !route.methods.takes(request.method))
+    return send_method_not_allowed(responder, route.methods);
+  if (const auto refusal = refuse_web_page(request, route.methods, parts_.hosts)) {
+    parts_.audit.log_refusal(access::RefusalReason::web_page, request.client_name(), route.path);
+    return responder.fail(*refusal);
+  }
+  if (is_health_check) return answer_health_check(parts_.admin, parts_.state, route, request, std::move(responder));
+  if (asks_for_methods) return send_methods(responder, route.methods);
+  if (route.is_of_program) return parts_.program_routes->handle(route, request, std::move(responder));
+  serve(route.operation, request, std::move(responder));
+}
+
+void HttpRouter::deny(const Route& route, const http::Request& request, http::Responder& responder) {
+  using enum access::RefusalReason;
+  const access::RefusalReason reason = request.account->refusal_reason();
+  parts_.audit.log_refusal(reason, request.client_name(), route.path);
+  const std::string message =
+      "The request was not carried out: " + request.account->explain_refusal(route.role_for(request.method));
+  if (reason == no_token || reason == unknown_token) {
+    return responder.fail({401, "unauthorized", message},
+                          "WWW-Authenticate: Basic realm=\"dhtd\"\r\nWWW-Authenticate: Bearer realm=\"dhtd\"\r\n");
+  }
+  responder.fail({403,
+                  reason == tls_required   ? "tls_required"
+                  : reason == not_loopback ? "protected"
+                                           : "forbidden",
+                  message});
+}
+
+void HttpRouter::serve(HttpOperation operation, const http::Request& request, http::Responder responder) {
+  dht::Table& table = request.account->table();
+  switch (operation) {
+    case HttpOperation::get:
+      return entry_.handle(request, std::move(responder));
+    case HttpOperation::list:
+      return send_entry_listing(table, parts_.admin, parts_.limits, request, std::move(responder));
+    case HttpOperation::list_own:
+      return send_long_answer(std::move(responder), http::ContentType::text,
+                              std::make_unique<KeyListSource>(*request.account, parts_.admin));
+    case HttpOperation::batch:
+      return run_batch(table, parts_.admin, parts_.limits, request, std::move(responder));
+    case HttpOperation::export_entries:
+      return send_export(parts_.admin, parts_.limits, parts_.wall_clock, request, std::move(responder));
+    case HttpOperation::root:
+      return responder.send({});
+    case HttpOperation::metrics:
+      return responder.send({200, http::ContentType::metrics, 0, {}, parts_.metrics_page()});
+    case HttpOperation::ui:
+      return send_ui_file(request.path, std::move(responder));
+    default:
+      return cluster_.handle(operation, request, std::move(responder));
+  }
+}
+
+void HttpRouter::expect(std::span<const http::Request> requests) {
+  std::array<std::string_view, http::kMostTogether> keys;
+  std::size_t count = 0;
+  for (const http::Request& request : requests.first(std::min(requests.size(), keys.size()))) {
+    // The key is still percent-encoded here. If it has escapes, the hint names a wrong key, which costs little.
+    if (find_route(request.path).has_key()) keys[count++] = EntryHandler::key_in(request.path);
+  }
+  if (count > 0) requests.front().account->table().expect(std::span(keys).first(count));  // a hint needs no rights
+}
+
+}  // namespace dhtd

@@ -1,0 +1,57 @@
+// HttpRouter: passes each request to the handler of its Route. It refuses clients without the route's role, methods
+// that the route does not take, and requests that web pages of other sites must not send.
+//
+// Thread rule: called from many threads at once; keeps no state of its own.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "access/audit_log.h"
+#include "admin/cluster_admin.h"
+#include "admin/service_state.h"
+#include "http/allowed_hosts.h"
+#include "http/limits.h"
+#include "http/responder.h"
+#include "routes/cluster.h"
+#include "routes/entry.h"
+#include "routes/export.h"
+#include "routes/program_routes.h"
+#include "routes/routes.h"
+
+namespace dhtd {
+
+/// The referenced objects must outlive the router. The table comes with each request: see access::Account.
+struct RouterParts {
+  ClusterAdmin& admin;
+  const http::Limits& limits;
+  const SharedServiceState& state;
+  access::AuditLog& audit;
+  std::function<std::string()> metrics_page;
+  http::AllowedHosts hosts{};
+  WallClock wall_clock = [] { return std::chrono::system_clock::now(); };
+  ProgramRoutes* program_routes = nullptr;
+};
+
+class HttpRouter final : public http::RequestHandler {
+ public:
+  explicit HttpRouter(RouterParts parts) noexcept : parts_(std::move(parts)) {}
+
+  http::RequestKind classify(const http::Request& request) const override;
+  void handle(const http::Request& request, http::Responder responder) override;
+  void expect(std::span<const http::Request> requests) override;
+
+ private:
+  const Route& route_of(const http::Request& request) const noexcept;
+  void deny(const Route& route, const http::Request& request, http::Responder& responder);
+  void serve(HttpOperation operation, const http::Request& request, http::Responder responder);
+
+  const RouterParts parts_;
+  EntryHandler entry_{parts_.admin, parts_.limits, parts_.audit};
+  ClusterHandler cluster_{parts_.admin, parts_.state, parts_.audit};
+};
+
+}  // namespace dhtd

@@ -1,0 +1,47 @@
+// ProgramRoutes: the HTTP routes that a program has added to its server.
+//
+// Thread rule: `find` and `handle` from any thread. Call `close` when no request is handled any more, and before the
+// connections are destroyed.
+#pragma once
+
+#include <memory>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include <dht/http_route.h>
+#include <dht/log.h>
+
+#include "http/responder.h"
+#include "routes/routes.h"
+
+namespace dhtd {
+
+/// Throws std::invalid_argument for the first route that cannot be served.
+void check_program_routes(std::span<const dht::HttpRoute> routes);
+
+class ProgramRoutes {
+ public:
+  /// `routes` must be checked, and must outlive this object.
+  ProgramRoutes(std::span<const dht::HttpRoute> routes, dht::LogSink log);
+  ~ProgramRoutes() { close(); }
+  ProgramRoutes(const ProgramRoutes&) = delete;
+  ProgramRoutes& operator=(const ProgramRoutes&) = delete;
+
+  /// Returns null if no route has the path. If none has the method, returns a route that refuses the method.
+  const Route* find(std::string_view path, http::Method method) const noexcept;
+  /// `route` is a result of `find` that takes the request's method.
+  void handle(const Route& route, const http::Request& request, http::Responder responder);
+  /// Answers all waiting requests with 503. The program's responders do nothing from now on.
+  void close();
+
+ private:
+  class Waiting;
+  class Ticket;
+
+  std::span<const dht::HttpRoute> given_;
+  std::vector<Route> routes_;         ///< one for each of `given_`
+  std::shared_ptr<Waiting> waiting_;  ///< shared, because the program may keep a responder for ever
+};
+
+}  // namespace dhtd

@@ -1,0 +1,194 @@
+#include "routes/readiness.h"
+
+#include <algorithm>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include <dht/partitioner.h>
+
+#include "admin/diagnosis.h"
+
+namespace dhtd {
+namespace {
+
+/// Returns this node's record in the map; null if the map does not list this node.
+const dht::NodeRecord* find_self(const ClusterAdmin& admin, const dht::ClusterMap& map) { return map.find(admin.id()); }
+
+const dht::PartitionRecord& partition_of(const dht::ClusterMap& map, std::uint32_t slot) {
+  return map.partitions.at(slot * map.settings.partitions / dht::kHashSlots);
+}
+
+/// The number of partitions of which only this node has a current copy.
+std::uint32_t only_copies(const dht::NodeStatus& status) {
+  const auto self = std::ranges::find(status.members, status.id, &dht::MemberStatus::id);
+  return self == status.members.end() ? 0 : self->only_copy;
+}
+
+/// True if a majority of `voters` is left without the node `self`.
+bool has_majority_without(const std::vector<dht::NodeId>& voters, dht::NodeId self) {
+  return voters.size() > 2 || std::ranges::count(voters, self) == 0;
+}
+
+/// For a node that all symptoms involve. Stopping such a node is how an operator begins the repair, so missing copies
+/// do not forbid it. The map decides, because a node without a lease counts no member as alive.
+std::string why_sick_node_is_needed(const dht::NodeStatus& status) {
+  const dht::ClusterMap& map = *status.map;
+  const dht::NodeRecord* self = map.find(status.id);
+  const bool is_marked_down = self != nullptr && self->state == dht::NodeState::down;
+  if (!status.holds_lease && !(status.has_leader && is_marked_down))
+    return "This node holds no lease, so it cannot tell whether the other members need it.";
+  for (const dht::MemberStatus& member : status.members) {
+    if (member.id == status.id) continue;
+    if (member.state != dht::NodeState::active)
+      return fmt::format("\"{}\" is {}.", member.name, to_string(member.state));
+    if (status.holds_lease && !member.lease) return fmt::format("\"{}\" is not answering.", member.name);
+  }
+  const auto last_copies = std::ranges::count_if(map.partitions, [&](const dht::PartitionRecord& partition) {
+    return partition.primary == status.id && partition.backups.empty();
+  });
+  if (last_copies > 0) return fmt::format("Only this node has a copy of {} partitions.", last_copies);
+  if (!has_majority_without(map.voters, status.id) || !has_majority_without(map.next_voters, status.id))
+    return "The other voters are no majority without this node.";
+  return {};
+}
+
+/// `status` must have a symptom.
+std::string why_symptoms_forbid_stop(const dht::NodeStatus& status) {
+  for (const dht::Symptom& symptom : status.symptoms) {
+    if (!status.map || !symptom.involves(status.id))
+      return symptom_message(status, symptom) + ". Repair this fault first.";
+  }
+  const std::string need = why_sick_node_is_needed(status);
+  return need.empty() ? need : symptom_message(status, status.symptoms.front()) + ". " + need;
+}
+
+/// Returns the message that names an excluded member with a copy of the partition; empty if there is no such member.
+std::string why_holder_is_excluded(const dht::NodeStatus& status, const dht::PartitionRecord& partition) {
+  for (const dht::Symptom& symptom : status.symptoms) {
+    if (symptom.kind != dht::Symptom::Kind::excluded || !partition.is_held_by(symptom.node)) continue;
+    return fmt::format(
+        "The request was not carried out and may be sent again: no member that serves has a copy of this key. {}. "
+        "Keep that member running, because it has a copy.",
+        symptom_message(status, symptom));
+  }
+  return {};
+}
+
+}  // namespace
+
+dht::NodeStatus current_status(const ClusterAdmin& admin, const SharedServiceState& state) {
+  dht::NodeStatus status = admin.status();
+  status.ready = status.ready && state.load(std::memory_order_acquire) == ServiceState::serving;
+  return status;
+}
+
+std::string why_not_ready(const ClusterAdmin& admin, const SharedServiceState& state) {
+  if (state.load(std::memory_order_acquire) != ServiceState::serving) {
+    return "Not ready: this node is stopping, and hands its data over to the other members.";
+  }
+  if (admin.is_ready()) return {};
+  const dht::NodeStatus status = admin.status();
+  if (const std::string cause = refusal_cause(status); !cause.empty()) return "Not ready. " + cause;
+  if (status.search && !status.search->summary.empty()) return "Not ready. " + status.search->summary;
+  const auto map = admin.map();
+  const auto* self = find_self(admin, *map);
+  if (self == nullptr)
+    return "Not ready: this node is in no cluster at the moment. It is joining a cluster, or founding its own.";
+  if (self->state == dht::NodeState::leaving) return "Not ready: this node is leaving its cluster.";
+  if (self->state == dht::NodeState::down) {
+    return "Not ready: the cluster counts this node as down. Requests are refused until the leader has contact with "
+           "this node again.";
+  }
+  return fmt::format(
+      "Not ready: this node holds no lease, because it has had no contact with a majority of the voters for {} ms. "
+      "Requests are refused until it has. Start the missing voters, or check the network of this node.",
+      map->settings.lease_ms);
+}
+
+std::string why_no_cluster(const ClusterAdmin& admin) {
+  const dht::NodeStatus status = admin.status();
+  return status.search ? status.search->summary : std::string();
+}
+
+std::string describe_risk(const ClusterAdmin& admin) {
+  const std::uint32_t alone = only_copies(admin.status());
+  if (alone == 0 || admin.map()->settings.replicas == 1) return {};
+  return fmt::format(
+      "Only this node has the current copy of {} partitions: keep this node running until other members have a copy.\n",
+      alone);
+}
+
+std::string why_not_safe_to_stop(const dht::NodeStatus& status) {
+  if (!status.outage.empty()) return status.outage;
+  if (!status.symptoms.empty()) return why_symptoms_forbid_stop(status);
+  if (!status.ready) return "This node is not ready: wait until GET /readyz says ready.";
+  for (const dht::MemberStatus& member : status.members) {
+    if (member.state == dht::NodeState::active && member.lease) continue;
+    if (member.state == dht::NodeState::down) {
+      const dht::NodeRecord* record = status.map ? status.map->find(member.id) : nullptr;
+      const bool was_in_memory = record != nullptr && !record->is_durable;
+      if (was_in_memory) {
+        return fmt::format(
+            "\"{0}\" is down, and had its entries in memory: remove it (POST /dht/forget?name={0}) if its "
+            "process has ended.",
+            member.name);
+      }
+      return fmt::format("\"{0}\" is down: start it, or remove it (POST /dht/forget?name={0}) if it is lost for good.",
+                         member.name);
+    }
+    return fmt::format("\"{}\" is {}: wait until this has ended.", member.name,
+                       member.state == dht::NodeState::active ? "not answering" : to_string(member.state));
+  }
+  if (status.unserved + status.under_replicated > 0) {
+    return fmt::format("{} partitions have fewer copies than they should have: wait until they are copied.",
+                       status.unserved + status.under_replicated);
+  }
+  if (status.moving > 0) {
+    return fmt::format("{} partitions are moving to other members: wait until they have moved.", status.moving);
+  }
+  const std::uint32_t alone = only_copies(status);
+  if (alone == 0) return {};
+  return fmt::format(
+      "Only this node has a copy of {} partitions: requests for them are refused while this node is stopped. More "
+      "members, and two copies or more (--replicas), avoid this.",
+      alone);
+}
+
+std::string why_refused(const ClusterAdmin& admin) {
+  const std::string cause = refusal_cause(admin);
+  return cause.empty() ? cause : "The request was not carried out, because this node is not ready. " + cause;
+}
+
+std::string why_not_applied(const ClusterAdmin& admin, std::uint32_t slot) {
+  if (std::string message = why_refused(admin); !message.empty()) return message;
+  const bool ready = admin.is_ready();
+  const auto map = admin.map();
+  const auto* self = find_self(admin, *map);
+  if (!ready && self != nullptr && self->state == dht::NodeState::active) {
+    return "The request was not carried out: this node holds no lease, because it has no contact with a majority of "
+           "the voters. No entry is lost. Send the request to another member, or again when GET /readyz says ready.";
+  }
+  const dht::PartitionRecord& partition = partition_of(*map, slot);
+  const dht::NodeRecord& holder = *map->find(partition.primary);
+  if (holder.state != dht::NodeState::down) {
+    return "The request was not carried out and may be sent again: no primary took it in time.";
+  }
+  if (std::string message = why_holder_is_excluded(*admin.recent_status(), partition); !message.empty()) return message;
+  if (!partition.backups.empty()) {
+    return fmt::format(
+        "The request was not carried out: no member that has a copy of this key answers. Start \"{}\" ({}) or another "
+        "of these members, and the key is served again. If all of them are lost for good, remove them: POST "
+        "/dht/forget?name=NAME,NAME. Entries that have no other copy are then lost.",
+        holder.name, to_string(holder.address));
+  }
+  return fmt::format(
+      "The request was not carried out: the only copy of this key is at member \"{}\" ({}), which does not answer. {}",
+      holder.name, to_string(holder.address),
+      holder.is_durable ? "Start that member, and the key is served again. If the member is lost for good, remove it: "
+                          "POST /dht/forget?name=NAME. Entries that have no other copy are then lost."
+                        : "The copy is in memory, so it is lost if the process of that member has ended. Then remove "
+                          "the member: POST /dht/forget?name=NAME.");
+}
+
+}  // namespace dhtd

@@ -1,0 +1,97 @@
+#include "routes/routes.h"
+
+#include <dht/peer_protocol.h>
+
+namespace dhtd {
+namespace {
+
+using access::Role;
+using http::Method;
+
+constexpr PathMethods kGet{.reads = PathMethods::set_of(Method::get, Method::head)};
+constexpr PathMethods kGetForAnyHost{.reads = kGet.reads, .any_host = true};
+constexpr PathMethods kPost{.changes = PathMethods::set_of(Method::post)};
+constexpr PathMethods kEntry{.reads = kGet.reads,
+                             .changes = PathMethods::set_of(Method::put, Method::post, Method::del)};
+
+constexpr Route kRoutes[] = {
+    {"/db/", HttpOperation::get, Role::read, kEntry},
+    {"/kv/", HttpOperation::get, Role::read, kEntry},
+    {"/db", HttpOperation::list_own, Role::read, kGet},
+    {"/kv", HttpOperation::list, Role::read, kGet},
+    // A batch may have only reads. The account's table refuses each line that writes.
+    {"/batch", HttpOperation::batch, Role::read, kPost},
+    {"/", HttpOperation::root, Role::nobody, kGetForAnyHost},
+    {"/healthz", HttpOperation::healthz, Role::nobody, kGetForAnyHost},
+    {"/readyz", HttpOperation::readyz, Role::nobody, kGetForAnyHost},
+    {"/metrics", HttpOperation::metrics, Role::read, kGet},
+    {"/ui", HttpOperation::ui, Role::nobody, kGet},
+    {"/ui/", HttpOperation::ui, Role::nobody, kGet},
+    {"/dht/peers", HttpOperation::peers, Role::read, kGet},
+    {"/dht/status", HttpOperation::status, Role::read, kGet},
+    {"/dht/partitions", HttpOperation::partitions, Role::read, kGet},
+    {"/dht/where", HttpOperation::where, Role::read, kGet},
+    {"/dht/export", HttpOperation::export_entries, Role::read, kGet},
+    {"/dht/safe-to-stop", HttpOperation::safe_to_stop, Role::read, kGet},
+    {"/dht/join", HttpOperation::join, Role::operate, {.changes = PathMethods::set_of(Method::post, Method::put)}},
+    {"/dht/leave", HttpOperation::leave, Role::operate, {.changes = PathMethods::set_of(Method::get, Method::post)}},
+    {"/dht/forget", HttpOperation::forget, Role::operate, kPost},
+    {"/dht/recover", HttpOperation::recover, Role::operate, kPost},
+    // The transport checks the cluster secret. Nodes send no real host name, and no browser can ask for this upgrade.
+    {dht::kPeerPath, HttpOperation::peer, Role::nobody, {.reads = PathMethods::set_of(Method::get), .any_host = true}},
+    // `OPTIONS *` asks about the server as a whole.
+    {"*", HttpOperation::other, Role::read, {.any_host = true}},
+};
+
+/// For requests that are meant to take long, or only watch the cluster. Both would distort the clients' latency.
+constexpr bool kUntimed = false;
+constexpr metrics::OperationLabel kLabels[] = {{"other"},
+                                               {"get"},
+                                               {"wait", kUntimed},
+                                               {"put"},
+                                               {"post"},
+                                               {"delete"},
+                                               {"list", kUntimed},
+                                               {"list_own", kUntimed},
+                                               {"batch", kUntimed},
+                                               {"export", kUntimed},
+                                               {"root"},
+                                               {"healthz"},
+                                               {"readyz"},
+                                               {"metrics", kUntimed},
+                                               {"ui", kUntimed},
+                                               {"peers"},
+                                               {"status", kUntimed},
+                                               {"partitions", kUntimed},
+                                               {"where", kUntimed},
+                                               {"safe_to_stop"},
+                                               {"join", kUntimed},
+                                               {"leave", kUntimed},
+                                               {"forget", kUntimed},
+                                               {"recover", kUntimed},
+                                               {"peer", kUntimed}};
+static_assert(std::size(kLabels) == static_cast<std::size_t>(HttpOperation::peer) + 1);
+
+}  // namespace
+
+std::span<const metrics::OperationLabel> http_operation_labels() noexcept { return kLabels; }
+
+std::span<const Route> all_routes() noexcept { return kRoutes; }
+
+const Route& find_route(std::string_view path) noexcept {
+  for (const Route& route : kRoutes) {
+    if (route.matches(path)) return route;
+  }
+  return kNoRoute;
+}
+
+HttpOperation Route::operation_of(const http::Request& request) const noexcept {
+  if (!has_key()) return operation;
+  if (http::is_read(request.method))
+    return request.query.find("wait=") == std::string_view::npos ? HttpOperation::get : HttpOperation::wait;
+  if (request.method == Method::put) return HttpOperation::put;
+  if (request.method == Method::post) return HttpOperation::post;
+  return request.method == Method::del ? HttpOperation::erase : HttpOperation::other;
+}
+
+}  // namespace dhtd

@@ -1,0 +1,102 @@
+#include "routes/table_errors.h"
+
+#include <string>
+#include <utility>
+
+#include "routes/readiness.h"
+
+namespace dhtd {
+
+http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin) {
+  if (error == dht::Errc::not_applied) {
+    if (std::string message = why_refused(admin); !message.empty()) return {503, "not_applied", std::move(message)};
+    return {503, "not_applied", "The request was not carried out and may be sent again: no primary took it in time."};
+  }
+  if (error == dht::Errc::no_cluster) {
+    return {503, "no_cluster",
+            "The request was not carried out: this node has no cluster yet. " + why_no_cluster(admin)};
+  }
+  if (error == dht::Errc::overloaded) {
+    return {503, "overloaded",
+            "The request was not carried out and may be sent again: too many requests are under way."};
+  }
+  if (error == dht::Errc::stopped) {
+    return {503, "stopped",
+            "The request was not carried out: this node is stopping. Send the request to another member."};
+  }
+  if (error == dht::Errc::access_denied) {
+    return {403, "forbidden",
+            "The request was not carried out: the key is outside the token's prefix, or the token may only read. Use "
+            "another token."};
+  }
+  if (error == dht::Errc::cancelled) {
+    return {503, "cancelled", "The request was cancelled before it was carried out, and may be sent again."};
+  }
+  if (error == dht::Errc::outcome_unknown) {
+    return {504, "outcome_unknown",
+            "It is not known whether the write was carried out: no answer came from the primary. Read the key to find "
+            "out."};
+  }
+  if (error == dht::Errc::precondition_failed) {
+    return {412, "precondition_failed", "The entry does not meet the condition of the request; nothing was changed."};
+  }
+  if (error == dht::Errc::out_of_memory) {
+    return {
+        507, "out_of_memory",
+        "The value was not stored: a member that would keep it has a full disk, or is at its limit of memory "
+        "(option --max-memory). Nothing was changed, and reads and deletes go on. Delete entries, add members, make "
+        "space on the disk or raise the limit."};
+  }
+  if (error == dht::Errc::too_large)
+    return {413, "too_large",
+            "The key or the value is over its limit (options --max-key-bytes and --max-value-bytes), or an atomic "
+            "batch reads or writes more than 8 MiB; nothing was changed."};
+  if (error == dht::Errc::not_an_integer) {
+    return {409, "not_an_integer",
+            "Nothing was changed: the value is not a decimal integer of 64 bits, so nothing can be added to it. Put an "
+            "integer first, or use another key."};
+  }
+  if (error == dht::Errc::out_of_range) {
+    return {409, "out_of_range", "Nothing was changed: the sum does not fit into an integer of 64 bits."};
+  }
+  if (error == dht::Errc::different_slots) {
+    return {400, "different_slots",
+            "Nothing was changed: the keys are in different hash slots. Give all keys of a transaction the same tag in "
+            "braces, such as {cart7}items and {cart7}total."};
+  }
+  if (error == dht::Errc::invalid_argument)
+    return {400, "invalid_argument",
+            "The request is not valid, for example because a key is empty; nothing was changed."};
+  return {500, "internal", "The request failed: " + error.message() + "."};
+}
+
+http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin, std::uint32_t slot) {
+  if (error == dht::Errc::not_applied) return {503, "not_applied", why_not_applied(admin, slot)};
+  return describe_table_error(error, admin);
+}
+
+http::HttpFailure no_such_key() { return {404, "no_such_key", "There is no entry with this key."}; }
+
+http::HttpFailure describe_cluster_error(const dht::Status& status) {
+  const auto failure = [&](unsigned http_status, std::string_view code) {
+    return http::HttpFailure{http_status, code, status.message.empty() ? status.code.message() : status.message};
+  };
+  if (status.code == dht::Errc::invalid_argument) return failure(400, "invalid_argument");
+  if (status.code == dht::Errc::conflict) return failure(409, "conflict");
+  if (status.code == dht::Errc::incompatible) return failure(409, "incompatible");
+  if (status.code == dht::Errc::unreachable || status.code == dht::Errc::access_denied)
+    return failure(503, "unreachable");
+  if (status.code == dht::Errc::not_applied) return failure(503, "not_applied");
+  if (status.code == dht::Errc::no_cluster) return failure(503, "no_cluster");
+  if (status.code == dht::Errc::overloaded) return failure(503, "overloaded");
+  if (status.code == dht::Errc::cancelled) return failure(503, "cancelled");
+  if (status.code == dht::Errc::stopped) return failure(503, "stopped");
+  if (status.code == dht::Errc::outcome_unknown) return failure(504, "outcome_unknown");
+  return failure(500, "internal");
+}
+
+void send_failure(http::Responder& responder, const http::HttpFailure& failure) {
+  responder.fail(failure, failure.status == 503 ? http::kTryAgainSoon : "");
+}
+
+}  // namespace dhtd

@@ -1,0 +1,32 @@
+// Converts errors of libdht into HTTP answers. The status tells the client what to do next. 503: send the same request
+// again. 504: find out whether the write was done. 507: make room. Any other: change the request.
+//
+// Thread rule: may be called from any thread.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <system_error>
+
+#include <dht/error.h>
+
+#include "admin/cluster_admin.h"
+#include "http/failure.h"
+#include "http/responder.h"
+
+namespace dhtd {
+
+http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin);
+/// The same for a request whose keys are in the hash slot `slot`. If no primary took the request, the message tells
+/// why.
+http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin, std::uint32_t slot);
+
+http::HttpFailure no_such_key();
+
+/// Returns the answer for a failed join, leave, forget or recover. The message comes from the node.
+http::HttpFailure describe_cluster_error(const dht::Status& status);
+
+/// Sends `failure`. An answer with status 503 gets a Retry-After field, since the client may send the request again.
+void send_failure(http::Responder& responder, const http::HttpFailure& failure);
+
+}  // namespace dhtd

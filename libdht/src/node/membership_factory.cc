@@ -1,0 +1,53 @@
+#include <memory>
+#include <stdexcept>
+#include <utility>
+
+#include <dht/cluster_membership.h>
+
+#include "base/random_id.h"
+#include "membership/cluster_membership.h"
+#include "node/runtime/closable_scheduler.h"
+#include "node/runtime/default_parts.h"
+#include "node/runtime/node_setup.h"
+
+namespace dht {
+namespace {
+
+/// A base class, because the scheduler must outlive the membership that uses it.
+struct OwnStrand {
+  std::unique_ptr<node::ClosableScheduler> strand;
+};
+
+/// The node can close only its own scheduler. So this membership has one, too, and closes it before it stops.
+class ScheduledMembership final : private OwnStrand, public MembershipDecorator {
+ public:
+  ScheduledMembership(std::unique_ptr<Membership> inner, std::unique_ptr<node::ClosableScheduler> its_strand) noexcept
+      : OwnStrand{std::move(its_strand)}, MembershipDecorator(std::move(inner)) {}
+
+  void stop() override {
+    strand->close();
+    MembershipDecorator::stop();
+  }
+};
+
+}  // namespace
+
+MembershipWithId make_cluster_membership(const NodeOptions& options, const NodeParts& parts) {
+  if (parts.scheduler == nullptr || parts.transport == nullptr || !parts.storage)
+    throw std::invalid_argument("a membership needs the node's scheduler, transport and storage in NodeParts");
+  if (options.id) throw std::invalid_argument("NodeOptions::id must be empty, because the membership chooses the id");
+  const node::DefaultParts defaults(options, parts);
+  const Partitioner& partitioner = *defaults.parts(parts).partitioner;
+  const Address address = defaults.advertised(options);
+  if (address.port == 0)
+    throw std::invalid_argument("other nodes cannot connect to port 0; set NodeOptions::advertise to the real port");
+  const NodeOptions checked = node::completed(options, address, partitioner, *parts.storage);
+  const auto past = node::recall(*parts.storage, checked, partitioner);
+  const NodeId id = past ? past->id : base::random_id<NodeId>(*parts.scheduler);
+  auto strand = std::make_unique<node::ClosableScheduler>(*parts.scheduler);
+  auto inner = cluster::make_cluster_membership(
+      node::member_options(checked, id, address, *parts.storage, partitioner, past), *strand, *parts.transport);
+  return {id, std::make_unique<ScheduledMembership>(std::move(inner), std::move(strand))};
+}
+
+}  // namespace dht

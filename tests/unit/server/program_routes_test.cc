@@ -1,0 +1,128 @@
+// The HTTP routes that a program adds to its server.
+#include <fstream>
+#include <future>
+#include <stdexcept>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <dht/server.h>
+
+#include "../../temp_directory.h"
+#include "access/token.h"
+#include "support/embedded.h"
+
+namespace dhtd::testing::added_routes {
+namespace {
+
+using dht::HttpRequest;
+using dht::HttpResponder;
+
+dht::HttpRoute answering(std::string method, std::string path, const dht::HttpResponse& response) {
+  return {std::move(method), std::move(path), [response](const HttpRequest&, HttpResponder send) { send(response); }};
+}
+
+void echo(const HttpRequest& request, HttpResponder send) {
+  send({.status = 418,
+        .body = std::string(request.path) + "|" + request.parameter("q").value_or("") + "|" + std::string(request.body),
+        .headers = {{"X-Kind", "echo"}}});
+}
+
+void put_into_shop(const HttpRequest& request, HttpResponder send) {
+  request.table.put(request.query, "v", [send = std::move(send)](std::error_code error, dht::WriteResult) mutable {
+    send({.status = error ? 403U : 204U});
+  });
+}
+
+TEST_CASE("a route gets the path, the query and a body as large as a value") {
+  dht::Server server{small_server(), {.routes = {{"POST", "/echo/", echo}}}};
+  server.start();
+  const std::string body(200'000, 'x');
+  const std::string answer = fetch(server, "POST /echo/a%20b?q=1%262", body);
+  CHECK(answer.starts_with("HTTP/1.1 418 \r\n"));
+  CHECK(answer.ends_with("Content-Type: text/plain; charset=utf-8\r\nX-Kind: echo\r\n\r\n/echo/a b|1&2|" + body));
+  CHECK(fetch(server, "POST /echo/%zz").starts_with("HTTP/1.1 400"));
+  CHECK(fetch(server, "POST /echo").starts_with("HTTP/1.1 404"));
+  CHECK(fetch(server, "POST /echo/", "", "Origin: http://other.example\r\n").starts_with("HTTP/1.1 403"));
+}
+
+TEST_CASE("the longest path wins, then the method, and a program's route wins over a built-in one") {
+  dht::Server server{small_server(),
+                     {.routes = {answering("GET", "/a/", {.body = "short"}), answering("PUT", "/a/b", {.body = "put"}),
+                                 answering("GET", "/a/b", {.body = "get"}), answering("GET", "/", {.body = "home"})}}};
+  server.start();
+  CHECK(fetch(server, "GET /a/c").ends_with("short"));
+  CHECK(fetch(server, "GET /a/b").ends_with("get"));
+  CHECK(fetch(server, "PUT /a/b").ends_with("put"));
+  CHECK(fetch(server, "HEAD /a/b").ends_with("\r\n\r\n"));
+  CHECK(fetch(server, "DELETE /a/b").find("Allow: GET, HEAD, PUT, OPTIONS\r\n") != std::string::npos);
+  CHECK(fetch(server, "GET /").ends_with("home"));
+  CHECK(fetch(server, "GET /healthz").ends_with("alive\n"));
+}
+
+TEST_CASE("a route needs its role, and its table has the prefix of the token") {
+  const dht::testing::TempDirectory directory;
+  dht::ServerOptions options = small_server();
+  options.tokens_file = directory.path() / "tokens";
+  std::ofstream(options.tokens_file) << "r read * " << access::sha256_of("r") << "\nw write shop/ "
+                                     << access::sha256_of("w") << '\n';
+  dht::Server server{options,
+                     {.routes = {{"POST", "/put", put_into_shop}, {"GET", "/open", echo, dht::HttpRole::nobody}}}};
+  server.start();
+  CHECK(fetch(server, "GET /open").starts_with("HTTP/1.1 418"));
+  CHECK(fetch(server, "POST /put?shop/a").starts_with("HTTP/1.1 401"));
+  CHECK(fetch(server, "POST /put?shop/a", "", "Authorization: Bearer r\r\n").starts_with("HTTP/1.1 403"));
+  CHECK(fetch(server, "POST /put?other", "", "Authorization: Bearer w\r\n").starts_with("HTTP/1.1 403"));
+  CHECK(fetch(server, "POST /put?shop/a", "", "Authorization: Bearer w\r\n").starts_with("HTTP/1.1 204"));
+}
+
+TEST_CASE("a handler that throws, blocks, gives no answer or gives an invalid one costs only its request") {
+  dht::Server server{
+      small_server(),
+      {.routes = {
+           {"GET", "/throws", [](const HttpRequest&, const HttpResponder&) { throw std::runtime_error("no"); }},
+           {"GET", "/blocks", [](const HttpRequest& request, const HttpResponder&) { request.table.get("key"); }},
+           {"GET", "/silent", [](const HttpRequest&, const HttpResponder&) {}},
+           answering("GET", "/status", {.status = 100}),
+           answering("GET", "/split", {.headers = {{"X-A", "a\r\nX-B: b"}}}),
+           answering("GET", "/length", {.headers = {{"content-length", "0"}}})}}};
+  server.start();
+  for (const std::string path : {"/throws", "/blocks", "/silent", "/status", "/split", "/length"})
+    CHECK_MESSAGE(fetch(server, "GET " + path).starts_with("HTTP/1.1 500"), path);
+}
+
+TEST_CASE("a responder may answer from another thread, and may outlive the server") {
+  std::promise<HttpResponder> kept;
+  const auto keep = [&](const HttpRequest&, HttpResponder send) { kept.set_value(std::move(send)); };
+  dht::Server server{small_server(), {.routes = {{"GET", "/later", keep}}}};
+  server.start();
+  auto responder = kept.get_future();
+  auto answer = std::async(std::launch::async, [&] { return fetch(server, "GET /later"); });
+  HttpResponder send = responder.get();
+  const char* expected = "HTTP/1.1 200";
+  SUBCASE("while the server runs") {}
+  SUBCASE("after its end") {
+    server.stop();
+    expected = "HTTP/1.1 503";
+  }
+  send({});
+  CHECK(answer.get().starts_with(expected));
+}
+
+TEST_CASE("an invalid route is refused with its cause") {
+  const auto refuses = [](std::vector<dht::HttpRoute> routes, const char* text) {
+    CHECK_THROWS_WITH_AS(dht::Server({}, {.routes = std::move(routes)}), doctest::Contains(text),
+                         std::invalid_argument);
+  };
+  refuses({{"get", "/a", echo}}, "the method must be");
+  refuses({{"GET", "a", echo}}, "must begin with a slash");
+  refuses({{"GET", "/users/{id}", echo}}, "only letters");
+  refuses({{"GET", "/dht/status", echo}}, "reserved");
+  refuses({{"GET", "/a", nullptr}}, "no handler");
+  refuses({{"GET", "/a", echo}, {"GET", "/a", echo}}, "listed twice");
+}
+
+}  // namespace
+}  // namespace dhtd::testing::added_routes

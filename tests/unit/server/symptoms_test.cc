@@ -1,0 +1,214 @@
+// Symptoms and outages in `/dht/status`, `/readyz`, `/dht/safe-to-stop`, `/metrics` and error messages.
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <doctest/doctest.h>
+#include <nlohmann/json.hpp>
+
+#include "admin/status_cache.h"
+#include "metrics/metrics_page.h"
+#include "support/server_double.h"
+
+namespace dhtd::testing {
+namespace {
+
+using SymptomKind = dht::Symptom::Kind;
+
+constexpr dht::NodeId kMemberA{1};
+constexpr dht::NodeId kMemberB{2};
+constexpr dht::NodeId kMemberC{3};
+
+/// The server of "a", in a healthy cluster of three voters. "a" is the primary of all partitions, and "b" the backup.
+struct ThreeMembers : ServerDouble {
+  ThreeMembers() {
+    map.nodes = {{kMemberA, "a", {"a", 1}, dht::NodeState::active, true},
+                 {kMemberB, "b", {"b", 1}, dht::NodeState::active, true},
+                 {kMemberC, "c", {"c", 1}, dht::NodeState::active, true}};
+    map.voters = {kMemberA, kMemberB, kMemberC};
+    place_partitions({.primary = kMemberA, .backups = {kMemberB}});
+    status.holds_lease = true;
+    status.has_leader = true;
+  }
+
+  void place_partitions(const dht::PartitionRecord& record) {
+    for (std::uint32_t partition = 0; partition < map.settings.partitions; ++partition)
+      map.partitions.edit(partition) = record;
+  }
+  void mark_down(dht::NodeId member) { map.nodes.edit(map.index_of(member)).state = dht::NodeState::down; }
+  void lose_lease() {
+    status.ready = false;
+    status.holds_lease = false;
+  }
+  void exclude_self() {
+    status.symptoms = {{SymptomKind::broken_link, kMemberC, kMemberA}, {SymptomKind::excluded, kMemberA, kMemberC}};
+    place_partitions({.primary = kMemberB, .backups = {kMemberC}});
+    mark_down(kMemberA);
+    lose_lease();
+  }
+
+  /// Derives the status from `map`, as a node does, and returns the body of the answer.
+  std::string fetch(const std::string& path) {
+    status.map = std::make_shared<const dht::ClusterMap>(map);
+    status.members.clear();
+    for (const dht::NodeRecord& node : map.nodes) {
+      const bool has_lease = status.holds_lease && node.state != dht::NodeState::down;
+      status.members.push_back({.id = node.id, .name = node.name, .state = node.state, .lease = has_lease});
+    }
+    return body_of(exchange(http_request("GET " + path)));
+  }
+  nlohmann::json fetch_status() { return nlohmann::json::parse(fetch("/dht/status")); }
+  std::string stop_verdict() {
+    const std::string body = fetch("/dht/safe-to-stop");
+    return body == "safe\n" ? "safe" : nlohmann::json::parse(body).at("message").get<std::string>();
+  }
+  std::string refusal(const std::string& path = "/kv/key") {
+    table.fail_next(dht::Errc::not_applied);
+    return nlohmann::json::parse(fetch(path)).at("message");
+  }
+  std::string metrics_text() {
+    const dht::NodeMetrics node;
+    const dht::DurationHistogram syncs;
+    return metrics::metrics_page({"1", status, node, syncs, shared.audit, {}, 0, 0, 0, 0, 0, {}, {}, false, {}, 0, {}});
+  }
+
+  dht::NodeStatus& status = admin.node_status;
+  dht::ClusterMap map = *status.map;
+};
+
+TEST_CASE_FIXTURE(ThreeMembers, "the status lists symptoms with the names of the members") {
+  status.symptoms = {{SymptomKind::slow_disk, kMemberB, {}, 3200}, {SymptomKind::broken_link, kMemberC, kMemberA, 700}};
+  CHECK(fetch_status().at("symptoms") == nlohmann::json::parse(R"([
+    {"kind": "slow_disk", "node": "b", "duration_ms": 3200, "message": "b: sync pending for 3.2 s"},
+    {"kind": "broken_link", "node": "c", "peer": "a", "duration_ms": 700, "message": "c cannot reach a"}])"));
+  CHECK_FALSE(fetch_status().contains("refusal_cause"));
+  CHECK(fetch("/readyz") == "ready\n");
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "each symptom of another member rules out a safe stop, and is the reason") {
+  REQUIRE(stop_verdict() == "safe");
+  for (int number = 0; number <= static_cast<int>(dht::Symptom::kLastKind); ++number) {
+    const dht::Symptom symptom{static_cast<SymptomKind>(number), kMemberB, kMemberC, 2000};
+    status.symptoms = {{SymptomKind::slow_disk, kMemberA}, symptom};
+    CHECK(contains(stop_verdict(), dht::describe(symptom, map)));
+  }
+  status.symptoms = {{SymptomKind::excluded, kMemberC, kMemberA}};
+  CHECK(contains(stop_verdict(), "c excluded: cannot reach a"));
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "the sick member is safe to stop unless the others need its copies or its vote") {
+  status.symptoms = {{SymptomKind::slow_disk, kMemberA, {}, 3200}};
+  SUBCASE("with a lease") {}
+  SUBCASE("excluded") { exclude_self(); }
+  REQUIRE(stop_verdict() == "safe");
+  const dht::ClusterMap safe_map = map;
+
+  map.partitions.edit(5) = {.primary = kMemberA};
+  CHECK(contains(stop_verdict(), "Only this node has a copy of 1 partitions"));
+  map = safe_map;
+  mark_down(kMemberB);
+  CHECK(contains(stop_verdict(), "\"b\" is down"));
+  map = safe_map;
+  map.next_voters = {kMemberA, kMemberB};
+  CHECK(contains(stop_verdict(), "no majority without this node"));
+  map = safe_map;
+  map.voters = {kMemberA, kMemberB};
+  CHECK(contains(stop_verdict(), "no majority without this node"));
+  map.voters = {kMemberB};
+  CHECK(stop_verdict() == "safe");
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "a sick member whose map may be stale is not safe to stop") {
+  exclude_self();
+  SUBCASE("no leader answers") { status.has_leader = false; }
+  SUBCASE("not marked down") { map.nodes.edit(0).state = dht::NodeState::active; }
+  CHECK(contains(stop_verdict(), "cannot tell"));
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "a member that is not ready names the same cause everywhere") {
+  std::string cause;
+  lose_lease();
+  SUBCASE("excluded") {
+    exclude_self();
+    cause = "a excluded: cannot reach c.";
+  }
+  SUBCASE("slow disk") {
+    status.symptoms = {{SymptomKind::slow_disk, kMemberB, {}, 1500}, {SymptomKind::slow_disk, kMemberA, {}, 3200}};
+    status.has_leader = false;
+    cause = "a: sync pending for 3.2 s. No leader answers this node.";
+  }
+  SUBCASE("outage") {
+    cause = status.outage = "Two clusters serve.";
+    CHECK(fetch_status().at("outage") == cause);
+  }
+  const std::string in_status = fetch_status().at("refusal_cause");
+  for (const std::string& text : {fetch("/readyz"), refusal(), refusal("/kv"), in_status}) {
+    CAPTURE(text);
+    CHECK(contains(text, cause));
+    CHECK_FALSE(contains(text, "voters"));
+  }
+  CHECK_FALSE(contains(fetch("/dht/status"), "majority of the voters"));
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "links to crashed voters do not hide that the majority is lost") {
+  lose_lease();
+  status.has_leader = false;
+  status.symptoms = {{SymptomKind::broken_link, kMemberA, kMemberB}, {SymptomKind::broken_link, kMemberA, kMemberC}};
+  CHECK(contains(fetch("/readyz"), "Start the missing voters"));
+  CHECK(stop_verdict() != "safe");
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "an outage rules out a safe stop, and a possible loss does not") {
+  status.possible_loss = "Later writes may be lost.";
+  CHECK(fetch_status().at("possible_loss") == status.possible_loss);
+  CHECK(stop_verdict() == "safe");
+  status.outage = "Two clusters serve.";
+  status.symptoms = {{SymptomKind::slow_disk, kMemberA}};
+  CHECK(stop_verdict() == status.outage);
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "nobody is advised to forget an excluded member") {
+  mark_down(kMemberC);
+  place_partitions({.primary = kMemberC});
+  const auto advises_forget = [&] { return contains(fetch("/dht/status") + stop_verdict() + refusal(), "forget"); };
+  REQUIRE(advises_forget());
+  status.symptoms = {{SymptomKind::excluded, kMemberC}};
+  CHECK_FALSE(advises_forget());
+  CHECK(contains(refusal(), "c excluded: its disk is slow"));
+  const nlohmann::json member = fetch_status().at("members").at(2);
+  CHECK(member.at("state") == "down");
+  CHECK(member.at("excluded") == true);
+  CHECK(member.at("waits_for") == "a faster disk");
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "the metrics count the symptoms of all members, and describe this member's own") {
+  status.symptoms = {{SymptomKind::slow_disk, kMemberB, {}, 1500}, {SymptomKind::excluded, kMemberB, kMemberA}};
+  CHECK(contains(metrics_text(), "\ndhtd_excluded 0\n"));
+  CHECK(contains(metrics_text(), "\ndhtd_storage_sync_pending_seconds 0\n"));
+  status.symptoms.push_back({SymptomKind::slow_disk, kMemberA, {}, 3200});
+  status.symptoms.push_back({SymptomKind::excluded, kMemberA});
+  CHECK(contains(metrics_text(), "\ndhtd_excluded 1\n"));
+  CHECK(contains(metrics_text(), "\ndhtd_storage_sync_pending_seconds 3.2\n"));
+  CHECK(contains(metrics_text(), R"(
+dhtd_symptoms{kind="slow_disk"} 2
+dhtd_symptoms{kind="broken_link"} 0
+dhtd_symptoms{kind="small_frames_only"} 0
+dhtd_symptoms{kind="stalled_copies"} 0
+dhtd_symptoms{kind="excluded"} 2
+)"));
+}
+
+TEST_CASE("the status cache computes a status only when the kept one is too old") {
+  StatusCache cache;
+  std::uint32_t computed = 0;
+  const auto compute = [&] { return dht::NodeStatus{.healthy = ++computed}; };
+  const std::chrono::steady_clock::time_point start;
+  CHECK(cache.get(start, compute)->healthy == 1);
+  CHECK(cache.get(start + StatusCache::kMaxAge / 2, compute)->healthy == 1);
+  CHECK(cache.get(start + StatusCache::kMaxAge, compute)->healthy == 2);
+}
+
+}  // namespace
+}  // namespace dhtd::testing
