@@ -15,6 +15,7 @@ set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 cd "$root"
 . tests/install.sh
+export PYTHONPATH="$root/tests"
 # shellcheck disable=SC2086
 install_packages $packages_to_build $packages_to_test $packages_to_compare
 build=build/release

@@ -8,11 +8,10 @@ import argparse
 import pathlib
 import re
 import subprocess
-import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "redis"))
-from nodes import HOST, Servers, require  # noqa: E402
+from harness import HOST, require
+from harness.nodes import Servers
 
 RULER_BATCH_ENTRIES = 10_000
 

@@ -14,6 +14,7 @@ root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 dhtd=$(realpath -m -- "${DHTD:-$root/build/release/apps/dhtd/dhtd}")
 here=$root/tests/chaos
 . "$root/tests/install.sh"
+export PYTHONPATH="$root/tests"
 PATH=$PATH:/usr/sbin:/sbin
 
 in_private_network() { unshare --user --map-root-user --net "$@"; }

@@ -2,7 +2,7 @@
 import http.client
 import socket
 
-from helpers import resp
+from harness import resp
 
 # Longer than a node's own deadline for a request.
 TIMEOUT_S = 10

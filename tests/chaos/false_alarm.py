@@ -3,7 +3,8 @@ import contextlib
 import time
 
 from clients import OutcomeUnknownError, RedisClient, RefusedError
-from helpers import now_s, require, resp, say
+from harness import require, resp
+from helpers import now_s, say
 from network import one_way, share
 from workers import Workers
 

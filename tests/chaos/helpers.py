@@ -1,15 +1,5 @@
-"""The clock of all records, and the helpers that come from other tests."""
-import pathlib
-import sys
+"""The clock of all records."""
 import time
-
-TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path += [str(TESTS / "deploy"), str(TESTS / "redis")]
-
-import resp
-from support import free_ports, require, wait_for
-
-__all__ = ["free_ports", "now_s", "require", "resp", "say", "wait_for"]
 
 _START_S = time.monotonic()
 

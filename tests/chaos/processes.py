@@ -5,12 +5,12 @@ import os
 import pathlib
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 
 from clients import HttpClient, OutcomeUnknownError, RefusedError
-from helpers import require, say
+from harness.process import Process
+from helpers import say
 
 # Short, so that a cluster on disk restores copies while a fault lasts.
 RETURN_PATIENCE_S = 3
@@ -19,46 +19,30 @@ MEMORY_DIRECTORY = "/dev/shm"
 MEMORY_NEEDED_BYTES = 4 << 30
 
 
-class Node:
+class Node(Process):
     """Only the main thread starts a node, because the process is killed when the starting thread ends."""
 
     def __init__(self, name, host, port, zone, directory):
-        self.name = name
+        super().__init__(name, directory)
         self.host = host
         self.port = port
         self.directory = directory
         self.options = [f"--name={name}", f"--host={host}", f"--port={port}", f"--zone={zone}"]
         self.environment = dict(os.environ)
         self.program = None
-        self.process = None
-
-    def __repr__(self):
-        return self.name
 
     def start(self, program):
         self.program = program
-        with open(self.directory / f"{self.name}.log", "ab") as log:
-            self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", program, *self.options],
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.environment)
+        self.launch(["setpriv", "--pdeathsig=KILL", program, *self.options], self.environment)
 
     def kill(self):
         self.require_no_exit()
-        self.process.kill()
-        self.process.wait()
+        super().kill()
         self.process = None
 
     def stop(self):
-        self.process.terminate()
-        code = self.process.wait(timeout=90)
+        super().stop()
         self.process = None
-        require(code == 0, f"{self} has stopped with exit code {code}")
-
-    def require_no_exit(self):
-        code = self.process and self.process.poll()
-        require(code is None, f"{self} has ended by itself, with exit code {code}")
-
-    def log(self):
-        return (self.directory / f"{self.name}.log").read_text(encoding="utf-8", errors="replace")
 
     def get(self, path):
         """The body, or None if the node refuses or does not answer."""
@@ -130,9 +114,7 @@ def running(addresses, zones, log_directory=None):
             raise
         finally:
             for node in nodes:
-                if node.process:
-                    node.process.kill()
-                    node.process.wait()
+                Process.kill(node)
             if log_directory:
                 log_directory.mkdir(parents=True, exist_ok=True)
                 for log in pathlib.Path(directory).glob("*.log"):

@@ -7,7 +7,8 @@ import time
 import disks
 import network
 import processes
-from helpers import now_s, require, say, wait_for
+from harness import require, wait_for
+from helpers import now_s, say
 from monitor import Monitor
 from probe import Probe, is_steady, longest_wait_s
 from workload import Workload

@@ -8,7 +8,8 @@ import time
 
 import history
 from clients import HttpClient, OutcomeUnknownError, RedisClient, RefusedError, UnexpectedAnswerError
-from helpers import now_s, say, wait_for
+from harness import wait_for
+from helpers import now_s, say
 from history import UNKNOWN, Operation
 from workers import Workers
 

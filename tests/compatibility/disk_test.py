@@ -6,7 +6,9 @@ import pathlib
 import shutil
 import sys
 
-from recorded_cluster import Servers, check_entries, read_entries, request, require, start_durable_cluster
+from harness import require
+from harness.nodes import Servers
+from recorded_cluster import check_entries, read_entries, request, start_durable_cluster
 
 
 def main(release, dhtd):

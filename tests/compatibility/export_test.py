@@ -8,7 +8,9 @@ import subprocess
 import sys
 import time
 
-from recorded_cluster import PATIENCE, Servers, check_entries, read_entries
+from harness import PATIENCE
+from harness.nodes import Servers
+from recorded_cluster import check_entries, read_entries
 
 
 def expected_entries(release):

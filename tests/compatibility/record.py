@@ -12,7 +12,9 @@ import tarfile
 import time
 import urllib.parse
 
-from recorded_cluster import NAMES, Servers, request, require, start_durable_cluster
+from harness import require
+from harness.nodes import Servers
+from recorded_cluster import NAMES, request, start_durable_cluster
 
 # Restored nodes also call their recorded addresses. No test listens on this host.
 RECORDED_HOST = "127.0.99.1"

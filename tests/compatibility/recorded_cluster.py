@@ -3,13 +3,10 @@ import collections
 import contextlib
 import http.client
 import json
-import pathlib
-import sys
 import time
 import urllib.parse
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "redis"))
-from nodes import HOST, PATIENCE, Servers, free_port, require  # also for the scripts of this folder
+from harness import HOST, PATIENCE, free_port, require
 
 NAMES = ("a", "b", "c")
 # A node stores the cluster time with an error of up to one second, and a busy machine delays the answer.

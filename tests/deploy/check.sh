@@ -8,6 +8,7 @@ set -u
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 cd "$root" || exit 1
 . tests/install.sh
+export PYTHONPATH="$root/tests"
 dhtd=${DHTD:-$root/build/release/apps/dhtd/dhtd}
 recipes=examples/deploy
 python=/usr/bin/python3  # the one that Debian's python3-yaml is for

@@ -23,7 +23,8 @@ import time
 
 import yaml
 
-from support import RECIPES, ROOT, Credentials, commands_of, get, require, wait_for
+from harness import require, wait_for
+from support import RECIPES, ROOT, Credentials, commands_of, get
 
 CREDENTIALS = "/etc/dhtd"
 # dhtd's wait for a hand-over without progress, and time for its last answers.

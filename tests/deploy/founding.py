@@ -9,7 +9,8 @@ import tempfile
 import time
 
 from check_recipes import Machines, Node, run, started, wait_for_cluster
-from support import get, require
+from harness import require
+from support import get
 
 OPEN_TO_ALL = ["--host=0.0.0.0", "--insecure"]
 

@@ -19,7 +19,9 @@ import tempfile
 import redis
 import yaml
 
-from support import RECIPES, ROOT, Credentials, free_ports, get, require, start, wait_for
+from harness import free_ports, require, wait_for
+from harness.process import launch
+from support import RECIPES, ROOT, Credentials, get
 
 DOCUMENT = (ROOT / "libdht/doc/monitoring.md").read_text(encoding="utf-8")
 RULES = (RECIPES / "alerts.yaml").read_text(encoding="utf-8")
@@ -57,7 +59,7 @@ class Processes(contextlib.ExitStack):
         self.credentials = Credentials("haproxy.cfg", dhtd, directory)
 
     def start(self, name, command, **variables):
-        process = start(command, self.directory / f"{name}.log", self.credentials.environment | variables)
+        process = launch(command, self.directory / f"{name}.log", self.credentials.environment | variables)
         self.callback(process.wait)
         self.callback(process.kill)
         return process

@@ -16,7 +16,9 @@ import tempfile
 import threading
 import time
 
-from support import RECIPES, Credentials, free_ports, get, require, start, wait_for
+from harness import free_ports, require, wait_for
+from harness.process import launch
+from support import RECIPES, Credentials, get
 
 # The ports in examples/deploy/haproxy.cfg. The test replaces them by free ones.
 PROXY_PORT = 9000
@@ -47,7 +49,7 @@ class Node:
         self.process = None
 
     def start(self):
-        self.process = start(self.command, self.log_path, self.credentials.environment)
+        self.process = launch(self.command, self.log_path, self.credentials.environment)
 
     def stop(self):
         self.process.send_signal(signal.SIGTERM)
@@ -223,7 +225,7 @@ def run(dhtd, on_disk, directory):
             node.start()
         for node in nodes:
             node.wait_until("safe to stop", "/dht/safe-to-stop")
-        proxy = start(["haproxy", "-db", "-f", config_path], directory / "haproxy.log", credentials.environment)
+        proxy = launch(["haproxy", "-db", "-f", config_path], directory / "haproxy.log", credentials.environment)
         wait_for("HAProxy answers", lambda: get("localhost", proxy_port, "/readyz", login=login)[0] == 200)
         check_access(proxy_port, credentials)
         return use_while_restarting(nodes, proxy_port, login)

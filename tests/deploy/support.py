@@ -1,50 +1,14 @@
-"""What the tests of this directory share: the credentials of a recipe, requests, processes and waiting."""
-import contextlib
+"""What the tests of this directory share: the credentials of a recipe, and requests with them."""
 import dataclasses
 import http.client
 import os
 import pathlib
-import random
 import re
-import socket
 import ssl
 import subprocess
-import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RECIPES = ROOT / "examples" / "deploy"
-
-
-def require(condition, text):
-    if not condition:
-        raise SystemExit(f"FAILED: {text}")
-
-
-def wait_for(what, condition, seconds=60):
-    """Returns the first true result of `condition`."""
-    give_up = time.monotonic() + seconds
-    while not (result := condition()):
-        require(time.monotonic() < give_up, f"{what}: not within {seconds} s")
-        time.sleep(0.05)
-    return result
-
-
-def free_ports(count):
-    """Free ports below the range from which the system takes the ports of outgoing connections."""
-    with contextlib.ExitStack() as stack:
-        ports = []
-        while len(ports) < count:
-            probe = stack.enter_context(socket.socket())
-            port = random.randrange(10000, 32000)
-            with contextlib.suppress(OSError):
-                probe.bind(("127.0.0.1", port))
-                ports.append(port)
-        return ports
-
-
-def start(command, log_path, environment=None):
-    with open(log_path, "ab") as output:
-        return subprocess.Popen(command, stdout=output, stderr=output, env=environment)
 
 
 def commands_of(recipe):

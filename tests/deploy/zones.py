@@ -10,7 +10,9 @@ import sys
 import tempfile
 import time
 
-from support import free_ports, get, require, start, wait_for
+from harness import free_ports, require, wait_for
+from harness.process import launch
+from support import get
 
 HOST = "127.0.0.1"
 KEYS = 1000
@@ -28,7 +30,7 @@ class Cluster:
     def start(self, numbers):
         for first in range(0, len(numbers), STARTED_TOGETHER):
             for number in numbers[first:first + STARTED_TOGETHER]:
-                self.processes[number] = start(self.command(number), self.directory / f"n{number}.log")
+                self.processes[number] = launch(self.command(number), self.directory / f"n{number}.log")
             self.wait_until_whole()
 
     def command(self, number):

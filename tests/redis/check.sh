@@ -9,6 +9,7 @@ root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 dhtd=$(realpath -m -- "${1:-$root/build/release/apps/dhtd/dhtd}")
 cd "$root" || exit 1
 . tests/install.sh
+export PYTHONPATH="$root/tests"
 clients=tests/redis/clients
 built=build/redis
 python=/usr/bin/python3  # the one that Debian's python3-redis is for

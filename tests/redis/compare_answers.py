@@ -11,9 +11,10 @@ import re
 import time
 
 from command_table import read_sections
-from nodes import PATIENCE, Servers, require
+from harness import PATIENCE, require
+from harness.nodes import Servers
 from random_commands import random_cases
-from resp import Connection, encode, parse
+from harness.resp import Connection, encode, parse
 
 TABLE = pathlib.Path(__file__).with_name("commands.txt")
 # The long lease keeps a slow machine from causing a failover.

@@ -10,7 +10,8 @@ import time
 
 import redis
 
-from nodes import HOST, PATIENCE, Servers, free_port, require
+from harness import HOST, PATIENCE, free_port, require
+from harness.nodes import Servers
 
 RECIPE = pathlib.Path(__file__).resolve().parents[2] / "examples" / "copy_from_redis.py"
 RECIPE_OF_0_2_0 = pathlib.Path(__file__).resolve().parents[1] / "compatibility" / "0.2.0" / "examples" / RECIPE.name

@@ -12,8 +12,9 @@ import struct
 import sys
 import threading
 
-from nodes import HOST, Servers, free_port, require
-from resp import Connection, Error
+from harness import HOST, free_port, require
+from harness.nodes import Servers
+from harness.resp import Connection, Error
 
 FRAME_HEADER = struct.Struct("<IIHBB")  # length, checksum, type, lane, part
 WRITE_TYPES = (2, 8)  # write, transact

@@ -15,7 +15,8 @@ import sys
 import threading
 import time
 
-from nodes import Servers, require
+from harness import require
+from harness.nodes import Servers
 from programs import PROGRAMS
 from workloads import KEYS
 

@@ -6,7 +6,7 @@ So KEYS steps find every lost write. `client.read` and `client.write` return Non
 import collections
 import threading
 
-from nodes import require
+from harness import require
 
 KEYS = 16
 ABSENT = "-"

@@ -2,7 +2,7 @@
 # Checks the promises of libdht/doc/security.md on real dhtd processes.
 #
 #   [DHTD=PATH] sh tests/security/check.sh     by default the server of the release build
-#   [DHTD=PATH] python3 tests/security/tls_test.py -k listing     runs some tests of one file
+#   [DHTD=PATH] PYTHONPATH=tests python3 tests/security/tls_test.py -k listing     runs some tests of one file
 #
 # The exit code is 0 if all checks passed.
 set -u
@@ -11,6 +11,7 @@ DHTD=$(realpath -m -- "${DHTD:-$root/build/release/apps/dhtd/dhtd}")
 export DHTD
 cd "$root" || exit 1
 . tests/install.sh
+export PYTHONPATH="$root/tests"
 
 # Runs a command in a private network that has an address beside loopback. If the system allows no network namespaces,
 # the tests use the machine's own address.

@@ -7,7 +7,7 @@ import unittest
 from support import DHTD
 from support.case import NodeTest
 from support.credentials import run
-from nodes import PATIENCE
+from harness import PATIENCE
 
 
 class CommandLineTest(NodeTest):

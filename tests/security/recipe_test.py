@@ -6,7 +6,7 @@ import unittest
 
 from support import DHTD, ROOT
 from support.case import DEFAULT_OPTIONS, NodeTest
-from nodes import PATIENCE, free_port
+from harness import PATIENCE, free_port
 
 
 def with_sorted_peers(output):

@@ -3,10 +3,10 @@ import itertools
 import json
 import time
 
-import nodes
+from harness import free_port, nodes
 from connections import UNAVAILABLE, HttpConnection
 from credentials import Credentials
-from nodes import HOST, PATIENCE, require
+from harness import HOST, PATIENCE, require
 
 # Examples and benchmarks have fixed ports up to this one.
 LAST_FIXED_PORT = 20000
@@ -17,7 +17,7 @@ class SecureNode(nodes.Server):
 
     def __init__(self, name, command, credentials, directory):
         self.credentials = credentials
-        port = next(port for port in iter(nodes.free_port, None) if port > LAST_FIXED_PORT)
+        port = next(port for port in iter(free_port, None) if port > LAST_FIXED_PORT)
         options = [f"--name={name}", f"--host={HOST}", f"--port={port}", "--lease=2000", "--threads=2", "--slow=1s"]
         super().__init__(name, port, [*command, *options, *credentials.options], directory)
 

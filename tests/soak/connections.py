@@ -3,8 +3,8 @@ import http.client
 import socket
 import struct
 
-import resp
-from nodes import HOST, PATIENCE, require
+from harness import resp
+from harness import HOST, PATIENCE, require
 
 # The result of a request that a node has refused for now, or whose outcome the node does not know.
 UNAVAILABLE = object()

@@ -19,12 +19,11 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "redis"))
 
 import usage
 from cluster import Cluster
 from connections import HttpConnection, RedisConnection
-from nodes import require
+from harness import require
 from traffic import VISITS, Writer
 
 # Seconds between two steps of a thread. With these pauses the test and its nodes need a quarter of a core.

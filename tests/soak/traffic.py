@@ -6,10 +6,10 @@ import random
 import socket
 import time
 
-import resp
+from harness import resp
 from connections import UNAVAILABLE, HttpConnection, RedisConnection, TlsConnection
 from credentials import PREFIX
-from nodes import HOST, PATIENCE, require
+from harness import HOST, PATIENCE, require
 
 KEYS_OF_WRITER = 1000
 LARGE_KEYS_OF_WRITER = 4

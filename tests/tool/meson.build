@@ -3,8 +3,14 @@ if not builds_apps
   subdir_done()
 endif
 
+tool_env = harness_env + {'DHT': dht_exe.full_path(), 'DHTD': dhtd_exe.full_path(),
+                          'HAS_ROCKSDB': dht_rocksdb_dep.found() ? 'yes' : ''}
 foreach name : ['cluster', 'command_line', 'entries', 'export', 'symptoms']
-  test('tool_' + name, find_program('python3'), args: ['-B', files(name + '_test.py')],
-       env: {'DHT': dht_exe.full_path(), 'DHTD': dhtd_exe.full_path(), 'HAS_ROCKSDB': dht_rocksdb_dep.found() ? 'yes' : ''},
+  test('tool_' + name, find_program('python3'), args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach
+if builds_examples
+  test('tool_embedded', find_program('python3'), args: ['-B', files('embedded_test.py')],
+       env: tool_env + {'EMBEDDED_SERVER': embedded_server_exe.full_path()}, depends: [dht_exe, embedded_server_exe],
+       suite: 'tool', timeout: 300)
+endif

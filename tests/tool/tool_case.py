@@ -2,14 +2,12 @@
 import contextlib
 import json
 import os
-import pathlib
 import pty
 import subprocess
-import sys
 import unittest
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "redis"))
-from nodes import HOST, PATIENCE, Servers, free_port  # noqa: E402
+from harness import HOST, PATIENCE, free_port
+from harness.nodes import Servers
 
 DHT = os.environ["DHT"]
 DHTD = os.environ["DHTD"]

@@ -8,6 +8,7 @@
 set -u
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 . "$root/tests/install.sh"
+export PYTHONPATH="$root/tests"
 old_version=0.2.0
 old_commit=7bc3659
 old_build=$root/build/upgrade/$old_commit
@@ -22,7 +23,7 @@ install_packages python3 || exit 1
 # upgrade memory|disk
 upgrade() {
   result=OK
-  output=$(python3 -B "$root/tests/upgrade/upgrade.py" "$old" "$new" "$1" 2>&1) || result=FAILED
+  output=$(python3 -B "$root/tests/chaos/upgrade.py" "$old" "$new" "$1" 2>&1) || result=FAILED
   printf '%s\nupgrade from %s and back, data in %s: %s\n' "$output" $old_version "$1" $result
   [ $result = OK ]
 }

@@ -4,9 +4,10 @@ import os
 import re
 import signal
 import socket
-import subprocess
 import tempfile
 import time
+
+from harness.process import launch
 
 SERVER_CORE, LOAD_CORE, BOTH_CORES = "0", "1", "0,1"
 
@@ -31,9 +32,8 @@ class Server:
     def run(self, *command, port):
         if answers(port):
             raise Failed(f"port {port} is in use already; stop what listens there and try again")
-        log = tempfile.TemporaryFile()
-        process = subprocess.Popen(["taskset", "-c", self.cores, *command], stdin=subprocess.DEVNULL, stdout=log,
-                                   stderr=subprocess.STDOUT)
+        log = tempfile.NamedTemporaryFile()
+        process = launch(["taskset", "-c", self.cores, *command], log.name)
         self.processes.append(process)
         self.ports.append(port)
         deadline = time.monotonic() + 20

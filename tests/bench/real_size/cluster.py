@@ -6,7 +6,8 @@ import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from harness import HOST, free_port, is_safe_with, require
+from harness import HOST, free_port, require
+from harness.nodes import Node as HarnessNode
 from load import Load
 from node import Node
 from traffic import PeerTraffic
@@ -161,7 +162,7 @@ class Cluster:
 
     def _is_settled(self) -> bool:
         nodes = self.serving
-        if not all(is_safe_with(node, nodes) for node in nodes):
+        if not all(HarnessNode.is_safe_with(node, nodes) for node in nodes):
             return False
         members = nodes[0].status().get("members", [])
         copies = [member["primary"] + member["backup"] for member in members if member["state"] != "down"]

@@ -14,7 +14,8 @@ import time
 from collections.abc import Sequence
 
 import entries
-from harness import Connection, connect, error_code, require
+from harness import require
+from harness.resp import Connection, error_code
 
 REQUESTS_PER_SECOND = 200
 CLIENTS = 10
@@ -85,7 +86,7 @@ class Client(threading.Thread):
     def _call(self, port: int, expected: Sequence[object], *command: bytes | str) -> str | None:
         try:
             if port not in self._connections:
-                self._connections[port] = connect(port, TIMEOUT_SECONDS)
+                self._connections[port] = Connection(port, TIMEOUT_SECONDS)
             reply = self._connections[port].call(*command)
         except OSError as error:
             if connection := self._connections.pop(port, None):

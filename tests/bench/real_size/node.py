@@ -8,7 +8,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from harness import HOST, SIGNS_OF_DEFECTS, http_get
+from harness import HOST, http_get
+from harness.process import SIGNS_OF_DEFECTS, launch
 
 LEASE_LAPSED = b"holds no lease any more"
 
@@ -30,8 +31,7 @@ class Node:
         self._written_by_ended = 0
 
     def launch(self) -> None:
-        with self._log.open("ab") as log:
-            self.process = subprocess.Popen(self._command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.process = launch(self._command, self._log)
 
     def reap(self) -> int | None:
         """Returns the exit code once, when the process has ended. Popen.poll would discard the process's usage."""

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import BinaryIO
 
 import entries
-from harness import HOST, error_code, read_reply, require
+from harness import HOST, require, resp
 
 # Many writes in flight share each sync, so the fill needs no --sync none.
 CONNECTIONS_PER_NODE = 2
@@ -29,7 +29,7 @@ def pipeline(ports: Sequence[int], numbers: Sequence[int],
 
         def oldest_replies() -> list[tuple[int, object]]:
             batch, replies = in_flight.popleft()
-            return [(number, read_reply(replies)) for number in batch]
+            return [(number, resp.read(replies)) for number in batch]
 
         for first, (link, stream) in zip(range(0, len(numbers), BATCH_COMMANDS), itertools.cycle(links), strict=False):
             if len(in_flight) == len(links):
@@ -81,7 +81,7 @@ class Table:
         for _ in range(ATTEMPTS):
             failed = []
             for number, reply in pipeline(ports, numbers, command):
-                if reply != "OK" and (code := error_code(reply)):
+                if reply != "OK" and (code := resp.error_code(reply)):
                     self.errors[code] += 1
                     failed.append(number)
                 else:

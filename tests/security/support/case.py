@@ -7,7 +7,7 @@ import tempfile
 import time
 import unittest
 
-from nodes import PATIENCE
+from harness import PATIENCE
 
 from . import DHTD, MIB
 from .node import Node

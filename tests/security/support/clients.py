@@ -6,7 +6,7 @@ import socket
 import ssl
 import struct
 
-import resp
+from harness import resp
 
 command_bytes = resp.encode
 CONNECTION_ENDED = (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError)

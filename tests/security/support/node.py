@@ -3,7 +3,7 @@ import pathlib
 import re
 import socket
 
-import nodes
+from harness import free_port, PATIENCE, HOST, nodes
 
 from . import KIB
 from .clients import HttpClient, RedisClient
@@ -13,18 +13,18 @@ _DEFAULT = object()
 
 class Node(nodes.Node):
 
-    def __init__(self, name, command, directory, host=nodes.HOST, token=None, tls=None):
+    def __init__(self, name, command, directory, host=HOST, token=None, tls=None):
         self.token = token
         self.tls = tls
-        super().__init__(name, nodes.free_port(), command, directory, host)
+        super().__init__(name, free_port(), command, directory, host)
         self.address = f"{host}:{self.port}"
         self.ports = (self.port, self.redis_port, self.cluster_port)
 
-    def connect(self, port=None, source=nodes.HOST, tls=_DEFAULT):
+    def connect(self, port=None, source=HOST, tls=_DEFAULT):
         """Returns a socket. The node sees `source` as the client's address."""
         connected = socket.socket()
         try:
-            connected.settimeout(nodes.PATIENCE)
+            connected.settimeout(PATIENCE)
             connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if source != self.host:
                 connected.bind((source, 0))

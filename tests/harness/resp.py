@@ -19,6 +19,11 @@ class Error:
         return self.text.partition(" ")[0]
 
 
+def error_code(reply):
+    """The first word of an error, or None for any other reply."""
+    return reply.code if isinstance(reply, Error) else None
+
+
 def encode(*command):
     """The bytes of a command. Its words are bytes, texts or numbers."""
     words = [word if isinstance(word, bytes) else str(word).encode() for word in command]

@@ -3,15 +3,13 @@
 Usage: upgrade.py OLD_DHTD NEW_DHTD memory|disk
 """
 import contextlib
-import pathlib
 import re
 import sys
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "chaos"))
-
 import processes
-from helpers import free_ports, require, say, wait_for
+from harness import free_ports, require, wait_for
+from helpers import say
 from probe import Probe, is_steady
 from workload import Workload
 

@@ -7,78 +7,27 @@
 
 The end of the block kills all servers. The test fails if a server has ended by itself or has logged a defect.
 """
-import contextlib
-import http.client
 import json
 import pathlib
-import random
 import socket
-import subprocess
 import tempfile
-import time
 
-HOST = "127.0.0.1"
-# Seconds until a wait fails. Only a failing test waits so long.
-PATIENCE = 90
-SIGNS_OF_DEFECTS = ("runtime error:", "Sanitizer", "invariant broken")
-
-_given_ports = set()
+from . import HOST, free_port, http_get, wait_for
+from .process import Process
 
 
-def require(condition, text):
-    if not condition:
-        raise SystemExit(f"FAILED: {text}")
-
-
-def free_port():
-    """A free port below the range from which the system takes the ports of outgoing connections."""
-    while True:
-        port = random.randrange(10000, 32000)
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind((HOST, port))
-            if port not in _given_ports:
-                _given_ports.add(port)
-                return port
-
-
-class Server:
-    """A process that listens on a port and writes a log."""
+class Server(Process):
+    """A started process that listens on a port."""
 
     def __init__(self, name, port, command, directory):
-        self.name = name
+        super().__init__(name, directory)
         self.port = port
-        self._log_path = directory / f"{name}.log"
-        self._must_run = True
-        with open(self._log_path, "wb") as log:
-            self.process = subprocess.Popen([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log)
-
-    def log(self):
-        return self._log_path.read_text(encoding="utf-8", errors="replace")
+        self.log_path.write_bytes(b"")
+        self.launch(command)
 
     def is_listening(self):
         with socket.socket() as probe:
             return probe.connect_ex((HOST, self.port)) == 0
-
-    def stop(self):
-        """Sends SIGTERM and waits for a clean end."""
-        self.check()
-        self._must_run = False
-        self.process.terminate()
-        code = self.process.wait(PATIENCE)
-        require(code == 0, f"{self.name} ended with exit code {code} after SIGTERM")
-
-    def kill(self):
-        if self.process.poll() is None:
-            self._must_run = False
-            self.process.kill()
-            self.process.wait()
-
-    def check(self):
-        log = self.log()
-        require(not any(sign in log for sign in SIGNS_OF_DEFECTS), f"{self.name} has logged a defect")
-        code = self.process.poll()
-        require(code is None or not self._must_run, f"{self.name} ended by itself with exit code {code}")
 
 
 class Node(Server):
@@ -92,14 +41,7 @@ class Node(Server):
         super().__init__(name, port, [*command, *options], directory)
 
     def get(self, path):
-        """The body of the answer to an HTTP request, or None unless the status is 200."""
-        with contextlib.closing(http.client.HTTPConnection(self.host, self.port, timeout=PATIENCE)) as connection:
-            try:
-                connection.request("GET", path)
-                response = connection.getresponse()
-                return response.read() if response.status == 200 else None
-            except OSError:
-                return None
+        return http_get(self.port, path, self.host)
 
     def status(self):
         return json.loads(self.get("/dht/status") or "{}")
@@ -178,11 +120,7 @@ class Servers:
                       lambda: all(node.is_safe_with(nodes) for node in nodes))
 
     def wait_for(self, what, condition):
-        give_up = time.monotonic() + PATIENCE
-        while not condition():
-            self.check()
-            require(time.monotonic() < give_up, f"not within {PATIENCE} s: {what}")
-            time.sleep(0.05)
+        wait_for(what, lambda: condition() or self.check())
 
     def check(self):
         for server in self._servers:
