@@ -4,12 +4,14 @@
 #   sh tests/run.sh [STEP...]     by default: release
 #
 #   format      checks the format of all sources with clang-format
-#   release     g++, warnings as errors: all tests, the examples and a program against the installed library
+#   release     g++, warnings as errors: the tests, the examples and a program against the installed library
+#   long        the long simulations, and the tests that must find planted bugs, for which each file of libdht is compiled
+#               by itself; uses the release build
 #   lint        checks new files with clang-tidy, shellcheck, ruff, eslint and mypy; uses the release build
 #   asan        all tests under the address and undefined behaviour sanitizers, built by clang
 #   tsan        the tests with several threads, under the thread sanitizer
 #   fuzz        each fuzz target for some seconds, with clang
-#   bench       the benchmarks that take longer than the tests may, once
+#   bench       each benchmark, briefly; uses the release build
 #   deploy      checks the recipes in examples/deploy, the metrics, and restarts behind HAProxy; uses the release build
 #   redis       compares answers with redis-server, and runs real Redis clients; uses the release build
 #   security    attacks and overloads real nodes, and changes their credentials; uses the release build
@@ -94,23 +96,8 @@ run_tests() {
   rm -f "$1/meson-logs/testlog.json"
   # shellcheck disable=SC2086
   meson test -C "$1" --print-errorlogs $2 </dev/null
-  echo "Tested in $(($(date +%s) - started)) s"
+  echo "Built and tested in $(($(date +%s) - started)) s"
   count_meson_tests "$1"
-}
-
-# build_and_test DIRECTORY "TEST OPTIONS" SETUP-OPTION...
-build_and_test() {
-  dir=$1 test_options=$2
-  shift 2
-  started=$(date +%s)
-  set_up "$dir" -Dwerror=true "$@" && quietly "$dir/build.log" ninja -C "$dir"
-  built=$?
-  if [ "$built" -ne 0 ]; then
-    count "build of $dir" 1
-    return
-  fi
-  echo "Built in $(($(date +%s) - started)) s"
-  run_tests "$dir" "--no-rebuild $test_options"
 }
 
 # test_chosen NAME "TEST OPTIONS": sets up build/NAME, and builds no more than the chosen tests need.
@@ -138,14 +125,21 @@ step_format() {
   count 'format' $?
 }
 
-step_release() {
-  needs "$packages_to_build $packages_to_test" || return
-  build_and_test build/release '' --buildtype=release -Dtests=true -Dexamples=true
+# All builds compile many files together, which takes half the time.
+in_units='-Dwerror=true -Dunity=on -Dunity_size=40'
+
+set_up_release() {
+  # shellcheck disable=SC2086
+  set_up build/release $in_units --buildtype=release -Dtests=true -Dexamples=true
 }
 
-# Options of all builds with sanitizers. They compile many files together, which takes half the time. The release build
-# compiles each file of libdht by itself, and so finds missing includes.
-under_sanitizers='-Dwerror=true --buildtype=plain -Doptimization=1 -Dunity=on -Dunity_size=40 -Dexamples=false -Dbench=disabled'
+step_release() {
+  needs "$packages_to_build $packages_to_test" && test_chosen release '--no-suite long --no-suite planted --no-suite bench'
+}
+
+step_long() { needs "$packages_to_build $packages_to_test" && test_chosen release '--suite long --suite planted'; }
+
+under_sanitizers="$in_units --buildtype=plain -Doptimization=1 -Dexamples=false -Dbench=disabled"
 
 # Builds with clang. The release build uses g++, so both compilers see every file. Planted bugs and checks of the sources
 # are left to the release build.
@@ -182,11 +176,9 @@ step_tsan() {
 }
 
 step_bench() {
-  needs "$packages_to_load" || return
-  [ -f build/release/build.ninja ] || step_release
-  rm -f build/release/meson-logs/testlog.json
-  meson test -C build/release --no-rebuild --benchmark --verbose </dev/null
-  count_meson_tests build/release
+  needs "$packages_to_build $packages_to_test $packages_to_load" || return
+  test_chosen release '--suite bench'
+  test_chosen release '--benchmark --verbose'
 }
 
 step_lint() {
@@ -267,8 +259,8 @@ step_debian13() {
 }
 
 step_planted() {
-  [ -f build/release/build.ninja ] || step_release
-  sh tests/sim/planted/hunt.sh build/release
+  needs "$packages_to_build $packages_to_test" || return
+  set_up build/planted --buildtype=release -Dtests=true -Dapps=false && sh tests/sim/planted/hunt.sh build/planted
   count 'every planted bug is found' $?
 }
 
@@ -276,17 +268,17 @@ step_planted() {
 builds_ahead=
 has_built_package=
 if [ "$*" = all ]; then
-  set -- format release lint deploy redis security ui chaos upgrade package quickstart bench asan tsan fuzz debian13
+  set -- format release long lint deploy redis security ui chaos upgrade package quickstart bench asan tsan fuzz debian13
   builds_ahead=yes
   needs_clang && build_ahead asan ''
 fi
 for step in "$@"; do
   case $step in
-    format | release | lint | asan | tsan | fuzz | bench | deploy | redis | security | ui | package | quickstart) ;;
+    format | release | long | lint | asan | tsan | fuzz | bench | deploy | redis | security | ui | package | quickstart) ;;
     chaos | upgrade | debian13 | planted | rocksdb) ;;
     *)
       echo "tests/run.sh: '$step' is not a step." \
-        'Steps: format release lint asan tsan fuzz bench deploy redis security ui chaos upgrade package quickstart' \
+        'Steps: format release long lint asan tsan fuzz bench deploy redis security ui chaos upgrade package quickstart' \
         'debian13 all planted rocksdb' >&2
       exit 2
       ;;
