@@ -1,4 +1,4 @@
-# Tests that read the bytes of releases, and build their examples. libdht/doc/HACKING.md says how to record a release.
+# Tests that read the bytes of releases, and build their examples. libdht/doc/contributing.md says how to record a release.
 recorded_releases = ['0.2.0']
 
 if builds_apps and not many_threads_only

@@ -1,4 +1,5 @@
-// What this version does with the bytes of a later one. The rules in libdht/doc/wire_format.md rely on this behaviour.
+// What this version does with the bytes of a later one. The rules in libdht/doc/internals/wire_format.md rely on this
+// behaviour.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -35,7 +36,7 @@ std::string with_unknown_fields(std::string_view message, const std::vector<Nest
 const NestedField kNodes{.tag = map_tag::node};
 
 TEST_CASE("unknown fields are skipped at every depth of a control message") {
-  // The tags are those of libdht/doc/wire_format.md.
+  // The tags are those of libdht/doc/internals/wire_format.md.
   const NestedField report{9, {{1}, {3, {{4}, {5}}}, {7}, {9}}};
   const std::vector<NestedField> in_call{{3}, report, {10}, {11, {kNodes}}, {12, {{3}}}, {13}, {20, {{3}}}};
   check_same(decode_call(with_unknown_fields(encode(sample_call()), in_call)), std::optional(sample_call()));

@@ -1,4 +1,4 @@
-// Rolling restarts, with the procedure that operating.md describes. No request fails: clients only see closed
+// Rolling restarts, with the procedure that maintenance.md describes. No request fails: clients only see closed
 // connections.
 #include <csignal>
 #include <cstddef>

@@ -3,7 +3,7 @@
 
 Usage: cut_connection.py DHTD
 
-The second node advertises the address of a proxy, which reads the frames of libdht/doc/wire_format.md.
+The second node advertises the address of a proxy, which reads the frames of libdht/doc/internals/wire_format.md.
 """
 import contextlib
 import itertools

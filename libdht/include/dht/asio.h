@@ -109,7 +109,7 @@ inline bool is_loopback(const asio::ip::address& address) {
                    : address.is_loopback();
 }
 
-/// A Transport over TCP. The format of the bytes is in libdht/doc/wire_format.md.
+/// A Transport over TCP. The format of the bytes is in libdht/doc/internals/wire_format.md.
 class TcpTransport : public Transport {
  public:
   /// Takes over a connection on which a peer has sent `GET kPeerPath` with `Upgrade: kPeerUpgrade`. `leftover` has the

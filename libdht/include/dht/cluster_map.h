@@ -170,7 +170,7 @@ ClusterMap found_cluster(ClusterId cluster, const ClusterSettings& settings, Nod
 /// Returns several lines of text, for logs and failing tests.
 std::string to_string(const ClusterMap& map);
 
-/// Returns the map as tagged fields; see libdht/doc/wire_format.md.
+/// Returns the map as tagged fields; see libdht/doc/internals/wire_format.md.
 std::string encode(const ClusterMap& map);
 /// Returns nullopt if the bytes are malformed or the map breaks an invariant (see `violation`).
 std::optional<ClusterMap> decode_cluster_map(std::string_view bytes);

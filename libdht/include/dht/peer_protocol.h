@@ -1,7 +1,7 @@
 // The bytes with which two nodes begin a connection, before the first frame. These bytes are valid HTTP, so nodes and
 // HTTP clients can share one port. A node accepts no other bytes. An HTTP server in front of a node recognizes such a
 // request by its path and its `Upgrade` field, and passes the socket to `TcpTransport::adopt` (dht/asio.h). See
-// libdht/doc/wire_format.md.
+// libdht/doc/internals/wire_format.md.
 //
 // Thread rule: constants.
 #pragma once

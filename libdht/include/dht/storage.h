@@ -44,7 +44,8 @@ struct StoredEntry {
   Version version = 0;
   /// Zero for an ordinary entry. If this is the id of a cluster, the entry is an unchanged copy of an entry of that
   /// cluster. If this is the complement of a cluster's id (~id), a join has brought the entry from that cluster and has
-  /// given it a new version. Any ordinary write clears this mark. See "What an entry remembers" in ARCHITECTURE.md.
+  /// given it a new version. Any ordinary write clears this mark. See "What an entry remembers" in
+  /// internals/membership.md.
   ClusterId copy_of{};
   /// The cluster time at which the entry ends, in milliseconds; zero if the entry does not end. The storage itself
   /// never ends an entry.

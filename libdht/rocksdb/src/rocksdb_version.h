@@ -1,4 +1,5 @@
-// DHT_ROCKSDB_BEFORE: selects the workarounds for older versions of RocksDB. libdht/doc/rocksdb.md lists them.
+// DHT_ROCKSDB_BEFORE: selects the workarounds for older versions of RocksDB. libdht/doc/internals/rocksdb.md lists
+// them.
 #pragma once
 
 #include <rocksdb/version.h>

@@ -25,7 +25,7 @@ struct ChangedNode {
 /// In ascending order of id. The result points into the maps.
 std::vector<ChangedNode> changed_nodes(const ClusterMap& before, const ClusterMap& after);
 
-/// See libdht/doc/wire_format.md. Both maps must have the same settings.
+/// See libdht/doc/internals/wire_format.md. Both maps must have the same settings.
 std::string encode_difference(const ClusterMap& before, const ClusterMap& after);
 /// Returns nullopt if the bytes are malformed, or if the result is unsound or is not newer than `before` (`is_newer`).
 std::optional<ClusterMap> apply_difference(const ClusterMap& before, std::string_view bytes);

@@ -1,5 +1,5 @@
-// Encodes and decodes a partition's record as varints; see libdht/doc/wire_format.md. On the wire a node is written as
-// its index in the map. For a digest it is written as its id.
+// Encodes and decodes a partition's record as varints; see libdht/doc/internals/wire_format.md. On the wire a node is
+// written as its index in the map. For a digest it is written as its id.
 //
 // Thread rule: pure functions.
 #pragma once

@@ -1,5 +1,6 @@
 // Call, Answer: the control messages between nodes, about membership, leases and the cluster map. An answer comes over
-// the same connection as its call. The fields are tagged, so later versions can add fields (libdht/doc/wire_format.md).
+// the same connection as its call. The fields are tagged, so later versions can add fields
+// (libdht/doc/internals/wire_format.md).
 //
 // Thread rule: plain values.
 #pragma once

@@ -1,5 +1,5 @@
 // The data messages: requests to the primary of a partition, and the replies. Their fields come in a fixed order, and
-// numbers are little-endian (libdht/doc/wire_format.md).
+// numbers are little-endian (libdht/doc/internals/wire_format.md).
 //
 // Thread rule: plain values. Views in decoded messages borrow the bytes that were decoded.
 #pragma once

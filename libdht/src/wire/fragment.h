@@ -1,5 +1,5 @@
 // Fragments: the parts of a message that is too long for one frame. Each fragment is a short step for both sides, so
-// other connections get their turn in between. The format is in libdht/doc/wire_format.md.
+// other connections get their turn in between. The format is in libdht/doc/internals/wire_format.md.
 //
 // Thread rule: none of its own; each connection has its own Reassembly.
 #pragma once

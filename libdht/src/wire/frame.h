@@ -1,4 +1,5 @@
-// Frames: how the bytes on a peer connection are divided into messages. The format is in libdht/doc/wire_format.md.
+// Frames: how the bytes on a peer connection are divided into messages. The format is in
+// libdht/doc/internals/wire_format.md.
 //
 // Thread rule: pure functions.
 #pragma once

@@ -1,6 +1,6 @@
 // The handshake of a peer connection. The opener tells its identity, and the node that it wants to reach (Hello). The
 // acceptor accepts or refuses (HelloReply). The opener repeats the acceptor's random number (Confirm). Each message is
-// one frame, after the fixed bytes of dht/peer_protocol.h. The format is in libdht/doc/wire_format.md.
+// one frame, after the fixed bytes of dht/peer_protocol.h. The format is in libdht/doc/internals/wire_format.md.
 //
 // With a cluster secret the opener then sends a Proof. The acceptor sends its own Proof only if the opener's is valid.
 // So an attacker who connects gets no data for guessing the secret.

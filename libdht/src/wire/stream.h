@@ -1,4 +1,5 @@
-// The bytes of StreamPiece and StreamAck (wire/replication.h): fixed little-endian fields (libdht/doc/wire_format.md).
+// The bytes of StreamPiece and StreamAck (wire/replication.h): fixed little-endian fields
+// (libdht/doc/internals/wire_format.md).
 //
 // Thread rule: plain functions. Views in decoded messages borrow the bytes that were decoded.
 #pragma once

@@ -1,5 +1,5 @@
 // The bytes of transactions and listings: requests to the primary of a partition, and its replies. Like all data
-// messages they have fixed little-endian fields (libdht/doc/wire_format.md).
+// messages they have fixed little-endian fields (libdht/doc/internals/wire_format.md).
 //
 // Thread rule: plain values. Views in decoded messages borrow the bytes that were decoded.
 #pragma once

@@ -9,8 +9,8 @@ namespace dht::growth {
 
 namespace {
 
-// Tags of calls and answers, see libdht/doc/wire_format.md. The messages are read field by field here, because decoding
-// the maps in them would take longer than everything else.
+// Tags of calls and answers, see libdht/doc/internals/wire_format.md. The messages are read field by field here,
+// because decoding the maps in them would take longer than everything else.
 struct MapTags {
   std::uint32_t whole;
   std::uint32_t update;

@@ -1,5 +1,5 @@
 # Benchmarks of real processes, on the helpers of tests/integration. These short runs show that they still work.
-# HACKING.md says how long to run them for figures.
+# contributing.md says how long to run them for figures.
 foreach name, arguments : {'failover': '5', 'heal': '10000', 'idle': '10', 'move': '300000', 'storm': ['15', '3'],
                            'unserved': '5'}
   bench = executable(name + '_bench', name + '_bench.cc', dependencies: [doctest_dep, integration_dep])

@@ -1,4 +1,4 @@
-"""Poses as a node. Its proofs are valid only without TLS. The format is in libdht/doc/wire_format.md."""
+"""Poses as a node. Its proofs are valid only without TLS. The format is in libdht/doc/internals/wire_format.md."""
 import contextlib
 import hmac
 import struct

@@ -1,5 +1,5 @@
 // JoinUpload: copies the entries of a node's own table into the cluster that it joins.
-// See "Joining: copy, pause, switch" in ARCHITECTURE.md.
+// See "Joining: copy, pause, switch" in internals/membership.md.
 //
 // Entries go in numbered batches to the primaries of the target cluster, one batch at a time for each partition. The
 // target applies each number only once, so a batch can be sent again if its outcome is unknown. During the copy,
