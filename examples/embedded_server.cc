@@ -29,6 +29,8 @@ int main(int argc, char** argv) try {
   std::cout << flags.out;
   std::cerr << flags.err;
   if (!flags.options) return flags.exit_code;
+  for (const std::string& warning : flags.warnings)
+    std::cerr << warning << '\n';
 
   // Signals belong to the program. Block them before the server starts its threads, so that only `sigwait` gets them.
   sigset_t signals;

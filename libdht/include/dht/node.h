@@ -31,7 +31,6 @@
 #include <dht/membership.h>
 #include <dht/metrics.h>
 #include <dht/partitioner.h>
-#include <dht/request_memory.h>
 #include <dht/scheduler.h>
 #include <dht/security.h>
 #include <dht/storage.h>
@@ -39,6 +38,8 @@
 #include <dht/transport.h>
 
 namespace dht {
+
+class RequestMemory;
 
 inline constexpr unsigned kMostThreads = 1024;
 
@@ -89,8 +90,9 @@ struct NodeOptions {
   /// The limit for unanswered requests that began on this node. Further requests fail with Errc::overloaded.
   std::size_t max_requests_in_flight = 65536;
   /// The limit for the bytes of keys and values in requests that wait on this node or are on their way to another node.
-  /// Further requests fail with Errc::overloaded; `RequestMemory::take` has the exceptions. If `max_memory_bytes`
-  /// is set, this limit is at most a tenth of `max_memory_bytes`.
+  /// Further requests fail with Errc::overloaded. A request may be larger if there is no other large one, and requests
+  /// of up to 16 KiB may always use an eighth of the limit. If `max_memory_bytes` is set, this limit is at most a tenth
+  /// of it.
   std::uint64_t max_request_bytes = kDefaultRequestMemoryBytes;
   /// How long a node may serve or lead without contact to a majority of the voters. If a member is silent for about
   /// this time, the leader marks it as down. Fixed like `partitions`.
@@ -142,7 +144,7 @@ struct NodeParts {
   NodeStorage storage{};
   const Partitioner* partitioner = nullptr;
   Membership* membership = nullptr;  ///< see dht/cluster_membership.h
-  /// A budget that the node shares with the program's own connections. It replaces `NodeOptions::max_request_bytes`.
+  /// For dht::Server, which shares this budget with its connections. It replaces `NodeOptions::max_request_bytes`.
   std::shared_ptr<RequestMemory> request_memory{};
 };
 
@@ -261,7 +263,7 @@ class Node final : public Table {
   /// False if the node was started with `NodeOptions::join` and has no cluster yet.
   bool has_cluster() const noexcept;
   /// True while this node is alone because it has left its cluster, or was forgotten. Its entries are then a copy that
-  /// the cluster does not see. False again when the node joins a cluster, or another node joins this node.
+  /// the cluster does not see. False again when the node joins a cluster or another node joins it, and in a new Node.
   bool has_left() const noexcept;
   /// True if a new Node can use the same storage, after `NodeOptions::on_failure` was called.
   bool may_start_again() const noexcept;

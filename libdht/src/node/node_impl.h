@@ -15,8 +15,8 @@
 #include <string>
 
 #include <dht/node.h>
-#include <dht/request_memory.h>
 
+#include "base/request_memory.h"
 #include "membership/membership_store.h"
 #include "node/join/copy_throttle.h"
 #include "node/join/join_upload.h"

@@ -1,8 +1,8 @@
+#include "base/request_memory.h"
+
 #include <utility>
 
 #include <doctest/doctest.h>
-
-#include <dht/request_memory.h>
 
 namespace dht::node {
 namespace {

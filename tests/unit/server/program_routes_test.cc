@@ -9,10 +9,14 @@
 #include <doctest/doctest.h>
 
 #include <dht/server.h>
+#include <dht/testing/fake_table.h>
 
 #include "../../temp_directory.h"
 #include "access/token.h"
+#include "routes/http_router.h"
 #include "support/embedded.h"
+#include "support/fake_admin.h"
+#include "support/shared_parts.h"
 
 namespace dhtd::testing::added_routes {
 namespace {
@@ -48,13 +52,16 @@ TEST_CASE("a route gets the path, the query and a body as large as a value") {
   CHECK(fetch(server, "POST /echo/", "", "Origin: http://other.example\r\n").starts_with("HTTP/1.1 403"));
 }
 
-TEST_CASE("the longest path wins, then the method, and a program's route wins over a built-in one") {
+TEST_CASE("the longest path with the method wins, and a program's route wins over a built-in one") {
   dht::Server server{small_server(),
                      {.routes = {answering("GET", "/a/", {.body = "short"}), answering("PUT", "/a/b", {.body = "put"}),
-                                 answering("GET", "/a/b", {.body = "get"}), answering("GET", "/", {.body = "home"})}}};
+                                 answering("GET", "/a/b", {.body = "get"}), answering("GET", "/", {.body = "home"}),
+                                 answering("POST", "/a/new", {}), answering("POST", "/healthz", {})}}};
   server.start();
   CHECK(fetch(server, "GET /a/c").ends_with("short"));
   CHECK(fetch(server, "GET /a/b").ends_with("get"));
+  CHECK(fetch(server, "GET /a/%62").ends_with("get"));
+  CHECK(fetch(server, "GET /a/new").ends_with("short"));
   CHECK(fetch(server, "PUT /a/b").ends_with("put"));
   CHECK(fetch(server, "HEAD /a/b").ends_with("\r\n\r\n"));
   CHECK(fetch(server, "DELETE /a/b").find("Allow: GET, HEAD, PUT, OPTIONS\r\n") != std::string::npos);
@@ -69,13 +76,35 @@ TEST_CASE("a route needs its role, and its table has the prefix of the token") {
   std::ofstream(options.tokens_file) << "r read * " << access::sha256_of("r") << "\nw write shop/ "
                                      << access::sha256_of("w") << '\n';
   dht::Server server{options,
-                     {.routes = {{"POST", "/put", put_into_shop}, {"GET", "/open", echo, dht::HttpRole::nobody}}}};
+                     {.routes = {{"POST", "/put", put_into_shop}, {"GET", "/open", echo, dht::HttpRole::anyone}}}};
   server.start();
   CHECK(fetch(server, "GET /open").starts_with("HTTP/1.1 418"));
   CHECK(fetch(server, "POST /put?shop/a").starts_with("HTTP/1.1 401"));
   CHECK(fetch(server, "POST /put?shop/a", "", "Authorization: Bearer r\r\n").starts_with("HTTP/1.1 403"));
   CHECK(fetch(server, "POST /put?other", "", "Authorization: Bearer w\r\n").starts_with("HTTP/1.1 403"));
   CHECK(fetch(server, "POST /put?shop/a", "", "Authorization: Bearer w\r\n").starts_with("HTTP/1.1 204"));
+}
+
+TEST_CASE("a route for anyone still needs TLS where TLS is required") {
+  dht::testing::FakeTable table;
+  SharedParts shared(table, {.policy = {.insecure = true, .requires_tls = true}});
+  const std::vector<dht::HttpRoute> given{{"GET", "/open", echo, dht::HttpRole::anyone}};
+  ProgramRoutes routes(given, {});
+  FakeAdmin admin;
+  const http::Limits limits;
+  const SharedServiceState state{ServiceState::serving};
+  const HttpRouter router({.admin = admin,
+                           .limits = limits,
+                           .state = state,
+                           .audit = shared.audit,
+                           .metrics_page = {},
+                           .program_routes = &routes});
+  for (const bool has_tls : {false, true}) {
+    http::Request request;
+    request.path = "/open";
+    request.account = &shared.control.account_for({.has_tls = has_tls}, std::nullopt);
+    CHECK(router.classify(request).is_denied == !has_tls);
+  }
 }
 
 TEST_CASE("a handler that throws, blocks, gives no answer or gives an invalid one costs only its request") {

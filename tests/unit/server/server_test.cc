@@ -131,6 +131,7 @@ TEST_CASE("a server whose port is taken can be started when the port is free") {
   options.port = first.address().port;
   dht::Server second{options};
   CHECK_THROWS_AS(second.start(), std::runtime_error);
+  second.stop();
   first.stop();
   second.start();
   CHECK_FALSE(put_error(second));
@@ -213,8 +214,12 @@ TEST_CASE("the program's table stays valid while its node restarts as a new memb
   }));
   CHECK(entry.value_or(dht::Entry{}).value == "new");
   CHECK(restored.status().id != former_id);
+  const std::string copy = directory.path() / "copy";
+  parts = {};
   for (dht::Server* server : {&restored, &second, &first})
     server->abort();
+  restored.wait();
+  CHECK_NOTHROW(dht::make_rocksdb_storage({.directory = copy}));
 }
 #endif
 

@@ -22,9 +22,11 @@ struct HttpRequest {
   std::string_view path;   ///< percent-decoded
   std::string_view query;  ///< the text after the `?`, still percent-encoded
   std::string_view body;   ///< at most `ServerOptions::max_value_bytes`
-  /// The table with the role and the prefix of the client's token. Use it only in the route's handler and in the
-  /// handlers of its own operations. `Server::table` has no such limits.
+  /// The table as the built-in routes use it for this client, with the role and the prefix of its token. Use it only in
+  /// the route's handler and in the handlers of its own operations. Other threads use `Server::table`.
   Table& table;
+  std::string_view token_name{};  ///< empty if the client has no token
+  std::string_view key_prefix{};  ///< of the keys that the token may use; `Server::table` does not check it
 
   /// Returns the decoded value of a query parameter; nullopt if it is missing, repeated or malformed.
   std::optional<std::string> parameter(std::string_view name) const;
@@ -43,13 +45,14 @@ struct HttpResponse {
 /// handler throws before the call, or if the response is no valid HTTP.
 using HttpResponder = Function<void(HttpResponse)>;
 
-/// The roles of tokens. `nobody` admits every client, also without a token and from other machines.
-enum class HttpRole : std::uint8_t { nobody, read, write, operate };
+/// The roles of tokens. `anyone` admits every client, also without a token and from other machines.
+enum class HttpRole : std::uint8_t { anyone, read, write, operate };
 
 struct HttpRoute {
   std::string method = "GET";  ///< GET, PUT, POST or DELETE. A route for GET also answers HEAD
-  /// Such as "/hello". A path other than "/" that ends with a slash also takes all paths below it. The longest path
-  /// wins, and a program's route wins over a built-in one. Paths below /db/, /kv/ and /dht/ are reserved.
+  /// Such as "/hello". A path other than "/" that ends with a slash also takes all paths below it. Of the routes that
+  /// take the method, the longest path wins, and a program's route wins over a built-in one. Paths below /db/, /kv/ and
+  /// /dht/ are reserved.
   std::string path{};
   std::function<void(const HttpRequest&, HttpResponder)> handler{};
   std::optional<HttpRole> role{};  ///< the least role of a client; by default `read` for GET, otherwise `write`

@@ -5,7 +5,8 @@
 // process. Several servers can run in one process.
 //
 // Thread rule: all methods may be called from any thread. The destructor, `stop` and `wait` block, so do not call them
-// in a handler, in `ServerOptions::log` or in `ServerOptions::on_end`.
+// in a handler or in `ServerOptions::on_end`. `ServerOptions::log` must not call the server at all. Handlers of table
+// operations, `log` and `on_end` must not throw.
 #pragma once
 
 #include <functional>
@@ -45,7 +46,7 @@ class Server {
   void start();
   /// Hands this node's partitions over to the other members, answers the last requests, and closes everything. A node
   /// with durable storage stays a member, and any other node leaves its cluster. Throws std::system_error with the
-  /// result of `wait` if that is an error.
+  /// result of `wait` if that is an error. Before `start` this call and the next two do nothing.
   void stop();
   /// Like `stop`, but returns at once.
   void begin_stop();

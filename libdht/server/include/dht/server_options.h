@@ -110,8 +110,9 @@ ParsedCommandLine parse_command_line(int argc, const char* const* argv);
 /// Returns the value of an environment variable, or nullopt.
 using Environment = std::function<std::optional<std::string>(const std::string& variable)>;
 
-/// The same for a program that has flags of its own: `arguments` has neither those nor the name of the program.
-ParsedCommandLine parse_command_line(const std::vector<std::string>& arguments, const Environment& environment);
+/// The same for a program that has flags of its own: `arguments` has neither those nor the name of the program. By
+/// default the environment is that of the process.
+ParsedCommandLine parse_command_line(const std::vector<std::string>& arguments, const Environment& environment = {});
 
 /// Runs `make-token`, `make-secret` or `make-certificate`, which write the files that the options name. `arguments`
 /// begins with the command's name. Prints the result or the error, and returns the exit code.

@@ -477,14 +477,15 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
 namespace dht {
 
 ParsedCommandLine parse_command_line(const std::vector<std::string>& arguments, const Environment& environment) {
-  return dhtd::CommandLineParser().parse(arguments, environment);
+  const auto of_process = [](const std::string& variable) {
+    const char* value = std::getenv(variable.c_str());
+    return value == nullptr ? std::nullopt : std::optional<std::string>(value);
+  };
+  return dhtd::CommandLineParser().parse(arguments, environment ? environment : Environment(of_process));
 }
 
 ParsedCommandLine parse_command_line(int argc, const char* const* argv) {
-  return parse_command_line({argv + std::min(argc, 1), argv + argc}, [](const std::string& variable) {
-    const char* value = std::getenv(variable.c_str());
-    return value == nullptr ? std::nullopt : std::optional<std::string>(value);
-  });
+  return parse_command_line(std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
 }
 
 }  // namespace dht

@@ -48,16 +48,16 @@ class Server::Impl {
   }
 
   void start() {
-    const std::lock_guard starting(thread_mutex_);
-    if (is_started_) throw std::logic_error("a server can be started only once");
-    open_service();
+    if (!set_started(true)) throw std::logic_error("a server can be started only once");
+    const std::lock_guard lock(thread_mutex_);
     try {
+      open_service();
       thread_ = std::thread([this] { run(); });
-    } catch (const std::system_error&) {
+    } catch (...) {
       close_service();
+      set_started(false);
       throw;
     }
-    is_started_ = true;
   }
 
   void begin_stop() {
@@ -83,6 +83,16 @@ class Server::Impl {
   dhtd::Gate<dhtd::Service>::Pass service() const noexcept { return gate_.enter(); }
 
  private:
+  /// Returns false if nothing changes. Otherwise forgets earlier requests to stop, because no service was there for
+  /// them.
+  bool set_started(bool is_started) {
+    const std::lock_guard lock(requests_mutex_);
+    if (std::exchange(is_started_, is_started) == is_started) return false;
+    must_stop_ = false;
+    abort_reason_.reset();
+    return true;
+  }
+
   void run() {
     const base::HandlerScope scope;
     std::optional<Status> end = service_->run();
@@ -99,6 +109,7 @@ class Server::Impl {
     end_ = *std::move(end);
     if (options_.on_end) options_.on_end(end_);
     close_service();
+    parts_.storage = {};
   }
 
   void open_service() {
@@ -121,23 +132,23 @@ class Server::Impl {
   /// A request that comes during a restart is for the next service.
   void pass_requests_on() {
     const auto service = gate_.enter();
+    if (service && abort_reason_) return service->abort(*abort_reason_);
     if (service && must_stop_) service->begin_stop();
-    if (service && abort_reason_) service->abort(*abort_reason_);
   }
 
   ServerOptions options_;
-  const ServerParts parts_;
+  ServerParts parts_;
   dhtd::StableTable table_;
   dhtd::Gate<dhtd::Service> gate_;
   std::unique_ptr<dhtd::Service> service_;  ///< after `start` only `thread_` uses this pointer
   Status end_;                              ///< written by `thread_`
 
-  std::mutex requests_mutex_;  // guards the next two members
+  std::mutex requests_mutex_;  // guards the next three members
+  bool is_started_ = false;
   bool must_stop_ = false;
   std::optional<std::string> abort_reason_;
 
-  std::mutex thread_mutex_;  // guards the next two members
-  bool is_started_ = false;
+  std::mutex thread_mutex_;  // guards `thread_`
   std::thread thread_;
 };
 

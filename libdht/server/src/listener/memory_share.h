@@ -12,9 +12,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include <dht/request_memory.h>
-
 #include "access/audit_log.h"
+#include "base/request_memory.h"
 
 namespace dhtd::listener {
 

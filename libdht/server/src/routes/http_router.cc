@@ -14,25 +14,35 @@
 #include "routes/web_pages.h"
 
 namespace dhtd {
+namespace {
 
-const Route& HttpRouter::route_of(const http::Request& request) const noexcept {
+/// Of the routes that need no role, only the built-in ones are served without a required TLS: they have no secrets.
+bool is_denied(const Route& route, const http::Request& request) noexcept {
+  return !request.account->has_role(route.role_for(request.method)) ||
+         (route.is_of_program && request.account->refusal_reason() == access::RefusalReason::tls_required);
+}
+
+}  // namespace
+
+const Route& HttpRouter::route_of(const http::Request& request) const {
   const Route* const added =
       parts_.program_routes ? parts_.program_routes->find(request.path, request.method) : nullptr;
-  return added != nullptr ? *added : find_route(request.path);
+  const Route& built_in = find_route(request.path);
+  return added != nullptr && (added->methods.takes(request.method) || &built_in == &kNoRoute) ? *added : built_in;
 }
 
 http::RequestKind HttpRouter::classify(const http::Request& request) const {
   const Route& route = route_of(request);
   return {.operation = static_cast<std::size_t>(route.operation_of(request)),
           .is_for_clients = route.is_for_clients(),
-          .is_denied = !request.account->has_role(route.role_for(request.method)),
+          .is_denied = is_denied(route, request),
           .is_upgrade =
               route.operation == HttpOperation::peer && is_peer_upgrade(request) && parts_.state != ServiceState::left};
 }
 
 void HttpRouter::handle(const http::Request& request, http::Responder responder) {
   const Route& route = route_of(request);
-  if (!request.account->has_role(route.role_for(request.method))) return deny(route, request, responder);
+  if (is_denied(route, request)) return deny(route, request, responder);
   const bool is_health_check = route.operation == HttpOperation::healthz || route.operation == HttpOperation::readyz;
   if (!is_health_check && parts_.state.load(std::memory_order_acquire) == ServiceState::left) {
     return send_failure(responder, describe_table_error(dht::Errc::stopped, parts_.admin));

@@ -45,7 +45,7 @@ class HttpRouter final : public http::RequestHandler {
   void expect(std::span<const http::Request> requests) override;
 
  private:
-  const Route& route_of(const http::Request& request) const noexcept;
+  const Route& route_of(const http::Request& request) const;
   void deny(const Route& route, const http::Request& request, http::Responder& responder);
   void serve(HttpOperation operation, const http::Request& request, http::Responder responder);
 

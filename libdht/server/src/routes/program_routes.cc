@@ -168,14 +168,17 @@ ProgramRoutes::ProgramRoutes(std::span<const dht::HttpRoute> routes, dht::LogSin
   }
 }
 
-const Route* ProgramRoutes::find(std::string_view path, http::Method method) const noexcept {
+const Route* ProgramRoutes::find(std::string_view path, http::Method method) const {
+  // Match the path that the handler will see. Otherwise an escape could lead past a route with a higher role.
+  std::string space;
+  const std::string_view decoded = http::percent_decode(path, space).value_or(path);
   const Route* best = nullptr;
+  std::pair<bool, std::size_t> best_rank;
   for (std::size_t i = 0; i < routes_.size(); ++i) {
-    const Route& route = routes_[i];
-    if (!route.matches(path)) continue;
-    if (best == nullptr || route.path.size() > best->path.size() ||
-        (route.path == best->path && methods_named(given_[i].method).takes(method)))
-      best = &route;
+    const std::pair rank(methods_named(given_[i].method).takes(method), routes_[i].path.size());
+    if (!routes_[i].matches(decoded) || rank <= best_rank) continue;
+    best = &routes_[i];
+    best_rank = rank;
   }
   return best;
 }
@@ -187,7 +190,8 @@ void ProgramRoutes::handle(const Route& route, const http::Request& request, htt
   const auto ticket = std::make_shared<Ticket>(waiting_, waiting_->add(route.path, std::move(responder)));
   try {
     given_[static_cast<std::size_t>(&route - routes_.data())].handler(
-        {*path, request.query, request.body, request.account->table()},
+        {*path, request.query, request.body, request.account->table(), request.account->token().name,
+         request.account->token().prefix},
         [ticket](const dht::HttpResponse& response) { ticket->answer(response); });
   } catch (const std::exception& error) {
     ticket->fail(error.what());

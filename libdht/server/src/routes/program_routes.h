@@ -29,7 +29,7 @@ class ProgramRoutes {
   ProgramRoutes& operator=(const ProgramRoutes&) = delete;
 
   /// Returns null if no route has the path. If none has the method, returns a route that refuses the method.
-  const Route* find(std::string_view path, http::Method method) const noexcept;
+  const Route* find(std::string_view path, http::Method method) const;
   /// `route` is a result of `find` that takes the request's method.
   void handle(const Route& route, const http::Request& request, http::Responder responder);
   /// Answers all waiting requests with 503. The program's responders do nothing from now on.

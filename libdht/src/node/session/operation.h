@@ -16,11 +16,11 @@
 
 #include <dht/entry.h>
 #include <dht/error.h>
-#include <dht/request_memory.h>
 #include <dht/scheduler.h>
 #include <dht/table.h>
 #include <dht/transport.h>
 
+#include "base/request_memory.h"
 #include "node/session/deadline_wheel.h"
 #include "replica/replica_actions.h"
 #include "wire/replication.h"

@@ -10,11 +10,11 @@
 #include <dht/membership.h>
 #include <dht/metrics.h>
 #include <dht/partitioner.h>
-#include <dht/request_memory.h>
 #include <dht/scheduler.h>
 #include <dht/storage.h>
 #include <dht/transport.h>
 
+#include "base/request_memory.h"
 #include "node/runtime/memory_limit.h"
 #include "node/session/operation_table.h"
 #include "node/session/partition_dropper.h"

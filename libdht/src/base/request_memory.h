@@ -45,17 +45,19 @@ class RequestMemory {
     std::uint64_t bytes_ = 0;
   };
 
-  explicit RequestMemory(std::uint64_t limit_bytes) noexcept : limit_(limit_bytes) {}
+  /// Small requests may always use an eighth of the limit, or `small_reserve_bytes` if that is more.
+  explicit RequestMemory(std::uint64_t limit_bytes, std::uint64_t small_reserve_bytes = 0) noexcept
+      : limit_(limit_bytes), small_reserve_(std::max(limit_bytes / 8, small_reserve_bytes)) {}
   RequestMemory(const RequestMemory&) = delete;
   RequestMemory& operator=(const RequestMemory&) = delete;
 
   /// Counts a request's memory. Returns an empty Reservation if all reservations together would exceed the limit. There
   /// are two exceptions: a request may exceed the limit if it is the only one of its kind, large or small, and small
-  /// requests may always use an eighth of the limit.
+  /// requests may always use their reserve.
   Reservation take(std::uint64_t bytes) noexcept {
     const bool is_small = bytes <= kSmallRequestBytes;
     const std::uint64_t other_kind = (is_small ? large_ : small_).load(std::memory_order_relaxed);
-    const std::uint64_t room = std::max(limit_ - std::min(limit_, other_kind), is_small ? limit_ / 8 : 0);
+    const std::uint64_t room = std::max(limit_ - std::min(limit_, other_kind), is_small ? small_reserve_ : 0);
     std::atomic<std::uint64_t>& sum = sum_for(bytes);
     std::uint64_t used = sum.load(std::memory_order_relaxed);
     do {
@@ -83,6 +85,7 @@ class RequestMemory {
   }
 
   const std::uint64_t limit_;
+  const std::uint64_t small_reserve_;
   std::atomic<std::uint64_t> small_ = 0;
   std::atomic<std::uint64_t> large_ = 0;
   std::atomic<std::uint64_t> charged_ = 0;
