@@ -35,8 +35,8 @@ constexpr const char* kFooter =
     "  1  the key is absent, a condition does not hold, or\n"
     "     stop-next has no member left\n"
     "  2  wrong usage\n"
-    "  3  unavailable, or the time is over: the command may be repeated\n"
-    "  4  it is not known whether the change was made\n"
+    "  3  unavailable or timed out: the command may be retried\n"
+    "  4  outcome unknown: the change may have been applied\n"
     "  5  refused: token, certificate, limit or conflict\n"
     "  6  a file is damaged, or cannot be read or written";
 
@@ -151,8 +151,7 @@ void ToolParser::add_common_options() {
          "The node to ask; https://HOST:PORT for TLS\n(default: $DHT_SERVER, or localhost:9876)");
   option("--token-file", token_file_, "FILE", "Read the token from this file (default: the token in $DHT_TOKEN)");
   option("--tls-authority", server.tls_authority_file, "FILE",
-         "Use TLS, and trust the authority in this PEM file\n(default: $DHT_TLS_AUTHORITY, or the authorities of the "
-         "system)");
+         "Use TLS, and trust the CA in this PEM file\n(default: $DHT_TLS_AUTHORITY, or the system's trust store)");
   option("--timeout", server.timeout_s, "SECONDS",
          "How long to wait for an answer (default: 30), and for the cluster\nin --wait, stop-next, join, leave and "
          "forget (default: no limit)")
@@ -170,15 +169,15 @@ void ToolParser::add_least_members() {
 }
 
 void ToolParser::add_entry_commands() {
-  command("get", run_get, "Print the value of an entry", "A line end follows the value only on a terminal.");
+  command("get", run_get, "Print the value of an entry", "A newline follows the value only on a terminal.");
   key();
-  json("Print key, version, time left and value as JSON");
+  json("Print key, version, TTL and value as JSON");
 
   command("put", run_put, "Store a value");
   key();
   option("VALUE", call_.value, "", "The value (default: all bytes of the standard input)");
-  option("--ttl", call_.ttl, "SECONDS", "The entry ends after this time (default: never)");
-  flag("--keep-ttl", call_.keep_ttl, "Keep the entry's time to live")->excludes("--ttl");
+  option("--ttl", call_.ttl, "SECONDS", "The entry expires after this time (default: never)");
+  flag("--keep-ttl", call_.keep_ttl, "Keep the entry's expiry")->excludes("--ttl");
   add_if_version();
   flag("--if-absent", call_.if_absent, "Only if the key has no entry")->excludes("--if-version");
   json("Print the new version as JSON");
@@ -190,21 +189,22 @@ void ToolParser::add_entry_commands() {
   command("add", run_add, "Add to a counter, and print the sum", "An absent key counts as 0.");
   key();
   option("AMOUNT", call_.amount, "", "An integer, which may be negative (default: 1)");
-  option("--ttl", call_.ttl, "SECONDS", "A new counter ends after this time (default: never)");
+  option("--ttl", call_.ttl, "SECONDS", "A new counter expires after this time (default: never)");
 
-  command("ls", run_ls, "List keys, in no useful order", "Control characters and backslashes are printed as \\xHH.");
+  command("ls", run_ls, "List keys, in no particular order",
+          "Control characters and backslashes are printed as \\xHH.");
   option("PREFIX", call_.prefix, "", "Only keys that begin with this text");
   flag("--values", call_.with_values, "Print a tab and the value after each key");
-  option("--limit", call_.limit, "N", "End after N entries");
+  option("--limit", call_.limit, "N", "Stop after N entries");
   json("Print a line of JSON for each entry");
 
   command("watch", run_watch, "Print the value of an entry, and again after each change",
           "An absent entry is an empty line. Of several quick changes only the last may be printed.");
   key();
-  option("--count", call_.count, "N", "End after N lines (default: never)")->check(up_to(1'000'000'000));
+  option("--count", call_.count, "N", "Stop after N lines (default: never)")->check(up_to(1'000'000'000));
   json("Print lines of JSON; an absent entry has the version \"0\"");
 
-  command("where", run_where, "Show which members have a key");
+  command("where", run_where, "Show which members hold a key");
   key();
   json("Print the answer of /dht/where");
 }
@@ -212,23 +212,23 @@ void ToolParser::add_entry_commands() {
 void ToolParser::add_cluster_commands() {
   command("status", run_status, "Show the cluster and its members");
   option("--wait", call_.wait, "healthy",
-         "First wait until all members are active, all copies exist, and\nnothing moves")
+         "First wait until all members are active, all copies exist, and\nrebalancing is done")
       ->check(CLI::IsMember({"healthy"}).description(""));
   add_least_members();
   last_->get_option("--members")->needs("--wait");
   json("Print the answer of /dht/status");
 
   command("join", run_join, "Let the node at --server join the cluster of PEER",
-          "The node's entries are merged into that cluster. The join goes on if dht is interrupted.");
+          "The node's entries are merged into that cluster. The join continues if dht is interrupted.");
   option("PEER", call_.peer, "", "HOST:PORT of any member of the cluster")->required()->check(check_address);
   flag("--force", call_.force, "Also if the node must first leave a cluster with other members");
 
   command("leave", run_leave, "Let a member hand its data over and leave",
-          "The member's process goes on, as a cluster of its own. The leave goes on if dht is interrupted.");
+          "The member's process keeps running, as a cluster of its own. The leave continues if dht is interrupted.");
   option("NAME", call_.name, "", "The member (default: the node at --server)");
 
-  command("forget", run_forget, "Remove members that will never return",
-          "Entries that have no other copy are lost. The command ends when the missing copies are made.");
+  command("forget", run_forget, "Force-remove members that will never return",
+          "Entries that have no other copy are lost. The command returns when the missing copies are restored.");
   option("NAME", call_.names, "", "The members")->required()->check(check_not_empty);
 
   command("stop-next", run_stop_next, "Wait until a member may be stopped, and print its name",
@@ -267,8 +267,9 @@ void ToolParser::add_plan_commands() {
 }
 
 void ToolParser::add_file_commands() {
-  command("export", run_export, "Write all entries to a file",
-          "Each entry is as it was at some moment of the export. Only a complete export replaces the file.");
+  command(
+      "export", run_export, "Write all entries to a file",
+      "An export is not a snapshot: each entry is read at its own moment. Only a complete export replaces the file.");
   option("FILE", call_.file, "", "The file, or - for the standard output")->required()->check(check_not_empty);
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
   flag("--force", call_.force, "Also replace an export of another cluster");
@@ -282,8 +283,8 @@ void ToolParser::add_file_commands() {
       ->check(CLI::IsMember({"newer", "absent", "always"}).description(""));
   flag("--check", call_.only_check, "Only check the file; needs no cluster");
   flag("--restart-ttl", call_.restart_ttl,
-       "Give each entry the time that it had left at the export\n(default: each entry keeps its end; ended entries are "
-       "left out)");
+       "Give each entry the TTL that it had left at the export\n"
+       "(default: keep each expiry time, and skip expired entries)");
 }
 
 void ToolParser::finish_server_options() {

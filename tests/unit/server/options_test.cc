@@ -349,7 +349,7 @@ TEST_CASE("a lease comes from the command line, the environment or the file, and
         std::string::npos);
   const auto help = parse({"--help"}).out;
   CHECK(help.find("--lease MS") != std::string::npos);
-  CHECK(help.find("fixed at founding") != std::string::npos);
+  CHECK(help.find("fixed at bootstrap") != std::string::npos);
 }
 
 TEST_CASE("a log entry is always one line") {

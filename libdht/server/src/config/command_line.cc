@@ -29,35 +29,35 @@ constexpr double kLongestSeconds = std::chrono::duration<double>(kLongestTimeout
 constexpr const char* kDescription =
     "dhtd: one node of a distributed hash table, used over HTTP or with a Redis client.\n"
     "\n"
-    "Start one, put a value and get it back:\n"
+    "Start a node, put a value and get it back:\n"
     "  dhtd --port 9876\n"
     "  curl -X PUT --data-binary 'a value' http://localhost:9876/db/a-key\n"
     "  curl http://localhost:9876/db/a-key\n"
     "\n"
-    "Start a second one that shares the table, and ask who is a member:\n"
+    "Add a second node to the cluster, and list the members:\n"
     "  dhtd --port 9877 --join localhost:9876\n"
     "  curl http://localhost:9877/dht/peers\n"
     "\n"
     "Point a Redis client at --port of any node, as if the cluster were one Redis:\n"
     "  redis-cli -p 9876 SET a-key 'a value' EX 60\n"
-    "Point a client of Redis Cluster at --redis-cluster-port. Values are byte strings only: there are no lists,\n"
+    "Point a Redis Cluster client at --redis-cluster-port. Values are byte strings only: there are no lists,\n"
     "hashes, sets, streams or pub/sub. So caches, sessions, locks and rate limits work, but Celery, Sidekiq and\n"
     "BullMQ do not.\n";
 
 constexpr const char* kFooter =
-    "Every option can also be set by an environment variable, DHTD_ and its name in capitals\n"
-    "(DHTD_MAX_VALUE_BYTES=2000000), or in the file of --config, one a line (max-value-bytes = 2000000;\n"
-    "the value is the rest of the line, and lines that begin with # are comments).\n"
+    "Every option can also be set by an environment variable: DHTD_ and the option's name in upper case\n"
+    "(DHTD_MAX_VALUE_BYTES=2000000). The file of --config has one option per line (max-value-bytes = 2000000);\n"
+    "the value is the rest of the line, and lines that begin with # are comments.\n"
     "The command line overrides the environment, and the environment overrides the file.\n"
     "\n"
-    "SIGTERM, SIGINT and SIGQUIT hand the data over to the other members, then end the process. A second signal\n"
-    "ends it at once. With --data-dir the node stays a member, hands partitions over to members that have copies,\n"
-    "and keeps its data. SIGHUP, SIGUSR1 and SIGUSR2 change nothing: a restart applies changed options.\n"
-    "Exit codes: 0 stopped as told, 1 could not start, 2 wrong usage, 3 could not hand everything over in time,\n"
-    "4 the disk of the data directory failed or is full.\n"
+    "SIGTERM, SIGINT and SIGQUIT drain the node, then end the process. A second signal ends it at once. A node in\n"
+    "memory hands its entries over and leaves the cluster. With --data-dir the node stays a member and keeps its\n"
+    "data, and backups take over. SIGHUP, SIGUSR1 and SIGUSR2 reload nothing: restart to apply changed options.\n"
+    "Exit codes: 0 clean stop, 1 could not start, 2 wrong usage, 3 the hand-over was not completed,\n"
+    "4 the disk failed or is full, or the data directory must not be used.\n"
     "\n"
     "Without --tokens and --cluster-secret-file a node serves only clients and members on its own machine.\n"
-    "Changed files of tokens, secrets and certificates take effect within a second. These commands write them:\n";
+    "Changed token, secret and certificate files take effect within a second. These commands write them:\n";
 
 std::string check_name(const std::string& name) {
   if (name.empty() || name.size() > 255) return "a name must have 1 to 255 bytes";
@@ -234,46 +234,49 @@ CommandLineParser::CommandLineParser() {
 void CommandLineParser::add_identity() {
   add("-n,--name", options_.name, "NAME", "Name of this node, unique in its cluster (default: host:port)")
       ->check(check_name);
-  add("-k,--host", options_.host, "HOST", "Listen on every address that this resolves to (default: {})", options_.host);
-  add("-p,--port", options_.port, "PORT", "One port for clients and members; 0: a free one (default: {})",
-      options_.port)
+  add("-k,--host", options_.host, "HOST", "Listen on every address that HOST resolves to (default: {})", options_.host);
+  add("-p,--port", options_.port, "PORT", "Port for clients and members; 0: any free port (default: {})", options_.port)
       ->check(in_range(0, 65535));
   add("--advertise", options_.advertise, "HOST:PORT",
-      "Where other members reach this node (default: host:port);\nneeded in containers, behind NAT and with a wildcard "
-      "as --host")
+      "Address at which other members reach this node. Needed in containers,\n"
+      "behind NAT and with a wildcard as --host (default: host:port)")
       ->check(check_advertised);
   add("--zone", options_.zone, "NAME",
-      "The machine, rack or data centre of this node. Copies and voters are\nspread over the zones (default: the "
-      "advertised host)")
+      "Failure domain of this node: its machine, rack or data centre. Copies\n"
+      "and voters are spread over the zones (default: the advertised host)")
       ->check(check_name);
   add("--allowed-hosts", options_.allowed_hosts, "LIST",
-      "Names of this node that web pages, and clients on its machine, may use\nbesides localhost, IP addresses, the "
-      "machine's name and the names in\n--name, --host, --advertise and --join. Separated by commas; *.NAME: all\n"
-      "names below NAME; *: every name")
+      "Host names by which browsers and local clients may address this node,\n"
+      "besides localhost, IP addresses, the machine's name and the names in\n"
+      "--name, --host, --advertise and --join. Separated by commas. *.NAME:\n"
+      "all names below NAME. *: every name")
       ->check(check_hosts)
       ->join(',');
   add("--join", options_.join, "LIST",
-      "Where the nodes of this node's cluster are: HOST:PORT, separated by\ncommas. A name may have several addresses. "
-      "Give all nodes the same\nlist. They refuse clients until they have found or founded their\ncluster (default: "
-      "found a new cluster at once)")
+      "Seed addresses: HOST:PORT, separated by commas. A name may have several\n"
+      "addresses. Give all nodes the same list. A node refuses clients until it\n"
+      "has joined or bootstrapped a cluster (default: bootstrap alone, at once)")
       ->check(check_peers)
       ->join(',');
   add("--expect", options_.expect, "N",
-      "With --join: at least N nodes found a new cluster together. Needed if\nthe list has only one name. Best the "
-      "number of all nodes\n(default: more than half of the addresses)")
+      "With --join: the least number of nodes that bootstrap a cluster. Needed\n"
+      "if --join has only one name. Set it to the number of all nodes\n"
+      "(default: more than half of the seed addresses)")
       ->check(in_range(1u, 10'000));
   add("--partitions", options_.partitions, "N",
-      "Partitions of a new cluster, a power of two up to 16384\n(default: {}, or what the joined cluster has)",
+      "Number of partitions: a power of two up to 16384, fixed at bootstrap\n"
+      "(default: {}, or the setting of the joined cluster)",
       dht::kDefaultPartitions)
       ->check(check_partitions);
   add("--replicas", options_.replicas, "N",
-      "Copies of each entry, on as many members: 1 to 7, fixed at founding\n(default: {}, or what the joined cluster "
-      "has)",
+      "Copies of each entry, each on another member: 1 to 7, fixed at bootstrap\n"
+      "(default: {}, or the setting of the joined cluster)",
       dht::kDefaultReplicas)
       ->check(check_replicas);
   add("--lease", lease_ms_, "MS",
-      "How long a member may have no contact with the others before it refuses\nrequests and counts as down: 10 to "
-      "60000, fixed at founding\n(default: {}, or what the joined cluster has)",
+      "Milliseconds without contact until a member refuses requests and is\n"
+      "marked down: 10 to 60000, fixed at bootstrap\n"
+      "(default: {}, or the setting of the joined cluster)",
       dht::ClusterSettings().lease_ms)
       ->check(check_lease);
   add("--threads", options_.threads, "N", "Threads that serve requests (default: one for each core)")
@@ -282,12 +285,12 @@ void CommandLineParser::add_identity() {
 
 void CommandLineParser::add_security() {
   add("--tokens", options_.tokens_file, "FILE",
-      "Every client needs a token of this file, also on this machine\n(default: no tokens, and only clients on this "
-      "machine)")
+      "Require a token from this file of every client, also of local ones\n"
+      "(default: no tokens, and only local clients are served)")
       ->check(check_file_name);
   add("--cluster-secret-file", options_.cluster_secret_file, "FILE",
-      "Has one or two secrets. Other nodes must know one of them\n(default: no secret, and only nodes on this "
-      "machine)")
+      "File with one or two secrets. Other nodes must know one of them\n"
+      "(default: no secret, and only nodes on this machine may connect)")
       ->check(check_file_name);
   app_.add_flag(
       "--insecure", options_.insecure,
@@ -297,24 +300,24 @@ void CommandLineParser::add_security() {
       "otherwise off)")
       ->check(CLI::IsMember({"off", "optional", "required"}).description(""));
   add("--tls-certificate", options_.tls_certificate_file, "FILE",
-      "This node's certificate and intermediate ones, as PEM. It must be for\nthe host of --advertise, and for this "
-      "node's host in --join")
+      "This node's certificate chain, as PEM. It must be valid for the host of\n"
+      "--advertise, and for this node's host in --join")
       ->check(check_file_name);
-  add("--tls-key", options_.tls_key_file, "FILE", "The certificate's key, as PEM without a pass phrase")
+  add("--tls-key", options_.tls_key_file, "FILE", "The certificate's private key, as PEM without a passphrase")
       ->check(check_file_name);
   add("--tls-authority", options_.tls_authority_file, "FILE",
-      "Who may sign the certificates of other nodes, as PEM\n(default: the authorities of the system)")
+      "CA certificates that verify other nodes, as PEM\n(default: the system's trust store)")
       ->check(check_file_name);
 }
 
 void CommandLineParser::add_redis() {
   add("--redis-port", options_.redis_port, "PORT",
-      "A further port only for Redis clients, such as 6379. Unlike --port it\nalso takes clients that begin with a "
-      "typed line (default: none)")
+      "An extra port only for Redis clients, such as 6379. Unlike --port, it\n"
+      "also accepts inline commands (default: none)")
       ->check(in_range(0, 65535));
   add("--redis-cluster-port", options_.redis_cluster_port, "PORT",
-      "A port for clients of Redis Cluster. Give every node one. Clients reach\nit at the host of --advertise "
-      "(default: none)")
+      "A port for Redis Cluster clients. Give every node one. Clients reach it\n"
+      "at the host of --advertise (default: none)")
       ->check(in_range(0, 65535));
   add("--redis-exec", redis_exec_, "MODE",
       "What EXEC does with keys of several hash slots. by-slot: one transaction\nfor each slot. one-slot: refuse "
@@ -324,77 +327,83 @@ void CommandLineParser::add_redis() {
 
 void CommandLineParser::add_storage() {
   add("--data-dir", options_.data_dir, "DIR",
-      "Keep the entries in this directory, which is created if it is missing.\nA restarted node continues with them "
-      "(default: in memory only).\nAn eighth of the disk, at most 128M, is held back for the time when it is full")
+      "Store entries in this directory, so that they survive a restart. It is\n"
+      "created if it is missing. An eighth of the disk, at most 128M, is\n"
+      "reserved in case the disk fills up (default: in memory only)")
       ->check([](const std::string& text) { return text.empty() ? "the name of the directory is empty" : ""; });
   add("--sync", sync_, "WHEN",
-      "always: a write is answered when it is on disk. none: earlier; the last\nwrites are lost if the machine fails, "
-      "but not if only the process does\n(default: always)")
+      "always: acknowledge a write after fsync. none: do not wait; the last\n"
+      "writes are lost if the machine fails, but not if only the process does\n"
+      "(default: always)")
       ->check(CLI::IsMember({"always", "none"}).description(""));
-  add("--cache", cache_, "BYTES", "Memory for entries that were read from disk, K, M and G may follow\n(default: {}M)",
+  add("--cache", cache_, "BYTES", "Cache for entries read from disk. Suffix K, M or G (default: {}M)",
       options_.cache_bytes >> 20)
       ->check(check_byte_size);
   add("--return-patience", return_seconds_, "SECONDS",
-      "With --data-dir: how long a member may be down before other members\ntake over its copies and its vote "
-      "(default: {})",
+      "With --data-dir: how long a member may be down before other members\n"
+      "take over its copies and its vote (default: {})",
       options_.return_patience / kSecond)
       ->check(check_seconds);
 }
 
 void CommandLineParser::add_limits() {
-  add("--max-key-bytes", options_.max_key_bytes, "BYTES", "Largest key (default and most: {})", options_.max_key_bytes)
+  add("--max-key-bytes", options_.max_key_bytes, "BYTES", "Largest key (default and maximum: {})",
+      options_.max_key_bytes)
       ->check(in_range(1, dht::kMaxKeyBytes));
-  add("--max-value-bytes", options_.max_value_bytes, "BYTES", "Largest value (default: {}, most: {})",
+  add("--max-value-bytes", options_.max_value_bytes, "BYTES", "Largest value (default: {}, maximum: {})",
       options_.max_value_bytes, dht::kMaxValueBytes)
       ->check(in_range(1, dht::kMaxValueBytes));
   add("--max-batch-bytes", max_batch_, "BYTES",
-      "Largest body of POST /batch, and largest command, transaction or unread\npipeline of a Redis client. K, M and G "
-      "may follow (default: {}M)",
+      "Largest body of POST /batch, and largest command, transaction or unread\n"
+      "pipeline of a Redis client. Suffix K, M or G (default: {}M)",
       options_.max_batch_bytes >> 20)
       ->check(check_byte_size);
   add("--max-memory", max_memory_, "BYTES",
-      "Memory for entries on this node, K, M and G may follow (512M); past it\nputs are refused (507), and a tenth is "
-      "kept for copies and moves. Not\nwith --data-dir (default: 0, no limit)")
+      "Memory for entries on this node. Suffix K, M or G. Near the limit\n"
+      "--when-full applies; a tenth is reserved for repair and rebalancing.\n"
+      "Not with --data-dir (default: 0, no limit)")
       ->check(check_byte_size);
   add("--max-request-memory", max_request_memory_, "BYTES",
-      "Memory for requests and answers under way; past a connection's fair\nshare, large ones are refused (503). "
-      "(default: {}M or a tenth of\n--max-memory, whichever is less; at least {}M and 16 largest values)",
+      "Memory for requests and responses in flight. Beyond a connection's fair\n"
+      "share, large ones are refused with 503 (default: {}M or a tenth of\n"
+      "--max-memory, whichever is less; at least {}M and 16 largest values)",
       dht::kDefaultRequestMemoryBytes >> 20, (dht::kDefaultRequestMemoryBytes >> 20) / 8)
       ->check(check_byte_size)
       ->check([](const std::string& text) {
         return parse_byte_size(text) < kLeastRequestMemoryBytes ? "it must be at least 1M" : "";
       });
   add("--when-full", when_full_, "WHAT",
-      "What members do at --max-memory, fixed at founding. refuse: refuse puts.\nevict: delete entries that nobody has "
-      "read lately, also locks. Not with\n--data-dir (default: refuse, or what the joined cluster does)")
+      "What members do at --max-memory, fixed at bootstrap. refuse: refuse puts\n"
+      "(507). evict: evict entries not read recently, also locks; not with\n"
+      "--data-dir (default: refuse, or the setting of the joined cluster)")
       ->check(CLI::IsMember({"refuse", "evict"}).description(""));
   add("--max-connections", options_.max_connections, "N",
-      "Connections of clients at a time. For one more, the longest idle one is\nclosed. Fewer if the limit of open "
-      "files is low (default: {})",
+      "Most client connections; fewer if the open-file limit is low. At the\n"
+      "limit, a new connection closes the longest idle one (default: {})",
       options_.max_connections)
       ->check(in_range(1, kMostConnections));
-  add("--max-in-flight", options_.max_in_flight, "N", "Unanswered requests of one connection (default: {})",
+  add("--max-in-flight", options_.max_in_flight, "N", "Most requests in flight on one connection (default: {})",
       options_.max_in_flight)
       ->check(in_range(1, kMostInFlight));
   add("--max-batching-delay", batching_delay_us_, "MICROS",
-      "How many microseconds a thread with many busy connections may collect\nrequests, to save processor time. 0: "
-      "never (default: {}, most: {})",
+      "Microseconds for which a thread with many busy connections may collect\n"
+      "requests, to save CPU time. 0: never (default: {}, maximum: {})",
       options_.max_batching_delay.count(), kLongestBatchingDelay.count())
       ->check(in_range(0, kLongestBatchingDelay.count()));
   add("--idle-timeout", idle_seconds_, "SECONDS", "Time until an idle HTTP connection is closed (default: {})",
       options_.idle_timeout / kSecond)
       ->check(check_seconds);
-  add("--header-timeout", header_seconds_, "SECONDS", "Time for the head of a request to arrive (default: {})",
+  add("--header-timeout", header_seconds_, "SECONDS", "Time limit for receiving the headers of a request (default: {})",
       options_.header_timeout / kSecond)
       ->check(check_seconds);
   add("--stop-timeout", stop_seconds_, "SECONDS",
-      "Time for handing the data over after SIGTERM (default: as long as it\nmakes progress; it ends after 60 s "
-      "without "
-      "any)")
+      "Time limit for the hand-over after SIGTERM (default: none while it makes\n"
+      "progress, and 60 s without progress)")
       ->check(check_seconds);
   add("--move-rate", move_rate_, "BYTES",
-      "Bytes a second at which this node sends copies to other members, whatever\nits load: 16K or more "
-      "(default: 0, full speed while it has few\nclients, and slower as it gets busy)")
+      "Fixed rate for rebalancing and repair, in bytes that this node sends per\n"
+      "second: 16K or more (default: 0, full speed under light load, and\n"
+      "throttled under heavy load)")
       ->check(check_byte_size)
       ->check(check_move_rate);
 }
