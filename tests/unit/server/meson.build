@@ -3,6 +3,8 @@ if not builds_apps
   subdir_done()
 endif
 
+openapi_file = meson.project_source_root() / 'libdht' / 'doc' / 'openapi.json'
+
 unit_server = executable('unit_server',
   files(
     'access_test.cc',
@@ -22,6 +24,7 @@ unit_server = executable('unit_server',
     'http_server_end_test.cc',
     'http_server_test.cc',
     'key_listing_test.cc',
+    'openapi_test.cc',
     'operator_routes_test.cc',
     'options_test.cc',
     'partition_routes_test.cc',
@@ -39,7 +42,8 @@ unit_server = executable('unit_server',
     'watched_socket_test.cc',
     'web_pages_test.cc',
   ),
-  cpp_args: [light_test_args, dht_rocksdb_dep.found() ? ['-DDHT_HAS_ROCKSDB'] : []],
+  cpp_args: [light_test_args, '-DDHT_OPENAPI_FILE="@0@"'.format(openapi_file),
+             dht_rocksdb_dep.found() ? ['-DDHT_HAS_ROCKSDB'] : []],
   include_directories: server_include,
   dependencies: [doctest_main_dep, dht_server_dep, dht_rocksdb_dep, dht_testing_dep, dhtd_log_dep, server_uses],
   override_options: in_units)
