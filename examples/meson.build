@@ -18,9 +18,16 @@ if dht_server_dep.found()
                                    override_options: 'optimization=0')
 endif
 
+# The code of the manual that no other example has. manual_testing_test.cc, below, has the rest.
+if dht_server_dep.found() and dht_rocksdb_dep.found() and has_tls
+  test('manual_library', executable('example_manual_library', 'manual_library.cc',
+                                    dependencies: [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep],
+                                    override_options: 'optimization=0'), suite: 'examples', timeout: 60)
+endif
+
 # Classes to copy from, each in a header, with tests that show how to test such a class.
 if builds_tests
-  foreach name : ['session_store', 'rate_limiter', 'leader_election', 'job_queue']
+  foreach name : ['session_store', 'rate_limiter', 'leader_election', 'job_queue', 'manual_testing']
     test(name, executable('example_' + name + '_test', name + '_test.cc',
                           dependencies: [dht_testing_dep, doctest_header_dep], override_options: ['optimization=0']),
          suite: 'examples', timeout: 60)
