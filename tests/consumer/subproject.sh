@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds and runs programs that have libdht as a Meson subproject, from the wrap that the README shows.
+# Builds and runs programs that have libdht as a Meson subproject, from the wrap that the manual shows.
 #
 #   sh tests/consumer/subproject.sh DIRECTORY     a new directory; CXX names the compiler
 #
@@ -11,7 +11,7 @@ mkdir "$1"
 cd "$1"
 cp "$root"/tests/consumer/program/* .
 mkdir -p subprojects/packagefiles
-sed -n '/^    \[wrap-file\]/,/^    dependency_names/s/^    //p' "$root/README.md" >subprojects/libdht.wrap
+sed -n '/^    \[wrap-file\]/,/^    dependency_names/s/^    //p' "$root/libdht/doc/library.md" >subprojects/libdht.wrap
 # The archive has no apps, examples and tests, so the setup fails if the subproject wants to build them.
 tar -czf subprojects/packagefiles/libdht.tar.gz -C "$root" --transform 's|^|libdht/|' \
   meson.build meson_options.txt libdht
