@@ -229,6 +229,8 @@ struct MembershipView {
   std::string outage{};
   /// After a recovery from the loss of a majority: which data may be lost. Otherwise empty.
   std::string possible_loss{};
+  /// True if the membership has begun with a map from the node's storage. The node then serves its stored partitions.
+  bool is_restored = false;
 };
 
 /// Selects which peers must be in the same cluster as this node after a join.

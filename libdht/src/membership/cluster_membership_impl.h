@@ -78,6 +78,7 @@ class ClusterMembership final : public Membership {
     search_.add_to(view);
     if (view.outage.empty()) view.outage = roll_call_.outage();
     view.possible_loss = possible_loss_.text();
+    view.is_restored = member_.has_past();
     return view;
   }
   bool may_serve(Instant now) const override {

@@ -19,14 +19,6 @@
 namespace dht {
 namespace {
 
-/// An injected membership continues with the stored data only if it has the stored id and cluster.
-std::optional<cluster::StoredMembership> find_past(const NodeOptions& options, const NodeParts& parts) {
-  if (parts.membership == nullptr) return node::recall(*parts.storage, options, *parts.partitioner);
-  auto past = cluster::recall(*parts.storage);
-  const bool continues = past && past->id == options.id && past->map->cluster == parts.membership->map()->cluster;
-  return continues ? past : std::nullopt;
-}
-
 NodeId choose_id(const NodeOptions& options, const NodeParts& given,
                  const std::optional<cluster::StoredMembership>& past, Scheduler& scheduler) {
   if ((given.membership != nullptr) != static_cast<bool>(options.id)) {
@@ -57,7 +49,7 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
       parts_(own_.parts(given)),
       address_(own_.advertised(options)),
       options_(node::completed(std::move(options), address_, *parts_.partitioner, *parts_.storage)),
-      past_(find_past(options_, parts_)),
+      past_(parts_.membership != nullptr ? std::nullopt : node::recall(*parts_.storage, options_, *parts_.partitioner)),
       id_(choose_id(options_, given, past_, *parts_.scheduler)),
       strand_(*parts_.scheduler),
       drops_(*parts_.storage, strand_),
@@ -76,7 +68,7 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   const ClusterMapPtr map = membership_->map();
   check_partitioner(*parts_.partitioner, *map);
   replace_session(make_session(map));
-  past_ && !past_->founding ? session_->follower().restore() : session_->follower().begin_empty_table();
+  membership_->view().is_restored ? session_->follower().restore() : session_->follower().begin_empty_table();
   parts_.transport->start({id_, map->cluster, address_}, *this);
   membership_->start(*this);
   strand_.post([this] { run_housekeeping(); });

@@ -210,10 +210,10 @@ TEST_CASE("the program's table stays valid while its node restarts as a new memb
   REQUIRE(comes_true([&] {
     std::error_code error;
     entry = table.get("key", error);
-    return !error;
+    const dht::NodeStatus status = restored.status();
+    return status.ready && status.id != former_id && !error;
   }));
   CHECK(entry.value_or(dht::Entry{}).value == "new");
-  CHECK(restored.status().id != former_id);
   const std::string copy = directory.path() / "copy";
   parts = {};
   for (dht::Server* server : {&restored, &second, &first})
