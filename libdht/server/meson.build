@@ -11,7 +11,8 @@ json_dep = dependency('nlohmann_json', include_type: 'system', required: needs_s
 
 # llhttp: as a library where there is one; as C sources where Debian 12 puts them; else the wrap.
 llhttp_dep = dependency('libllhttp', required: false, allow_fallback: false)
-server_links = llhttp_dep.found() ? 'fmt gnutls llhttp' : 'fmt gnutls'
+links_llhttp = llhttp_dep.found()
+server_links = links_llhttp ? 'fmt gnutls llhttp' : 'fmt gnutls'
 if not llhttp_dep.found()
   llhttp_sources = '/usr/share/llhttp'
   llhttp_include = '/usr/share/include/llhttp'
@@ -151,7 +152,7 @@ endforeach
 # CLI11 takes long to optimize, and its speed does not matter.
 server_parts = [static_library('server_command_line', 'src/config/command_line.cc', 'src/config/option_sources.cc',
   include_directories: server_include, cpp_args: version_args, dependencies: server_includes_of,
-  override_options: ['optimization=1'] + in_units)]
+  override_options: lightly_optimized + in_units)]
 foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources + server_common_sources,
                          'runtime': server_runtime_sources}
   server_parts += static_library('server_' + name, sources, include_directories: server_include,
@@ -164,5 +165,7 @@ install_subdir('include/dht', install_dir: get_option('includedir'), install_tag
 dht_server_dep = declare_dependency(link_with: dht_server_lib, include_directories: server_headers,
                                     dependencies: dht_dep)
 meson.override_dependency('dht-server', dht_server_dep)
-pkgconfig.generate(dht_server_lib, name: 'dht-server', filebase: 'dht-server', requires: dht_lib,
+# The library is named by its flags. Otherwise Meson would also require CLI11 and nlohmann-json, which only this build needs.
+pkgconfig.generate(name: 'dht-server', filebase: 'dht-server', libraries: ['-L${libdir}', '-ldht-server'],
+                   requires: [dht_gnutls_lib, dht_lib, links_llhttp ? ['libllhttp'] : []],
                    description: 'A node of libdht that serves HTTP and Redis clients')
