@@ -68,6 +68,9 @@ endif
 # itself is not, because the simulator of a planted bug replaces one of its object files. `-Dunity=on` overrides this.
 in_units = get_option('unity') == 'off' ? ['unity=on', 'unity_size=8'] : []
 
+# For code that would take longer to optimize fully than the optimizer saves.
+lightly_optimized = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
+
 subdir('libdht')
 if builds_apps
   subdir('apps')

@@ -67,9 +67,13 @@ if builds_apps
 
   # Tests that check times, or have very short leases, run alone: they could fail on a busy machine.
   alone = ['crash', 'failover', 'join', 'large_value'] + durable_names
+  # Long tests that run alone. tests/run.sh leaves them to its step `long`.
+  long_names = ['descriptors', 'disk_trouble', 'durable_storm', 'full_disk', 'kill_all', 'large_value', 'maintenance',
+                'power_cut']
   foreach name : integration_names
     test('integration_' + name, integration_exe, args: '--source-file=*/' + name + '_test.cc', depends: dhtd_exe,
-         suite: ['integration', 'threads'], is_parallel: not (is_timed and name in alone), timeout: 120,
+         suite: ['integration', 'threads', name in long_names ? ['long'] : []],
+         is_parallel: not (is_timed and name in alone), timeout: 120,
          env: integration_env + {'DHT_TEST_LOGS': meson.current_build_dir() / 'logs' / name})
   endforeach
 
@@ -87,7 +91,7 @@ if builds_apps
   foreach name : durable_names
     # One of these tests is enough for the thread sanitizer, since all of them run the same code.
     test('integration_' + name, integration_exe, args: '--source-file=*/' + name + '_test.cc', depends: durable_depends,
-         suite: name == 'durable' ? ['integration', 'threads'] : ['integration'],
+         suite: ['integration', name == 'durable' ? ['threads'] : [], name in long_names ? ['long'] : []],
          is_parallel: not (is_timed and name in alone), timeout: 180,
          env: durable_env + {'DHT_TEST_LOGS': meson.current_build_dir() / 'logs' / name})
   endforeach
