@@ -108,7 +108,7 @@ TEST_CASE("a node whose list has one name waits for a cluster there, and joins i
   const auto search = founders.cluster.node(0).status().search;
   REQUIRE(search);
   CHECK(search->found == 0);
-  CHECK(search->summary.find("waits for a cluster to join") != std::string::npos);
+  CHECK(search->summary.find("Waiting for a cluster to join") != std::string::npos);
   founders.cluster.add_node({.partitions = 64});
   founders.cluster.table(1).put("key", "value");
   REQUIRE(founders.cluster.run_until([&] { return founders.are_ready(); }, 5s));

@@ -1,8 +1,8 @@
 // ClusterClock: the time of the cluster, as this node knows it. The entries of a cluster expire by this time.
 //
 // The leader tells its time in each answer to a heartbeat. A new leader goes on from the time that it was told. So no
-// wall clock that jumps can end an entry while one member lives. The time of a new cluster begins at the wall clock of
-// its founder.
+// wall clock that jumps can end an entry, unless a restarted node leads at once. The time of a new cluster begins at
+// the wall clock of its founder.
 //
 // A member cannot know when the leader read its clock, so it keeps an interval, at most as wide as the round trip.
 // Expiries are computed from the upper bound and checked against the lower bound, so uncertainty makes an entry late,

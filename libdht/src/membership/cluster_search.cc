@@ -191,7 +191,7 @@ void ClusterSearch::join(const Address& peer) {
   join_(peer, [this](const Status& status) {
     is_joining_ = false;
     if (!status || !is_seeking()) return;
-    publish(fmt::format("The cluster does not take this node in: {}", status.message), {});
+    publish(fmt::format("The cluster refused the join: {}", status.message), {});
     // After a final refusal, try again only rarely: an operator must first correct the settings or a clock.
     const bool is_final = status.code == Errc::incompatible || status.code == Errc::invalid_argument;
     next_join_ = member_.scheduler().now() + (is_final                        ? kLogInterval
@@ -234,26 +234,23 @@ void ClusterSearch::tell_wait() {
     if (!searched.fault.empty())
       silent += fmt::format("{}{} ({})", silent.empty() ? "" : ", ", to_string(searched.address), searched.fault);
   }
-  if (!silent.empty()) silent = " Silent: " + silent + ".";
+  if (!silent.empty()) silent = " Unreachable: " + silent + ".";
   if (!peers_.may_found()) {
     return publish(
-        "This node waits for a cluster to join. It founds none, because its list has only one name and no number of "
-        "nodes to expect.",
+        "Waiting for a cluster to join. This node does not bootstrap one, because it has only one seed address and no "
+        "expected number of nodes (--expect).",
         silent);
   }
   if (!bootstrap_.last_refusal().empty()) {
-    return publish(fmt::format("This node cannot found a cluster with all others: {}.", bootstrap_.last_refusal()),
-                   silent);
+    return publish(fmt::format("Cannot bootstrap a cluster: {}.", bootstrap_.last_refusal()), silent);
   }
   if (found.found < found.needed || silent.empty() || !bootstrap_.waits_for_silent()) {
-    return publish(fmt::format("This node looks for a cluster. Nodes found: {}. Needed to found one: {}.", found.found,
-                               found.needed),
+    return publish(fmt::format("Waiting to bootstrap: {} of {} required nodes reachable.", found.found, found.needed),
                    silent);
   }
-  publish(
-      fmt::format("This node has found enough others to found a cluster, but first waits {} seconds for silent ones.",
-                  std::chrono::duration_cast<std::chrono::seconds>(kFoundersPatience).count()),
-      silent);
+  publish(fmt::format("Ready to bootstrap, but waiting {} seconds for unreachable seed addresses.",
+                      std::chrono::duration_cast<std::chrono::seconds>(kFoundersPatience).count()),
+          silent);
 }
 
 }  // namespace dht::cluster

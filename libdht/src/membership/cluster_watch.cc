@@ -91,7 +91,8 @@ std::optional<Address> ClusterWatch::look_for_other_origin(const FoundPeers& pee
     if (was_alone || (is_empty && (peer->has_entries || is_preferred(*peer->map, *own)))) return address;
     if (!is_empty && peer->has_entries) {
       warning = fmt::format(
-          "There are two clusters with entries behind this node's list: {} of size {}, to which this node belongs, and "
+          "There are two clusters with entries at this node's seed addresses: {} of size {}, to which this node "
+          "belongs, and "
           "{} of size {} at {}. Choose the cluster that goes on, usually the larger one. Send POST /dht/join to each "
           "node of the other cluster. Of two values of a key, the newer one is kept.",
           to_string(own->cluster), count_members(*own), to_string(peer->map->cluster), count_members(*peer->map),

@@ -250,8 +250,8 @@ void ClusterMembership::recover_without(const ClusterMap& base, std::vector<Node
   for (const NodeId node : ended)
     names += (names.empty() ? "" : ",") + base.find(node)->name;
   member_.log(LogLevel::warning,
-              fmt::format("the cluster is over: {} have been restarted without their entries, or are in another "
-                          "cluster. This node goes on with the entries that it has",
+              fmt::format("the majority is lost: {} have been restarted without their entries, or are in another "
+                          "cluster. This node recovers the cluster with its own entries",
                           names));
   recovery_handlers_.emplace_back([this, ended = std::move(ended)](const Status& status) {
     if (!status) give_up(ended);
