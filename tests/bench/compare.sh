@@ -2,11 +2,12 @@
 # Compares dhtd with a minimal HTTP server (compare/ruler.cc), nginx, Redis and etcd on this machine: processor time per
 # request, memory, how long requests take at a steady rate, and what growth and moves cost.
 #
-#   sh tests/bench/compare.sh [--brief] [--pairs N] [--plot FILE.svg] [--dhtd FILE] [PART...]
+#   sh tests/bench/compare.sh [--brief] [--pairs N] [--plot FILE.svg] [--dhtd FILE] [--redis-server FILE] [PART...]
 #
 # Parts: single forwarded copies connections threads idle start durable disk peers large cluster tail move growth
 # eviction redis redis-cluster ends tls. Without PART all of them run, which takes more than half an hour.
 # --dhtd names a dhtd that is built already, by an absolute path or one from the root of the repository.
+# --redis-server names another server to compare with, such as valkey-server.
 #
 # The script installs missing packages and makes a release build. It needs two cores, one for the servers and one for
 # the load, and a machine that does little else. Runs of dhtd and of the other server alternate. Each figure is the

@@ -62,9 +62,9 @@ def main():
     with Servers(options.build / "apps/dhtd/dhtd") as servers:
         file = servers.directory / "export"
         node, address = start_cluster(servers, "source", options.disk)
-        measure("ruler: POST /batch", node, "curl", *batch_arguments(servers.directory, options.entries, address))
+        measure("baseline: POST /batch", node, "curl", *batch_arguments(servers.directory, options.entries, address))
         measure("dht export", node, *dht, address, "export", file)
-        measure("ruler: GET /kv", node, "curl", "-fsS", f"{address}/kv?values")
+        measure("baseline: GET /kv", node, "curl", "-fsS", f"{address}/kv?values")
         node, address = start_cluster(servers, "target", options.disk)
         measure("dht import", node, *dht, address, "import", file)
         measure("dht import, repeated", node, *dht, address, "import", file)

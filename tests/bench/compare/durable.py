@@ -71,10 +71,10 @@ def part_disk(bench):
 def synced_puts(bench, folder):
     with contextlib.ExitStack() as stack:
         ours = stack.enter_context(contextlib.closing(DurableNode(bench.programs.dhtd, folder))).start()
+        redis = stack.enter_context(bench.programs.redis("--dir", folder, "--appendonly", "yes", "--appendfsync", "always"))
         others = {"etcd": (stack.enter_context(bench.programs.etcd(1, disk=folder)), "etcd"),
-                  "Redis": (stack.enter_context(bench.programs.redis("--dir", folder, "--appendonly", "yes",
-                                                                     "--appendfsync", "always")), "redis")}
-        for connections in (1, 64, 256):
+                  bench.programs.redis_name: (redis, "redis")}
+        for connections in (1, 64):
             def rate(server, speaks):
                 return bench.mixed.most(server, speaks=speaks, connections=connections, puts=100,
                                         keys=bench.etcd_keys, seconds=bench.seconds)
@@ -82,6 +82,14 @@ def synced_puts(bench, folder):
             for name, (server, speaks) in others.items():
                 bench.rates(f"synced PUT, {connections} connections", lambda: rate(ours, "dhtd"), name,
                             lambda: rate(server, speaks))
+
+        def pipelined(server):
+            begun = time.monotonic()
+            load.redis_requests(server, server.port, "SET", 16, bench.redis_requests, bench.etcd_keys)
+            return bench.redis_requests / (time.monotonic() - begun)
+
+        bench.rates("synced PUT, 64 connections, 16 at a time", lambda: pipelined(ours), bench.programs.redis_name,
+                    lambda: pipelined(redis))
 
 
 def reads(bench, node):

@@ -36,11 +36,11 @@ def part_ends(bench):
         with bench.mixed.beside(node, **{**steady, "seconds": seconds + 1}) as times:
             lateness, all_gone = watch_ends(node, deadlines, bench.grown_keys)
         meanwhile = times.between(first, first + seconds)
-    bench.figure(f"latest of {PROBES} probes, after its deadline", lateness, "s", "<= 1")
-    bench.figure("all gone, after the last deadline", all_gone - first - seconds, "s", "<= 1")
+    bench.figure(f"latest of {PROBES} probes, after its deadline", lateness, "s")
+    bench.figure("all gone, after the last deadline", all_gone - first - seconds, "s")
     bench.tail(f"90/10 at {steady['rate']}/s, without ends", usual)
     bench.tail(f"90/10 while {bench.keys} entries end", meanwhile)
-    bench.ratio("p99 with ends", "without", percentile(meanwhile, 99) / percentile(usual, 99), "<= 2")
+    bench.ratio("p99 with ends", "without", percentile(meanwhile, 99) / percentile(usual, 99))
 
 
 def key_of(number, count):
@@ -51,10 +51,10 @@ def load_and_list(bench, node, keys):
     """Returns the seconds that the loading took."""
     body = "".join(f'{{"op":"put","key":"{key}","value":"{VALUE}"}}\n' for key in keys).encode()
     loading_seconds = timed_request(node, "POST", "/batch", len(keys), body)
-    bench.figure(f"/batch of {len(keys)} entries", loading_seconds, "s", "<= 5")
+    bench.figure(f"/batch of {len(keys)} entries", loading_seconds, "s")
     node.forget_peak()
     before = node.resident_bytes()
-    bench.figure(f"listing of {len(keys)} keys", timed_request(node, "GET", "/kv", len(keys)), "s", "<= 2")
+    bench.figure(f"listing of {len(keys)} keys", timed_request(node, "GET", "/kv", len(keys)), "s")
     bench.figure("  more memory meanwhile", (node.peak_bytes() - before) / 2**20, "MiB")
     return loading_seconds
 

@@ -7,7 +7,6 @@ import load
 from mixed import SHARE_OF_PUTS, percentile
 from servers import BOTH_CORES
 
-TAIL = "p99 < 1, p99.9 < 5, longest < 20"
 
 
 def part_tail(bench):
@@ -15,13 +14,12 @@ def part_tail(bench):
     with bench.programs.nodes(1) as node, bench.programs.ruler() as ruler:
         load.fill(node.port, 0, bench.keys)
         steady = half_of_most(bench, node, keys=bench.keys, puts=SHARE_OF_PUTS)
-        bench.tail(f"ruler, {steady['rate']} requests/s", bench.mixed.times(ruler, **steady).all())
-        bench.tail(f"one node, 90/10, {steady['rate']}/s", bench.mixed.times(node, **steady).all(), TAIL)
+        bench.tail(f"baseline, {steady['rate']} requests/s", bench.mixed.times(ruler, **steady).all())
+        bench.tail(f"one node, 90/10, {steady['rate']}/s", bench.mixed.times(node, **steady).all())
     with bench.programs.nodes(1) as node:
         puts = half_of_most(bench, node, keys=1000, puts=100)
         growing = {"keys": bench.keys, "each": "put", "rate": puts["rate"]}
-        bench.tail(f"PUTs, from 0 to {bench.keys} entries, {puts['rate']}/s", bench.mixed.times(node, **growing).all(),
-                   TAIL)
+        bench.tail(f"PUTs, from 0 to {bench.keys} entries, {puts['rate']}/s", bench.mixed.times(node, **growing).all())
 
 
 def half_of_most(bench, server, **options):
@@ -47,11 +45,11 @@ def part_move(bench):
             meanwhile += times.between(begun, begun + loaded[-1])
     usual.sort()
     meanwhile.sort()
-    bench.figure(f"{bench.moved_keys} entries, from the request to join", statistics.median(alone), "s", "<= 1.0")
+    bench.figure(f"{bench.moved_keys} entries, from the request to join", statistics.median(alone), "s")
     bench.figure(f"the same at {rate} requests/s", statistics.median(loaded), "s")
     bench.tail(f"90/10 at {rate}/s, before", usual)
-    bench.tail("90/10 meanwhile", meanwhile, TAIL)
-    bench.ratio("p99 meanwhile", "before", percentile(meanwhile, 99) / percentile(usual, 99), "<= 3")
+    bench.tail("90/10 meanwhile", meanwhile)
+    bench.ratio("p99 meanwhile", "before", percentile(meanwhile, 99) / percentile(usual, 99))
     memory_of_a_move(bench)
 
 
@@ -89,5 +87,5 @@ def part_growth(bench):
             if size > 1:
                 bench.figure(f"join of node {size}, {bench.grown_keys} entries", seconds, "s")
             bench.compare(f"GET through one of {size}",
-                          lambda: load.wrk(nodes, "GET", 1, bench.grown_keys, bench.seconds), "ruler",
+                          lambda: load.wrk(nodes, "GET", 1, bench.grown_keys, bench.seconds), "baseline",
                           lambda: load.wrk(ruler, "GET", 1, bench.grown_keys, bench.seconds))

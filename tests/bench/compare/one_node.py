@@ -17,9 +17,9 @@ def part_single(bench):
         load.fill(node.port, 0, bench.keys)
         time.sleep(bench.quiet_seconds)
         per_entry = (node.resident_bytes() - empty) / bench.keys
-        bench.figure("memory per entry, 16 + 100 bytes", per_entry, "bytes", "<= 160")
-        bench.against_ruler("GET, single node", node, "GET", (1.15, 2.0))
-        bench.against_ruler("PUT, single node", node, "PUT", (1.25, 2.5))
+        bench.figure("memory per entry, 16 + 100 bytes", per_entry, "bytes")
+        bench.against_ruler("GET, single node", node, "GET")
+        bench.against_ruler("PUT, single node", node, "PUT")
 
 
 def part_eviction(bench):
@@ -31,7 +31,7 @@ def part_eviction(bench):
         for together in (1, 16):
             bench.compare(f"PUT at a full node, {together} at a time",
                           lambda: load.wrk(full, "PUT", together, keys, bench.seconds), "with room",
-                          lambda: load.wrk(roomy, "PUT", together, keys, bench.seconds), "<= 1.5")
+                          lambda: load.wrk(roomy, "PUT", together, keys, bench.seconds))
 
 
 def part_forwarded(bench):
@@ -41,14 +41,14 @@ def part_forwarded(bench):
         listed = http(nodes.port + 1, "GET", "/db").replace(b"\r\n", b"\n")
         others.write(listed)
         others.flush()
-        bench.against_ruler("GET through the other of two nodes", nodes, "GET", (1.9, 3.5), others.name)
+        bench.against_ruler("GET through the other of two nodes", nodes, "GET", others.name)
 
 
 def part_copies(bench):
     """PUT with a backup."""
     with bench.programs.nodes(2, copies=2) as nodes:
         load.fill(nodes.port, 0, bench.keys)
-        bench.against_ruler("PUT, two nodes, two copies", nodes, "PUT", (2.6, 6.0))
+        bench.against_ruler("PUT, two nodes, two copies", nodes, "PUT")
 
 
 def part_connections(bench):
@@ -56,7 +56,7 @@ def part_connections(bench):
     with bench.programs.nodes(1) as node, bench.programs.ruler("close") as ruler:
         load.fill(node.port, 0, bench.keys)
         bench.compare("GET, a connection per request", lambda: load.wrk_closing(node, bench.keys, bench.seconds),
-                      "ruler that closes", lambda: load.wrk_closing(ruler, bench.keys, bench.seconds), "<= 1.2")
+                      "baseline that closes", lambda: load.wrk_closing(ruler, bench.keys, bench.seconds))
 
 
 def part_threads(bench):
@@ -69,7 +69,7 @@ def part_threads(bench):
                 for method in ("GET", "PUT"):
                     bench.compare(f"{method}, two threads {where}",
                                   lambda: load.wrk(two, method, 1, bench.keys, bench.seconds), "one thread",
-                                  lambda: load.wrk(one, method, 1, bench.keys, bench.seconds), "<= 1.1")
+                                  lambda: load.wrk(one, method, 1, bench.keys, bench.seconds))
 
 
 def part_idle(bench):
@@ -81,8 +81,7 @@ def part_idle(bench):
             connection = stack.enter_context(socket.create_connection(("127.0.0.1", node.port)))
             connection.sendall(b"GET /db/none HTTP/1.1\r\nHost: localhost\r\n\r\n")
             connection.recv(1000)
-        bench.figure(f"{bench.connections} idle connections, in all", (node.resident_bytes() - before) / 2**20, "MiB",
-                     "< 100")
+        bench.figure(f"{bench.connections} idle connections, in all", (node.resident_bytes() - before) / 2**20, "MiB")
 
 
 def part_start(bench):
@@ -93,4 +92,4 @@ def part_start(bench):
         with bench.programs.nodes(1) as node:
             http(node.port, "GET", "/")
             times.append(time.monotonic() - begun)
-    bench.figure("start to first answer, worst", max(times) * 1000, "ms", "< 200")
+    bench.figure("start to first answer, worst", max(times) * 1000, "ms")

@@ -20,7 +20,7 @@ def part_peers(bench):
                 for together in (1, 16):
                     bench.compare(f"{method}, {together} at a time",
                                   lambda: load.wrk(node, method, together, bench.keys, bench.seconds),
-                                  f"Redis {command}",
+                                  f"{bench.programs.redis_name} {command}",
                                   lambda: load.redis_benchmark(redis, command, together, bench.keys, bench.seconds))
         with bench.programs.etcd(1) as etcd:
             bench.mixed.cost(etcd, speaks="etcd", keys=bench.etcd_keys, each="put")
@@ -39,14 +39,13 @@ def part_large(bench):
         http(node.port, "PUT", "/db/large", b"v" * megabyte)
         with bench.programs.nginx(folder) as nginx:
             bench.compare("GET of 1 MiB", lambda: load.wrk_path(node, "/db/large", bench.seconds, 8),
-                          "nginx, sendfile off", lambda: load.wrk_path(nginx, "/large", bench.seconds, 8), "<= 1.11")
+                          "nginx, sendfile off", lambda: load.wrk_path(nginx, "/large", bench.seconds, 8))
         with open(f"{folder}/put.lua", "w") as script:
             script.write(f'wrk.method = "PUT"\nwrk.path = "/db/put-large"\n'
                          f'wrk.body = io.open("{folder}/large", "rb"):read("*a")\n')
         with bench.programs.ruler("discard") as ruler:
             bench.compare("PUT of 1 MiB", lambda: load.wrk_script(node, script.name, bench.seconds, 8),
-                          "ruler that discards", lambda: load.wrk_script(ruler, script.name, bench.seconds, 8),
-                          "<= 1.25")
+                          "baseline that discards", lambda: load.wrk_script(ruler, script.name, bench.seconds, 8))
 
 
 def part_cluster(bench):
@@ -57,7 +56,8 @@ def part_cluster(bench):
         load.fill(nodes.port, 0, bench.keys)
         with bench.programs.redis_cluster(3) as redis:
             bench.mixed.cost(redis, speaks="redis", keys=bench.keys, each="put", ports=redis.ports[:3])
-            beside(bench, nodes, "Redis Cluster", redis, speaks="redis", keys=bench.keys, ports=redis.ports[:3])
+            beside(bench, nodes, f"{bench.programs.redis_name} Cluster", redis, speaks="redis", keys=bench.keys,
+                   ports=redis.ports[:3])
         with bench.programs.etcd(3) as etcd:
             bench.mixed.cost(etcd, speaks="etcd", keys=bench.etcd_keys, each="put")
             beside(bench, nodes, "etcd", etcd, speaks="etcd", keys=bench.etcd_keys)

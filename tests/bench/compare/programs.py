@@ -47,7 +47,9 @@ class Nodes(Server):
 
 
 class Programs:
-    def __init__(self, build, dhtd=None):
+    def __init__(self, build, dhtd=None, redis_server="redis-server"):
+        self.redis_server = redis_server
+        self.redis_name = "Valkey" if "valkey" in redis_server else "Redis"
         self.build = build
         self.dhtd = dhtd or f"{build}/apps/dhtd/dhtd"
         self.ruler_program = f"{build}/tests/bench/bench_ruler"
@@ -71,7 +73,7 @@ class Programs:
     @contextlib.contextmanager
     def redis(self, *keeping):
         """Stores nothing on disk unless the options `keeping` say so."""
-        yield from self._serve(16379, ["redis-server", "--port", "16379", "--save", "",
+        yield from self._serve(16379, [self.redis_server, "--port", "16379", "--bind", "127.0.0.1", "--save", "",
                                        *(keeping or ("--appendonly", "no"))])
 
     @contextlib.contextmanager
@@ -80,8 +82,8 @@ class Programs:
         with tempfile.TemporaryDirectory() as folder, contextlib.closing(Server()) as server:
             for number in range(2 * masters):
                 port = 16379 + number
-                server.run("redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--appendonly",
-                           "no", "--dir", folder, "--cluster-enabled", "yes", "--cluster-config-file", f"{port}.conf",
+                server.run(self.redis_server, "--port", str(port), "--bind", "127.0.0.1", "--save", "",
+                           "--appendonly", "no", "--dir", folder, "--cluster-enabled", "yes", "--cluster-config-file", f"{port}.conf",
                            "--repl-diskless-sync-delay", "0", port=port)
             redis_cli("--cluster", "create", *(f"127.0.0.1:{port}" for port in server.ports), "--cluster-replicas", "1",
                       "--cluster-yes")

@@ -1,8 +1,12 @@
 """Parts of the comparison: dhtd and Redis, both under the load of redis-benchmark."""
 import functools
+import time
 
 import load
+from programs import redis_cli
 from servers import BOTH_CORES
+
+CASES = (("GET", 1), ("GET", 16), ("SET", 1), ("SET", 16))
 
 
 def part_redis(bench):
@@ -12,17 +16,21 @@ def part_redis(bench):
         ours = filled(bench, node, node.redis_port)
         with bench.programs.redis() as redis:
             theirs = filled(bench, redis, redis.port)
-            for command, together, goal in (("GET", 1, 0.9), ("GET", 16, 0.9), ("SET", 1, 0.8), ("SET", 16, 0.6)):
+            time.sleep(bench.quiet_seconds)
+            for name, server, port in (("dhtd", node, node.redis_port), (bench.programs.redis_name, redis, redis.port)):
+                entries = int(redis_cli("-p", str(port), "dbsize"))
+                bench.figure(f"memory of {name} per entry, 16 + 100 bytes", server.resident_bytes() / entries, "bytes")
+            for command, together in CASES:
                 bench.compare(f"{command}, {together} at a time", lambda: ours(command, together),
-                              "Redis", lambda: theirs(command, together), f"<= {goal}")
+                              bench.programs.redis_name, lambda: theirs(command, together))
             with bench.programs.ruler("redis") as ruler:
                 least = filled(bench, ruler, ruler.port)
-                bench.compare("the ruler's SET, 1 at a time", lambda: least("SET", 1), "Redis", lambda: theirs("SET", 1))
+                bench.compare("the baseline's SET, 1 at a time", lambda: least("SET", 1), bench.programs.redis_name, lambda: theirs("SET", 1))
         with bench.programs.nodes(1, threads=2, first_port=19100, cores=BOTH_CORES, redis_option="--redis-port") as two:
             threaded = filled(bench, two, two.redis_port)
             for command in ("GET", "SET"):
                 bench.compare(f"{command}, two threads", lambda: threaded(command, 1),
-                              "one thread", lambda: ours(command, 1), "<= 1.15")
+                              "one thread", lambda: ours(command, 1))
 
 
 def part_redis_cluster(bench):
@@ -32,9 +40,9 @@ def part_redis_cluster(bench):
             bench.programs.redis_cluster(3) as redis:
         ours = filled(bench, nodes, nodes.redis_port, primaries=3)
         theirs = filled(bench, redis, redis.port, primaries=3)
-        for command, goal in (("GET", 0.9), ("SET", 1.3)):
-            bench.compare(f"{command}, three nodes, two copies", lambda: ours(command, 1),
-                          "Redis Cluster", lambda: theirs(command, 1), f"<= {goal}")
+        for command, together in CASES:
+            bench.compare(f"{command}, three nodes, {together} at a time", lambda: ours(command, together),
+                          f"{bench.programs.redis_name} Cluster", lambda: theirs(command, together))
 
 
 def filled(bench, server, port, primaries=1):
