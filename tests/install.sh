@@ -19,6 +19,7 @@ esac
 packages_to_build="g++ meson ninja-build pkg-config libasio-dev libfmt-dev libspdlog-dev $llhttp_package libcli11-dev nlohmann-json3-dev libjemalloc-dev librocksdb-dev libgnutls28-dev libcurl4-gnutls-dev libsimdjson-dev"
 packages_to_test='doctest-dev libbenchmark-dev curl'
 packages_for_clang='clang libclang-rt-dev llvm'
+packages_for_docs='curl doxygen python3 redis-tools'
 packages_to_format='clang-format'
 packages_to_load='wrk redis-server redis-tools'
 packages_to_deploy='curl docker-compose haproxy iproute2 openssl python3-redis python3-yaml systemd'

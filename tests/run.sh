@@ -5,9 +5,10 @@
 #
 #   format      checks the format of all sources with clang-format
 #   release     g++, warnings as errors: the tests, the examples and a program against the installed library
-#   long        the long simulations, and the tests that must find planted bugs, for which each file of libdht is compiled
-#               by itself; uses the release build
+#   long        long simulations and tests of disks, and the tests that must find planted bugs, for which each file of
+#               libdht is compiled by itself; uses the release build
 #   lint        checks new files with clang-tidy, shellcheck, ruff, eslint and mypy; uses the release build
+#   docs        runs the commands of the tutorial, and builds the API reference; uses the release build
 #   asan        all tests under the address and undefined behaviour sanitizers, built by clang
 #   tsan        the tests with several threads, under the thread sanitizer
 #   fuzz        each fuzz target for some seconds, with clang
@@ -134,7 +135,9 @@ set_up_release() {
 }
 
 step_release() {
-  needs "$packages_to_build $packages_to_test" && test_chosen release '--no-suite long --no-suite planted --no-suite bench'
+  needs "$packages_to_build $packages_to_test" || return
+  # Tests of real processes mostly wait, so one more test runs than there are cores.
+  test_chosen release "--no-suite long --no-suite planted --no-suite bench --num-processes $(($(nproc) + 1)) -t 2"
 }
 
 step_long() { needs "$packages_to_build $packages_to_test" && test_chosen release '--suite long --suite planted'; }
@@ -185,6 +188,15 @@ step_lint() {
   [ -f build/release/compile_commands.json ] || step_release
   sh tests/lint/check.sh </dev/null
   count 'lint' $?
+}
+
+step_docs() {
+  needs "$packages_for_docs" || return
+  [ -x build/release/apps/dhtd/dhtd ] || step_release
+  PYTHONPATH=tests python3 -B tests/docs/check_commands.py libdht/doc/tutorial.md build/release </dev/null
+  count 'the commands of the tutorial' $?
+  doxygen libdht/doc/Doxyfile && [ -n "$(find build/api -name 'classdht_1_1*erver.html')" ]
+  count 'the API reference' $?
 }
 
 step_rocksdb() {
@@ -243,8 +255,10 @@ step_quickstart() {
     count 'quickstart setup' $?
     export DHT_QUICKSTART_BUILD="$root/build/release"
   fi
-  sh apps/quickstart.sh </dev/null
+  quietly build/quickstart.log sh apps/quickstart.sh
   count 'quickstart' $?
+  PYTHONPATH=tests python3 -B tests/docs/check_commands.py README.md "${DHT_QUICKSTART_BUILD:-build/quick}" build/quickstart.log </dev/null
+  count 'the commands of the README' $?
   sh apps/quickstart.sh </dev/null >build/quickstart-again.log 2>&1 &&
     [ "$(grep -c 'is already running' build/quickstart-again.log)" -eq 3 ]
   count 'quickstart where it runs already' $?
@@ -268,18 +282,18 @@ step_planted() {
 builds_ahead=
 has_built_package=
 if [ "$*" = all ]; then
-  set -- format release long lint deploy redis security ui chaos upgrade package quickstart bench asan tsan fuzz debian13
+  set -- format release long lint docs deploy redis security ui chaos upgrade package quickstart bench asan tsan fuzz debian13
   builds_ahead=yes
   needs_clang && build_ahead asan ''
 fi
 for step in "$@"; do
   case $step in
     format | release | long | lint | asan | tsan | fuzz | bench | deploy | redis | security | ui | package | quickstart) ;;
-    chaos | upgrade | debian13 | planted | rocksdb) ;;
+    docs | chaos | upgrade | debian13 | planted | rocksdb) ;;
     *)
       echo "tests/run.sh: '$step' is not a step." \
         'Steps: format release long lint asan tsan fuzz bench deploy redis security ui chaos upgrade package quickstart' \
-        'debian13 all planted rocksdb' >&2
+        'docs debian13 all planted rocksdb' >&2
       exit 2
       ;;
   esac

@@ -1,5 +1,4 @@
-# Checks that each public header compiles alone, that each part of the source includes only the parts that it may, and
-# that the README's C++ code is in an example.
+# Checks that each public header compiles alone, and that each part of the source includes only the parts that it may.
 # Sanitizers make no difference to that, so these tests run only in builds without them.
 if get_option('b_sanitize') == 'none'
   python = import('python').find_installation()
@@ -11,5 +10,4 @@ if get_option('b_sanitize') == 'none'
               meson.project_source_root() / 'libdht' / 'testing' / 'include', '--', cpp.cmd_array()],
        suite: 'structure', timeout: 300)
   test('include_arrows', python, args: [files('check_includes.py'), meson.project_source_root()], suite: 'structure')
-  test('readme', python, args: [files('check_readme.py'), meson.project_source_root()], suite: 'structure')
 endif

@@ -1,0 +1,78 @@
+"""Checks the README, the changelog and the manual: their length, their links, and their C++ code.
+
+Usage: check_pages.py SOURCE_ROOT
+
+Each block of C++ must be part of a file in examples/, which CI compiles and runs. A line `// ...` stands for omitted
+lines. Links to other sites are not followed.
+"""
+import pathlib
+import re
+import sys
+
+MOST_LINES = 500
+MOST_README_LINES = 150
+FENCED = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
+
+
+def prose_of(page):
+    return FENCED.sub("", page.read_text(encoding="utf-8"))
+
+
+def anchors_of(page):
+    """The anchors that GitHub makes from the headings."""
+    headings = re.findall(r"^#+ (.*)", prose_of(page), re.MULTILINE)
+    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def links_of(page):
+    """Yields the file and the anchor of each link."""
+    prose = re.sub(r"`[^`\n]*`", "", prose_of(page))
+    for link in re.findall(r'(?:\]\(|src=")([^)"\s]+)', prose):
+        if not re.match(r"\w+:", link):
+            path, _, anchor = link.partition("#")
+            yield (page.parent / path).resolve() if path else page, anchor
+
+
+def plain(code):
+    """The code without indentation. Examples listen on port 0, so that they can run at the same time."""
+    lines = "\n".join(line.strip() for line in code.strip().splitlines())
+    return re.sub(r"(localhost:|\.port = )\d+", r"\g<1>0", lines)
+
+
+def is_in(block, example):
+    parts = (re.escape(part.strip()) for part in re.split(r"(?m)^// \.\.\.$", plain(block)))
+    return re.search(".*".join(parts), example, re.DOTALL) is not None
+
+
+def faults_of(page, examples, most_lines):
+    text = page.read_text(encoding="utf-8")
+    if text.count("\n") > most_lines:
+        yield f"it has more than {most_lines} lines"
+    for file, anchor in links_of(page):
+        if not file.exists():
+            yield f"it links to {file}, which does not exist"
+        elif anchor and anchor not in anchors_of(file):
+            yield f"it links to #{anchor}, which is no heading of {file.name}"
+    for language, block in FENCED.findall(text):
+        if language == "cpp" and not any(is_in(block, example) for example in examples):
+            yield f"this code is in no file of examples/:\n{block}"
+
+
+def main():
+    root = pathlib.Path(sys.argv[1]).resolve()
+    index = root / "libdht/doc/README.md"
+    manual = sorted(index.parent.rglob("*.md"))
+    examples = [plain(file.read_text(encoding="utf-8")) for pattern in ("*.cc", "*.h")
+                for file in (root / "examples").glob(pattern)]
+    limits = {root / "README.md": MOST_README_LINES, root / "CHANGELOG.md": sys.maxsize} | dict.fromkeys(manual, MOST_LINES)
+    faults = [(page, fault) for page, most in limits.items() for fault in faults_of(page, examples, most)]
+    listed = {file for file, _ in links_of(index)} | {index}
+    faults += [(page, "the index does not list it") for page in manual if page not in listed]
+    for page, fault in faults:
+        print(f"{page.relative_to(root)}: {fault}")
+    print(f"{len(limits)} pages, {len(faults)} faults")
+    sys.exit(1 if faults else 0)
+
+
+if __name__ == "__main__":
+    main()
