@@ -136,8 +136,17 @@ set_up_release() {
 
 step_release() {
   needs "$packages_to_build $packages_to_test" || return
-  # Tests of real processes mostly wait, so one more test runs than there are cores.
-  test_chosen release "--no-suite long --no-suite planted --no-suite bench --num-processes $(($(nproc) + 1)) -t 2"
+  set_up_release || { count 'setup of build/release' 1; return; }
+  # Tests of real processes mostly wait. So they come first, and the other tests are compiled meanwhile.
+  processes="--suite integration --suite tool --no-suite long --num-processes $(($(nproc) + 1))"
+  others='--no-suite integration --no-suite tool --no-suite long --no-suite planted --no-suite bench'
+  ninja -C build/release apps/dhtd/dhtd apps/dht/dht examples/example_embedded_server tests/integration/integration \
+    tests/bench/processes/move_bench </dev/null || { count 'build of build/release' 1; return; }
+  build_ahead release "$others"
+  run_tests build/release "--no-rebuild --timeout-multiplier=2 $processes"
+  echo 'Compiling the remaining tests'
+  wait $!
+  run_tests build/release "--timeout-multiplier=2 $others"
 }
 
 step_long() { needs "$packages_to_build $packages_to_test" && test_chosen release '--suite long --suite planted'; }
