@@ -39,7 +39,9 @@ int main(int argc, char** argv) try {
   sigaddset(&signals, SIGTERM);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 
-  flags.options->log = [](dht::LogLevel, std::string_view line) { std::cerr << std::string(line) + '\n'; };
+  flags.options->log = [&](dht::LogLevel level, std::string_view line) {
+    if (level >= flags.log_level) std::cerr << std::string(line) + '\n';
+  };
   flags.options->on_end = [](const dht::Status&) { kill(getpid(), SIGTERM); };  // the server may end by itself
   dht::Server server{*flags.options, {.routes = {{"POST", "/visits/", count_visit}}}};
   server.start();

@@ -89,7 +89,7 @@ TEST_CASE("a route for anyone still needs TLS where TLS is required") {
   dht::testing::FakeTable table;
   SharedParts shared(table, {.policy = {.insecure = true, .requires_tls = true}});
   const std::vector<dht::HttpRoute> given{{"GET", "/open", echo, dht::HttpRole::anyone}};
-  ProgramRoutes routes(given, {});
+  ProgramRoutes routes(given, table, shared.audit, {});
   FakeAdmin admin;
   const http::Limits limits;
   const SharedServiceState state{ServiceState::serving};

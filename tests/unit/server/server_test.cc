@@ -95,7 +95,12 @@ TEST_CASE("a destroyed server has handed over every write that its program saw a
 
 TEST_CASE("the program's table refuses the copy of a node that an operator has told to leave, until it joins again") {
   dht::Server first{small_server()};
-  dht::Server second{small_server()};
+  const auto get = [](const dht::HttpRequest& request, dht::HttpResponder send) {
+    request.table.get("key", [send = std::move(send)](std::error_code error, const auto&) mutable {
+      send({.status = error ? 503U : 200U});
+    });
+  };
+  dht::Server second{small_server(), {.routes = {{"GET", "/key", get}}}};
   first.start();
   second.start();
   const std::string peer = to_string(first.address());
@@ -103,8 +108,10 @@ TEST_CASE("the program's table refuses the copy of a node that an operator has t
   second.table().put("key", "kept");
   REQUIRE(fetch(second, "POST /dht/leave").starts_with("HTTP/1.1 200"));
   CHECK(put_error(second) == dht::Errc::stopped);
+  CHECK(fetch(second, "GET /key").starts_with("HTTP/1.1 503"));
   REQUIRE(fetch(second, "POST /dht/join", peer).starts_with("HTTP/1.1 200"));
   CHECK(second.table().get("key").value_or(dht::Entry{}).value == "kept");
+  CHECK(fetch(second, "GET /key").starts_with("HTTP/1.1 200"));
 }
 
 TEST_CASE("abort ends a server that cannot hand over, and on_end gets the same result as wait") {

@@ -22,7 +22,7 @@ struct HttpRequest {
   std::string_view path;   ///< percent-decoded
   std::string_view query;  ///< the text after the `?`, still percent-encoded
   std::string_view body;   ///< at most `ServerOptions::max_value_bytes`
-  /// The table as the built-in routes use it for this client, with the role and the prefix of its token. Use it only in
+  /// Like `Server::table`, with the role and the prefix of the client's token. Use it only in
   /// the route's handler and in the handlers of its own operations. Other threads use `Server::table`.
   Table& table;
   std::string_view token_name{};  ///< empty if the client has no token

@@ -127,11 +127,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
       http_requests_("http", http_operation_labels(), meter_options(options, log_)),
       redis_requests_("redis", redis::command_labels(), meter_options(options, log_)),
       serving_(options.threads),
-      scheduler_(std::in_place, serving_.front()),
-      program_routes_(parts.routes, log_) {
-  ProgramRoutes* const added = parts.routes.empty() ? nullptr : &program_routes_;
-  if (added != nullptr)
-    limits_.takes_value = [added](std::string_view path) { return added->find(path, http::Method::other) != nullptr; };
+      scheduler_(std::in_place, serving_.front()) {
   std::vector<listener::ListenerPort> ports = open_ports();
   const listener::ListeningSockets& bound = ports.front().sockets;
   transport_ = dht::make_tcp_transport(loops(), {.max_queue_bytes = dht::queue_bytes_for(options.max_value_bytes),
@@ -148,6 +144,10 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   table_ = std::make_unique<ClosableTable>(*node_, *admin_, state_);
   program_table_ =
       std::make_unique<ClosableTable>(*node_, *admin_, state_, std::bind_front(&dht::Node::has_left, node_.get()));
+  program_routes_.emplace(parts.routes, *program_table_, audit_, log_);
+  ProgramRoutes* const added = parts.routes.empty() ? nullptr : &*program_routes_;
+  if (added != nullptr)
+    limits_.takes_value = [added](std::string_view path) { return added->find(path, http::Method::other) != nullptr; };
   access_.emplace(*table_, audit_,
                   access::AccessPolicy{.has_tokens = !options.tokens_file.empty(),
                                        .insecure = options.insecure,
@@ -203,7 +203,7 @@ Service::~Service() {
   node_.reset();                // the node answers all unfinished requests
   transport_.reset();
   scheduler_.reset();  // destroys waiting tasks; their requests get a 503
-  program_routes_.close();
+  program_routes_->close();
   listener_->write_last_answers(kLastAnswers);
 }
 

@@ -95,7 +95,7 @@ class Service {
   /// thread.
   std::optional<dht::AsioScheduler> scheduler_;
   std::unique_ptr<listener::Listener> listener_;
-  ProgramRoutes program_routes_;
+  std::optional<ProgramRoutes> program_routes_;
   std::unique_ptr<HttpRouter> router_;
   std::optional<redis::RedisService> redis_;
   std::unique_ptr<ClosableTable> table_;

@@ -154,8 +154,9 @@ void check_program_routes(std::span<const dht::HttpRoute> routes) {
   }
 }
 
-ProgramRoutes::ProgramRoutes(std::span<const dht::HttpRoute> routes, dht::LogSink log)
-    : given_(routes), waiting_(std::make_shared<Waiting>(std::move(log))) {
+ProgramRoutes::ProgramRoutes(std::span<const dht::HttpRoute> routes, dht::Table& table, access::AuditLog& audit,
+                             dht::LogSink log)
+    : given_(routes), table_(table), audit_(audit), waiting_(std::make_shared<Waiting>(std::move(log))) {
   static_assert(static_cast<int>(dht::HttpRole::operate) == static_cast<int>(access::Role::operate));
   for (const dht::HttpRoute& route : routes) {
     PathMethods methods;  // of all routes with this path, for the Allow field
@@ -190,7 +191,7 @@ void ProgramRoutes::handle(const Route& route, const http::Request& request, htt
   const auto ticket = std::make_shared<Ticket>(waiting_, waiting_->add(route.path, std::move(responder)));
   try {
     given_[static_cast<std::size_t>(&route - routes_.data())].handler(
-        {*path, request.query, request.body, request.account->table(), request.account->token().name,
+        {*path, request.query, request.body, table_for(*request.account), request.account->token().name,
          request.account->token().prefix},
         [ticket](const dht::HttpResponse& response) { ticket->answer(response); });
   } catch (const std::exception& error) {
@@ -198,6 +199,11 @@ void ProgramRoutes::handle(const Route& route, const http::Request& request, htt
   } catch (...) {
     ticket->fail("it threw something that is no std::exception");
   }
+}
+
+dht::Table& ProgramRoutes::table_for(const access::Account& client) {
+  const std::lock_guard lock(mutex_);
+  return accounts_.try_emplace(&client, table_, audit_, client.token(), client.refusal_reason()).first->second.table();
 }
 
 void ProgramRoutes::close() { waiting_->close(); }

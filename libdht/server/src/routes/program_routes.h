@@ -4,7 +4,9 @@
 // connections are destroyed.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <mutex>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -22,8 +24,8 @@ void check_program_routes(std::span<const dht::HttpRoute> routes);
 
 class ProgramRoutes {
  public:
-  /// `routes` must be checked, and must outlive this object.
-  ProgramRoutes(std::span<const dht::HttpRoute> routes, dht::LogSink log);
+  /// `routes` must be checked. `table` is the program's table. The references must be valid while requests are handled.
+  ProgramRoutes(std::span<const dht::HttpRoute> routes, dht::Table& table, access::AuditLog& audit, dht::LogSink log);
   ~ProgramRoutes() { close(); }
   ProgramRoutes(const ProgramRoutes&) = delete;
   ProgramRoutes& operator=(const ProgramRoutes&) = delete;
@@ -39,9 +41,16 @@ class ProgramRoutes {
   class Waiting;
   class Ticket;
 
+  /// Returns the program's table with the rights of `client`.
+  dht::Table& table_for(const access::Account& client);
+
   std::span<const dht::HttpRoute> given_;
+  dht::Table& table_;
+  access::AuditLog& audit_;
   std::vector<Route> routes_;         ///< one for each of `given_`
   std::shared_ptr<Waiting> waiting_;  ///< shared, because the program may keep a responder for ever
+  std::mutex mutex_;                  // guards `accounts_`
+  std::map<const access::Account*, access::Account> accounts_;
 };
 
 }  // namespace dhtd
