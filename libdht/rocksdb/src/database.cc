@@ -45,6 +45,7 @@ Database::Database(const RocksdbOptions& options, const Tuning& tuning)
 
 void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
   const DirectoryState state = prepare_directory(directory_);
+  exclusive_use_.emplace(directory_);
   const std::optional<std::uint64_t> synced = read_sync_file(directory_);
   if (state == DirectoryState::used && synced) check_whole(directory_, *synced, tuning);
   rocksdb::Options made = writing_options(options, tuning, failure_);

@@ -22,6 +22,7 @@
 #include "disk_reserve.h"
 #include "failure.h"
 #include "layout.h"
+#include "opening.h"
 #include "range_scan.h"
 #include "sync_number_file.h"
 #include "tuning.h"
@@ -77,6 +78,7 @@ class Database {
   void open(const RocksdbOptions& options, const Tuning& tuning);
 
   const std::string directory_;
+  std::optional<ExclusiveUse> exclusive_use_;
   const bool sync_answers_;
   DurationHistogram* const sync_durations_;
   StorageFailure failure_;

@@ -2,7 +2,9 @@
 
 #include <string_view>
 
+#include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/file.h>
 
 #include <dht/error.h>
 
@@ -15,9 +17,10 @@ namespace dht::rocks {
 namespace {
 
 OpenError in_use(const std::string& directory) {
-  return {Errc::conflict, fmt::format("The directory {} is in use by another process. Nothing was changed. Stop that "
-                                      "process, or name another directory.",
-                                      directory)};
+  return {Errc::conflict,
+          fmt::format("The directory {} is in use by another process. Nothing was changed. Stop that "
+                      "process, or name another directory. A second storage in this process is refused, too.",
+                      directory)};
 }
 
 OpenError damaged(const std::string& directory, std::string_view how, FileChanges kept) {
@@ -60,6 +63,17 @@ std::unique_ptr<rocksdb::DB> open_with(Open open, const std::string& directory, 
 }
 
 }  // namespace
+
+ExclusiveUse::ExclusiveUse(const std::string& directory)
+    : directory_(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) {
+  if (directory_ && ::flock(directory_.number(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    throw in_use(directory);
+}
+
+/// Closing is not enough, because a forked child may share the descriptor.
+ExclusiveUse::~ExclusiveUse() {
+  if (directory_) ::flock(directory_.number(), LOCK_UN);
+}
 
 OpenError cannot_open(const std::string& directory, const rocksdb::Status& status, FileChanges kept) {
   const std::string text = status.ToString();

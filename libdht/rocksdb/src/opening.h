@@ -10,6 +10,7 @@
 
 #include <rocksdb/db.h>
 
+#include "file_handle.h"
 #include "open_error.h"
 #include "tuning.h"
 
@@ -18,6 +19,20 @@ namespace dht::rocks {
 /// What an error message says about the files: that they are unchanged, or that all readable data is kept. Opening a
 /// database for writing changes its files, because RocksDB moves the contents of the log into other files.
 enum class FileChanges : unsigned char { as_they_were, all_that_is_readable };
+
+/// Keeps every other storage out of a directory. RocksDB's own lock does not, because within one process it compares
+/// only the text of the path. A file system without `flock` has only RocksDB's lock.
+class ExclusiveUse {
+ public:
+  /// Throws OpenError if the directory is in use.
+  explicit ExclusiveUse(const std::string& directory);
+  ~ExclusiveUse();
+  ExclusiveUse(const ExclusiveUse&) = delete;
+  ExclusiveUse& operator=(const ExclusiveUse&) = delete;
+
+ private:
+  const FileHandle directory_;
+};
 
 /// Returns the number of the last sync in the database, or zero if there is none. Throws OpenError if it cannot be
 /// read.

@@ -97,13 +97,18 @@ TEST_CASE("a directory in use by another process is refused") {
   CHECK(refusal.says("is in use by another process. Nothing was changed. Stop that process"));
 }
 
-TEST_CASE("a directory that this process uses already is refused") {
+TEST_CASE("a directory that this process uses already is refused, however its path is spelled") {
   Trial trial;
   fill(trial);
   trial.open();
-  const std::optional<Refusal> refusal = trial.try_open();
-  REQUIRE(refusal);
-  CHECK(refusal->code == Errc::conflict);
+  const std::string path = trial.options.directory;
+  std::filesystem::create_directory_symlink(path, path + "-link");
+  for (const std::string& spelling : {path + "/", path + "/.", path + "-link", path}) {
+    trial.options.directory = spelling;
+    const std::optional<Refusal> refusal = trial.try_open();
+    REQUIRE_MESSAGE(refusal, spelling);
+    CHECK(refusal->code == Errc::conflict);
+  }
   // Check the entries and not the files: an open database deletes its obsolete files in the background.
   CHECK_FALSE(put(*trial.partition(), "later", "v"));
   trial.close();
