@@ -69,6 +69,15 @@ TEST_CASE("the longest path with the method wins, and a program's route wins ove
   CHECK(fetch(server, "GET /healthz").ends_with("alive\n"));
 }
 
+TEST_CASE("a route changes no limit of a built-in route with another method, and sends one Content-Type") {
+  dht::ServerOptions options = small_server();
+  options.max_value_bytes = 10;
+  dht::Server server{options, {.routes = {answering("GET", "/batch", {.headers = {{"content-type", "a/b"}}})}}};
+  server.start();
+  CHECK(fetch(server, "POST /batch", R"({"op":"get","key":"a"})").starts_with("HTTP/1.1 200"));
+  CHECK(fetch(server, "GET /batch").ends_with("Content-Length: 0\r\ncontent-type: a/b\r\n\r\n"));
+}
+
 TEST_CASE("a route needs its role, and its table has the prefix of the token") {
   const dht::testing::TempDirectory directory;
   dht::ServerOptions options = small_server();

@@ -148,12 +148,15 @@ TEST_CASE("options of a program are checked like flags") {
   const auto refuses = [](dht::ServerOptions options, const char* text) {
     CHECK_THROWS_WITH(dht::Server(std::move(options)).start(), doctest::Contains(text));
   };
+  refuses({.port = 0, .join = ",,"}, "--join has no address");
   refuses({.port = 0, .insecure = true, .tokens_file = "tokens"}, "--tokens protects nothing with --insecure");
   refuses({.port = 0, .tls_certificate_file = "certificate.pem"}, "TLS needs both");
   refuses({.port = 0, .max_in_flight = 0}, "--max-in-flight cannot be 0");
   refuses({.port = 0, .idle_timeout = {}}, "--idle-timeout cannot be 0 ms");
   refuses({.port = 0, .data_dir = "data"}, "ServerParts::open_data_dir");
   refuses({.port = 0, .max_open_files = 10}, "ServerOptions::max_open_files");
+  dht::Server without_storage{{.port = 0, .data_dir = "data"}, {.open_data_dir = [](const auto&) { return nullptr; }}};
+  CHECK_THROWS_AS(without_storage.start(), std::invalid_argument);
 }
 
 TEST_CASE("a late cancel hits no operation of the next table") {

@@ -66,6 +66,8 @@ void check_ranges(const dht::ServerOptions& options) {
   check_range<std::size_t>("--max-in-flight", options.max_in_flight, 1, kMostInFlight);
   check_range<std::int64_t>("--max-batching-delay", options.max_batching_delay.count(), 0,
                             kLongestBatchingDelay.count(), " us");
+  if (const auto seeds = dht::parse_peer_list(options.join); !options.join.empty() && seeds && seeds->empty())
+    throw std::invalid_argument("--join has no address; leave it empty to start a new cluster");
   check_timeout("--idle-timeout", options.idle_timeout);
   check_timeout("--header-timeout", options.header_timeout);
   if (options.stop_timeout) check_timeout("--stop-timeout", *options.stop_timeout);

@@ -5,12 +5,15 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <string_view>
 
 #include "listener/connection_limits.h"
 
 namespace dhtd::http {
+
+enum class Method : std::uint8_t;
 
 /// The largest number of requests in one RequestBatch.
 inline constexpr std::size_t kMostTogether = 32;
@@ -21,8 +24,8 @@ struct Limits : listener::ConnectionLimits {
   /// The largest size of all header fields of one request together, including fields after a chunked body.
   std::size_t max_header_bytes = 16u * 1024;
   std::size_t max_header_fields = 100;
-  /// If this is set, it names further paths whose body may be as large as a value.
-  std::function<bool(std::string_view path)> takes_value{};
+  /// If this is set, it names further requests whose body may be as large as a value.
+  std::function<bool(std::string_view path, Method method)> takes_value{};
 
   /// Enough for the longest key with every byte percent-encoded, and for the rest of the path and a query.
   std::size_t max_url_bytes() const noexcept { return 3 * max_key_bytes + 64; }

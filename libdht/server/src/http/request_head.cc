@@ -126,7 +126,7 @@ std::optional<HttpFailure> RequestHead::complete(const HeadInfo& facts) {
     return HttpFailure{400, "bad_request", "An HTTP/1.1 request needs a Host field."};
   }
   if (auto failure = check_codings(facts)) return failure;
-  set_body_use(split_target(url_.view()).path);
+  set_body_use(split_target(url_.view()).path, facts.method);
   if (takes_body() && facts.length > max_body_bytes()) return body_too_large();
   if (has(Field::expect) && facts.minor == 1) {
     if (!equal_ignoring_case(value(Field::expect), "100-continue")) {
@@ -138,8 +138,9 @@ std::optional<HttpFailure> RequestHead::complete(const HeadInfo& facts) {
 }
 
 /// Decides from the path what the body is used for, and how large it may be.
-void RequestHead::set_body_use(std::string_view path) noexcept {
-  if (path.starts_with("/db/") || path.starts_with("/kv/") || (limits_.takes_value && limits_.takes_value(path))) {
+void RequestHead::set_body_use(std::string_view path, Method method) noexcept {
+  if (path.starts_with("/db/") || path.starts_with("/kv/") ||
+      (limits_.takes_value && limits_.takes_value(path, method))) {
     body_use_ = BodyUse::value;
     max_body_bytes_ = limits_.max_value_bytes;
   } else if (path == "/batch") {

@@ -59,7 +59,7 @@ class RequestHead {
 
  private:
   enum class BodyUse : std::uint8_t { none, value, batch, command };
-  void set_body_use(std::string_view path) noexcept;
+  void set_body_use(std::string_view path, Method method) noexcept;
 
   std::optional<HttpFailure> count_field();
   std::optional<HttpFailure> check_codings(const HeadInfo& facts);

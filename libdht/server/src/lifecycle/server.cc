@@ -73,6 +73,7 @@ class Server::Impl {
   }
 
   Status wait() {
+    if (const std::lock_guard lock(requests_mutex_); !is_started_) return {};
     if (base::HandlerScope::is_inside()) return {Errc::would_deadlock, "a handler cannot wait for the server's end"};
     const std::lock_guard lock(thread_mutex_);
     if (thread_.joinable()) thread_.join();

@@ -135,6 +135,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                                  .max_unauthenticated = budget_.peers / 2,
                                                  .log = log_});
   storage_ = open_storage(parts);
+  if (!storage_) throw std::invalid_argument("ServerParts::open_data_dir has returned no storage");
   node_ = std::make_unique<dht::Node>(node_options(), dht::NodeParts{.scheduler = &*scheduler_,
                                                                      .transport = transport_.get(),
                                                                      .storage = storage_,
@@ -147,7 +148,10 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   program_routes_.emplace(parts.routes, *program_table_, audit_, log_);
   ProgramRoutes* const added = parts.routes.empty() ? nullptr : &*program_routes_;
   if (added != nullptr)
-    limits_.takes_value = [added](std::string_view path) { return added->find(path, http::Method::other) != nullptr; };
+    limits_.takes_value = [added](std::string_view path, http::Method method) {
+      const Route* const route = added->find(path, method);
+      return route != nullptr && route->methods.takes(method);
+    };
   access_.emplace(*table_, audit_,
                   access::AccessPolicy{.has_tokens = !options.tokens_file.empty(),
                                        .insecure = options.insecure,

@@ -62,7 +62,10 @@ std::string header_line(std::string_view name, std::string_view value) {
 std::string header_lines(const dht::HttpResponse& response) {
   if (response.status < 200 || response.status > 599)
     throw std::invalid_argument(fmt::format("the status {} is not from 200 to 599", response.status));
-  std::string lines = response.content_type.empty() ? "" : header_line("Content-Type", response.content_type);
+  const bool has_own_type = std::ranges::any_of(
+      response.headers, [](const auto& field) { return http::equal_ignoring_case(field.first, "content-type"); });
+  std::string lines =
+      response.content_type.empty() || has_own_type ? "" : header_line("Content-Type", response.content_type);
   for (const auto& [name, value] : response.headers)
     lines += header_line(name, value);
   return lines;
