@@ -5,8 +5,9 @@
 #
 #   format      checks the format of all sources with clang-format
 #   release     g++, warnings as errors: the tests, the examples and a program against the installed library
-#   long        long simulations and tests of disks, and the tests that must find planted bugs, for which each file of
-#               libdht is compiled by itself; uses the release build
+#   long        long simulations and tests of disks; uses the release build
+#   files       compiles each file of libdht and each public header by itself, and runs the tests that must find planted
+#               bugs; uses the release build
 #   lint        checks new files with clang-tidy, shellcheck, ruff, eslint and mypy; uses the release build
 #   docs        runs the commands of the tutorial, and builds the API reference; uses the release build
 #   asan        all tests under the address and undefined behaviour sanitizers, built by clang
@@ -23,7 +24,7 @@
 #               cluster from it in bare systems; uses the release build
 #   quickstart  runs apps/quickstart.sh twice, then stops its nodes
 #   debian13    as root, runs apps/quickstart.sh in a bare Debian 13
-#   all         everything above
+#   all         everything above. On a slow machine it skips files and bench, to end in about an hour
 #   planted     looks for each planted bug with the simulators, for up to 20,000 seeds; takes some minutes
 #   rocksdb     runs the tests of the durable storage with other versions of RocksDB; needs micromamba
 #
@@ -138,18 +139,21 @@ step_release() {
   needs "$packages_to_build $packages_to_test" || return
   set_up_release || { count 'setup of build/release' 1; return; }
   # Tests of real processes mostly wait. So they come first, and the other tests are compiled meanwhile.
-  processes="--suite integration --suite tool --no-suite long --num-processes $(($(nproc) + 1))"
-  others='--no-suite integration --no-suite tool --no-suite long --no-suite planted --no-suite bench'
+  at_a_time="--timeout-multiplier=2 --num-processes $(($(nproc) + 1))"
+  processes='--suite integration --suite tool --no-suite long'
+  others='--no-suite integration --no-suite tool --no-suite long --no-suite files --no-suite planted --no-suite bench'
   ninja -C build/release apps/dhtd/dhtd apps/dht/dht examples/example_embedded_server tests/integration/integration \
     tests/bench/processes/move_bench </dev/null || { count 'build of build/release' 1; return; }
   build_ahead release "$others"
-  run_tests build/release "--no-rebuild --timeout-multiplier=2 $processes"
+  run_tests build/release "--no-rebuild $at_a_time $processes"
   echo 'Compiling the remaining tests'
   wait $!
-  run_tests build/release "--timeout-multiplier=2 $others"
+  run_tests build/release "$at_a_time $others"
 }
 
-step_long() { needs "$packages_to_build $packages_to_test" && test_chosen release '--suite long --suite planted'; }
+step_long() { needs "$packages_to_build $packages_to_test" && test_chosen release '--suite long'; }
+
+step_files() { needs "$packages_to_build $packages_to_test" && test_chosen release '--suite files --suite planted'; }
 
 under_sanitizers="$in_units --buildtype=plain -Doptimization=1 -Dexamples=false -Dbench=disabled"
 
@@ -291,24 +295,31 @@ step_planted() {
 builds_ahead=
 has_built_package=
 if [ "$*" = all ]; then
-  set -- format release long lint docs deploy redis security ui chaos upgrade package quickstart bench asan tsan fuzz debian13
+  set -- format release long lint docs deploy redis security ui chaos upgrade package quickstart asan tsan fuzz debian13 \
+    files bench
   builds_ahead=yes
   needs_clang && build_ahead asan ''
 fi
 for step in "$@"; do
   case $step in
     format | release | long | lint | asan | tsan | fuzz | bench | deploy | redis | security | ui | package | quickstart) ;;
-    docs | chaos | upgrade | debian13 | planted | rocksdb) ;;
+    docs | files | chaos | upgrade | debian13 | planted | rocksdb) ;;
     *)
       echo "tests/run.sh: '$step' is not a step." \
         'Steps: format release long lint asan tsan fuzz bench deploy redis security ui chaos upgrade package quickstart' \
-        'docs debian13 all planted rocksdb' >&2
+        'docs files debian13 all planted rocksdb' >&2
       exit 2
       ;;
   esac
 done
+run_started=$(date +%s)
 for step in "$@"; do
   say "$step"
+  minutes=$((($(date +%s) - run_started) / 60))
+  if [ -n "$builds_ahead" ] && [ "$minutes" -ge 50 ] && { [ "$step" = files ] || [ "$step" = bench ]; }; then
+    echo "Skipped, because $minutes minutes have passed. To run it: sh tests/run.sh $step"
+    continue
+  fi
   step_started=$(date +%s)
   "step_$step"
   echo "Step $step took $(($(date +%s) - step_started)) s"

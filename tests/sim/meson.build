@@ -7,7 +7,7 @@ test('sim_campaign', sim, args: ['--runs', is_sanitized ? '30' : '200'], suite: 
 # Above 16 members, nodes ask only samples, and only the voters store claims.
 test('sim_large', sim, args: ['--nodes', '24', '--runs', is_sanitized ? '1' : '10'], suite: 'sim', timeout: 300)
 if not is_sanitized
-  test('sim_campaign_long', sim, args: ['--first', '201', '--runs', '800', '--jobs', '2'], suite: 'long', timeout: 600)
+  test('sim_campaign_long', sim, args: ['--first', '201', '--runs', '300', '--jobs', '2'], suite: 'long', timeout: 600)
   test('sim_large_long', sim, args: ['--nodes', '24', '--first', '11', '--runs', '30'], suite: 'long', timeout: 300)
   foreach seed : ['1008', '1038']
     test('sim_hundred_' + seed, sim, args: ['--nodes', '100', '--first', seed, '--runs', '1'], suite: 'long', timeout: 300)

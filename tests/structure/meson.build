@@ -8,6 +8,6 @@ if get_option('b_sanitize') == 'none'
               meson.project_source_root() / 'libdht' / 'gnutls' / 'include',
               meson.project_source_root() / 'libdht' / 'server' / 'include',
               meson.project_source_root() / 'libdht' / 'testing' / 'include', '--', cpp.cmd_array()],
-       suite: 'structure', timeout: 300)
+       suite: ['structure', 'files'], timeout: 300)
   test('include_arrows', python, args: [files('check_includes.py'), meson.project_source_root()], suite: 'structure')
 endif
