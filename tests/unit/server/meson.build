@@ -5,6 +5,8 @@ endif
 
 openapi_file = meson.project_source_root() / 'libdht' / 'doc' / 'openapi.json'
 
+# The system's RocksDB is not instrumented, so the thread sanitizer would report false races.
+uses_rocksdb = dht_rocksdb_dep.found() and not many_threads_only
 unit_server = executable('unit_server',
   files(
     'access_test.cc',
@@ -43,7 +45,7 @@ unit_server = executable('unit_server',
     'web_pages_test.cc',
   ),
   cpp_args: [light_test_args, '-DDHT_OPENAPI_FILE="@0@"'.format(openapi_file),
-             dht_rocksdb_dep.found() ? ['-DDHT_HAS_ROCKSDB'] : []],
+             uses_rocksdb ? ['-DDHT_HAS_ROCKSDB'] : []],
   include_directories: server_include,
   dependencies: [doctest_main_dep, dht_server_dep, dht_rocksdb_dep, dht_testing_dep, dhtd_log_dep, server_uses],
   override_options: in_units)
