@@ -3,7 +3,8 @@
 Usage: check_commands.py PAGE BUILD [QUICKSTART_LOG]
 
 Versions and measured numbers may differ. A line `...` stands for omitted lines. The page's nodes get free ports. With
-QUICKSTART_LOG the page begins with the quickstart, which has run already: its nodes still run, and the log has its output.
+QUICKSTART_LOG the page begins with the quickstart, which has run already: its nodes still run, and the log has its
+output.
 """
 import contextlib
 import os

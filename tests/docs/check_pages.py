@@ -64,7 +64,8 @@ def main():
     manual = sorted(index.parent.rglob("*.md"))
     examples = [plain(file.read_text(encoding="utf-8")) for pattern in ("*.cc", "*.h")
                 for file in (root / "examples").glob(pattern)]
-    limits = {root / "README.md": MOST_README_LINES, root / "CHANGELOG.md": sys.maxsize} | dict.fromkeys(manual, MOST_LINES)
+    limits = {root / "README.md": MOST_README_LINES, root / "CHANGELOG.md": sys.maxsize}
+    limits |= dict.fromkeys(manual, MOST_LINES)
     faults = [(page, fault) for page, most in limits.items() for fault in faults_of(page, examples, most)]
     listed = {file for file, _ in links_of(index)} | {index}
     faults += [(page, "the index does not list it") for page in manual if page not in listed]
