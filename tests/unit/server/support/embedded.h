@@ -3,7 +3,6 @@
 
 #include <chrono>
 #include <string>
-#include <thread>
 
 #include <asio/connect.hpp>
 #include <asio/io_context.hpp>
@@ -12,6 +11,8 @@
 #include <asio/write.hpp>
 
 #include <dht/server.h>
+
+#include "../../../integration/support/deadline.h"
 
 namespace dhtd::testing {
 
@@ -23,12 +24,7 @@ inline dht::ServerOptions small_server() {
 /// Returns false if the condition does not hold within a minute.
 template <typename Condition>
 bool comes_true(Condition condition) {
-  const auto give_up = std::chrono::steady_clock::now() + std::chrono::minutes(1);
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() > give_up) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(2));
-  }
-  return true;
+  return dht::integration::eventually(condition, std::chrono::minutes(1));
 }
 
 /// Sends the bytes on a new connection, and returns all that arrives until the server closes it.
