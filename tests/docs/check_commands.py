@@ -2,9 +2,9 @@
 
 Usage: check_commands.py PAGE BUILD [QUICKSTART_LOG]
 
-Versions and measured numbers may differ. A line `...` stands for omitted lines. The page's nodes get free ports. With
-QUICKSTART_LOG the page begins with the quickstart, which has run already: its nodes still run, and the log has its
-output.
+Versions and measured numbers may differ, and progress lines are ignored. A line `...` stands for omitted lines. The
+page's nodes get free ports. With QUICKSTART_LOG the page begins with the quickstart, which has run already: its nodes
+still run, and the log has its output.
 """
 import contextlib
 import os
@@ -20,6 +20,8 @@ from harness import PATIENCE, free_port, require
 SEPARATOR = "--- end of command\n"
 # A reader takes a moment after starting a node, and its log goes to the terminal.
 START_NODE = "{command} 2>>log & until curl -s -o /dev/null localhost:{port}/healthz; do sleep 0.05; done"
+# The tool prints such lines only while a command takes long, which depends on the machine.
+PROGRESS = re.compile(r"(Checking|Exporting|Importing|Waiting)( \[[#-]+\] |: )")
 
 
 def steps_of(text):
@@ -29,7 +31,7 @@ def steps_of(text):
 
 
 def normal(output):
-    lines = (" ".join(line.split()) for line in output.strip().splitlines())
+    lines = (" ".join(line.split()) for line in output.strip().splitlines() if not PROGRESS.match(line))
     return re.sub(r"\d{12,}|\d+\.\d+|\d+ B\b", "N", "\n".join(lines))
 
 
