@@ -4,6 +4,7 @@ dht_net_sources = files(
   'accepted_connections.cc',
   'name_resolver.cc',
   'opened_connection.cc',
+  'own_threads.cc',
   'send_queue.cc',
   'peer_connection.cc',
   'peer_listener.cc',

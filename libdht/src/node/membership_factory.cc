@@ -4,9 +4,9 @@
 
 #include <dht/cluster_membership.h>
 
+#include "base/closable_scheduler.h"
 #include "base/random_id.h"
 #include "membership/cluster_membership.h"
-#include "node/runtime/closable_scheduler.h"
 #include "node/runtime/default_parts.h"
 #include "node/runtime/node_setup.h"
 
@@ -15,13 +15,13 @@ namespace {
 
 /// A base class, because the scheduler must outlive the membership that uses it.
 struct OwnStrand {
-  std::unique_ptr<node::ClosableScheduler> strand;
+  std::unique_ptr<base::ClosableScheduler> strand;
 };
 
 /// The node can close only its own scheduler. So this membership has one, too, and closes it before it stops.
 class ScheduledMembership final : private OwnStrand, public MembershipDecorator {
  public:
-  ScheduledMembership(std::unique_ptr<Membership> inner, std::unique_ptr<node::ClosableScheduler> its_strand) noexcept
+  ScheduledMembership(std::unique_ptr<Membership> inner, std::unique_ptr<base::ClosableScheduler> its_strand) noexcept
       : OwnStrand{std::move(its_strand)}, MembershipDecorator(std::move(inner)) {}
 
   void stop() override {
@@ -44,7 +44,7 @@ MembershipWithId make_cluster_membership(const NodeOptions& options, const NodeP
   const NodeOptions checked = node::completed(options, address, partitioner, *parts.storage);
   const auto past = node::recall(*parts.storage, checked, partitioner);
   const NodeId id = past ? past->id : base::random_id<NodeId>(*parts.scheduler);
-  auto strand = std::make_unique<node::ClosableScheduler>(*parts.scheduler);
+  auto strand = std::make_unique<base::ClosableScheduler>(*parts.scheduler);
   auto inner = cluster::make_cluster_membership(
       node::member_options(checked, id, address, *parts.storage, partitioner, past), *strand, *parts.transport);
   return {id, std::make_unique<ScheduledMembership>(std::move(inner), std::move(strand))};

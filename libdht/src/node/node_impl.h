@@ -16,11 +16,11 @@
 
 #include <dht/node.h>
 
+#include "base/closable_scheduler.h"
 #include "base/request_memory.h"
 #include "membership/membership_store.h"
 #include "node/join/copy_throttle.h"
 #include "node/join/join_upload.h"
-#include "node/runtime/closable_scheduler.h"
 #include "node/runtime/default_parts.h"
 #include "node/runtime/memory_limit.h"
 #include "node/session/founding_copy.h"
@@ -135,7 +135,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   const std::optional<cluster::StoredMembership> past_;
   const NodeId id_;
   NodeMetrics metrics_;
-  node::ClosableScheduler strand_;
+  base::ClosableScheduler strand_;
   node::PartitionDropper drops_;
   const std::shared_ptr<RequestMemory> request_memory_;
   node::MemoryLimit memory_;

@@ -1,4 +1,4 @@
-#include "node/runtime/closable_scheduler.h"
+#include "base/closable_scheduler.h"
 
 #include <chrono>
 #include <memory>
@@ -7,7 +7,7 @@
 
 #include <dht/testing/manual_scheduler.h>
 
-namespace dht::node {
+namespace dht::base {
 namespace {
 
 using namespace std::chrono_literals;
@@ -49,4 +49,4 @@ TEST_CASE("a cancelled timer does not run") {
 }
 
 }  // namespace
-}  // namespace dht::node
+}  // namespace dht::base

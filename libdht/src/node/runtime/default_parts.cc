@@ -35,7 +35,7 @@ DefaultParts::DefaultParts(const NodeOptions& options, const NodeParts& given) {
         fmt::format("threads cannot be {}; it must be from 1 to {}", options.threads, kMostThreads));
   }
   if (given.scheduler == nullptr || given.transport == nullptr)
-    threads_ = std::make_unique<OwnThreads>(options.threads);
+    threads_ = std::make_unique<net::OwnThreads>(options.threads);
   if (given.scheduler == nullptr) scheduler_ = std::make_unique<AsioScheduler>(*threads_->loops().front());
   if (given.transport == nullptr) {
     TcpTransportOptions tcp;

@@ -8,7 +8,7 @@
 #include <dht/asio.h>
 #include <dht/node.h>
 
-#include "node/runtime/own_threads.h"
+#include "net/own_threads.h"
 
 namespace dht::node {
 
@@ -27,7 +27,7 @@ class DefaultParts {
   void stop();
 
  private:
-  std::unique_ptr<OwnThreads> threads_;
+  std::unique_ptr<net::OwnThreads> threads_;
   std::unique_ptr<AsioScheduler> scheduler_;
   std::unique_ptr<TcpTransport> transport_;
   std::unique_ptr<Partitioner> partitioner_;

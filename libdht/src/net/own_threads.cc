@@ -1,6 +1,6 @@
-#include "node/runtime/own_threads.h"
+#include "net/own_threads.h"
 
-namespace dht::node {
+namespace dht::net {
 
 OwnThreads::OwnThreads(unsigned count) {
   for (unsigned i = 0; i < count; ++i)
@@ -30,4 +30,4 @@ void OwnThreads::stop() {
   threads_.clear();
 }
 
-}  // namespace dht::node
+}  // namespace dht::net

@@ -10,7 +10,7 @@
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 
-namespace dht::node {
+namespace dht::net {
 
 class OwnThreads {
  public:
@@ -33,4 +33,4 @@ class OwnThreads {
   std::vector<std::thread> threads_;
 };
 
-}  // namespace dht::node
+}  // namespace dht::net

@@ -1,11 +1,11 @@
-#include "node/runtime/closable_scheduler.h"
+#include "base/closable_scheduler.h"
 
 #include <mutex>
 #include <utility>
 
 #include "base/handler_scope.h"
 
-namespace dht::node {
+namespace dht::base {
 
 struct ClosableScheduler::Gate {
   std::mutex mutex;
@@ -36,4 +36,4 @@ std::unique_ptr<Scheduler::Timer> ClosableScheduler::call_later(Duration delay, 
   return behind_.call_later(delay, gated(gate_, std::move(task)));
 }
 
-}  // namespace dht::node
+}  // namespace dht::base

@@ -8,7 +8,7 @@
 
 #include <dht/scheduler.h>
 
-namespace dht::node {
+namespace dht::base {
 
 class ClosableScheduler final : public Scheduler {
  public:
@@ -32,4 +32,4 @@ class ClosableScheduler final : public Scheduler {
   std::shared_ptr<Gate> gate_;  ///< shared with the tasks that wait in `behind_`
 };
 
-}  // namespace dht::node
+}  // namespace dht::base
