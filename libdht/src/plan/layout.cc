@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "plan/seat_balancer.h"
 #include "plan/seat_table.h"
+#include "plan/spread_pairs.h"
 
 namespace dht::cluster {
 
@@ -43,6 +44,7 @@ SeatTable choose_holders(const std::vector<PartitionHolders*>& partitions, const
     holders.add_partition(candidates, primary);
   }
   balance_seats(holders, {});
+  spread_pairs(holders);
   return holders;
 }
 

@@ -12,7 +12,8 @@
 // 2. The copies of a partition are spread over the zones as evenly as possible.
 // 3. The members' numbers of copies are as even as possible. Inside a zone they differ by one at most. The same holds
 //    across zones if no zone has more than 1/`copies` of the members.
-// 4. As few new copies as possible are made.
+// 4. As few new copies as possible are made. Among such choices, the new copies are placed so that each member shares
+//    its partitions with many others.
 //
 // Then one holder of each partition is chosen as its primary:
 // 5. The members' numbers of primaries are as even as possible. They differ by one at most if the numbers of copies
