@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "leader/absence.h"
+#include "leader/disks_first.h"
 #include "leader/leader.h"
 #include "map/node_roles.h"
 #include "map/voters.h"
@@ -49,7 +50,7 @@ void Leader::change_voters(const LeaderContext& at, MapChange& change) const {
   for (const NodeId node : reserves) {
     if (candidates.size() < kFewestSafeVoters) candidates.push_back(node);
   }
-  std::vector<NodeId> wanted = plan_voters(*map_, std::move(candidates));
+  std::vector<NodeId> wanted = plan_voters(*map_, prefer_durable_voters(*map_, std::move(candidates)));
   // `wanted` may include voters that are down. The new voters can decide only if a majority of them is alive.
   const auto living =
       std::count_if(wanted.begin(), wanted.end(), [&](NodeId node) { return node == self_ || at.is_alive(node); });

@@ -73,7 +73,7 @@ void MemberTracker::count_entries(const ClusterMap& map) {
 
 bool MemberTracker::take_report(TrackedMember& member, NodeReport report, Revision revision) {
   const bool has_news = !member.reported_at || member.report.partitions != report.partitions ||
-                        member.report.old_copies != report.old_copies;
+                        member.report.old_copies != report.old_copies || (report.is_full && !member.report.is_full);
   entries_ += report.statistics.entries - member.report.statistics.entries;
   member.report = std::move(report);
   member.reported_at = revision;

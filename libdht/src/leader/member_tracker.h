@@ -79,7 +79,7 @@ class MemberTracker {
   void adopt(const ClusterMap& before, const ClusterMap& map);
 
   /// Stores the member's newer report, which it has made with the map of `revision`. Returns true if it is the first
-  /// report, or has news about partitions or old copies.
+  /// report, has news about partitions or old copies, or says that the member has become full.
   bool take_report(TrackedMember& member, NodeReport report, Revision revision);
   /// The number of entries of all members except `node`.
   std::uint64_t entries_besides(NodeId node) const { return entries_ - of(node).report.statistics.entries; }

@@ -54,6 +54,7 @@ bool TargetLayout::update(const ClusterMap& map, const MoveInputs& inputs) {
       silent.push_back(node.id);
     }
   }
+  disks_first_.apply(map, inputs.members, members);
   std::vector<std::vector<PartitionId>> old_copies;
   for (const ZonedMember& member : members) {
     std::vector<PartitionId>& partitions = old_copies.emplace_back();

@@ -6,6 +6,7 @@
 
 #include <vector>
 
+#include "leader/disks_first.h"
 #include "leader/move_inputs.h"
 #include "plan/layout.h"
 
@@ -31,6 +32,7 @@ class TargetLayout {
   ClusterMap planned_from_;                ///< the map for which the plan was made
   SharedList<PartitionRecord> last_seen_;  ///< the partitions at the last `update`
   std::set<PartitionId> unsettled_;
+  DisksFirst disks_first_;
   std::vector<ZonedMember> members_;  ///< the names of the zones point into `planned_from_`
   std::vector<NodeId> silent_;
   std::vector<std::vector<PartitionId>> old_copies_;  ///< for each member: the partitions that it has an old copy of
