@@ -21,6 +21,7 @@ MemberRow to_member(const Json& json) {
           .waits_for = json.at("waits_for"),
           .lease = json.at("lease"),
           .excluded = json.value("excluded", false),
+          .dispensable = json.value("dispensable", false),
           .primary = json.at("primary"),
           .backup = json.at("backup"),
           .only_copy = json.at("only_copy"),
@@ -75,9 +76,11 @@ std::string ClusterStatus::why_not_healthy(std::size_t least_members) const {
            (messages.empty() ? "" : " " + messages.front() + ".");
   }
   if (!messages.empty()) return messages.front() + ".";
-  if (const auto down = std::ranges::count(members_, "down", &MemberRow::state); down > 1)
+  std::vector<MemberRow> needed = members_;
+  std::erase_if(needed, [](const MemberRow& member) { return member.dispensable; });
+  if (const auto down = std::ranges::count(needed, "down", &MemberRow::state); down > 1)
     return fmt::format("{} members are down.", down);
-  for (const MemberRow& member : members_) {
+  for (const MemberRow& member : needed) {
     if (member.state != "active") return fmt::format("\"{}\" is {}.", member.name, member.state);
     if (!member.lease) return fmt::format("\"{}\" does not answer.", member.name);
   }
@@ -87,8 +90,8 @@ std::string ClusterStatus::why_not_healthy(std::size_t least_members) const {
   if (partitions("moving") > 0 || !json_.at("operations").empty()) return "Partitions are moving.";
   if (json_.at("has_statistics") != true) return "The leader does not answer.";
   if (json_.contains("other_cluster")) return json_.at("other_cluster");
-  if (members_.size() < least_members)
-    return fmt::format("The cluster has {} of {} members.", members_.size(), least_members);
+  if (needed.size() < least_members)
+    return fmt::format("The cluster has {} of {} members.", needed.size(), least_members);
   return {};
 }
 

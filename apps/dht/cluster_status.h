@@ -23,6 +23,7 @@ struct MemberRow {
   std::string waits_for;
   bool lease = false;
   bool excluded = false;
+  bool dispensable = false;
   std::uint64_t primary = 0;
   std::uint64_t backup = 0;
   std::uint64_t only_copy = 0;
@@ -53,8 +54,8 @@ class ClusterStatus {
   std::vector<std::string> symptoms() const;
   /// Why the node refuses requests, if it knows more than that it has no lease. Otherwise empty.
   std::string refusal_cause() const { return json_.value("refusal_cause", ""); }
-  /// Returns a sentence, or an empty text if all members are active, all copies exist, nothing moves, and there is no
-  /// symptom.
+  /// Returns a sentence, or an empty text if all members with a copy or a vote are active, all copies exist, nothing
+  /// moves, and there is no symptom.
   std::string why_not_healthy(std::size_t least_members = 1) const;
 
  private:

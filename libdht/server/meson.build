@@ -40,7 +40,7 @@ version_args = ['-DDHTD_VERSION="' + meson.project_version() + '"']
 
 subdir('src/ui')
 
-# What both protocols need. The fuzz targets compile the next three lists, too.
+# What all protocols need. The fuzz targets compile the next four lists, too.
 server_common_sources = files(
   'src/access/access_control.cc',
   'src/access/account.cc',
@@ -119,6 +119,7 @@ server_redis_sources = files(
   'src/redis/time_to_live.cc',
   'src/redis/translation.cc',
 )
+server_native_sources = files('src/native/native_protocol.cc')
 server_runtime_sources = files(
   'src/access/credential_files.cc',
   'src/access/make_commands.cc',
@@ -154,7 +155,7 @@ server_parts = [static_library('server_command_line', 'src/config/command_line.c
   include_directories: server_include, cpp_args: version_args, dependencies: server_includes_of,
   override_options: lightly_optimized + in_units)]
 foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources + server_common_sources,
-                         'runtime': server_runtime_sources}
+                         'runtime': server_runtime_sources + server_native_sources}
   server_parts += static_library('server_' + name, sources, include_directories: server_include,
                                  cpp_args: version_args, dependencies: server_includes_of, override_options: in_units)
 endforeach

@@ -8,6 +8,9 @@ if builds_apps and not many_threads_only
     dependencies: [doctest_main_dep, dht_dep, dht_gnutls_dep, fmt_dep], override_options: in_units)
   test('next_version', compatibility_exe, args: '--source-file=*/next_version_test.cc', suite: 'compatibility')
 
+  test('wire_client', compatibility_exe, args: '--source-file=*/wire_test.cc',
+       env: {'DHT_WIRE_FILE': meson.current_source_dir() / 'client_protocol_1.txt'}, suite: 'compatibility')
+
   python = import('python').find_installation()
   foreach release : recorded_releases
     recorded = meson.current_source_dir() / release

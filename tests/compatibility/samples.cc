@@ -12,6 +12,7 @@
 #include "codec/fixed.h"
 #include "map/map_difference.h"
 #include "message_fields.h"
+#include "wire/client.h"
 #include "wire/fragment.h"
 #include "wire/stream.h"
 
@@ -179,7 +180,39 @@ void add_messages(WireSamples& all, MessageType type) {
       add("answer", sample_of(decode_answer, sample_answer()), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;
+    case MessageType::routes:
+    case MessageType::routes_reply:
+    case MessageType::cancel:
+    case MessageType::goodbye:
+      break;  // see add_client_messages
   }
+}
+
+/// A client's other messages have the payloads of the request lane.
+void add_client_messages(WireSamples& all) {
+  const auto add = [&](const std::string& name, MessageType type, const WireSample& payload) {
+    WireSample& sample = all["client." + name];
+    append_client_frame(sample.bytes, type, payload.bytes);
+    sample.check_decoding = [=](std::string_view bytes) {
+      const Frame frame = take_client_frame(bytes).value_or(Frame{});
+      CHECK((MessageType{frame.type} == type));
+      payload.check_decoding(frame.payload);
+    };
+  };
+  const RoutesReply reply{kDone, ServerState::not_ready, NodeId{71}, ClusterId{72},
+                          Routes{"rule", {{NodeId{71}, {"a.example", 73}}}, {0, Routes::kNoPrimary}}};
+  add("routes", MessageType::routes, {encode(RoutesRequest{kRequest, ClusterId{72}}), [](std::string_view bytes) {
+                                        const RoutesRequest request = decode_routes_request(bytes).value();
+                                        CHECK((request.header == kRequest && request.table == ClusterId{72}));
+                                      }});
+  add("routes_reply", MessageType::routes_reply,
+      {encode(reply), [=](std::string_view bytes) { CHECK((decode_routes_reply(bytes) == reply)); }});
+  add("cancel", MessageType::cancel, sample_of(decode_body_message, {kRequest, ""}));
+  add("goodbye", MessageType::goodbye, sample_of(decode_done_reply, {kDone}));
+  all["client.path"] = {std::string(kClientPath)};
+  all["client.response"] = {std::string(kClientUpgradeResponse)};
+  using enum ServerState;
+  all["client.enum.ServerState"] = numbers({ready, not_ready, no_cluster, has_left, stopping});
 }
 
 WireSample sample_proof(const std::string& message) {
@@ -287,6 +320,7 @@ WireSamples all_samples() {
   WireSamples all;
   for (std::uint16_t type = 0; type < kFirstTransportType; ++type)
     add_messages(all, static_cast<MessageType>(type));
+  add_client_messages(all);
   add_handshake(all);
   add_maps(all);
   add_hashes(all);

@@ -1,6 +1,6 @@
-scenario_names = ['catch_up', 'churn', 'clock', 'crash', 'deployment', 'eviction', 'failure', 'forced_recovery',
+scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment', 'eviction', 'failure', 'forced_recovery',
                   'founding', 'gray_failure', 'growth', 'join', 'late_storage', 'lease', 'leave', 'majority_loss',
-                  'memory', 'old_directory', 'operations', 'replication', 'restart', 'standing_alone',
+                  'memory', 'mixed_cluster', 'old_directory', 'operations', 'replication', 'restart', 'standing_alone',
                   'storage_failure', 'takeover', 'zones']
 scenario_sources = files('support/cluster_checks.cc', 'support/workload.cc')
 foreach name : scenario_names

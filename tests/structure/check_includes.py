@@ -10,8 +10,8 @@ import re
 import sys
 
 PARTS_IN_QUOTES = ("base", "codec", "map", "wire", "agreement", "lease", "plan", "leader", "membership", "replica",
-                   "storage", "net", "node")
-SERVER_PARTS = ("admin", "access", "metrics", "listener", "http", "routes", "redis", "config", "lifecycle")
+                   "storage", "net", "node", "client")
+SERVER_PARTS = ("admin", "access", "metrics", "listener", "http", "routes", "redis", "native", "config", "lifecycle")
 
 # The folders of each part. A file belongs to the first part whose folder it is in.
 PLACES = {
@@ -50,20 +50,22 @@ ALLOWED = {
     "storage": {"base", "contracts"},
     "net": {"base", "contracts", "codec", "wire", "asio"},
     "node": {"base", "contracts", "map", "wire", "membership", "replica", "storage", "net", "asio", "facade"},
+    "client": {"base", "contracts", "wire", "net", "asio"},
     "rocksdb": {"base", "contracts"},
     "gnutls": {"contracts"},
     # The simulator reads what nodes have stored, and counts majorities, to know which faults the cluster must survive.
-    "testing": {"base", "contracts", "facade", "agreement", "membership"},
+    "testing": {"base", "contracts", "facade", "wire", "agreement", "membership", "client"},
     "server": {"contracts", "facade"},
     "admin": {"contracts", "facade"},
     "access": {"base", "contracts", "gnutls", "server"},
     "metrics": {"base", "contracts", "facade", "admin", "access"},
     "listener": {"base", "contracts", "asio", "access", "metrics"},
     "http": {"base", "contracts", "access", "listener"},
-    "routes": {"base", "contracts", "facade", "server", "admin", "access", "metrics", "listener", "http"},
+    "routes": {"base", "contracts", "facade", "wire", "server", "admin", "access", "metrics", "listener", "http"},
     "redis": {"base", "contracts", "facade", "admin", "metrics", "listener"},
+    "native": {"base", "contracts", "facade", "wire", "client", "admin", "metrics", "listener"},
     "config": {"contracts", "facade", "server", "access", "http"},
-    "lifecycle": {"base", "contracts", "asio", "facade", "rocksdb", "server", *SERVER_PARTS},
+    "lifecycle": {"base", "contracts", "asio", "facade", "rocksdb", "server", "net", "node", *SERVER_PARTS},
     "tool": {"contracts"},
     "apps": {"contracts", "asio", "rocksdb", "server"},
     "examples": {"contracts", "asio", "facade", "rocksdb", "gnutls", "server", "testing"},

@@ -6,6 +6,7 @@ subdir('node')
 subdir('testing')
 subdir('server')
 if not many_threads_only
+  subdir('client')
   subdir('codec')
   subdir('map')
   subdir('wire')

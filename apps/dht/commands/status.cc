@@ -72,6 +72,7 @@ const MemberRow& longest_running(const ClusterStatus& status) {
 std::string why_none_may_stop(const ClusterStatus& status, std::size_t least_members) {
   if (std::string reason = status.why_not_healthy(least_members); !reason.empty()) return reason;
   for (const MemberRow& member : status.members()) {
+    if (member.dispensable) continue;
     if (member.uptime_ms == 0) return fmt::format("The leader has no report from \"{}\" yet.", member.name);
     if (member.only_copy > 0) {
       return fmt::format("Only \"{}\" has a copy of {}. A safe stop needs at least two members and --replicas 2.",
@@ -79,6 +80,16 @@ std::string why_none_may_stop(const ClusterStatus& status, std::size_t least_mem
     }
   }
   return {};
+}
+
+/// Only for a cluster with durable members, in which an operator expects every partition on a disk.
+void print_copies_in_memory(const ClusterStatus& status) {
+  const Json& members = status.json().at("members");
+  const bool has_disks =
+      std::any_of(members.begin(), members.end(), [](const Json& member) { return member.value("durable", false); });
+  const std::uint64_t count = status.json().at("partitions").value("no_durable_copy", std::uint64_t{0});
+  if (has_disks && count > 0)
+    print_line(fmt::format("\n{} no copy on a disk.", counted(count, "partition has", "partitions have")));
 }
 
 }  // namespace
@@ -98,6 +109,7 @@ void run_status(const Invocation& call) {
                          counted(status.json().at("replicas"), "copy", "copies")));
   print_members(status);
   print_symptoms(status);
+  print_copies_in_memory(status);
   if (!fault.empty()) print_risks(status);
   if (!status.has_majority()) return;  // the advice would be about an old map
   for (const Json& advice : status.json().at("zones").at("advice"))
@@ -136,6 +148,7 @@ void run_stop_next(const Invocation& call) {
       return reason;
     }
     for (const MemberRow& member : now.members()) {
+      if (member.dispensable) continue;
       if (first_uptimes_ms.try_emplace(member.id, member.uptime_ms).first->second == member.uptime_ms)
         reason = fmt::format("\"{}\" has not sent its next heartbeat yet.", member.name);
     }

@@ -40,26 +40,33 @@ void set_authorities(gnutls_certificate_credentials_t credentials, const std::st
     throw std::invalid_argument("the authority's certificate is incomplete, or not in PEM format");
 }
 
+SessionSetup setup_without_certificate(const std::string& authorities) {
+  SessionSetup setup{
+      .credentials = make_owned(gnutls_certificate_allocate_credentials, gnutls_certificate_free_credentials),
+      .server_algorithms = algorithms_for("+VERS-TLS1.3:+VERS-TLS1.2"),
+      .client_algorithms = algorithms_for("+VERS-TLS1.3"),
+      .valid_from = {},
+      .valid_until = {}};
+  set_authorities(setup.credentials.get(), authorities);
+  return setup;
+}
+
 SharedSetup load_setup(const TlsCredentials& texts) {
   const auto certificate = new_certificate();
   const gnutls_datum_t pem = datum_of(texts.certificate);
   if (gnutls_x509_crt_import(certificate.get(), &pem, GNUTLS_X509_FMT_PEM) < 0)
     throw std::invalid_argument("the certificate is incomplete, or not in PEM format");
   const auto to_time = [](time_t time) { return std::chrono::sys_seconds(std::chrono::seconds(time)); };
-  SessionSetup setup{
-      .credentials = make_owned(gnutls_certificate_allocate_credentials, gnutls_certificate_free_credentials),
-      .server_algorithms = algorithms_for("+VERS-TLS1.3:+VERS-TLS1.2"),
-      .client_algorithms = algorithms_for("+VERS-TLS1.3"),
-      .valid_from = to_time(gnutls_x509_crt_get_activation_time(certificate.get())),
-      .valid_until = to_time(gnutls_x509_crt_get_expiration_time(certificate.get()))};
+  SessionSetup setup = setup_without_certificate(texts.authorities);
+  setup.valid_from = to_time(gnutls_x509_crt_get_activation_time(certificate.get()));
+  setup.valid_until = to_time(gnutls_x509_crt_get_expiration_time(certificate.get()));
   set_certificate(setup.credentials.get(), texts);
-  set_authorities(setup.credentials.get(), texts.authorities);
   return std::make_shared<const SessionSetup>(std::move(setup));
 }
 
 class GnutlsContext final : public ReplaceableTlsContext {
  public:
-  explicit GnutlsContext(const TlsCredentials& credentials) : setup_(load_setup(credentials)) {}
+  explicit GnutlsContext(SharedSetup setup) : setup_(std::move(setup)) {}
 
   std::unique_ptr<TlsSession> accept() const override { return make_server_session(current()); }
   std::unique_ptr<TlsSession> connect(std::vector<std::string> hosts) const override {
@@ -91,7 +98,12 @@ class GnutlsContext final : public ReplaceableTlsContext {
 }  // namespace gnutls
 
 std::shared_ptr<ReplaceableTlsContext> make_tls_context(const TlsCredentials& credentials) {
-  return std::make_shared<gnutls::GnutlsContext>(credentials);
+  return std::make_shared<gnutls::GnutlsContext>(gnutls::load_setup(credentials));
+}
+
+std::shared_ptr<const TlsContext> make_client_tls_context(const std::string& authorities) {
+  return std::make_shared<gnutls::GnutlsContext>(
+      std::make_shared<const gnutls::SessionSetup>(gnutls::setup_without_certificate(authorities)));
 }
 
 }  // namespace dht

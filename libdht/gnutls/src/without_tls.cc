@@ -9,4 +9,6 @@ std::shared_ptr<ReplaceableTlsContext> make_tls_context(const TlsCredentials&) {
   throw std::runtime_error("this program was built without TLS; build it again with -Dtls=enabled");
 }
 
+std::shared_ptr<const TlsContext> make_client_tls_context(const std::string&) { return make_tls_context({}); }
+
 }  // namespace dht

@@ -44,6 +44,8 @@
 
 namespace dht {
 
+struct ClientOptions;
+
 /// A Scheduler on real time. Its tasks run one at a time on the threads that run `loop`. The destructor waits for a
 /// task that is running on another thread, and drops all waiting tasks.
 class AsioScheduler final : public Scheduler {
@@ -126,6 +128,10 @@ class TcpTransport : public Transport {
 /// least one).
 std::unique_ptr<TcpTransport> make_tcp_transport(std::vector<asio::io_context*> loops, TcpTransportOptions options);
 
+/// Makes the transport of a Client that runs on the program's own loop. It uses the token and the TLS of `options`.
+/// Throws std::invalid_argument for an impossible token.
+std::unique_ptr<Transport> make_client_transport(asio::io_context& loop, const ClientOptions& options);
+
 // Operations with completion tokens. The handler is posted to its associated executor (by default Asio's system
 // executor), so it never runs inside the initiating call. The operation counts as work on that executor. The handler's
 // cancellation slot can cancel the operation. A write can be cancelled only with the types `terminal` and `partial`,
@@ -186,6 +192,9 @@ template <typename Token>
 auto async_put(Table& table, std::string_view key, std::string_view value, Token&& token) {
   return async_put(table, key, value, WriteOptions{}, std::forward<Token>(token));
 }
+
+void async_put(Table& table, std::string_view key, NotAString auto value, auto&& token) = delete;
+void async_put(Table& table, std::string_view key, NotAString auto value, const WriteOptions&, auto&& token) = delete;
 
 /// Calls `Table::erase`. The handler's signature: void(std::error_code, WriteResult).
 template <typename Token>

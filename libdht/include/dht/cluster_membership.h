@@ -37,6 +37,7 @@ class MembershipDecorator : public Membership {
   void stop() override { inner_->stop(); }
   ClusterMapPtr map() const override { return inner_->map(); }
   MembershipView view() const override { return inner_->view(); }
+  MembershipOrigin origin() const override { return inner_->origin(); }
   bool may_serve(Instant now) const override { return inner_->may_serve(now); }
   ClusterTime cluster_time(Instant now) const override { return inner_->cluster_time(now); }
   void report_within(Duration time) override { inner_->report_within(time); }

@@ -11,6 +11,7 @@ inline constexpr std::uint16_t kDefaultPort = 9876;
 inline constexpr std::size_t kDefaultRequestMemoryBytes = std::size_t{256} << 20;
 inline constexpr std::uint64_t kDefaultCacheBytes = std::uint64_t{256} << 20;
 inline constexpr std::chrono::seconds kDefaultReturnPatience{20};
+inline constexpr std::chrono::seconds kDefaultReadyTimeout{30};
 
 // Limits for the clients of a server.
 inline constexpr std::size_t kDefaultMaxBatchBytes = std::size_t{128} << 20;

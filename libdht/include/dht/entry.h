@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -22,6 +23,11 @@ inline constexpr std::size_t kMaxKeyBytes = 64 * 1024;
 inline constexpr std::size_t kMaxValueBytes = 64 * 1024 * 1024;
 inline constexpr std::size_t kDefaultMaxValueBytes = 1024 * 1024;
 
+/// The types of `0`, `NULL` and `nullptr`. These convert to a std::string_view by reading address zero, so the
+/// operations of a Table have deleted overloads for them. To store a number, use dht/typed_table.h.
+template <typename T>
+concept NotAString = std::integral<T> || std::same_as<T, std::nullptr_t>;
+
 /// Owns the bytes of a value. Converts to std::string, and can be compared with text and written to a stream.
 class Value {
  public:
@@ -29,6 +35,7 @@ class Value {
   explicit Value(std::string bytes) noexcept : bytes_(std::move(bytes)) {}
   explicit Value(std::string_view bytes) : bytes_(bytes) {}
   explicit Value(const char* text) : bytes_(text) {}
+  explicit Value(NotAString auto) = delete;
 
   /// A view is valid as long as the value exists and does not change. So a value that is about to be destroyed gives no
   /// view: copy it into a std::string.

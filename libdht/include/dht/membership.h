@@ -229,8 +229,12 @@ struct MembershipView {
   std::string outage{};
   /// After a recovery from the loss of a majority: which data may be lost. Otherwise empty.
   std::string possible_loss{};
-  /// True if the membership has begun with a map from the node's storage. The node then serves its stored partitions.
-  bool is_restored = false;
+};
+
+/// What a membership has when its node is made.
+struct MembershipOrigin {
+  bool has_cluster = true;   ///< false: the node has none until `MembershipCallbacks::enter` or `switch_to`
+  bool is_restored = false;  ///< the first map is from the node's storage, so the node serves its stored partitions
 };
 
 /// Selects which peers must be in the same cluster as this node after a join.
@@ -270,6 +274,8 @@ class Membership {
 
   virtual ClusterMapPtr map() const = 0;
   virtual MembershipView view() const = 0;
+  /// The node calls only this method and `map` before `start`.
+  virtual MembershipOrigin origin() const { return {}; }
   /// True if the node holds its lease at the time `now`. The node may then answer requests that came before `now`.
   virtual bool may_serve(Instant now) const = 0;
   /// Returns the time of the node's cluster at the moment `now`. The default is for clusters whose partitions never

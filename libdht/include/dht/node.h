@@ -9,8 +9,8 @@
 //
 // Thread rule: all methods may be called from any thread. The destructor fails the operations under way with
 // Errc::stopped (outcome_unknown for a write that may have been done), joins the node's own threads and returns
-// promptly. Do not destroy the node inside one of its handlers. Destroy the node before the program's own io_context.
-// The io_context need not run at that time.
+// promptly, unless `NodeOptions::leave_on_destruction` is set. Do not destroy the node inside one of its handlers.
+// Destroy the node before the program's own io_context. The io_context need not run at that time.
 #pragma once
 
 #include <chrono>
@@ -117,6 +117,10 @@ struct NodeOptions {
   /// The rate at which this node sends copies of partitions to other nodes, whatever its load. Zero: the rate follows
   /// the load. Copies then run at full speed, and slow down as clients keep this node busy, unless a copy is missing.
   std::uint64_t move_bytes_per_s = 0;
+  /// True: the destructor first does `leave_for_good`, and waits for up to `leave_timeout`. An injected scheduler must
+  /// still run on another thread. False: the other members see the node's end as a crash.
+  bool leave_on_destruction = false;
+  std::chrono::milliseconds leave_timeout{30000};
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the
@@ -162,6 +166,8 @@ struct MemberStatus {
   /// The number of partitions for which this member is the primary and no living member is a backup. Zero if this
   /// member is not alive.
   std::uint32_t only_copy = 0;
+  /// True if the member is down, and has neither a copy nor a vote. The cluster is healthy without such a member.
+  bool is_dispensable = false;
 };
 
 /// Only copies on living members count.
@@ -193,6 +199,8 @@ struct NodeStatus {
   std::vector<Symptom> symptoms{};      ///< see `MembershipView::symptoms`; empty in a healthy cluster
   std::string outage{};                 ///< see `MembershipView::outage`
   std::string possible_loss{};          ///< see `MembershipView::possible_loss`
+  /// The number of partitions of which no member with durable storage, alive or not, is the primary or a backup.
+  std::uint32_t no_durable_copy = 0;
 };
 
 class Node final : public Table {
@@ -260,6 +268,10 @@ class Node final : public Table {
   ClusterMapPtr map() const;
   /// True if this node is an active member and holds a lease at this moment.
   bool is_ready() const;
+  /// Blocks until `is_ready()`. Call this before the first operation if `NodeOptions::join` is set. Throws
+  /// std::system_error with what the node waits for: std::errc::timed_out, Errc::stopped (the storage has failed) or
+  /// Errc::would_deadlock.
+  void wait_until_ready(std::chrono::milliseconds timeout = kDefaultReadyTimeout);
   /// False if the node was started with `NodeOptions::join` and has no cluster yet.
   bool has_cluster() const noexcept;
   /// True while this node is alone because it has left its cluster, or was forgotten. Its entries are then a copy that
@@ -282,6 +294,8 @@ class Node final : public Table {
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override;
   void do_cancel(OperationId operation) override;
   void do_expect(std::span<const std::string_view> keys) override;
+  std::string do_explain(std::error_code error) const override;
+  Scheduler* do_time_source() override;
   bool runs_on_this_thread() const noexcept override;
 
   std::unique_ptr<Impl> impl_;

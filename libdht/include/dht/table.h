@@ -1,6 +1,7 @@
 // Table: the interface of the hash table. Programs should use this type, so that their tests can use a fake table.
 //
-// Implementations: `Node` (dht/node.h), a member of a cluster; `testing::FakeTable`, a map in memory.
+// Implementations: `Client` (dht/client.h), which uses a cluster; `Node` (dht/node.h), a member of a cluster;
+// `testing::FakeTable`, a map in memory.
 //
 // Most operations have three forms: with a handler; blocking, which throws or sets an error_code; and with an Asio
 // completion token, for co_await and futures (`async_get` and others in dht/asio.h).
@@ -8,7 +9,7 @@
 // Errors: not_applied, outcome_unknown (writes only), precondition_failed, too_large, overloaded, cancelled, stopped,
 // invalid_argument, out_of_memory (puts and transactions), would_deadlock (blocking calls only), no_cluster, unchanged
 // (waiting reads only); different_slots, not_an_integer and out_of_range (transactions and `increment`). For each
-// error, `Errc` tells whether the write was done.
+// error, `Errc` tells whether the write was done. A Client has further errors.
 //
 // Thread rule: all methods may be called from any thread. Each handler is called exactly once, on any thread, and never
 // under a lock. It may be called before the method that took it returns. Do not block in a handler, and do not destroy
@@ -32,6 +33,7 @@
 #include <dht/entry.h>
 #include <dht/error.h>
 #include <dht/function.h>
+#include <dht/scheduler.h>
 #include <dht/transaction.h>
 #include <dht/waitable_event.h>
 
@@ -60,6 +62,11 @@ struct TransactionOptions {
 struct IncrementOptions {
   std::chrono::milliseconds deadline{5000};
   Ttl ttl{};  ///< for a new entry only: an entry that exists keeps its end
+};
+
+struct UpdateOptions {
+  std::chrono::milliseconds deadline{5000};  ///< for all attempts together
+  Ttl ttl = Ttl::keep();
 };
 
 struct ListOptions {
@@ -101,6 +108,8 @@ using TransactionHandler = Function<void(std::error_code, TransactionResult)>;
 using IncrementHandler = Function<void(std::error_code, std::int64_t)>;
 using ExpireHandler = Function<void(std::error_code, bool)>;
 using TablePageHandler = Function<void(std::error_code, TablePage)>;
+/// Gets the present entry, or nullopt if the key does not exist. Returns the new value, or nullopt to change nothing.
+using UpdateFunction = Function<std::optional<std::string>(const std::optional<Entry>&)>;
 
 /// Describes a put or an erase. The views are valid only during the call.
 struct WriteRequest {
@@ -221,6 +230,13 @@ class Table {
   /// `compare_and_set("lock", 0, "me", 10s)` takes a lock that ends after ten seconds. Its version is a fencing token:
   /// each holder's token is higher than the tokens of earlier holders.
   Version compare_and_set(std::string_view key, Version expected, std::string_view value, Ttl ttl = {});
+  /// Reads the entry, calls `function`, and writes its result if the entry is still the same. Otherwise begins again,
+  /// so `function` may be called several times. Returns the entry as this call has left it, without its TTL if it has
+  /// written. Fails with Errc::conflict if no attempt can succeed before the deadline. Never repeats a write after
+  /// Errc::outcome_unknown, because the function could then be applied twice.
+  std::optional<Entry> update(std::string_view key, UpdateFunction function, const UpdateOptions& options = {});
+  std::optional<Entry> update(std::string_view key, UpdateFunction function, const UpdateOptions& options,
+                              std::error_code& error);
   TransactionResult transact(std::span<const TransactionStep> steps, const TransactionOptions& options = {});
   TransactionResult transact(std::initializer_list<TransactionStep> steps) {
     return transact(std::span(steps.begin(), steps.size()));
@@ -244,6 +260,28 @@ class Table {
   /// std::system_error if a page cannot be read. Example: `for (const auto& [key, entry] : table.entries("user:"))`.
   EntryRange entries(std::string_view prefix = {}, bool with_values = true);
 
+  /// Returns what the table knows about the cause of a recent `error`, such as "db1:9876 has refused the token". Empty
+  /// if it knows no more than `error.message()`. The blocking calls put this text into their exceptions.
+  std::string explain(std::error_code error) const { return do_explain(error); }
+  /// The clock and timers of the table, valid as long as the table. Null means real time, without timers.
+  Scheduler* time_source() { return do_time_source(); }
+
+  // Keys and values are strings: see NotAString. A list in braces matches no `auto`, so options need their own line.
+  // A function that has no overloads gets none, because programs may take its address.
+
+  void get(NotAString auto key, auto&&...) = delete;
+  void get(NotAString auto key, const ReadOptions&, auto&&...) = delete;
+  void wait_for_change(NotAString auto key, auto&&...) = delete;
+  void put(NotAString auto key, auto&&...) = delete;
+  void put(NotAString auto key, std::string_view, const WriteOptions&, auto&&...) = delete;
+  void put(std::string_view key, NotAString auto value, auto&&...) = delete;
+  void put(std::string_view key, NotAString auto value, const WriteOptions&, auto&&...) = delete;
+  void erase(NotAString auto key, auto&&...) = delete;
+  void erase(NotAString auto key, const WriteOptions&, auto&&...) = delete;
+  void update(NotAString auto key, UpdateFunction, const UpdateOptions& = {}, auto&&...) = delete;
+  void increment(NotAString auto key, std::int64_t = 1, const IncrementOptions& = {}, auto&&...) = delete;
+  void expire(NotAString auto key, Ttl, const TransactionOptions& = {}, auto&&...) = delete;
+
  protected:
   virtual OperationId do_get(std::string_view key, const ReadOptions& options, GetHandler handler) = 0;
   virtual OperationId do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) = 0;
@@ -252,6 +290,9 @@ class Table {
   virtual OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) = 0;
   virtual void do_cancel(OperationId operation) = 0;
   virtual void do_expect(std::span<const std::string_view> /*keys*/) {}
+  virtual std::string do_explain(std::error_code /*error*/) const { return {}; }
+  /// A table that wraps another one should return that table's source, so that a Lock works on virtual time.
+  virtual Scheduler* do_time_source() { return nullptr; }
   /// Waits for the answer of a blocking call. By default the thread sleeps. A table on virtual time advances its clock
   /// until `completion.is_done()`.
   virtual void do_wait(WaitableEvent& completion) { completion.wait(); }
@@ -264,6 +305,10 @@ class Table {
   template <typename Result, typename Start>
   Result await_answer(std::error_code& error, Start start);
 };
+
+/// Throws std::system_error as the blocking calls do: with `operation`, the key if it is not empty, and the cause.
+[[noreturn]] void throw_table_error(const Table& table, std::error_code error, std::string_view operation,
+                                    std::string_view key);
 
 /// The entries of a table, for one loop (see Table::entries). The table must outlive the range.
 class EntryRange {

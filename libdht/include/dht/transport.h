@@ -108,6 +108,8 @@ class TransportReceiver {
   /// - Errc::access_denied: the two nodes do not trust each other (dht/security.h). No frame was delivered.
   /// - Errc::outcome_unknown: all other cases.
   virtual void on_broken(const Peer& peer, Lane lane, ConnectionId connection, std::error_code reason) = 0;
+  /// May be called just before `on_broken`, with the cause for people, such as "has refused the token".
+  virtual void on_diagnosis(const Peer& /*peer*/, std::string_view /*cause*/) {}
   /// Called when a connection that a peer opened to this node has ended.
   virtual void on_link_closed(const LinkInfo& link) = 0;
   /// A hint: the next calls deliver `frames`, in this order, if the connection does not end before. All of them came

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/handler_scope.h"
+#include "base/time_budget.h"
 
 namespace dht {
 
@@ -63,18 +64,22 @@ std::int64_t sum_in(const TransactionResult& result) {
   return sum;
 }
 
-[[noreturn]] void fail(std::error_code error, const char* operation, std::string_view key) {
-  constexpr std::size_t kShownBytes = 64;
-  std::string sentence = std::string(operation) + " of key \"" + std::string(key.substr(0, kShownBytes));
-  sentence += key.size() > kShownBytes ? "...\"" : "\"";
-  throw std::system_error(error, sentence);
-}
-
-[[noreturn]] void fail(std::error_code error, std::span<const TransactionStep> steps, const TransactionResult& result) {
-  fail(error, "transaction", steps.empty() ? std::string_view() : steps[result.failed_step.value_or(0)].key);
+[[noreturn]] void fail(const Table& table, std::error_code error, std::span<const TransactionStep> steps,
+                       const TransactionResult& result) {
+  const std::string_view key = steps.empty() ? std::string_view() : steps[result.failed_step.value_or(0)].key;
+  throw_table_error(table, error, "transaction", key);
 }
 
 }  // namespace
+
+void throw_table_error(const Table& table, std::error_code error, std::string_view operation, std::string_view key) {
+  constexpr std::size_t kShownBytes = 64;
+  std::string message(operation);
+  if (!key.empty())
+    message.append(" of key \"").append(key.substr(0, kShownBytes)).append(key.size() > kShownBytes ? "...\"" : "\"");
+  if (const std::string cause = table.explain(error); !cause.empty()) message.append(": ").append(cause);
+  throw std::system_error(error, message);
+}
 
 bool Table::may_block() const noexcept { return !base::HandlerScope::is_inside() && !runs_on_this_thread(); }
 
@@ -169,40 +174,67 @@ TablePage Table::list(TableCursor from, const ListOptions& options, std::error_c
   return await_answer<TablePage>(error, [&](TablePageHandler handler) { do_list(from, options, std::move(handler)); });
 }
 
+std::optional<Entry> Table::update(std::string_view key, UpdateFunction function, const UpdateOptions& options,
+                                   std::error_code& error) {
+  const base::TimeBudget budget(time_source(), options.deadline);
+  do {
+    std::optional<Entry> old = get(key, {.deadline = budget.left()}, error);
+    if (error) return std::nullopt;
+    std::optional<std::string> value = function(old);
+    if (!value) return old;
+    const Precondition unchanged = old ? Precondition::matches(old->version) : Precondition::absent();
+    // A write that began just before the deadline would end with an unknown outcome.
+    if (budget.left() < options.deadline / 10) break;
+    const WriteResult written =
+        put(key, *value, {.deadline = budget.left(), .precondition = unchanged, .ttl = options.ttl}, error);
+    if (!error) return Entry{.value = Value(*std::move(value)), .version = written.version};
+    if (error != Errc::precondition_failed) return std::nullopt;
+  } while (budget.left() > options.deadline / 5);
+  error = Errc::conflict;
+  return std::nullopt;
+}
+
 // Blocking calls that throw.
+
+std::optional<Entry> Table::update(std::string_view key, UpdateFunction function, const UpdateOptions& options) {
+  std::error_code error;
+  auto entry = update(key, std::move(function), options, error);
+  if (error) throw_table_error(*this, error, "update", key);
+  return entry;
+}
 
 std::optional<Entry> Table::get(std::string_view key, const ReadOptions& options) {
   std::error_code error;
   auto entry = get(key, options, error);
-  if (error) fail(error, "get", key);
+  if (error) throw_table_error(*this, error, "get", key);
   return entry;
 }
 
 ChangeResult Table::wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time) {
   std::error_code error;
   ChangeResult result = wait_for_change(key, known, time, error);
-  if (error) fail(error, "wait_for_change", key);
+  if (error) throw_table_error(*this, error, "wait_for_change", key);
   return result;
 }
 
 std::vector<std::optional<Entry>> Table::multi_get(std::span<const std::string_view> keys, const ReadOptions& options) {
   std::error_code error;
   auto entries = multi_get(keys, options, error);
-  if (error) fail(error, "multi_get", keys.empty() ? std::string_view() : keys.front());
+  if (error) throw_table_error(*this, error, "multi_get", keys.empty() ? std::string_view() : keys.front());
   return entries;
 }
 
 WriteResult Table::put(std::string_view key, std::string_view value, const WriteOptions& options) {
   std::error_code error;
   const WriteResult result = put(key, value, options, error);
-  if (error) fail(error, "put", key);
+  if (error) throw_table_error(*this, error, "put", key);
   return result;
 }
 
 WriteResult Table::erase(std::string_view key, const WriteOptions& options) {
   std::error_code error;
   const WriteResult result = erase(key, options, error);
-  if (error) fail(error, "erase", key);
+  if (error) throw_table_error(*this, error, "erase", key);
   return result;
 }
 
@@ -211,14 +243,14 @@ Version Table::compare_and_set(std::string_view key, Version expected, std::stri
                              .ttl = ttl};
   std::error_code error;
   const WriteResult written = put(key, value, options, error);
-  if (error && error != Errc::precondition_failed) fail(error, "compare_and_set", key);
+  if (error && error != Errc::precondition_failed) throw_table_error(*this, error, "compare_and_set", key);
   return error ? 0 : written.version;
 }
 
 TransactionResult Table::transact(std::span<const TransactionStep> steps, const TransactionOptions& options) {
   std::error_code error;
   TransactionResult result = transact(steps, options, error);
-  if (error) fail(error, steps, result);
+  if (error) fail(*this, error, steps, result);
   return result;
 }
 
@@ -227,28 +259,28 @@ std::optional<TransactionResult> Table::try_transact(std::span<const Transaction
   std::error_code error;
   TransactionResult result = transact(steps, options, error);
   if (error == Errc::precondition_failed) return std::nullopt;
-  if (error) fail(error, steps, result);
+  if (error) fail(*this, error, steps, result);
   return result;
 }
 
 std::int64_t Table::increment(std::string_view key, std::int64_t amount, const IncrementOptions& options) {
   std::error_code error;
   const std::int64_t sum = increment(key, amount, options, error);
-  if (error) fail(error, "increment", key);
+  if (error) throw_table_error(*this, error, "increment", key);
   return sum;
 }
 
 bool Table::expire(std::string_view key, Ttl ttl, const TransactionOptions& options) {
   std::error_code error;
   const bool existed = expire(key, ttl, options, error);
-  if (error) fail(error, "expire", key);
+  if (error) throw_table_error(*this, error, "expire", key);
   return existed;
 }
 
 TablePage Table::list(TableCursor from, const ListOptions& options) {
   std::error_code error;
   TablePage page = list(from, options, error);
-  if (error) throw std::system_error(error, "listing of entries");
+  if (error) throw_table_error(*this, error, "listing of entries", {});
   return page;
 }
 

@@ -47,6 +47,20 @@ std::size_t size_of_change(const TransactionRun::KeyState& state) noexcept {
 
 }  // namespace
 
+OperationId write_as_transaction(dht::Table& table, const WriteRequest& request, const WriteOptions& options,
+                                 WriteHandler handler) {
+  const bool is_put = request.kind == WriteRequest::Kind::put;
+  const TransactionStep step = is_put
+                                   ? TransactionStep::put(request.key, request.value, options.precondition, options.ttl)
+                                   : TransactionStep::erase(request.key, options.precondition);
+  return table.transact({&step, 1}, {.deadline = options.deadline},
+                        [handler = std::move(handler)](std::error_code error, const TransactionResult& result) mutable {
+                          if (error) return handler(error, {});
+                          handler({},
+                                  {.version = result.steps.front().version, .existed = result.steps.front().existed});
+                        });
+}
+
 std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,
                             std::size_t max_value_bytes) noexcept {
   if (steps.empty()) return Errc::invalid_argument;

@@ -16,6 +16,7 @@
 #include <dht/error.h>
 #include <dht/function.h>
 #include <dht/storage.h>
+#include <dht/table.h>
 #include <dht/transaction.h>
 
 namespace dht::base {
@@ -34,6 +35,14 @@ inline std::error_code check_key(std::string_view key, std::size_t max_key_bytes
 /// Returns the reason to refuse these steps, or no error. Does not compare the hash slots of the keys.
 std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,
                             std::size_t max_value_bytes) noexcept;
+
+inline bool only_reads(std::span<const TransactionStep> steps) noexcept {
+  return std::ranges::count(steps, TransactionStep::Action::read, &TransactionStep::action) == std::ssize(steps);
+}
+
+/// Does a put or an erase as a transaction of one step, which can also compare the value of an entry.
+OperationId write_as_transaction(Table& table, const WriteRequest& request, const WriteOptions& options,
+                                 WriteHandler handler);
 
 /// Adds up the sizes of entries, and compares them with kMaxTransactionBytes.
 class TransactionSize {

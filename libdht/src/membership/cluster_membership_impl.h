@@ -72,13 +72,15 @@ class ClusterMembership final : public Membership {
   void fall_silent() override;
 
   ClusterMapPtr map() const override { return member_.map(); }
+  MembershipOrigin origin() const override {
+    return {.has_cluster = !view().search, .is_restored = member_.has_past()};
+  }
   MembershipView view() const override {
     MembershipView view = member_.view();
     heartbeats_.symptoms().add_to(view);
     search_.add_to(view);
     if (view.outage.empty()) view.outage = roll_call_.outage();
     view.possible_loss = possible_loss_.text();
-    view.is_restored = member_.has_past();
     return view;
   }
   bool may_serve(Instant now) const override {

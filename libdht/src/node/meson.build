@@ -9,6 +9,7 @@ dht_node_sources = files(
   'node_transactions.cc',
   'runtime/memory_limit.cc',
   'runtime/default_parts.cc',
+  'runtime/last_leave.cc',
   'runtime/node_setup.cc',
   'session/copy_queue.cc',
   'session/copy_sender.cc',

@@ -4,7 +4,11 @@
 
 #include <dht/node.h>
 
+#include "base/time_budget.h"
+#include "base/transaction_run.h"
 #include "node/node_impl.h"
+#include "node/runtime/last_leave.h"
+#include "node/runtime/readiness.h"
 
 namespace dht {
 
@@ -14,7 +18,10 @@ Node::Node(NodeOptions options, NodeParts parts)
     : impl_(std::make_unique<Impl>(std::move(options), std::move(parts))) {}
 
 /// Calls `stop` while `impl_` still exists, because `stop` calls handlers that may call this node.
-Node::~Node() { impl_->stop(); }
+Node::~Node() {
+  if (impl_->is_needed()) node::leave_or_warn(*this, impl_->options(), may_block());
+  impl_->stop();
+}
 
 void Node::join(std::string_view peers, JoinGoal goal, StatusHandler handler) {
   impl_->join(peers, goal, std::move(handler));
@@ -66,6 +73,16 @@ void Node::fetch_statistics(StatisticsHandler handler) { impl_->fetch_statistics
 ClusterMapPtr Node::map() const { return impl_->map(); }
 
 bool Node::is_ready() const { return impl_->is_ready(*impl_->map()); }
+
+void Node::wait_until_ready(std::chrono::milliseconds timeout) {
+  if (!is_ready() && !may_block()) throw std::system_error(make_error_code(Errc::would_deadlock));
+  if (base::poll_until([this] { return is_ready() || impl_->has_failed(); }, timeout)) {
+    if (!impl_->has_failed()) return;
+    throw std::system_error(Errc::stopped, "the node cannot use its storage");
+  }
+  node::throw_not_ready(status(), timeout);
+}
+
 bool Node::has_cluster() const noexcept { return impl_->has_cluster(); }
 bool Node::has_left() const noexcept { return impl_->has_left(); }
 bool Node::may_start_again() const noexcept { return impl_->may_start_again(); }
@@ -89,6 +106,8 @@ OperationId Node::do_get(std::string_view key, const ReadOptions& options, GetHa
 }
 
 OperationId Node::do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
+  if (options.precondition.kind == Precondition::Kind::value)
+    return base::write_as_transaction(*this, request, options, std::move(handler));
   return impl_->write(request, options, std::move(handler));
 }
 
@@ -102,6 +121,13 @@ OperationId Node::do_list(TableCursor from, const ListOptions& options, TablePag
 }
 
 void Node::do_cancel(OperationId operation) { impl_->cancel(operation); }
+
+std::string Node::do_explain(std::error_code error) const {
+  if (error != Errc::no_cluster) return {};
+  return node::why_not_ready(status()) + " Call wait_until_ready() before the first operation";
+}
+
+Scheduler* Node::do_time_source() { return &impl_->scheduler(); }
 
 bool Node::runs_on_this_thread() const noexcept { return impl_->runs_on_this_thread(); }
 

@@ -64,11 +64,11 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
                                                                               *parts_.partitioner, past_),
                                                          strand_, *parts_.transport)),
       membership_(parts_.membership != nullptr ? parts_.membership : own_membership_.get()),
-      has_cluster_(!membership_->view().search) {
+      has_cluster_(membership_->origin().has_cluster) {
   const ClusterMapPtr map = membership_->map();
   check_partitioner(*parts_.partitioner, *map);
   replace_session(make_session(map));
-  membership_->view().is_restored ? session_->follower().restore() : session_->follower().begin_empty_table();
+  membership_->origin().is_restored ? session_->follower().restore() : session_->follower().begin_empty_table();
   parts_.transport->start({id_, map->cluster, address_}, *this);
   membership_->start(*this);
   strand_.post([this] { run_housekeeping(); });
@@ -149,6 +149,7 @@ void Node::Impl::step_aside(StatusHandler handler) {
   strand_.post([this] { current()->retained().expect_stop(true); });
   membership_->step_aside([this, handler = std::move(handler)](Status status) mutable {
     if (status && status.code != Errc::stopped) strand_.post([this] { current()->retained().expect_stop(false); });
+    if (!status) has_stepped_aside_ = true;
     handler(std::move(status));
   });
 }

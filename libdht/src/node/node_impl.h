@@ -63,6 +63,10 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   /// True if this node holds a lease, is not excluded, and is active in `map`, which must be the current map.
   bool is_ready(const ClusterMap& map) const;
   bool may_start_again() const noexcept { return may_start_again_; }
+  bool has_failed() const noexcept { return has_failed_; }
+  /// True if the other members would see this node's end as a crash.
+  bool is_needed() const { return !has_failed_ && !has_stepped_aside_ && has_cluster_ && map()->nodes.size() > 1; }
+  Scheduler& scheduler() noexcept { return strand_; }
   bool has_cluster() const noexcept { return has_cluster_; }
   bool has_left() const noexcept { return has_left_; }
   const NodeMetrics& metrics() const noexcept { return metrics_; }
@@ -112,7 +116,6 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::error_code check_node() const;
   std::error_code check_request(std::string_view key) const;
   std::error_code check_transaction(std::span<const TransactionStep> steps) const;
-  OperationId write_as_transaction(const WriteRequest& request, const WriteOptions& options, WriteHandler handler);
   struct Listing;
   void ask_next_partition(const std::shared_ptr<Listing>& listing);
   void take_part(const std::shared_ptr<Listing>& listing, wire::PartitionPage part);
@@ -159,6 +162,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::atomic<bool> may_start_again_ = false;
   std::atomic<bool> has_cluster_;
   std::atomic<bool> has_left_ = false;
+  std::atomic<bool> has_stepped_aside_ = false;
   std::atomic<bool> is_excluded_ = false;
   std::atomic<bool> housekeeping_sleeps_ = false;  ///< `run_housekeeping` runs after 1 s, or earlier if it is woken
   std::atomic<bool> is_evicting_ = false;          ///< `evict` will run when its timer ends, or earlier

@@ -47,9 +47,6 @@ OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, Ge
 }
 
 OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
-  if (options.precondition.kind == Precondition::Kind::value) {
-    return write_as_transaction(request, options, std::move(handler));
-  }
   std::error_code error = check_request(request.key);
   if (!error && request.value.size() > options_.max_value_bytes) error = Errc::too_large;
   if (!error && !options.ttl.is_valid()) error = Errc::invalid_argument;

@@ -67,6 +67,8 @@ NodeStatus Node::Impl::status() const {
       ++backup.backup;
       if (lives(backup)) ++backups;
     }
+    const auto is_durable = [&](NodeId id) { return map.is_durable(id); };
+    if (!is_durable(partition.primary) && std::ranges::none_of(partition.backups, is_durable)) ++status.no_durable_copy;
     const bool served = lives(primary);
     if (!served) ++status.unserved;
     if (served && backups == 0) ++primary.only_copy;
@@ -76,6 +78,10 @@ NodeStatus Node::Impl::status() const {
     if (!partition.learners.empty()) ++status.moving;
     using enum PartitionHealth;
     status.health.push_back(!served ? unserved : is_short ? under_replicated : healthy);
+  }
+  for (MemberStatus& member : status.members) {
+    member.is_dispensable =
+        member.state == NodeState::down && member.primary + member.backup == 0 && !map.is_voter(member.id);
   }
   status.ready = is_ready(map);
   status.other_cluster = view.other_cluster;

@@ -66,20 +66,6 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
   return current()->requests().transact(steps, options, handler, error ? error : check_transaction(steps));
 }
 
-/// Only a transaction can compare the value of an entry.
-OperationId Node::Impl::write_as_transaction(const WriteRequest& request, const WriteOptions& options,
-                                             WriteHandler handler) {
-  const bool is_put = request.kind == WriteRequest::Kind::put;
-  const TransactionStep step = is_put
-                                   ? TransactionStep::put(request.key, request.value, options.precondition, options.ttl)
-                                   : TransactionStep::erase(request.key, options.precondition);
-  return transact({&step, 1}, {.deadline = options.deadline},
-                  [handler = std::move(handler)](std::error_code error, const TransactionResult& result) mutable {
-                    if (error) return handler(error, {});
-                    handler({}, {.version = result.steps.front().version, .existed = result.steps.front().existed});
-                  });
-}
-
 /// One page of a listing. It asks the primaries of the partitions one after the other.
 struct Node::Impl::Listing {
   SessionPtr session;

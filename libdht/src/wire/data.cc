@@ -177,6 +177,18 @@ std::optional<PrefetchTarget> peek_subject(std::uint16_t type, std::string_view 
   return subject;
 }
 
+void overwrite_header(std::string& request, const RequestHeader& header) noexcept {
+  FixedWriter out(request.data(), request.size());
+  put(out, header);
+}
+
+std::optional<ReplyHeader> decode_reply_header(std::string_view bytes) {
+  FixedReader in(bytes);
+  const ReplyHeader header = get_reply_header(in);
+  if (!in.ok()) return std::nullopt;
+  return header;
+}
+
 std::optional<RequestHeader> decode_request_header(std::string_view bytes) {
   FixedReader in(bytes);
   const RequestHeader header = get_request_header(in);

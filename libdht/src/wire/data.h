@@ -113,6 +113,10 @@ struct PrefetchTarget {
 /// malformed.
 std::optional<PrefetchTarget> peek_subject(std::uint16_t type, std::string_view bytes) noexcept;
 
+/// Replaces the header of an encoded request.
+void overwrite_header(std::string& request, const RequestHeader& header) noexcept;
+/// Reads the header of any reply. Does not check the bytes after the header.
+std::optional<ReplyHeader> decode_reply_header(std::string_view bytes);
 /// Reads the header of any request. Does not check the bytes after the header.
 std::optional<RequestHeader> decode_request_header(std::string_view bytes);
 

@@ -1,6 +1,7 @@
 dht_wire_sources = files(
   'agreement.cc',
   'changes.cc',
+  'client.cc',
   'control.cc',
   'data.cc',
   'fragment.cc',

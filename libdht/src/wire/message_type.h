@@ -26,6 +26,11 @@ enum class MessageType : std::uint16_t {
   // control lane
   call = 32,
   answer = 33,
+  // only between a dht::Client and a server, beside the messages of the request lane
+  routes = 48,
+  routes_reply = 49,
+  cancel = 50,
+  goodbye = 51,
 };
 
 }  // namespace dht::wire

@@ -10,6 +10,7 @@
 #include "base/transaction_run.h"
 #include "fake_entries.h"
 #include "fake_operations.h"
+#include "time/stepped_clock.h"
 
 namespace dht::testing {
 
@@ -26,17 +27,27 @@ std::error_code check(std::span<const TransactionStep> steps, const FakeTableLim
 }  // namespace
 
 FakeTable::FakeTable(FakeTableLimits limits)
-    : limits_(limits), operations_(std::make_shared<FakeOperations>(nullptr)) {}
+    : limits_(limits),
+      operations_(std::make_shared<FakeOperations>(nullptr)),
+      own_clock_(std::make_unique<SteppedClock>()),
+      time_source_(own_clock_.get()) {}
 
 FakeTable::FakeTable(Scheduler& scheduler, FakeTableLimits limits)
-    : limits_(limits), operations_(std::make_shared<FakeOperations>(&scheduler)) {}
+    : limits_(limits), operations_(std::make_shared<FakeOperations>(&scheduler)), time_source_(&scheduler) {}
 
 FakeTable::FakeTable(ManualScheduler& scheduler, FakeTableLimits limits)
-    : limits_(limits), operations_(std::make_shared<FakeOperations>(&scheduler)), timeline_(&scheduler.timeline()) {}
+    : limits_(limits),
+      operations_(std::make_shared<FakeOperations>(&scheduler)),
+      timeline_(&scheduler.timeline()),
+      time_source_(&scheduler) {}
 
 FakeTable::~FakeTable() { operations_->stop(); }
 
-void FakeTable::advance_time(std::chrono::milliseconds time) { operations_->advance_time(time); }
+void FakeTable::advance_time(std::chrono::milliseconds time) {
+  DHT_ASSERT(own_clock_ != nullptr);
+  own_clock_->advance(time, [this](std::chrono::milliseconds step) { operations_->advance_time(step); });
+}
+
 void FakeTable::fail_next(std::error_code error) { operations_->add_failure({error, false}); }
 void FakeTable::apply_and_fail_next(std::error_code error) { operations_->add_failure({error, true}); }
 std::size_t FakeTable::size() const { return operations_->size(); }
@@ -74,16 +85,7 @@ OperationId FakeTable::do_get(std::string_view key, const ReadOptions& options, 
 }
 
 OperationId FakeTable::do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
-  const TransactionStep write =
-      request.kind == WriteRequest::Kind::put
-          ? TransactionStep::put(request.key, request.value, options.precondition, options.ttl)
-          : TransactionStep::erase(request.key, options.precondition);
-  return do_transact({&write, 1}, {.deadline = options.deadline},
-                     [handler = std::move(handler)](std::error_code error, const TransactionResult& result) mutable {
-                       if (error) return handler(error, {});
-                       const StepResult& written = result.steps.front();
-                       handler({}, {.version = written.version, .existed = written.existed});
-                     });
+  return base::write_as_transaction(*this, request, options, std::move(handler));
 }
 
 OperationId FakeTable::do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,

@@ -15,6 +15,8 @@ foreach name : [
   'change_without_write_back',
   'check_without_majority',
   'chunk_overtakes_write',
+  'client_repeats_write',
+  'client_served_after_leave',
   'clock_not_carried',
   'configuration_emptied',
   'confirmed_by_former_voters',
@@ -90,7 +92,7 @@ if get_option('unity') == 'on'
   dht_by_file = static_library('dht_by_file',
     dht_base_sources, dht_codec_sources, dht_map_sources, dht_wire_sources, dht_agreement_sources,
     dht_lease_sources, dht_plan_sources, dht_leader_sources, dht_membership_sources, dht_replica_sources,
-    dht_storage_sources, dht_net_sources, dht_node_sources,
+    dht_storage_sources, dht_net_sources, dht_node_sources, dht_client_sources,
     include_directories: [dht_include, dht_src], dependencies: [fmt_dep, asio_dep], build_by_default: false,
     override_options: ['unity=off', 'optimization=0'])
 endif

@@ -20,13 +20,31 @@ struct World {
   testing::MemoryNetwork network{scheduler.timeline()};
 };
 
+/// Like a membership that makes its state only in `start`.
+class LateView final : public MembershipDecorator {
+ public:
+  using MembershipDecorator::MembershipDecorator;
+
+  void start(MembershipCallbacks& client) override {
+    is_started_ = true;
+    MembershipDecorator::start(client);
+  }
+  MembershipView view() const override {
+    CHECK(is_started_);
+    return MembershipDecorator::view();
+  }
+
+ private:
+  bool is_started_ = false;
+};
+
 struct WiredNode {
   WiredNode(World& its_world, testing::SimulatedDisk& disk, const std::string& host, const std::string& join)
       : world(its_world), transport(world.network.make_transport({host, 1})), storage(disk.open(world.scheduler, {})) {
     NodeOptions options{.advertise = host + ":1", .join = join, .partitions = 8};
     NodeParts parts{.scheduler = &world.scheduler, .transport = transport.get(), .storage = storage.get()};
     MembershipWithId made = make_cluster_membership(options, parts);
-    membership = std::make_unique<MembershipDecorator>(std::move(made.membership));
+    membership = std::make_unique<LateView>(std::move(made.membership));
     options.id = made.id;
     parts.membership = membership.get();
     node = std::make_unique<Node>(options, parts);

@@ -29,6 +29,7 @@ const std::map<std::string_view, std::pair<Role, Role>> kRouteRules{
     {"/dht/safe-to-stop", {Role::read, Role::read}},
     {"/dht/partitions", {Role::read, Role::read}},
     {"/dht/where", {Role::read, Role::read}},
+    {"/dht/client", {Role::read, Role::read}},
     {"/dht/export", {Role::read, Role::read}},
     {"/db/", {Role::read, Role::write}},
     {"/kv/", {Role::read, Role::write}},

@@ -125,7 +125,8 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
     "name": "a", "id": "0000000000000001", "address": "localhost:9876", "cluster": "000000000000004c", "revision": 17,
     "leader": "a", "voters": ["a"], "replicas": 2,
     "lease_ms": 2500, "ready": true, "symptoms": [],
-    "partitions": {"total": 1024, "healthy": 1020, "under_replicated": 1, "unserved": 2, "moving": 1},
+    "partitions": {"total": 1024, "healthy": 1020, "under_replicated": 1, "unserved": 2, "moving": 1,
+                   "no_durable_copy": 0},
     "zones": {"survives_loss": false, "advice": [
       "All copies are in zone \"localhost\", so its loss would lose all entries. Start members in 2 more zones (--zone)."
       ], "list": [{"name": "localhost", "members": 1, "down": 0, "voters": 1, "several_copies": 0, "all_copies": 0,
@@ -134,7 +135,7 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
     "members": [{"name": "a", "id": "0000000000000001", "address": "localhost:9876", "state": "active", "lease": true,
                  "zone": "localhost", "primary": 342, "backup": 341, "only_copy": 5,
                  "entries": 100012, "bytes": 11601392, "operations_per_s": 7, "memory_bytes": 8,
-                 "uptime_ms": 9, "durable": false, "excluded": false, "waits_for": ""}],
+                 "uptime_ms": 9, "durable": false, "dispensable": false, "excluded": false, "waits_for": ""}],
     "operations": [{"kind": "join", "node": "d", "done": 80, "total": 256, "bytes_done": 900000, "seconds": 0.5}]})"));
 
   server.admin.statistics = nullptr;

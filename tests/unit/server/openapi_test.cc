@@ -17,8 +17,8 @@ namespace {
 using Json = nlohmann::json;
 using Operations = std::set<std::string>;
 
-/// Only nodes use the upgrade, and `*` is no path.
-constexpr std::string_view kUndescribedRoutes[] = {"/dht/peer", "*"};
+/// Only nodes and dht::Client use the upgrades, and `*` is no path.
+constexpr std::string_view kUndescribedRoutes[] = {"/dht/peer", "/dht/client", "*"};
 
 /// OPTIONS is missing, because every path takes it.
 constexpr std::pair<http::Method, std::string_view> kMethodNames[] = {{http::Method::get, "get"},

@@ -57,6 +57,10 @@ class ReplaceableTlsContext : public TlsContext {
 /// std::runtime_error if the library was built without TLS.
 std::shared_ptr<ReplaceableTlsContext> make_tls_context(const TlsCredentials& credentials);
 
+/// For `ClientOptions::tls`: a context without a certificate, which only connects. `authorities` is the contents of a
+/// PEM file; empty means the system's authorities. Throws like `make_tls_context`.
+std::shared_ptr<const TlsContext> make_client_tls_context(const std::string& authorities = {});
+
 /// Makes a new authority, and one certificate for all these names and IP addresses, valid from yesterday until
 /// `lifetime` from now. The authority's key is thrown away, so nobody can sign anything else with it. Throws
 /// std::invalid_argument if a host is malformed.

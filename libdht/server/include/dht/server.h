@@ -9,6 +9,7 @@
 // operations, `log` and `on_end` must not throw.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <string_view>
@@ -41,9 +42,12 @@ class Server {
   Server& operator=(const Server&) = delete;
 
   /// Opens the ports and the storage, and begins to serve. With `ServerOptions::join` the node finds its cluster
-  /// afterwards: see `is_ready`. Throws std::invalid_argument for an impossible option, and std::runtime_error if a
-  /// port or a file cannot be used; `start` may then be called again. Throws std::logic_error after a successful start.
+  /// afterwards: see `wait_until_ready`. Throws std::invalid_argument for an impossible option, and std::runtime_error
+  /// if a port or a file cannot be used; `start` may then be called again. Throws std::logic_error after a successful
+  /// start.
   void start();
+  /// Like `Node::wait_until_ready`. The error is Errc::stopped if the server does not run.
+  void wait_until_ready(std::chrono::milliseconds timeout = kDefaultReadyTimeout);
   /// Hands this node's partitions over to the other members, answers the last requests, and closes everything. A node
   /// with durable storage stays a member, and any other node leaves its cluster. Throws std::system_error with the
   /// result of `wait` if that is an error. Before `start` this call and the next two do nothing.

@@ -35,6 +35,8 @@ class ClusterAdmin {
   }
   virtual dht::ClusterMapPtr map() const = 0;
   virtual bool is_ready() const = 0;
+  virtual bool has_cluster() const { return true; }
+  virtual bool has_left() const { return false; }
   virtual std::vector<std::string> peers() const = 0;
 };
 

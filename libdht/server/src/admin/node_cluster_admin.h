@@ -36,6 +36,8 @@ class NodeClusterAdmin final : public ClusterAdmin {
   }
   dht::ClusterMapPtr map() const override { return node_.map(); }
   bool is_ready() const override { return node_.is_ready(); }
+  bool has_cluster() const override { return node_.has_cluster(); }
+  bool has_left() const override { return node_.has_left(); }
   std::vector<std::string> peers() const override { return node_.peers(); }
 
  private:

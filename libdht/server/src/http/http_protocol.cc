@@ -49,7 +49,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   void on_closed() override { is_closed_ = true; }
   SessionEnd end() const noexcept override {
     if (session_.broken()) return SessionEnd::close;
-    if (session_.upgraded()) return SessionEnd::hand_over;
+    if (session_.upgraded()) return upgrade_;
     if (!session_.finished()) return SessionEnd::none;
     return session_.client_has_ended() ? SessionEnd::close : SessionEnd::linger;
   }
@@ -77,7 +77,10 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
     };
     is_large ? deliver(std::move(answer)) : deliver_later(std::move(answer));
   }
-  void upgrade(RequestTag tag) override { session_.upgrade(tag); }
+  void upgrade(RequestTag tag, std::string_view answer) override {
+    upgrade_ = answer.empty() ? SessionEnd::hand_over : SessionEnd::upgrade;
+    session_.upgrade(tag, answer);
+  }
   void when_unwanted(RequestTag tag, dht::Function<void()> action) override {
     session_.when_unwanted(tag, std::move(action));
   }
@@ -105,6 +108,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   listener::SessionHost& host_;
   RequestBatch& batch_;
   HttpSession session_;
+  SessionEnd upgrade_ = SessionEnd::none;
   bool is_closed_ = false;
 };
 

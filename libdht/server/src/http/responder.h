@@ -27,8 +27,9 @@ class ResponseSink {
   virtual void stream(RequestTag tag, ContentType type, BodyPiece first, std::unique_ptr<BodySource> source) = 0;
   /// Sends the next piece of a long answer. The piece comes from the answer's source.
   virtual void send_piece(RequestTag tag, BodyPiece piece) = 0;
-  /// Passes the socket to the `UpgradeHandler`, which sends the answer. Call this only inside RequestHandler::handle.
-  virtual void upgrade(RequestTag tag) = 0;
+  /// Sends `answer`, after which the connection goes on with another protocol. If `answer` is empty, passes the socket
+  /// to the `UpgradeHandler`, which sends the answer. Call this only inside RequestHandler::handle.
+  virtual void upgrade(RequestTag tag, std::string_view answer) = 0;
   /// See Responder::when_unwanted.
   virtual void when_unwanted(RequestTag /*tag*/, dht::Function<void()> /*action*/) {}
   /// See SessionHost::admit_client.
@@ -56,7 +57,9 @@ class Responder {
   /// Calls `action` if the connection ends before the answer: the client has closed its side, or the server stops. For
   /// requests that wait long. The request must then be answered soon. Call this only inside RequestHandler::handle.
   void when_unwanted(dht::Function<void()> action) { sink_->when_unwanted(ticket_, std::move(action)); }
-  void upgrade() { std::exchange(sink_, nullptr)->upgrade(ticket_); }
+  void upgrade(std::string_view answer = {}) { std::exchange(sink_, nullptr)->upgrade(ticket_, answer); }
+  /// True if the connection ends after this answer.
+  bool is_last() const noexcept { return ticket_.close; }
 
  private:
   std::shared_ptr<ResponseSink> sink_;

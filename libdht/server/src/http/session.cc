@@ -285,10 +285,10 @@ void HttpSession::release_ready() {
   if (in_flight() == 0) send_continue();
 }
 
-void HttpSession::upgrade(RequestTag tag) {
+void HttpSession::upgrade(RequestTag tag, std::string_view answer) {
   DHT_ASSERT(tag.number + 1 == next_ticket_);
   upgraded_ = true;
-  keep_aside(tag, {}, nullptr);
+  keep_aside(tag, std::string(answer), nullptr);
   release_ready();
 }
 

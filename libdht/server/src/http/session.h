@@ -68,7 +68,7 @@ class HttpSession {
   void stream(RequestTag tag, ContentType type, BodyPiece first, std::unique_ptr<BodySource> source,
               const std::shared_ptr<ResponseSink>& sink);
   void send_piece(RequestTag tag, BodyPiece piece, const std::shared_ptr<ResponseSink>& sink);
-  void upgrade(RequestTag tag);
+  void upgrade(RequestTag tag, std::string_view answer);
 
   /// See Responder::when_unwanted.
   void when_unwanted(RequestTag tag, dht::Function<void()> action) { waiting_for(tag).unwanted = std::move(action); }

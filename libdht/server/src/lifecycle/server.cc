@@ -1,3 +1,4 @@
+#include <atomic>
 #include <mutex>
 #include <optional>
 #include <stdexcept>
@@ -11,9 +12,11 @@
 #include "admin/gate.h"
 #include "base/assert.h"
 #include "base/handler_scope.h"
+#include "base/time_budget.h"
 #include "config/option_checks.h"
 #include "lifecycle/service.h"
 #include "lifecycle/stable_table.h"
+#include "node/runtime/readiness.h"
 
 namespace dht {
 namespace {
@@ -52,8 +55,10 @@ class Server::Impl {
     const std::lock_guard lock(thread_mutex_);
     try {
       open_service();
+      is_running_ = true;
       thread_ = std::thread([this] { run(); });
     } catch (...) {
+      is_running_ = false;
       close_service();
       set_started(false);
       throw;
@@ -80,6 +85,8 @@ class Server::Impl {
     return end_;
   }
 
+  /// True also while the node restarts.
+  bool is_running() const noexcept { return is_running_; }
   Table& table() noexcept { return table_; }
   dhtd::Gate<dhtd::Service>::Pass service() const noexcept { return gate_.enter(); }
 
@@ -108,6 +115,7 @@ class Server::Impl {
       }
     }
     end_ = *std::move(end);
+    is_running_ = false;
     if (options_.on_end) options_.on_end(end_);
     close_service();
     parts_.storage = {};
@@ -143,6 +151,7 @@ class Server::Impl {
   dhtd::Gate<dhtd::Service> gate_;
   std::unique_ptr<dhtd::Service> service_;  ///< after `start` only `thread_` uses this pointer
   Status end_;                              ///< written by `thread_`
+  std::atomic<bool> is_running_ = false;
 
   std::mutex requests_mutex_;  // guards the next three members
   bool is_started_ = false;
@@ -163,6 +172,13 @@ Server::~Server() {
 }
 
 void Server::start() { impl_->start(); }
+
+void Server::wait_until_ready(std::chrono::milliseconds timeout) {
+  if (!is_ready() && base::HandlerScope::is_inside()) throw std::system_error(make_error_code(Errc::would_deadlock));
+  if (!base::poll_until([this] { return is_ready() || !impl_->is_running(); }, timeout))
+    node::throw_not_ready(status(), timeout);
+  if (!impl_->is_running()) throw std::system_error(Errc::stopped, "the server is not started, or has ended");
+}
 
 void Server::stop() {
   if (!base::HandlerScope::is_inside()) impl_->begin_stop();

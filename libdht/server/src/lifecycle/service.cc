@@ -17,6 +17,7 @@
 #include "base/handler_scope.h"
 #include "http/http_protocol.h"
 #include "metrics/metrics_page.h"
+#include "native/native_protocol.h"
 #include "redis/command_table.h"
 #include "redis/redis_session.h"
 #include "routes/readiness.h"
@@ -126,6 +127,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
       audit_(log_, steady_now),
       http_requests_("http", http_operation_labels(), meter_options(options, log_)),
       redis_requests_("redis", redis::command_labels(), meter_options(options, log_)),
+      native_requests_("client", native::operation_labels(), meter_options(options, log_)),
       serving_(options.threads),
       scheduler_(std::in_place, serving_.front()) {
   std::vector<listener::ListenerPort> ports = open_ports();
@@ -203,6 +205,7 @@ Service::~Service() {
   for (auto& thread : threads_)
     thread.join();
   listener_->stop_taking_requests();
+  is_ending_ = true;
   state_ = ServiceState::left;  // the table now refuses the further steps of unfinished commands
   node_.reset();                // the node answers all unfinished requests
   transport_.reset();
@@ -224,8 +227,11 @@ std::vector<listener::ListenerPort> Service::open_ports() {
   const auto make_redis = [this](redis::View view) {
     return [this, view] { return std::make_unique<redis::RedisProtocol>(*redis_, view); };
   };
+  const auto make_native = [this] {
+    return std::make_unique<native::NativeProtocol>(native::NativeParts{*admin_, state_, limits_}, native_requests_);
+  };
   std::vector<listener::ListenerPort> ports;
-  ports.push_back({bind(options_.port), {make_http, make_redis(redis::View::one_redis)}});
+  ports.push_back({bind(options_.port), {make_http, make_redis(redis::View::one_redis), make_native}});
   const auto add = [&](std::uint16_t& port, redis::View view, std::string_view clients) {
     ports.push_back({bind(port), {make_redis(view)}});
     log_(dht::LogLevel::info, fmt::format("port {} is open for {}", port, clients));
@@ -269,7 +275,7 @@ std::string Service::metrics_page() const {
                                 .node = node_->metrics(),
                                 .storage_syncs = storage_syncs_,
                                 .audit = audit_,
-                                .protocols = {&http_requests_, &redis_requests_},
+                                .protocols = {&http_requests_, &redis_requests_, &native_requests_},
                                 .unknown_scripts = redis_->unknown_scripts,
                                 .memory_bytes = storage_->memory_bytes(),
                                 .memory_limit_bytes = options_.max_memory_bytes,
@@ -337,7 +343,10 @@ dht::NodeOptions Service::node_options() {
   node.max_requests_in_flight = std::max<std::size_t>(1'000'000, 4 * options_.max_connections);
   node.return_patience = options_.return_patience;
   node.move_bytes_per_s = options_.move_bytes_per_s;
-  node.log = log_;
+  // The node's last warning is about NodeOptions, and the stop sequence has said more exactly what is left behind.
+  node.log = [this](dht::LogLevel level, std::string_view line) {
+    if (!is_ending_) log_(level, line);
+  };
   node.on_failure = [this](std::string_view cause) {
     if (node_->may_start_again()) return end(std::nullopt);
     end(dht::Status{std::make_error_code(std::errc::io_error), std::string(cause)});

@@ -78,6 +78,7 @@ class Service {
   SharedServiceState state_{ServiceState::serving};
   const std::shared_ptr<dht::RequestMemory> request_memory_;
   std::optional<dht::Status> result_;
+  std::atomic<bool> is_ending_ = false;
 
   // The order matters: members are destroyed from the last to the first, and each member may call the members above it.
   CredentialFiles credentials_;
@@ -85,6 +86,7 @@ class Service {
   std::optional<access::AccessControl> access_;
   metrics::RequestMetrics http_requests_;
   metrics::RequestMetrics redis_requests_;
+  metrics::RequestMetrics native_requests_;
   dht::DurationHistogram storage_syncs_;
   asio::io_context control_;  ///< the loop of `run`
   std::list<asio::io_context> serving_;

@@ -53,6 +53,17 @@ void StableTable::do_cancel(dht::OperationId operation) {
   if (table && operation - generation_ < kOneGeneration) table->cancel(operation - generation_);
 }
 
+std::string StableTable::do_explain(std::error_code error) const {
+  const auto table = gate_.enter();
+  if (table) return table->explain(error);
+  return error == dht::Errc::stopped ? "the server does not run" : "";
+}
+
+dht::Scheduler* StableTable::do_time_source() {
+  std::call_once(has_timers_, [this] { timers_.emplace(); });
+  return &timers_->get();
+}
+
 void StableTable::do_expect(std::span<const std::string_view> keys) {
   if (const auto table = gate_.enter()) table->expect(keys);
 }

@@ -4,12 +4,16 @@
 #pragma once
 
 #include <cstdint>
+#include <mutex>
+#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include <dht/table.h>
 
 #include "admin/gate.h"
+#include "net/thread_scheduler.h"
 
 namespace dhtd {
 
@@ -31,6 +35,10 @@ class StableTable final : public dht::Table {
   void do_cancel(dht::OperationId operation) override;
   void do_expect(std::span<const std::string_view> keys) override;
 
+  std::string do_explain(std::error_code error) const override;
+  /// Not the node's scheduler, which ends when the node restarts.
+  dht::Scheduler* do_time_source() override;
+
   template <typename Handler, typename Begin>
   dht::OperationId forward(Handler handler, Begin begin);
 
@@ -38,6 +46,8 @@ class StableTable final : public dht::Table {
   /// Each table counts its operations from 1. So the top byte of an id tells the table, and a late `cancel` hits no
   /// operation of the next one.
   dht::OperationId generation_ = 0;
+  std::once_flag has_timers_;
+  std::optional<dht::net::ThreadScheduler> timers_;
 };
 
 }  // namespace dhtd

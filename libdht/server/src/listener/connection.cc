@@ -1,5 +1,6 @@
 #include "listener/connection.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <asio/error.hpp>
@@ -76,12 +77,25 @@ void Connection::take() {
 
 /// Until the first byte the session is one of the port's first protocol.
 void Connection::choose_protocol(char first_byte) {
-  for (const std::unique_ptr<Protocol>& protocol : std::exchange(other_protocols_, {})) {
-    if (!protocol->recognizes(first_byte)) continue;
-    std::exchange(protocol_, protocol.get())->meter().add_connections(-1);
-    protocol_->meter().add_connections(1);
-    session_ = protocol_->open(*this);
+  if (std::exchange(has_first_byte_, true)) return;
+  for (const std::unique_ptr<Protocol>& protocol : other_protocols_) {
+    if (protocol->recognizes(first_byte)) switch_to(*protocol);
   }
+}
+
+void Connection::switch_to(Protocol& protocol) {
+  std::exchange(protocol_, &protocol)->meter().add_connections(-1);
+  protocol_->meter().add_connections(1);
+  session_ = protocol_->open(*this);
+}
+
+void Connection::upgrade() {
+  const auto target = std::ranges::find_if(other_protocols_, [](const auto& one) { return one->is_upgrade_target(); });
+  if (target == other_protocols_.end()) return close();
+  protocol_->meter().end_step();
+  former_session_ = std::move(session_);
+  switch_to(**target);
+  wake();
 }
 
 void Connection::end_round() {
@@ -214,6 +228,8 @@ void Connection::write_and_continue() {
       return begin_linger();
     case SessionEnd::hand_over:
       return hand_over();
+    case SessionEnd::upgrade:
+      return upgrade();
     case SessionEnd::none:
       if (readable_ && session_->wants_input() && !input_ended_) join_round();
   }

@@ -99,6 +99,8 @@ class Connection final : public SessionHost {
 
   std::shared_ptr<Connection> shared() { return {shared_from_this(), this}; }
   void choose_protocol(char first_byte);
+  void switch_to(Protocol& protocol);
+  void upgrade();
   void join_round();
   void read();
   void read_more();
@@ -129,8 +131,10 @@ class Connection final : public SessionHost {
   WatchedSocket socket_;
   ClientStream stream_;
   Protocol* protocol_;
-  std::span<const std::unique_ptr<Protocol>> other_protocols_;  ///< empty after the first byte
+  const std::span<const std::unique_ptr<Protocol>> other_protocols_;
+  bool has_first_byte_ = false;
   std::unique_ptr<ProtocolSession> session_;
+  std::unique_ptr<ProtocolSession> former_session_;  ///< before an upgrade; a handler may still refer to it
   ProgressTimeout patience_;
   std::array<char, kIdleBuffer> buffer_;
   std::string_view input_;          ///< input that was read in this round and is not parsed yet

@@ -1,7 +1,8 @@
 // Protocol, ProtocolSession and SessionHost: what a connection and its protocol know of each other. The connection
 // moves bytes, and the session gives them their meaning.
 //
-// Implementations: `http::HttpProtocol` and `redis::RedisProtocol`. The host is a `Connection`, or a fake in the tests.
+// Implementations: `http::HttpProtocol`, `redis::RedisProtocol` and `native::NativeProtocol`. The host is a
+// `Connection`, or a fake in the tests.
 //
 // Thread rule: used from the worker's thread. Only `SessionHost::runs_here` and `post` may be called from any thread.
 #pragma once
@@ -30,6 +31,7 @@ enum class SessionEnd : std::uint8_t {
   linger,     ///< it is shut down gracefully, although the client may still send: see Connection
   close,      ///< it is closed at once
   hand_over,  ///< its socket goes to the `UpgradeHandler`
+  upgrade,    ///< it goes on with the protocol that `is_upgrade_target`
 };
 
 /// The host owns the session. So a handler that holds the host may use the session, even after the connection's end.
@@ -121,6 +123,8 @@ class Protocol {
 
   /// True if a connection that begins with this byte speaks this protocol, and not the port's default one.
   virtual bool recognizes(char /*first_byte*/) const noexcept { return false; }
+  /// True if a connection comes to this protocol by SessionEnd::upgrade.
+  virtual bool is_upgrade_target() const noexcept { return false; }
   virtual std::unique_ptr<ProtocolSession> open(SessionHost& host) = 0;
   /// Carries out the requests that the sessions have taken since the last call.
   virtual void handle_batch() = 0;

@@ -58,6 +58,8 @@ void write_cluster(PageWriter& page, const MetricsSources& sources) {
       .value(status.under_replicated, label("state", "under_replicated"))
       .value(status.unserved, label("state", "unserved"))
       .value(status.moving, label("state", "moving"));
+  page.gauge("dhtd_partitions_without_durable_copy", "Partitions of which no member with a data directory has a copy.")
+      .value(status.no_durable_copy);
   page.gauge("dhtd_members", "Members in this node's cluster map.");
   for (const dht::NodeState state : {joining, active, leaving, down})
     page.value(std::ranges::count(status.members, state, &dht::MemberStatus::state), label("state", to_string(state)));

@@ -18,6 +18,7 @@
 #include "routes/readiness.h"
 #include "routes/status_json.h"
 #include "routes/table_errors.h"
+#include "wire/client.h"
 
 namespace dhtd {
 namespace {
@@ -59,9 +60,9 @@ dht::StatusHandler answer_with(Responder responder, std::string done,
 
 }  // namespace
 
-bool is_peer_upgrade(const http::Request& request) noexcept {
+bool asks_for_upgrade(const http::Request& request, std::string_view protocol) noexcept {
   const bool asks = http::list_contains(request.field(Field::connection).value_or(""), "upgrade") &&
-                    http::list_contains(request.field(Field::upgrade).value_or(""), dht::kPeerUpgrade);
+                    http::list_contains(request.field(Field::upgrade).value_or(""), protocol);
   return asks && request.method == Method::get && request.keep_alive && !request.http_1_0 && request.body.empty();
 }
 
@@ -77,6 +78,8 @@ void ClusterHandler::handle(HttpOperation operation, const http::Request& reques
       return where(request, std::move(responder));
     case HttpOperation::safe_to_stop:
       return safe_to_stop(std::move(responder));
+    case HttpOperation::client:
+      return take_client(request, std::move(responder));
     case HttpOperation::join:
       return join(request, std::move(responder));
     case HttpOperation::leave:
@@ -105,9 +108,19 @@ dht::StatusHandler ClusterHandler::audited(const std::string& change, const http
 
 /// Passes the connection of another node to the transport. Any other request gets a 426.
 void ClusterHandler::take_peer(const http::Request& request, Responder responder) {
-  if (is_peer_upgrade(request)) return responder.upgrade();
+  if (asks_for_upgrade(request, dht::kPeerUpgrade)) return responder.upgrade();
   responder.fail({426, "upgrade_required", "This path is only for connections between nodes."},
                  "Connection: Upgrade\r\nUpgrade: dht/1\r\n");
+}
+
+/// Changes the connection of a dht::Client to its own protocol. Any other request gets a 426.
+void ClusterHandler::take_client(const http::Request& request, Responder responder) {
+  if (!asks_for_upgrade(request, dht::wire::kClientUpgrade)) {
+    return responder.fail({426, "upgrade_required", "This path is only for the C++ class dht::Client."},
+                          "Connection: Upgrade\r\nUpgrade: dht-client/1\r\n");
+  }
+  if (responder.is_last()) return responder.fail({503, "stopped", "This node is stopping."}, http::kTryAgainSoon);
+  responder.upgrade(dht::wire::kClientUpgradeResponse);
 }
 
 void ClusterHandler::join(const http::Request& request, Responder responder) {

@@ -12,8 +12,8 @@
 
 namespace dhtd {
 
-/// True if a request for dht::kPeerPath asks for the protocol between nodes.
-bool is_peer_upgrade(const http::Request& request) noexcept;
+/// True if the request asks to change the connection to `protocol`.
+bool asks_for_upgrade(const http::Request& request, std::string_view protocol) noexcept;
 
 class ClusterHandler {
  public:
@@ -35,6 +35,7 @@ class ClusterHandler {
   void leave(const http::Request& request, http::Responder responder);
   void forget(const http::Request& request, http::Responder responder);
   void recover(const http::Request& request, http::Responder responder);
+  static void take_client(const http::Request& request, http::Responder responder);
   void take_peer(const http::Request& request, http::Responder responder);
 
   ClusterAdmin& admin_;

@@ -4,6 +4,8 @@
 #include <array>
 #include <memory>
 
+#include <dht/peer_protocol.h>
+
 #include "routes/batch.h"
 #include "routes/entry_listing.h"
 #include "routes/health.h"
@@ -36,8 +38,8 @@ http::RequestKind HttpRouter::classify(const http::Request& request) const {
   return {.operation = static_cast<std::size_t>(route.operation_of(request)),
           .is_for_clients = route.is_for_clients(),
           .is_denied = is_denied(route, request),
-          .is_upgrade =
-              route.operation == HttpOperation::peer && is_peer_upgrade(request) && parts_.state != ServiceState::left};
+          .is_upgrade = route.operation == HttpOperation::peer && asks_for_upgrade(request, dht::kPeerUpgrade) &&
+                        parts_.state != ServiceState::left};
 }
 
 void HttpRouter::handle(const http::Request& request, http::Responder responder) {

@@ -39,7 +39,7 @@ std::string why_sick_node_is_needed(const dht::NodeStatus& status) {
   if (!status.holds_lease && !(status.has_leader && is_marked_down))
     return "This node holds no lease, so it cannot tell whether the other members need it.";
   for (const dht::MemberStatus& member : status.members) {
-    if (member.id == status.id) continue;
+    if (member.id == status.id || member.is_dispensable) continue;
     if (member.state != dht::NodeState::active)
       return fmt::format("\"{}\" is {}.", member.name, to_string(member.state));
     if (status.holds_lease && !member.lease) return fmt::format("\"{}\" is not answering.", member.name);
@@ -124,7 +124,7 @@ std::string why_not_safe_to_stop(const dht::NodeStatus& status) {
   if (!status.symptoms.empty()) return why_symptoms_forbid_stop(status);
   if (!status.ready) return "This node is not ready: wait until GET /readyz says ready.";
   for (const dht::MemberStatus& member : status.members) {
-    if (member.state == dht::NodeState::active && member.lease) continue;
+    if ((member.state == dht::NodeState::active && member.lease) || member.is_dispensable) continue;
     if (member.state == dht::NodeState::down) {
       const dht::NodeRecord* record = status.map ? status.map->find(member.id) : nullptr;
       const bool was_in_memory = record != nullptr && !record->is_durable;

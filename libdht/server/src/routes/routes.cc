@@ -2,6 +2,8 @@
 
 #include <dht/peer_protocol.h>
 
+#include "wire/client.h"
+
 namespace dhtd {
 namespace {
 
@@ -39,6 +41,10 @@ constexpr Route kRoutes[] = {
     {"/dht/recover", HttpOperation::recover, Role::operate, kPost},
     // The transport checks the cluster secret. Nodes send no real host name, and no browser can ask for this upgrade.
     {dht::kPeerPath, HttpOperation::peer, Role::nobody, {.reads = PathMethods::set_of(Method::get), .any_host = true}},
+    {dht::wire::kClientPath,
+     HttpOperation::client,
+     Role::read,
+     {.reads = PathMethods::set_of(Method::get), .any_host = true}},
     // `OPTIONS *` asks about the server as a whole.
     {"*", HttpOperation::other, Role::read, {.any_host = true}},
 };
@@ -55,6 +61,7 @@ constexpr metrics::OperationLabel kLabels[] = {{"other"},
                                                {"list_own", kUntimed},
                                                {"batch", kUntimed},
                                                {"export", kUntimed},
+                                               {"client", kUntimed},
                                                {"root"},
                                                {"healthz"},
                                                {"readyz"},

@@ -25,6 +25,7 @@ enum class HttpOperation : std::uint8_t {
   list_own,
   batch,
   export_entries,
+  client,
   root,
   healthz,
   readyz,

@@ -149,7 +149,8 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
                         {"healthy", status.healthy},
                         {"under_replicated", status.under_replicated},
                         {"unserved", status.unserved},
-                        {"moving", status.moving}};
+                        {"moving", status.moving},
+                        {"no_durable_copy", status.no_durable_copy}};
   if (status.map != nullptr) json["zones"] = zones_to_json(status);
   json["has_statistics"] = !statistics.members.empty();
   json["members"] = Json::array();
@@ -160,6 +161,7 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
         json["members"].emplace_back(to_json(member, member.id == status.id ? status.statistics : reported.statistics,
                                              member.lease ? reported.usage : dht::NodeUsage{}));
     entry["durable"] = status.map->is_durable(member.id);
+    entry["dispensable"] = member.is_dispensable;
     entry["excluded"] = find_exclusion(status, member.id) != nullptr;
     entry["waits_for"] = waits_for(status, member, incoming_copies[member.id]);
   }

@@ -31,7 +31,7 @@ export function healthOf(status) {
     return { tone: 'bad', text: 'No lease', alert };
   }
   const { unserved, under_replicated: underReplicated, moving } = partitions;
-  const down = members.filter((member) => member.state === 'down').length;
+  const down = members.filter((member) => member.state === 'down' && !member.dispensable).length;
   // Nobody expects a cluster in one zone to survive the loss of this zone.
   const hasZones = zones.list.length > 1;
   const advice = hasZones ? zones.advice.join(' ') : '';

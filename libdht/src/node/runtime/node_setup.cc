@@ -38,6 +38,7 @@ void check_limits(const NodeOptions& options) {
   check_least("max_requests_in_flight", options.max_requests_in_flight == 0 ? 0 : 1, 1);
   check_least("max_moves_per_node", options.max_moves_per_node.value_or(1), 1);
   check_time("join_step_timeout", options.join_step_timeout, std::chrono::milliseconds(1));
+  check_time("leave_timeout", options.leave_timeout, std::chrono::milliseconds(1));
   check_time("return_patience", options.return_patience, std::chrono::milliseconds(0));
 }
 

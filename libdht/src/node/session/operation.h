@@ -21,6 +21,8 @@
 #include <dht/transport.h>
 
 #include "base/request_memory.h"
+#include "base/time_budget.h"
+#include "base/transaction_run.h"
 #include "node/session/deadline_wheel.h"
 #include "replica/replica_actions.h"
 #include "wire/replication.h"
@@ -28,15 +30,10 @@
 
 namespace dht::node {
 
-/// The longest time allowed for an option or a deadline. A longer time could overflow when it is added to an Instant.
-inline constexpr std::chrono::milliseconds kLongestTime = std::chrono::hours(24 * 365);
+using base::kLongestTime;
 /// A read that waits for a change may be answered this much later than its client wants, so that the primary's answer
 /// arrives before the operation ends without one.
 inline constexpr std::chrono::milliseconds kWaitMargin{250};
-
-inline bool only_reads(std::span<const TransactionStep> steps) noexcept {
-  return std::ranges::count(steps, TransactionStep::Action::read, &TransactionStep::action) == std::ssize(steps);
-}
 
 struct Operation : DeadlineWheel::Link {
   enum class Kind { get, write, transact, list, merge, drop_copies };

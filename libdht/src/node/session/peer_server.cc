@@ -233,7 +233,7 @@ bool PeerServer::run(Primary& primary, LinkId link, std::uint16_t type, std::str
         return table_.partition_of(step.key) == message->header.partition;
       };
       if (!steps || !std::ranges::all_of(*steps, is_here)) return false;
-      TransactionHandler handler = transact_replier(transport, link, message->header.request, only_reads(*steps));
+      TransactionHandler handler = transact_replier(transport, link, message->header.request, base::only_reads(*steps));
       primary.answer(handler, primary.transact(*steps, handler));
       return true;
     }

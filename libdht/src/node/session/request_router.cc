@@ -75,7 +75,7 @@ struct RequestRouter::Transact {
   TransactionHandler& handler;
 
   void describe(Operation& operation) const {
-    operation.only_reads = only_reads(steps);
+    operation.only_reads = base::only_reads(steps);
     operation.on_transact = std::move(handler);
   }
   void keep(Operation& operation) const {

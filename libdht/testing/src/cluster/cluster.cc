@@ -13,8 +13,13 @@ namespace dht::testing {
 /// A numbered node of the cluster, whose processes run one after the other. Tests use it as the node's Table.
 class Cluster::Member final : public Table {
  public:
-  Member(Timeline& timeline, NodeOptions options, Address address, std::unique_ptr<SimulatedDisk> disk)
-      : timeline_(timeline), options_(std::move(options)), address_(std::move(address)), disk_(std::move(disk)) {}
+  Member(Timeline& timeline, std::uint64_t seed, NodeOptions options, Address address,
+         std::unique_ptr<SimulatedDisk> disk)
+      : timeline_(timeline),
+        true_time_(timeline, seed),
+        options_(std::move(options)),
+        address_(std::move(address)),
+        disk_(std::move(disk)) {}
 
   const NodeOptions& options() const noexcept { return options_; }
   const Address& address() const noexcept { return address_; }
@@ -81,6 +86,10 @@ class Cluster::Member final : public Table {
       if (node != nullptr) node->cancel(operation);
     });
   }
+  std::string do_explain(std::error_code error) const override {
+    return is_running() ? process_->node().explain(error) : "";
+  }
+  Scheduler* do_time_source() override { return &true_time_; }
   void do_wait(WaitableEvent& completion) override {
     const bool is_answered = timeline_.run_until([&] { return completion.is_done(); });
     DHT_ASSERT(is_answered);
@@ -92,6 +101,7 @@ class Cluster::Member final : public Table {
   }
 
   Timeline& timeline_;
+  ManualScheduler true_time_;  ///< for the table's users, who outlive the node's processes
   NodeOptions options_;
   Address address_;
   std::unique_ptr<SimulatedDisk> disk_;  ///< null if the cluster is not durable
@@ -135,7 +145,8 @@ std::size_t Cluster::add_node(NodeOptions options) {
   options.listen = to_string(address);
   if (options.advertise.empty()) options.advertise = options.listen;
   auto disk = options_.durable ? std::make_unique<SimulatedDisk>(options_.seed * 1000 + i) : nullptr;
-  members_.push_back(std::make_unique<Member>(timeline_, std::move(options), address, std::move(disk)));
+  members_.push_back(
+      std::make_unique<Member>(timeline_, options_.seed * 1000 + i, std::move(options), address, std::move(disk)));
   launch(i);
   return i;
 }

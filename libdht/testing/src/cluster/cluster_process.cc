@@ -19,7 +19,7 @@ std::int64_t drawn_up_to(std::int64_t limit, std::uint64_t seed) {
 
 Cluster::Process::Process(Cluster& cluster, std::uint64_t seed, const Address& address, SimulatedDisk* disk)
     : scheduler_(cluster.timeline_, seed, Duration{drawn_up_to(cluster.options_.clock_offset_max.count(), seed + 1)}),
-      transport_(cluster.network_.make_transport(address)),
+      transport_(std::make_unique<ClientPort>(cluster.network_.make_transport(address), scheduler_)),
       disk_(disk) {
   const std::int64_t drift = cluster.options_.clock_drift_max;
   scheduler_.set_clock_rate(drawn_up_to(2 * drift, seed + 2) - drift);
@@ -49,7 +49,9 @@ Cluster::Process::~Process() {
 void Cluster::Process::start(std::size_t number, NodeOptions options, ProcessHook& hook) {
   NodeParts parts{.scheduler = &scheduler_, .transport = transport_.get(), .storage = storage_.get()};
   if (hook) decorators_ = hook({number, scheduler_, options, parts, disk_});
+  options.leave_on_destruction = false;  // no virtual time runs in a destructor
   node_ = std::make_unique<Node>(std::move(options), parts);
+  transport_->serve(*node_);
 }
 
 void Cluster::Process::call(Call call) {

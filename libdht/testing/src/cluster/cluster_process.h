@@ -12,6 +12,8 @@
 #include <dht/node.h>
 #include <dht/testing/cluster.h>
 
+#include "client_port.h"
+
 namespace dht::testing {
 
 class Cluster::Process {
@@ -40,7 +42,7 @@ class Cluster::Process {
   void take_waiting();
 
   ManualScheduler scheduler_;
-  std::unique_ptr<Transport> transport_;
+  std::unique_ptr<ClientPort> transport_;
   SimulatedDisk* const disk_;
   std::unique_ptr<Storage> storage_;
   std::shared_ptr<void> decorators_;  ///< what the hook returned

@@ -32,8 +32,10 @@ void Client::rest() {
 void Client::act() {
   const std::optional<Target> target = habits_.choose();
   if (!target) return rest();
-  Question question{.place = target->place, .key = target->key, .operation = draw_operation(*target)};
-  question.operation.by = fmt::format("{} on {}", habits_.name, recorder_.world().name(target->place));
+  Question question{
+      .place = target->place, .key = target->key, .operation = draw_operation(*target), .remote = target->remote};
+  question.operation.by = fmt::format(
+      "{} on {}", habits_.name, target->remote != nullptr ? "a dht::Client" : recorder_.world().name(target->place));
   question.deadline = habits_.deadline;
   if (question.operation.changed_from) question.deadline = draw_wait();
   busy_ = true;
@@ -43,7 +45,7 @@ void Client::act() {
     learn(key, operation);
     if (running_) rest();
   });
-  if (busy_ && dice_.percent(3)) give_up_later(id, target->place);
+  if (busy_ && dice_.percent(3)) give_up_later(id, *target);
 }
 
 Operation Client::draw_operation(const Target& target) {
@@ -92,7 +94,13 @@ std::chrono::milliseconds Client::draw_wait() {
 }
 
 /// Cancels the operation soon, if the same process still runs.
-void Client::give_up_later(OperationId operation, std::size_t place) {
+void Client::give_up_later(OperationId operation, const Target& target) {
+  if (Table* const remote = target.remote) {
+    giving_up_ = scheduler_.call_later(dice_.between(Duration{0}, habits_.rest),
+                                       [remote, operation] { remote->cancel(operation); });
+    return;
+  }
+  const std::size_t place = target.place;
   const unsigned incarnation = recorder_.world().incarnation(place);
   giving_up_ = scheduler_.call_later(dice_.between(Duration{0}, habits_.rest), [this, operation, place, incarnation] {
     World& world = recorder_.world();

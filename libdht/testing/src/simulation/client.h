@@ -24,6 +24,7 @@ struct Target {
   std::size_t place = 0;
   std::string key{};
   bool may_erase = true;
+  Table* remote = nullptr;  ///< see Question
 };
 
 struct ClientHabits {
@@ -57,7 +58,7 @@ class Client {
   void draw_condition(Operation& operation, const std::string& key);
   Ttl draw_ttl();
   std::chrono::milliseconds draw_wait();
-  void give_up_later(OperationId operation, std::size_t place);
+  void give_up_later(OperationId operation, const Target& target);
   void learn(const std::string& key, const Operation& operation);
 
   OperationRecorder& recorder_;

@@ -21,7 +21,7 @@ std::string head_of(std::string_view value) {
 }
 
 OperationId OperationRecorder::ask(const Question& question, Answered answered) {
-  Table& table = world_.cluster().table(question.place);
+  Table& table = question.remote != nullptr ? *question.remote : world_.cluster().table(question.place);
   const std::string value = padded(question.operation.value, question.padding);
   const WriteOptions options{
       .deadline = question.deadline, .precondition = condition_of(question.operation), .ttl = question.operation.ttl};
@@ -48,7 +48,9 @@ OperationId OperationRecorder::ask(const Question& question, Answered answered) 
 
 OperationRecorder::Open OperationRecorder::open(const Question& question, Answered answered) {
   Open open{.place = question.place, .operation = question.operation, .answered = std::move(answered)};
-  const bool is_there = world_.is_running(question.place) && world_.is_at_home(question.place);
+  // A dht::Client gets no allowance: it must never pass on an answer from outside of the home cluster.
+  const bool is_there =
+      question.place != kRemote && world_.is_running(question.place) && world_.is_at_home(question.place);
   open.is_taken_later =
       is_there && (world_.cluster().is_paused(question.place) || !world_.cluster().node(question.place).is_ready());
   if (question.padding != 0) open.operation.value = head_of(padded(question.operation.value, question.padding));
@@ -84,6 +86,8 @@ bool OperationRecorder::end_call(std::size_t place, HandlerCalls::Ticket ticket)
 
 void OperationRecorder::close(Open& open, std::error_code error) {
   if (!end_call(open.place, open.ticket)) return;
+  const bool has_no_server = error == Errc::unreachable || error == Errc::conflict || error == Errc::no_cluster;
+  if (open.place == kRemote && has_no_server) error = Errc::not_applied;
   findings_.add("lawful answers", unlawful(open.operation, error));
   open.operation.outcome = outcome_of(open.operation.kind, error);
   if (is_from_elsewhere(open)) {

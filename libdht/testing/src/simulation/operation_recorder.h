@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -20,6 +21,9 @@
 
 namespace dht::testing::simulation {
 
+/// The place of a dht::Client, which is no node.
+inline constexpr std::size_t kRemote = SIZE_MAX;
+
 struct Question {
   std::size_t place = 0;
   std::string key{};
@@ -27,6 +31,7 @@ struct Question {
   std::chrono::milliseconds deadline{0};
   std::size_t padding = 0;  ///< bytes that make the value longer; see `padded`
   bool on_record = true;    ///< written into the key's history
+  Table* remote = nullptr;  ///< the client, if `place` is kRemote
 };
 
 class OperationRecorder {

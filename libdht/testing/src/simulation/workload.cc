@@ -23,7 +23,7 @@ constexpr std::size_t kBallastBytes = 40'000;
 }  // namespace
 
 Workload::Workload(OperationRecorder& recorder, const Losses& losses, const Setting& setting, std::uint64_t seed)
-    : recorder_(recorder), setting_(setting), dice_(seed) {
+    : recorder_(recorder), setting_(setting), dice_(seed), remote_(recorder.world(), setting, ~seed) {
   for (std::size_t i = 0; i < setting.hot_keys; ++i)
     hot_keys_.push_back(fmt::format("{{hot-{}}}", i));
   for (std::size_t i = 0; i < kContestedKeys; ++i)
@@ -33,6 +33,19 @@ Workload::Workload(OperationRecorder& recorder, const Losses& losses, const Sett
   for (std::size_t i = 0; i < setting.clients; ++i)
     add_client(i);
   add_member_clients(losses);
+  for (Table* const table : remote_.tables())
+    add_remote_client(*table);
+}
+
+void Workload::add_remote_client(Table& table) {
+  const auto choose = [this, &table]() -> std::optional<Target> {
+    return Target{.place = kRemote, .key = dice_.pick(hot_keys_), .remote = &table};
+  };
+  clients_.push_back(std::make_unique<Client>(recorder_, dice_.roll(),
+                                              ClientHabits{.name = fmt::format("r{}", clients_.size()),
+                                                           .rest = setting_.rest,
+                                                           .deadline = setting_.deadline,
+                                                           .choose = choose}));
 }
 
 void Workload::add_member_clients(const Losses& losses) {
@@ -80,6 +93,7 @@ void Workload::put_ballast() {
 
 void Workload::start() {
   if (setting_.ballast) put_ballast();
+  remote_.start();
   for (const auto& client : clients_)
     client->start();
   for (const auto& client : member_clients_)
@@ -87,6 +101,7 @@ void Workload::start() {
 }
 
 void Workload::stop() {
+  remote_.stop();
   for (const auto& client : clients_)
     client->stop();
   for (const auto& client : member_clients_)

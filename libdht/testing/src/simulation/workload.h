@@ -1,5 +1,6 @@
 // Workload: the clients of a simulation. *Clients of the home cluster* use a few hot keys and contested keys through
-// any member. Each node also has a client with private keys. This client lives for one *stay*: from when the node
+// any member, or through a dht::Client.
+// Each node also has a client with private keys. This client lives for one *stay*: from when the node
 // stands alone until it leaves, ends or is given up. The client must not notice that the node joins.
 //
 // *Kept* private keys are never erased, and keep their names when a join fails. *Fleeting* private keys may be erased.
@@ -23,6 +24,7 @@
 #include "counter_client.h"
 #include "losses.h"
 #include "member_client.h"
+#include "remote_clients.h"
 #include "setting.h"
 #include "token_client.h"
 
@@ -75,6 +77,7 @@ class Workload {
   };
 
   void add_client(std::size_t number);
+  void add_remote_client(Table& table);
   void add_member_clients(const Losses& losses);
   void put_ballast();
   std::optional<Target> choose_home();
@@ -87,6 +90,7 @@ class Workload {
   OperationRecorder& recorder_;
   const Setting setting_;
   Dice dice_;
+  RemoteClients remote_;
   std::vector<std::string> hot_keys_;
   std::vector<std::string> contested_keys_;
   std::set<std::string> home_keys_;

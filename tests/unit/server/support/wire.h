@@ -92,8 +92,8 @@ class Wire {
     void send_piece(http::RequestTag tag, http::BodyPiece piece) override {
       if (session_ != nullptr) session_->send_piece(tag, std::move(piece), shared_from_this());
     }
-    void upgrade(http::RequestTag tag) override {
-      if (session_ != nullptr) session_->upgrade(tag);
+    void upgrade(http::RequestTag tag, std::string_view answer) override {
+      if (session_ != nullptr) session_->upgrade(tag, answer);
     }
     void when_unwanted(http::RequestTag tag, dht::Function<void()> action) override {
       session_->when_unwanted(tag, std::move(action));

@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include <dht/client.h>
 #include <dht/node.h>
 #include <dht/testing/manual_scheduler.h>
 #include <dht/testing/memory_network.h>
@@ -102,6 +103,11 @@ class Cluster {
   /// The node's scheduler, for example to change its clocks. Valid until the node's process ends.
   ManualScheduler& scheduler(std::size_t i);
 
+  /// Adds a dht::Client at the network address "clientN:9876", where N counts from 0. If `options.servers` is empty or
+  /// the default, the client gets the addresses of all present nodes. The nodes ask for no token. The table is valid as
+  /// long as the cluster, and its blocking calls run virtual time.
+  Table& add_client(ClientOptions options = {});
+
   /// Adds a node that is a cluster of one. It gets an address of its own. If `options` has no name, it also gets a
   /// name, and if they have no address to advertise, it advertises its own.
   std::size_t add_node();
@@ -151,6 +157,7 @@ class Cluster {
   Timeline& timeline() noexcept { return timeline_; }
 
  private:
+  class ClientProcess;
   class Member;
   class Process;
 
@@ -167,6 +174,7 @@ class Cluster {
   /// Crashed processes. `undertaker_` destroys them later, because a process may crash inside one of its own tasks.
   std::deque<std::unique_ptr<Process>> crashed_;
   ManualScheduler undertaker_;
+  std::vector<std::unique_ptr<Table>> clients_;
 };
 
 }  // namespace dht::testing

@@ -29,6 +29,7 @@ struct FakeTableLimits {
 };
 
 class FakeOperations;
+class SteppedClock;
 
 class FakeTable final : public Table {
  public:
@@ -45,7 +46,8 @@ class FakeTable final : public Table {
   FakeTable(const FakeTable&) = delete;
   FakeTable& operator=(const FakeTable&) = delete;
 
-  /// Lets time pass: entries end, and reads that wait for a change may give up. Only for a table without a scheduler.
+  /// Lets time pass: entries end, locks are renewed, and waiting reads may give up. Only for a table without a
+  /// scheduler.
   void advance_time(std::chrono::milliseconds time);
   /// Makes the next operation fail with `error` and do nothing. Each further call makes one more operation fail.
   void fail_next(std::error_code error);
@@ -63,11 +65,14 @@ class FakeTable final : public Table {
                           TransactionHandler handler) override;
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override;
   void do_cancel(OperationId operation) override;
+  Scheduler* do_time_source() override { return time_source_; }
   void do_wait(WaitableEvent& completion) override;
 
   FakeTableLimits limits_;
   std::shared_ptr<FakeOperations> operations_;  ///< shared with the tasks that wait in the scheduler
   Timeline* timeline_ = nullptr;                ///< null if time is not virtual
+  std::unique_ptr<SteppedClock> own_clock_;     ///< null if the table has a scheduler
+  Scheduler* time_source_;
 };
 
 }  // namespace dht::testing

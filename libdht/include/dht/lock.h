@@ -1,0 +1,67 @@
+// Lock: a scoped lock among the users of a table. It is an entry with a TTL, which is renewed in the background.
+//
+//   dht::Lock lock{table, "lock:report"};
+//   write_report(lock.token());
+//
+// A holder can lose the lock, for example while its process is paused. So pass `token()` to the protected resource,
+// which must refuse a token below the highest that it has seen. Waiters get the lock in no particular order.
+//
+// Thread rule: `token` and `is_held` may be called from any thread. Acquiring blocks, as the calls of Table do. The
+// table must outlive the lock.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <dht/table.h>
+
+namespace dht {
+
+struct LockOptions {
+  /// How long the lock outlives a holder that has crashed; at least 100 ms. The lock is renewed after a fifth of this
+  /// time, and counts as lost after four fifths without a renewal. Ten leases let it survive any one failover.
+  std::chrono::milliseconds ttl{10000};
+  /// How long to wait for another holder. By default the constructor waits without a limit, and `try_acquire` not at
+  /// all.
+  std::optional<std::chrono::milliseconds> wait{};
+  std::string owner{};  ///< for people who read the entry; a random suffix makes it unique
+  /// Called once if the lock is lost, and never after `release` has returned. It runs like a handler of the table, so
+  /// it must not block, throw, or destroy the lock.
+  std::function<void()> on_lost{};
+};
+
+class Lock {
+ public:
+  /// Waits for the lock. Throws std::system_error: Errc::conflict if `options.wait` is over, or an error of the table.
+  /// The lock is not reentrant.
+  Lock(Table& table, std::string_view key, LockOptions options = {});
+  /// Returns nullopt if another holder has the lock. Throws for errors of the table.
+  static std::optional<Lock> try_acquire(Table& table, std::string_view key, LockOptions options = {});
+  ~Lock();
+  Lock(Lock&& other) noexcept;
+  Lock& operator=(Lock&& other) noexcept;
+
+  /// The fencing token: the entry's first version. It is higher than the tokens of all earlier holders, and renewals do
+  /// not change it.
+  Version token() const noexcept { return token_; }
+  /// False once the lock is lost or released. Asks only the clock, so it is cheap, and notices a pause of the process.
+  bool is_held() const;
+  /// Erases the entry, unless another holder has it by now. If that fails, the entry expires. Where no call may block,
+  /// this one does not wait for the answer. The destructor calls it.
+  void release() noexcept;
+
+ private:
+  class Holder;
+
+  Lock() = default;
+  bool acquire(Table& table, std::string_view key, LockOptions options);
+
+  std::shared_ptr<Holder> holder_;  ///< shared with handlers; null after a move
+  Version token_ = 0;
+};
+
+}  // namespace dht

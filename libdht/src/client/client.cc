@@ -1,0 +1,201 @@
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stdexcept>
+#include <utility>
+
+#include <dht/asio.h>
+#include <dht/client.h>
+
+#include "base/closable_scheduler.h"
+#include "base/handler_scope.h"
+#include "base/transaction_run.h"
+#include "client/dispatcher.h"
+#include "net/own_threads.h"
+
+namespace dht {
+namespace {
+
+ClientOptions checked(ClientOptions options) {
+  if (options.max_requests_in_flight == 0)
+    throw std::invalid_argument("max_requests_in_flight cannot be 0; it must be 1 or more");
+  return options;
+}
+
+template <typename Handler>
+OperationId refuse(std::error_code error, Handler handler) {
+  base::HandlerScope::give([error, handler = std::move(handler)]() mutable { handler(error, {}); });
+  return 0;
+}
+
+}  // namespace
+
+/// Gives the dispatcher its lock, time and events, and calls the handlers outside of the lock.
+class Client::Impl final : private TransportReceiver {
+ public:
+  Impl(ClientOptions options, const ClientParts& parts)
+      : options_(checked(std::move(options))),
+        thread_(parts.scheduler != nullptr && parts.transport != nullptr ? 0 : 1),
+        own_scheduler_(parts.scheduler != nullptr ? nullptr
+                                                  : std::make_unique<AsioScheduler>(*thread_.loops().front())),
+        own_transport_(parts.transport != nullptr ? nullptr
+                                                  : make_client_transport(*thread_.loops().front(), options_)),
+        scheduler_(parts.scheduler != nullptr ? *parts.scheduler : *own_scheduler_),
+        transport_(parts.transport != nullptr ? *parts.transport : *own_transport_),
+        pool_(options_, transport_, parts.partitioner != nullptr ? *parts.partitioner : hash_slots_,
+              scheduler_.random()) {
+    transport_.start({}, *this);
+    thread_.start();
+  }
+
+  /// Call this before the destructor, because the handlers may still call the client.
+  void stop() {
+    thread_.stop();
+    scheduler_.close();
+    transport_.stop();
+    step([this](Instant) { dispatcher_.stop(); });
+  }
+
+  OperationId submit(client::Request&& request) {
+    OperationId id = 0;
+    step([&](Instant now) { id = dispatcher_.submit(std::move(request), now); });
+    return id;
+  }
+
+  void cancel(OperationId id) {
+    step([&](Instant now) { dispatcher_.cancel(id, now); });
+  }
+
+  std::string explain(std::error_code error) {
+    if (error == Errc::too_large) return "the server's options --max-key-bytes and --max-value-bytes set the limits";
+    const std::lock_guard lock(mutex_);
+    if (!pool_.has_ready_link()) {
+      Status failure = pool_.failure();
+      return error == failure.code || error == Errc::outcome_unknown ? std::move(failure.message) : "";
+    }
+    return error == Errc::access_denied ? "the token's role or prefix does not allow this, or the token was revoked"
+                                        : "";
+  }
+
+  Scheduler& scheduler() noexcept { return scheduler_; }
+
+ private:
+  /// Runs `event` under the lock, and then does what the dispatcher asks for.
+  template <typename Event>
+  void step(Event event) {
+    const Instant now = scheduler_.now();
+    std::unique_lock lock(mutex_);
+    event(now);
+    if (dispatcher_.wake_at() < timer_at_) set_timer(now);
+    std::vector<client::Dispatcher::Ended> ended = dispatcher_.take_ended();
+    const bool has_new_cluster = pool_.take_news_of_cluster();
+    lock.unlock();
+    if (has_new_cluster) base::HandlerScope::give(options_.on_new_cluster);
+    for (client::Dispatcher::Ended& one : ended)
+      base::HandlerScope::give([one = std::move(one)]() mutable { one.request.fail(one.error); });
+  }
+
+  void set_timer(Instant now) {
+    timer_at_ = dispatcher_.wake_at();
+    timer_ = scheduler_.call_later(timer_at_ - now, [this] {
+      step([this](Instant woken_at) {
+        timer_at_ = client::Dispatcher::kNever;
+        dispatcher_.on_timer(woken_at);
+      });
+    });
+  }
+
+  void on_reply(const Peer& peer, Lane /*lane*/, Frame frame) override {
+    const base::HandlerScope scope;
+    client::Dispatcher::Requests::node_type answered;
+    step([&](Instant now) { answered = dispatcher_.on_reply(peer.address, frame, now); });
+    if (answered) answered.mapped().complete(frame);
+  }
+
+  void on_diagnosis(const Peer& peer, std::string_view cause) override {
+    const std::lock_guard lock(mutex_);
+    diagnoses_[peer.address] = cause;
+  }
+
+  void on_broken(const Peer& peer, Lane /*lane*/, ConnectionId connection, std::error_code reason) override {
+    step([&](Instant now) {
+      const bool was_open = reason == Errc::outcome_unknown;
+      Status cause{was_open ? Errc::unreachable : reason, was_open ? "has closed the connection" : "cannot be reached"};
+      if (auto diagnosis = diagnoses_.extract(peer.address)) cause.message = std::move(diagnosis.mapped());
+      dispatcher_.on_broken(peer.address, connection, std::move(cause), now);
+    });
+  }
+
+  void on_request(const LinkInfo& /*from*/, Frame /*frame*/) override {}
+  void on_link_closed(const LinkInfo& /*link*/) override {}
+
+  const ClientOptions options_;
+  const HashSlotPartitioner hash_slots_{};
+  net::OwnThreads thread_;
+  const std::unique_ptr<Scheduler> own_scheduler_;
+  const std::unique_ptr<Transport> own_transport_;
+  base::ClosableScheduler scheduler_;
+  Transport& transport_;
+
+  std::mutex mutex_;  // guards the members below
+  client::ServerPool pool_;
+  client::Dispatcher dispatcher_{options_, pool_};
+  std::map<Address, std::string> diagnoses_;  ///< from `on_diagnosis` until `on_broken`
+  Instant timer_at_ = client::Dispatcher::kNever;
+  std::unique_ptr<Scheduler::Timer> timer_;
+};
+
+Client::Client(ClientOptions options, ClientParts parts) : impl_(std::make_unique<Impl>(std::move(options), parts)) {}
+
+Client::~Client() { impl_->stop(); }
+
+void Client::wait_until_ready(std::chrono::milliseconds timeout) {
+  std::error_code error = Errc::would_deadlock;
+  if (may_block()) {
+    WaitableEvent done;
+    impl_->submit({.time = timeout, .handler = client::Request::ReadyHandler([&](std::error_code result) {
+                                      error = result;
+                                      done.signal();
+                                    })});
+    done.wait();
+  }
+  if (error) throw_table_error(*this, error, "connecting", {});
+}
+
+OperationId Client::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
+  if (const std::error_code error = base::check_key(key, kMaxKeyBytes)) return refuse(error, std::move(handler));
+  return impl_->submit(client::make_get(key, options, std::move(handler)));
+}
+
+OperationId Client::do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
+  if (options.precondition.kind == Precondition::Kind::value)
+    return base::write_as_transaction(*this, request, options, std::move(handler));
+  std::error_code error = base::check_key(request.key, kMaxKeyBytes);
+  if (!error && request.value.size() > kMaxValueBytes) error = Errc::too_large;
+  if (!error && !options.ttl.is_valid()) error = Errc::invalid_argument;
+  if (error) return refuse(error, std::move(handler));
+  return impl_->submit(client::make_write(request, options, std::move(handler)));
+}
+
+OperationId Client::do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
+                                TransactionHandler handler) {
+  if (const std::error_code error = base::check_steps(steps, kMaxKeyBytes, kMaxValueBytes))
+    return refuse(error, std::move(handler));
+  return impl_->submit(client::make_transaction(steps, options, std::move(handler)));
+}
+
+OperationId Client::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
+  if (options.only_own || options.prefix.size() > kMaxKeyBytes)
+    return refuse(Errc::invalid_argument, std::move(handler));
+  return impl_->submit(client::make_listing(from, options, std::move(handler)));
+}
+
+void Client::do_cancel(OperationId operation) { impl_->cancel(operation); }
+
+std::string Client::do_explain(std::error_code error) const { return impl_->explain(error); }
+
+Scheduler* Client::do_time_source() { return &impl_->scheduler(); }
+
+bool Client::runs_on_this_thread() const noexcept { return impl_->scheduler().runs_on_this_thread(); }
+
+}  // namespace dht

@@ -1,0 +1,83 @@
+// The Transport of a client over TCP: at most one connection to each address. It accepts none.
+#include <map>
+#include <memory>
+#include <mutex>
+#include <random>
+#include <utility>
+
+#include <dht/asio.h>
+#include <dht/client.h>
+
+#include "client/client_connection.h"
+#include "client/upgrade.h"
+
+namespace dht {
+namespace client {
+namespace {
+
+class ClientTransport final : public Transport {
+ public:
+  ClientTransport(asio::io_context& loop, const ClientOptions& options)
+      : loop_(loop), context_(std::make_shared<ConnectionContext>()), rotation_(std::random_device()()) {
+    context_->token = checked_token(options.token);
+    context_->tls = options.tls;
+    // The dispatcher counts only requests that have not ended, and a queue may also have others.
+    context_->max_queue_bytes = std::max(options.max_request_bytes, queue_bytes_for(0));
+  }
+  ~ClientTransport() override { stop(); }
+  ClientTransport(const ClientTransport&) = delete;
+  ClientTransport& operator=(const ClientTransport&) = delete;
+
+  void start(const LocalIdentity& /*identity*/, TransportReceiver& receiver) override { context_->gate.open(receiver); }
+
+  SendResult send(const Peer& peer, Lane /*lane*/, Frame frame) override {
+    if (frame.size() > kMaxFramePayload) return {Errc::too_large};
+    const std::lock_guard lock(mutex_);
+    if (is_stopped_) return {Errc::stopped};
+    std::shared_ptr<ClientConnection>& connection = connections_[peer.address];
+    auto queued = connection ? connection->enqueue(frame) : ClientConnection::Queued::ended;
+    if (queued == ClientConnection::Queued::ended) {
+      connection = std::make_shared<ClientConnection>(context_, loop_, peer, ++last_id_, rotation_());
+      queued = connection->enqueue(frame);
+      connection->start();
+    }
+    return queued == ClientConnection::Queued::yes ? SendResult{{}, connection->id()} : SendResult{Errc::overloaded};
+  }
+
+  /// Does not send the queued frames, because a client disconnects only when it waits for no reply.
+  void disconnect(const Peer& peer) override {
+    const std::lock_guard lock(mutex_);
+    if (const auto connection = connections_.extract(peer.address)) connection.mapped()->close();
+  }
+
+  void stop() override {
+    context_->gate.close();
+    context_->resolver.stop();
+    const std::lock_guard lock(mutex_);
+    is_stopped_ = true;
+    for (const auto& [address, connection] : std::exchange(connections_, {}))
+      connection->close();
+  }
+
+  void set_identity(const LocalIdentity& /*identity*/) override {}
+  std::error_code reply(LinkId /*link*/, Frame /*frame*/) override { return {}; }
+  void close_link(LinkId /*link*/) override {}
+
+ private:
+  asio::io_context& loop_;
+  const std::shared_ptr<ConnectionContext> context_;
+  std::mutex mutex_;  // guards the members below
+  std::map<Address, std::shared_ptr<ClientConnection>> connections_;
+  ConnectionId last_id_ = 0;
+  std::minstd_rand rotation_;
+  bool is_stopped_ = false;
+};
+
+}  // namespace
+}  // namespace client
+
+std::unique_ptr<Transport> make_client_transport(asio::io_context& loop, const ClientOptions& options) {
+  return std::make_unique<client::ClientTransport>(loop, options);
+}
+
+}  // namespace dht

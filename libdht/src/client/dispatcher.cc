@@ -1,0 +1,244 @@
+#include "client/dispatcher.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+
+#include "base/time_budget.h"
+#include "wire/transaction.h"
+
+namespace dht::client {
+namespace {
+
+using std::chrono::milliseconds;
+using wire::MessageType;
+
+/// After this time without a reply, the client asks for routes: the primary may have failed.
+constexpr milliseconds kOverdue{250};
+/// The same for a read that waits for a change. These probes also keep the connection open in a NAT or load balancer.
+constexpr milliseconds kOverdueWait{1000};
+/// A server that leaves a probe unanswered for this time loses its reads. It doubles each time for a read, because a
+/// large reply on a slow network looks like silence.
+constexpr milliseconds kSilence{1000};
+constexpr std::uint8_t kMostDoublings = 8;
+constexpr milliseconds kCheckInterval{125};
+/// Each check looks at all requests, so deadlines are only this exact.
+constexpr milliseconds kShortestCheckInterval{5};
+/// The server's deadline is this much earlier, so that its definite refusal arrives before the client gives up.
+constexpr milliseconds kReplyMargin{100};
+/// A server waits for a change for the whole time, so the client waits this much longer for the reply.
+constexpr milliseconds kLateReply{500};
+constexpr milliseconds kLongestWireTime{UINT32_MAX};
+
+/// Each attempt has its own number, so that a late reply to an earlier attempt is ignored.
+constexpr unsigned kAttemptBits = 16;
+std::uint64_t wire_number(OperationId id, const Request& request) { return id << kAttemptBits | request.attempt; }
+
+Instant end_of(const Request& request) {
+  return request.waits_for_change && request.link != nullptr ? request.deadline + kLateReply : request.deadline;
+}
+
+std::uint32_t server_deadline_ms(const Request& request, Instant now) {
+  milliseconds left = std::chrono::ceil<milliseconds>(request.deadline - now);
+  if (!request.waits_for_change) left -= std::min(left / 4, kReplyMargin);
+  return static_cast<std::uint32_t>(std::clamp(left, milliseconds(1), kLongestWireTime).count());
+}
+
+/// True if the server has not applied the request for a reason that another attempt may not have.
+bool invites_retry(const Request& request, const wire::ReplyHeader& header) {
+  if (header.code == wire::ReplyHeader::Code::done) return false;
+  const std::error_code error = header.error_code();
+  if (error == Errc::unchanged) return request.deadline - request.sent_at > kLongestWireTime;
+  return header.code == wire::ReplyHeader::Code::wrong_node || error == Errc::stopped || error == Errc::no_cluster ||
+         error == Errc::cancelled;
+}
+
+}  // namespace
+
+OperationId Dispatcher::submit(Request&& request, Instant now) {
+  const bool is_full = requests_.size() >= options_.max_requests_in_flight ||
+                       (!requests_.empty() && bytes_ + request.payload.size() > options_.max_request_bytes);
+  if (is_stopped_ || is_full) {
+    ended_.push_back({std::move(request), is_stopped_ ? Errc::stopped : Errc::overloaded});
+    return 0;
+  }
+  // Waiting reads that end at once must still reach a server.
+  const milliseconds least = request.waits_for_change && !pool_.has_ready_link() ? kLateReply : milliseconds(0);
+  request.deadline = now + std::clamp(request.time, least, base::kLongestTime);
+  bytes_ += request.payload.size();
+  wake_by(std::min(request.deadline, now + kCheckInterval));
+  route(requests_.emplace_hint(requests_.end(), ++last_id_, std::move(request)), now);
+  return last_id_;
+}
+
+void Dispatcher::route(Position at, Instant now) {
+  Request& request = at->second;
+  while (Link* const link = pool_.choose(request.key, now)) {
+    if (request.payload.empty()) return end(at, {});
+    ++request.attempt;
+    wire::overwrite_header(request.payload, {wire_number(at->first, request), server_deadline_ms(request, now)});
+    const std::error_code error = pool_.send(*link, request.type, request.payload, now);
+    if (error && link->state != Link::State::ready) continue;
+    if (error) return end(at, error);
+    request.link = link;
+    request.sent_at = now;
+    request.is_recalled = false;
+    ++link->in_flight;
+    return;
+  }
+  if (pool_.is_refused_everywhere()) return end(at, pool_.failure().code);
+  wake_by(std::min(request.deadline, pool_.next_attempt(now)));
+}
+
+void Dispatcher::reroute(Instant now) {
+  for (auto next = requests_.begin(); next != requests_.end();) {
+    const auto at = next++;
+    Request& request = at->second;
+    if (request.link != nullptr && request.link->state == Link::State::ready) continue;
+    if (request.link != nullptr && request.may_write) {
+      // A node without a lease holds a write until its deadline. Once cancelled, the write can go elsewhere.
+      if (!pool_.is_member(*request.link)) recall(at, now);
+      continue;
+    }
+    take_off_link(request);
+    route(at, now);
+  }
+}
+
+void Dispatcher::recall(Position at, Instant now) {
+  Request& request = at->second;
+  if (request.link == nullptr || std::exchange(request.is_recalled, true)) return;
+  const std::string_view payload = wire::encode_briefly(wire::BodyMessage{{wire_number(at->first, request)}});
+  pool_.send(*request.link, MessageType::cancel, payload, now);
+}
+
+void Dispatcher::cancel(OperationId id, Instant now) {
+  const auto at = requests_.find(id);
+  if (at == requests_.end()) return;
+  recall(at, now);
+  end(at, at->second.given_up(Errc::cancelled));
+}
+
+Dispatcher::Requests::node_type Dispatcher::on_reply(const Address& from, Frame frame, Instant now) {
+  const auto header = wire::decode_reply_header(frame.payload);
+  const MessageType type{frame.type};
+  if (!header || type == MessageType::routes_reply || type == MessageType::goodbye) {
+    Link* const link = pool_.find(from);
+    if (link == nullptr || link->state == Link::State::closed) return {};
+    link->has_spoken = true;
+    if (!header) {
+      abandon(*link, {Errc::incompatible, "has sent a malformed reply"}, true, now);
+    } else if (type == MessageType::routes_reply) {
+      pool_.on_routes(*link, frame.payload, now);
+    } else if (header->request == link->greeting) {
+      abandon(*link, {Errc::unreachable, "is stopping, or has closed the connection"}, false, now);
+    }
+    reroute(now);
+    return {};
+  }
+  const auto at = requests_.find(header->request >> kAttemptBits);
+  if (at == requests_.end() || at->second.link == nullptr || wire_number(at->first, at->second) != header->request)
+    return {};
+  Link& link = *at->second.link;
+  link.has_spoken = true;
+  if (invites_retry(at->second, *header)) {
+    on_refusal(at->second, *header, now);
+    return {};
+  }
+  if (header->revision > pool_.revision()) pool_.probe(link, kShortestCheckInterval, now);
+  // Behind a load balancer, only a new connection leads to a better node.
+  if (!link.is_node_ready && header->error_code() == Errc::not_applied)
+    pool_.drain(link, {Errc::not_applied, "has no contact with a majority of the voters"}, now);
+  return remove(at);
+}
+
+void Dispatcher::on_refusal(Request& request, const wire::ReplyHeader& header, Instant now) {
+  Link& link = *request.link;
+  const bool was_ready = link.state == Link::State::ready;
+  if (header.error_code() != Errc::unchanged) pool_.drain(link, {Errc::unreachable, "has ceased to serve"}, now);
+  take_off_link(request);
+  was_ready ? reroute(now) : route(requests_.find(header.request >> kAttemptBits), now);
+}
+
+void Dispatcher::on_broken(const Address& server, ConnectionId connection, Status cause, Instant now) {
+  Link* const link = pool_.find(server);
+  if (link == nullptr || link->connection != connection) return;
+  abandon(*link, std::move(cause), true, now);
+  reroute(now);
+}
+
+void Dispatcher::abandon(Link& link, Status cause, bool may_have_written, Instant now) {
+  pool_.drain(link, std::move(cause), now);
+  for (auto next = requests_.begin(); next != requests_.end();) {
+    const auto at = next++;
+    if (at->second.link != &link) continue;
+    may_have_written && at->second.may_write ? end(at, Errc::outcome_unknown) : take_off_link(at->second);
+  }
+}
+
+void Dispatcher::on_timer(Instant now) {
+  wake_at_ = kNever;
+  pool_.check(now);
+  const std::error_code no_reply = pool_.has_ready_link() ? Errc::not_applied : pool_.failure().code;
+  for (auto next = requests_.begin(); next != requests_.end();) {
+    const auto at = next++;
+    if (now >= end_of(at->second)) end(at, at->second.given_up(no_reply));
+  }
+  watch_links(now);
+  reroute(now);
+  for (const auto& [id, request] : requests_)
+    wake_by(std::min(end_of(request), now + kCheckInterval));
+  wake_at_ = std::max(wake_at_, now + kShortestCheckInterval);
+}
+
+/// Probes the links with overdue requests, and drains those that stay silent.
+void Dispatcher::watch_links(Instant now) {
+  struct Watch {
+    Link* link = nullptr;
+    Duration pause = Duration::max();
+    std::uint8_t doublings = 0;
+  };
+  std::vector<Watch> watches;
+  for (const auto& [id, request] : requests_) {
+    if (request.link == nullptr || request.link->state != Link::State::ready) continue;
+    auto watch = std::ranges::find(watches, request.link, &Watch::link);
+    if (watch == watches.end()) watch = watches.insert(watch, {request.link});
+    const Duration overdue = request.waits_for_change ? kOverdueWait : kOverdue;
+    if (now - request.sent_at >= overdue) watch->pause = std::min(watch->pause, overdue);
+    watch->doublings = std::max(watch->doublings, request.silent_servers);
+  }
+  for (const Watch& watch : watches) {
+    Link& link = *watch.link;
+    if (ServerPool::silence_of(link, now) >= kSilence * (1 << watch.doublings)) {
+      for (auto& [id, request] : requests_) {
+        if (request.link == &link && request.silent_servers < kMostDoublings) ++request.silent_servers;
+      }
+      pool_.drain(link, {Errc::unreachable, "has ceased to answer"}, now);
+    } else if (watch.pause != Duration::max()) {
+      pool_.probe(link, watch.pause, now);
+      const bool is_suspect =
+          watch.pause == kOverdue || !link.is_node_ready || ServerPool::silence_of(link, now) >= kOverdue;
+      if (is_suspect) pool_.get_second_opinion(link, kOverdue, now);
+    }
+  }
+}
+
+void Dispatcher::stop() {
+  is_stopped_ = true;
+  while (!requests_.empty())
+    end(requests_.begin(), requests_.begin()->second.given_up(Errc::stopped));
+}
+
+void Dispatcher::take_off_link(Request& request) {
+  if (request.link != nullptr) pool_.release(*std::exchange(request.link, nullptr));
+}
+
+Dispatcher::Requests::node_type Dispatcher::remove(Position at) {
+  take_off_link(at->second);
+  bytes_ -= at->second.payload.size();
+  return requests_.extract(at);
+}
+
+void Dispatcher::end(Position at, std::error_code error) { ended_.push_back({std::move(remove(at).mapped()), error}); }
+
+}  // namespace dht::client

@@ -1,0 +1,75 @@
+// Dispatcher: a client's unanswered requests. It sends each one over a link of the ServerPool, and decides what becomes
+// of it if the link fails or the deadline passes.
+//
+// A read may be sent any number of times. A write is sent again only if a server has said that it is not applied.
+//
+// Thread rule: none of its own. It reads no clock and calls no handler: the caller does that with `take_ended`.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "client/request.h"
+#include "client/server_pool.h"
+
+namespace dht::client {
+
+class Dispatcher {
+ public:
+  using Requests = std::map<OperationId, Request>;
+  struct Ended {
+    Request request;
+    std::error_code error;
+  };
+  static constexpr Instant kNever{Duration::max()};
+
+  /// The arguments must outlive the dispatcher.
+  Dispatcher(const ClientOptions& options, ServerPool& pool) noexcept : options_(options), pool_(pool) {}
+
+  /// Returns zero if the request is refused.
+  OperationId submit(Request&& request, Instant now);
+  void cancel(OperationId id, Instant now);
+  /// Returns the request that `frame` completes, if any.
+  Requests::node_type on_reply(const Address& from, Frame frame, Instant now);
+  void on_broken(const Address& server, ConnectionId connection, Status cause, Instant now);
+  /// Call this at `wake_at()`.
+  void on_timer(Instant now);
+  /// Ends all requests, and refuses further ones.
+  void stop();
+
+  Instant wake_at() const noexcept { return wake_at_; }
+  /// The requests that have ended without a reply.
+  std::vector<Ended> take_ended() noexcept { return std::exchange(ended_, {}); }
+
+ private:
+  using Position = Requests::iterator;
+
+  /// Ends the request or sends it, if that is possible. Either way the caller must not use `at` again.
+  void route(Position at, Instant now);
+  /// Takes reads from links that are no longer ready, and routes all requests that are not in flight.
+  void reroute(Instant now);
+  /// The connection has ended. If `may_have_written` is false, its writes may be sent again.
+  void abandon(Link& link, Status cause, bool may_have_written, Instant now);
+  void on_refusal(Request& request, const wire::ReplyHeader& header, Instant now);
+  void watch_links(Instant now);
+  void recall(Position at, Instant now);
+  void take_off_link(Request& request);
+  Requests::node_type remove(Position at);
+  void end(Position at, std::error_code error);
+  void wake_by(Instant time) noexcept { wake_at_ = std::min(wake_at_, time); }
+
+  const ClientOptions& options_;
+  ServerPool& pool_;
+  Requests requests_;
+  std::size_t bytes_ = 0;
+  OperationId last_id_ = 0;
+  std::vector<Ended> ended_;
+  Instant wake_at_ = kNever;
+  bool is_stopped_ = false;
+};
+
+}  // namespace dht::client

@@ -1,0 +1,13 @@
+dht_client_sources = files(
+  'client.cc',
+  'client_connection.cc',
+  'client_transport.cc',
+  'dispatcher.cc',
+  'lock.cc',
+  'request.cc',
+  'request_server.cc',
+  'server_pool.cc',
+  'upgrade.cc',
+)
+dht_client_lib = static_library('dht_client', dht_client_sources,
+  include_directories: [dht_include, dht_src], dependencies: [fmt_dep, asio_dep])

@@ -1,0 +1,119 @@
+#include "client/request.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/transaction_run.h"
+#include "wire/transaction.h"
+
+namespace dht::client {
+namespace {
+
+using wire::MessageType;
+
+// Each of these returns false if the reply is not one for this handler.
+
+bool pass_reply(Request::ReadyHandler& /*handler*/, Frame /*frame*/) { return false; }
+
+bool pass_reply(GetHandler& handler, Frame frame) {
+  if (MessageType{frame.type} != MessageType::get_reply) return false;
+  const auto reply = wire::decode_get_reply(frame.payload);
+  if (!reply) return false;
+  std::optional<Entry> entry;
+  if (reply->found) entry = Entry{.value = Value(reply->value), .version = reply->version, .ttl = reply->ttl};
+  handler(reply->header.error_code(), std::move(entry));
+  return true;
+}
+
+bool pass_reply(WriteHandler& handler, Frame frame) {
+  if (MessageType{frame.type} != MessageType::write_reply) return false;
+  const auto reply = wire::decode_write_reply(frame.payload);
+  if (reply) handler(reply->header.error_code(), reply->result);
+  return reply.has_value();
+}
+
+bool pass_reply(TablePageHandler& handler, Frame frame) {
+  if (MessageType{frame.type} != MessageType::list_reply) return false;
+  auto reply = wire::decode_list_reply(frame.payload);
+  if (!reply) return false;
+  handler(reply->header.error_code(), {std::move(reply->page.entries), reply->page.next, reply->page.count});
+  return true;
+}
+
+bool pass_reply(TransactionHandler& handler, Frame frame) {
+  if (MessageType{frame.type} != MessageType::transact_reply) return false;
+  auto reply = wire::decode_transact_reply(frame.payload);
+  if (!reply || (!reply->header.error_code() && reply->result.steps.empty())) return false;
+  handler(reply->header.error_code(), std::move(reply->result));
+  return true;
+}
+
+void pass_error(Request::ReadyHandler& handler, std::error_code error) { handler(error); }
+
+template <typename Handler>
+void pass_error(Handler& handler, std::error_code error) {
+  handler(error, {});
+}
+
+std::string with_empty_header(std::string_view body) {
+  return std::string(wire::encode_briefly(wire::BodyMessage{.body = body}));
+}
+
+}  // namespace
+
+void Request::fail(std::error_code error) {
+  std::visit([error](auto& any) { pass_error(any, error); }, handler);
+}
+
+void Request::complete(Frame reply) {
+  if (std::visit([reply](auto& any) { return pass_reply(any, reply); }, handler)) return;
+  const auto refusal =
+      MessageType{reply.type} == MessageType::done_reply ? wire::decode_done_reply(reply.payload) : std::nullopt;
+  if (refusal && refusal->header.error_code()) return fail(refusal->header.error_code());
+  fail(may_write ? Errc::outcome_unknown : Errc::corrupt);
+}
+
+Request make_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
+  return {.type = MessageType::get,
+          .payload = wire::encode(wire::GetMessage{.key = key, .changed_from = options.changed_from}),
+          .key = std::string(key),
+          .time = options.deadline,
+          .waits_for_change = options.changed_from.has_value(),
+          .handler = std::move(handler)};
+}
+
+Request make_write(const WriteRequest& write, const WriteOptions& options, WriteHandler handler) {
+  return {.type = MessageType::write,
+          .payload = wire::encode(
+              wire::WriteMessage{.request = write, .precondition = options.precondition, .ttl = options.ttl}),
+          .key = std::string(write.key),
+          .time = options.deadline,
+          .may_write = true,
+          .handler = std::move(handler)};
+}
+
+Request make_transaction(std::span<const TransactionStep> steps, const TransactionOptions& options,
+                         TransactionHandler handler) {
+  return {.type = MessageType::transact,
+          .payload = with_empty_header(wire::encode(steps)),
+          .key = std::string(steps.front().key),
+          .time = options.deadline,
+          .may_write = !base::only_reads(steps),
+          .handler = std::move(handler)};
+}
+
+Request make_listing(TableCursor from, const ListOptions& options, TablePageHandler handler) {
+  const wire::ListRequest listing{
+      .from = from,
+      .page_bytes = static_cast<std::uint32_t>(std::min(options.page_bytes, kMaxValueBytes)),
+      .page_entries = options.page_entries,
+      .with_values = options.with_values,
+      .only_counts = options.only_counts,
+      .prefix = options.prefix};
+  return {.type = MessageType::list,
+          .payload = with_empty_header(wire::encode(listing)),
+          .time = options.deadline,
+          .handler = std::move(handler)};
+}
+
+}  // namespace dht::client

@@ -1,0 +1,251 @@
+#include "client/request_server.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/transaction_run.h"
+#include "wire/transaction.h"
+
+namespace dht::client {
+namespace {
+
+using wire::MessageType;
+
+/// A page with this many bytes, and one largest entry, fits into a frame.
+constexpr std::uint32_t kLargestPageBytes = 1024 * 1024;
+
+Frame frame_of(MessageType type, std::string_view payload) { return {static_cast<std::uint16_t>(type), payload}; }
+
+}  // namespace
+
+bool RequestServer::handle(std::span<const Frame> frames) {
+  bool is_sound = true;
+  for (const Frame& frame : frames) {
+    const auto header = wire::decode_request_header(frame.payload);
+    const MessageType type{frame.type};
+    is_sound =
+        header && (type == MessageType::cancel || type == MessageType::routes || !open_.contains(header->request));
+    if (!is_sound || has_said_goodbye_) break;
+    if (type == MessageType::cancel) {
+      cancel(header->request);
+    } else if (type == MessageType::routes) {
+      confirm_batch();
+      const auto request = wire::decode_routes_request(frame.payload);
+      is_sound = request.has_value();
+      if (!is_sound) break;
+      answer_routes(*request);
+    } else if (batch_.empty() && !is_in_cluster()) {
+      send_elsewhere(header->request);
+    } else {
+      if (batch_.empty()) batch_output_ = output_.size();
+      batch_.push_back({header->request});
+      if (!begin(frame, *header)) refuse(header->request, Errc::invalid_argument);
+    }
+  }
+  confirm_batch();
+  if (!is_sound) stop();
+  return is_sound;
+}
+
+bool RequestServer::is_in_cluster() {
+  if (is_stopped_ || !table_) return false;
+  const ClusterMapPtr map = host_.map();
+  if (map->table() != table_) return false;
+  revision_ = wire::routes_revision(*map);
+  return true;
+}
+
+void RequestServer::confirm_batch() {
+  if (!batch_.empty() && !is_in_cluster()) {
+    output_.resize(batch_output_);
+    for (const Begun& begun : batch_) {
+      cancel(begun.request);
+      if (const auto open = open_.find(begun.request); open != open_.end()) forget(open);
+      begun.may_write ? refuse(begun.request, Errc::outcome_unknown) : send_elsewhere(begun.request);
+    }
+    // The handlers of these operations must not answer a later request with the same number.
+    stop();
+  }
+  batch_.clear();
+}
+
+// Operations.
+
+/// Returns false if the request is malformed.
+bool RequestServer::begin(Frame frame, const wire::RequestHeader& header) {
+  const std::chrono::milliseconds deadline(header.deadline_ms);
+  const OpenRequest read{.bytes = frame.payload.size()};
+  const OpenRequest write{.bytes = frame.payload.size(), .may_write = true};
+  Table& table = host_.table();
+  switch (MessageType{frame.type}) {
+    case MessageType::get: {
+      const auto get = wire::decode_get(frame.payload);
+      if (!get) return false;
+      if (get->changed_from && !host_.admit_waiting_read()) {
+        refuse(header.request, Errc::overloaded);
+        return true;
+      }
+      start(header.request, read, get->changed_from ? RequestKind::wait : RequestKind::get, [&](auto done) {
+        return table.get(get->key, {deadline, get->changed_from}, std::move(done));
+      });
+      return true;
+    }
+    case MessageType::write: {
+      const auto message = wire::decode_write(frame.payload);
+      if (!message) return false;
+      const bool is_put = message->request.kind == WriteRequest::Kind::put;
+      start(header.request, write, is_put ? RequestKind::put : RequestKind::erase, [&](auto done) {
+        return table.write(message->request, {deadline, message->precondition, message->ttl}, std::move(done));
+      });
+      return true;
+    }
+    case MessageType::transact: {
+      const auto steps = wire::decode_steps(frame.payload.substr(wire::kRequestHeaderBytes));
+      if (!steps) return false;
+      start(header.request, base::only_reads(*steps) ? read : write, RequestKind::transact,
+            [&](auto done) { return table.transact(*steps, {deadline}, std::move(done)); });
+      return true;
+    }
+    case MessageType::list: {
+      const auto list = wire::decode_list_request(frame.payload.substr(wire::kRequestHeaderBytes));
+      if (!list) return false;
+      const ListOptions options{.prefix = list->prefix,
+                                .with_values = list->with_values,
+                                .only_counts = list->only_counts,
+                                .page_bytes = std::min(list->page_bytes, kLargestPageBytes),
+                                .page_entries = list->page_entries,
+                                .deadline = deadline};
+      start(header.request, read, RequestKind::list,
+            [&](auto done) { return table.list(list->from, options, std::move(done)); });
+      return true;
+    }
+    default:
+      refuse(header.request, Errc::incompatible);  // a request of a later release
+      return true;
+  }
+}
+
+template <typename Start>
+void RequestServer::start(std::uint64_t request, OpenRequest open, RequestKind kind, Start start_operation) {
+  open.admission = host_.note_begin(kind);
+  batch_.back().may_write = open.may_write;
+  starting_ = &open;
+  starting_request_ = request;
+  open.operation = start_operation([this, host = host_.share(), request](std::error_code error, auto result) {
+    if (host->runs_here() && starting_ != nullptr && starting_request_ == request)
+      return reply(request, *std::exchange(starting_, nullptr), error, std::move(result));
+    host->post([this, host, request, error, result = std::move(result)]() mutable {
+      answer_later(request, error, std::move(result));
+    });
+  });
+  if (std::exchange(starting_, nullptr) == nullptr) return;
+  request_bytes_ += open.bytes;
+  if (kind == RequestKind::wait) ++waiting_reads_;
+  open_.emplace(request, open);
+}
+
+template <typename Result>
+void RequestServer::answer_later(std::uint64_t request, std::error_code error, Result result) {
+  const auto open = open_.find(request);
+  if (open == open_.end()) return;
+  reply(request, open->second, error, std::move(result));
+  forget(open);
+  say_goodbye_if_done();
+}
+
+void RequestServer::forget(std::map<std::uint64_t, OpenRequest>::iterator at) {
+  request_bytes_ -= at->second.bytes;
+  if (at->second.admission.kind == RequestKind::wait) --waiting_reads_;
+  open_.erase(at);
+}
+
+void RequestServer::cancel(std::uint64_t request) {
+  const auto open = open_.find(request);
+  if (open != open_.end() && !is_stopped_) host_.table().cancel(open->second.operation);
+}
+
+void RequestServer::stop() {
+  for (const auto& [request, open] : open_) {
+    if (open.admission.kind == RequestKind::wait) cancel(request);
+  }
+  is_stopped_ = true;
+  say_goodbye_if_done();
+}
+
+// Replies.
+
+void RequestServer::answer_routes(const wire::RoutesRequest& request) {
+  if (greeting_ == 0) greeting_ = request.header.request;
+  wire::RoutesReply message{.header = {request.header.request}, .state = wire::ServerState::stopping};
+  if (!is_stopped_) {
+    // In this order, because a node says that it has left before it has the map of its own cluster.
+    const ClusterMapPtr map = host_.map();
+    message.state = host_.state();
+    message.node = host_.node_id();
+    message.table = map->table();
+    const bool fits = (!request.table || request.table == map->table()) && (!table_ || table_ == map->table());
+    if (fits && message.state <= wire::ServerState::not_ready) {
+      table_ = map->table();
+      message.header.revision = wire::routes_revision(*map);
+      if (message.header.revision > request.header.revision) message.routes = wire::routes_in(*map);
+    }
+  }
+  wire::append_client_frame(output_, MessageType::routes_reply, wire::encode(message));
+}
+
+void RequestServer::refuse(std::uint64_t request, Errc error) {
+  if (has_said_goodbye_) return;
+  wire::append_client_frame(output_, MessageType::done_reply,
+                            wire::encode(wire::DoneReply{reply_header(request, error)}));
+}
+
+void RequestServer::send_elsewhere(std::uint64_t request) {
+  const wire::DoneReply message{{.request = request, .code = wire::ReplyHeader::Code::wrong_node}};
+  wire::append_client_frame(output_, MessageType::done_reply, wire::encode(message));
+}
+
+void RequestServer::say_goodbye_if_done() {
+  if (!is_stopped_ || !open_.empty() || std::exchange(has_said_goodbye_, true)) return;
+  wire::append_client_frame(output_, MessageType::goodbye, wire::encode(wire::DoneReply{{greeting_}}));
+}
+
+wire::ReplyHeader RequestServer::reply_header(std::uint64_t request, std::error_code error) const {
+  if (!error) return {.request = request, .revision = revision_};
+  // An error of another category, as from a program's own storage, does not tell whether anything was written.
+  const int code = error.category() == error_category() ? error.value() : static_cast<int>(Errc::outcome_unknown);
+  return {request, wire::ReplyHeader::Code::failed, static_cast<std::uint8_t>(code), revision_};
+}
+
+void RequestServer::append_reply(std::uint64_t request, const OpenRequest& open, std::error_code error, Frame frame,
+                                 bool is_absent) {
+  const bool fits = open.may_write || host_.admit_reply(frame.size());
+  host_.note_end(open.admission, fits ? error : Errc::overloaded, is_absent);
+  fits ? wire::append_client_frame(output_, frame) : refuse(request, Errc::overloaded);
+}
+
+void RequestServer::reply(std::uint64_t request, const OpenRequest& open, std::error_code error,
+                          const std::optional<Entry>& entry) {
+  wire::GetReply message{.header = reply_header(request, error)};
+  if (entry) message = {message.header, true, entry->version, entry->ttl, entry->value.view()};
+  append_reply(request, open, error, frame_of(MessageType::get_reply, wire::encode_briefly(message)), !entry);
+}
+
+void RequestServer::reply(std::uint64_t request, const OpenRequest& open, std::error_code error,
+                          const WriteResult& result) {
+  const wire::WriteReply message{reply_header(request, error), result};
+  append_reply(request, open, error, frame_of(MessageType::write_reply, wire::encode_briefly(message)));
+}
+
+void RequestServer::reply(std::uint64_t request, const OpenRequest& open, std::error_code error,
+                          TransactionResult result) {
+  const wire::TransactReply message{reply_header(request, error), std::move(result)};
+  append_reply(request, open, error, frame_of(MessageType::transact_reply, wire::encode_briefly(message)));
+}
+
+void RequestServer::reply(std::uint64_t request, const OpenRequest& open, std::error_code error, TablePage page) {
+  const wire::ListReply message{reply_header(request, error), {std::move(page.entries), page.next, page.count}};
+  append_reply(request, open, error, frame_of(MessageType::list_reply, wire::encode_briefly(message)));
+}
+
+}  // namespace dht::client

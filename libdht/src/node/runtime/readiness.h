@@ -1,0 +1,29 @@
+// The messages about a node that is not ready.
+//
+// Thread rule: pure functions.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <system_error>
+
+#include <dht/node.h>
+
+namespace dht::node {
+
+/// Returns complete sentences.
+inline std::string why_not_ready(const NodeStatus& status) {
+  if (status.search)
+    return status.search->summary.empty() ? "The node is looking for its cluster." : status.search->summary;
+  if (!status.outage.empty()) return status.outage;
+  if (!status.holds_lease) return "The node has no contact with a majority of the voters.";
+  return "The node is leaving its cluster, or is excluded: see status().";
+}
+
+[[noreturn]] inline void throw_not_ready(const NodeStatus& status, std::chrono::milliseconds timeout) {
+  throw std::system_error(
+      std::make_error_code(std::errc::timed_out),
+      why_not_ready(status) + " It goes on trying, but is not ready after " + std::to_string(timeout.count()) + " ms");
+}
+
+}  // namespace dht::node

@@ -1,0 +1,115 @@
+#include <chrono>
+#include <optional>
+#include <stdexcept>
+#include <utility>
+
+#include <doctest/doctest.h>
+
+#include <dht/lock.h>
+#include <dht/testing/fake_table.h>
+
+namespace dht::locks {
+namespace {
+
+using namespace std::chrono_literals;
+
+TEST_CASE("a lock is renewed while it exists, and keeps its token") {
+  testing::FakeTable table;
+  Version first_token = 0;
+  {
+    const Lock lock{table, "lock", {.owner = "anna"}};
+    first_token = lock.token();
+    CHECK(first_token == version_of(table.get("lock")));
+    table.advance_time(1h);
+    CHECK(lock.is_held());
+    CHECK(lock.token() == first_token);
+    CHECK(std::string(table.get("lock").value_or(Entry{}).value).starts_with("anna "));
+    CHECK_FALSE(Lock::try_acquire(table, "lock", {.owner = "anna"}));
+  }
+  CHECK(table.size() == 0);
+  CHECK(Lock(table, "lock").token() > first_token);
+}
+
+TEST_CASE("a lock that another holder has taken is lost once, and its release leaves the entry") {
+  testing::FakeTable table;
+  int losses = 0;
+  Lock lock{table, "lock", {.on_lost = [&] { ++losses; }}};
+  table.put("lock", "thief");
+  table.advance_time(2s);
+  CHECK_FALSE(lock.is_held());
+  table.advance_time(1h);
+  lock.release();
+  CHECK(losses == 1);
+  CHECK(table.size() == 1);
+}
+
+TEST_CASE("a lock survives failed renewals, and is lost before its entry expires") {
+  testing::FakeTable table;
+  int losses = 0;
+  const Lock lock{table, "lock", {.on_lost = [&] { ++losses; }}};
+  table.apply_and_fail_next(Errc::outcome_unknown);
+  table.fail_next(Errc::overloaded);
+  table.advance_time(2400ms);  // the third renewal succeeds at this moment
+  for (int i = 0; i < 1000; ++i)
+    table.fail_next(Errc::not_applied);
+  table.advance_time(7999ms);
+  CHECK(lock.is_held());
+  table.advance_time(1ms);
+  CHECK(losses == 1);
+  CHECK_FALSE(lock.is_held());
+  CHECK(table.size() == 1);
+}
+
+TEST_CASE("a paused holder sees at once that its lock is lost") {
+  testing::ManualScheduler scheduler;
+  testing::FakeTable table{scheduler};
+  const Lock lock{table, "lock"};
+  scheduler.pause();
+  scheduler.run_for(9s);
+  CHECK_FALSE(lock.is_held());
+  scheduler.resume();
+  scheduler.run_for(1s);
+  CHECK_FALSE(lock.is_held());
+}
+
+TEST_CASE("a lock is acquired after a write with an unknown outcome, whether or not that was applied") {
+  testing::FakeTable table;
+  SUBCASE("applied") { table.apply_and_fail_next(Errc::outcome_unknown); }
+  SUBCASE("not applied") { table.fail_next(Errc::outcome_unknown); }
+  const Lock lock{table, "lock"};
+  CHECK(lock.is_held());
+  CHECK(lock.token() == version_of(table.get("lock")));
+}
+
+TEST_CASE("a lock waits for the other holder, for as long as it is told") {
+  testing::ManualScheduler scheduler;
+  testing::FakeTable table{scheduler};
+  Lock first{table, "lock"};
+  CHECK_THROWS_WITH((Lock{table, "lock", {.wait = 25s}}), doctest::Contains("another holder has the lock \"lock\""));
+  CHECK(scheduler.now() == Instant{25s});
+  const auto timer = scheduler.call_later(1min, [&] { table.get("lock", [&](auto, auto) { first.release(); }); });
+  const Lock second{table, "lock"};
+  CHECK(scheduler.now() == Instant{85s});
+  CHECK_FALSE(first.is_held());
+}
+
+TEST_CASE("a lock can be moved, and released by its own handler") {
+  testing::FakeTable table;
+  std::optional<Lock> lock;
+  lock = Lock::try_acquire(table, "first");
+  lock = Lock(table, "second", {.on_lost = [&] { lock->release(); }});
+  CHECK_FALSE(table.get("first"));
+  table.erase("second");
+  table.advance_time(1min);
+  CHECK(table.size() == 0);
+}
+
+TEST_CASE("a lock throws for errors of the table and for an impossible TTL") {
+  testing::FakeTable table;
+  CHECK_THROWS_AS((Lock{table, "lock", {.ttl = 0s}}), std::invalid_argument);
+  table.fail_next(Errc::access_denied);
+  CHECK_THROWS_AS(Lock::try_acquire(table, "lock"), std::system_error);
+}
+
+}  // namespace
+}  // namespace dht::locks

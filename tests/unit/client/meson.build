@@ -1,0 +1,12 @@
+# unit tests of libdht/src/client, and of what the library offers on any table
+unit_client = executable('unit_client',
+  files(
+    'lock_test.cc',
+    'protocol_test.cc',
+    'typed_table_test.cc',
+    'update_test.cc',
+  ),
+  cpp_args: light_test_args,
+  include_directories: [dht_include, dht_src], dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep],
+  override_options: in_units)
+test('unit_client', unit_client, suite: 'unit')

@@ -1,0 +1,150 @@
+// The bytes of the client protocol, and the server's side of a connection.
+#include <memory>
+#include <random>
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <dht/testing/fake_table.h>
+
+#include "client/request_server.h"
+#include "client/upgrade.h"
+
+namespace dht::client::protocol {
+namespace {
+
+using wire::MessageType;
+
+ClusterMapPtr map_of(std::uint64_t cluster) {
+  return std::make_shared<const ClusterMap>(
+      found_cluster(ClusterId{cluster}, {.partitions = 4}, NodeId{1}, "node", {"host", 1}));
+}
+
+/// A node that leaves its cluster after `checks_in_cluster` calls of `map`.
+struct LeavingHost final : RequestHost {
+  Table& table() override { return entries; }
+  ClusterMapPtr map() override { return map_of(checks_in_cluster-- > 0 ? 1 : 2); }
+  NodeId node_id() override { return NodeId{1}; }
+  wire::ServerState state() override { return wire::ServerState::ready; }
+  std::shared_ptr<RequestHost> share() override { return {std::shared_ptr<void>(), this}; }
+  bool runs_here() const noexcept override { return true; }
+  void post(Function<void()> task) override { tasks.push_back(std::move(task)); }
+
+  /// Returns the type and the header of each reply.
+  std::vector<std::pair<MessageType, wire::ReplyHeader>> ask(
+      const std::vector<std::pair<MessageType, std::string>>& requests) {
+    std::vector<Frame> frames;
+    frames.reserve(requests.size());
+    for (const auto& [type, payload] : requests)
+      frames.push_back({static_cast<std::uint16_t>(type), payload});
+    server.handle(frames);
+    for (Function<void()>& task : std::exchange(tasks, {}))
+      task();
+    std::vector<std::pair<MessageType, wire::ReplyHeader>> replies;
+    std::string_view rest = output;
+    while (const auto frame = wire::take_client_frame(rest))
+      replies.emplace_back(MessageType{frame->type},
+                           wire::decode_reply_header(frame->payload).value_or(wire::ReplyHeader{}));
+    output.clear();
+    return replies;
+  }
+  void greet() { ask({{MessageType::routes, wire::encode(wire::RoutesRequest{{.request = 77}})}}); }
+
+  int checks_in_cluster = 1000;
+  std::vector<Function<void()>> tasks;
+  std::string output;
+  RequestServer server{*this, output};
+  testing::FakeTable entries;
+};
+
+std::pair<MessageType, std::string> get(std::uint64_t request, std::optional<Version> changed_from = {}) {
+  return {MessageType::get, wire::encode(wire::GetMessage{{request, 1000}, "key", changed_from})};
+}
+
+std::pair<MessageType, std::string> put(std::uint64_t request) {
+  return {MessageType::write,
+          wire::encode(wire::WriteMessage{{request, 1000}, {WriteRequest::Kind::put, "key", "value"}})};
+}
+
+TEST_CASE("a connection serves nothing before its greeting") {
+  LeavingHost host;
+  CHECK((host.ask({put(1)}).at(0).second.code == wire::ReplyHeader::Code::wrong_node));
+  CHECK(host.entries.size() == 0);
+  host.greet();
+  CHECK_FALSE(host.ask({put(2)}).at(0).second.error_code());
+}
+
+TEST_CASE("results do not count if the node leaves while their operations begin") {
+  LeavingHost host;
+  host.checks_in_cluster = 2;  // the greeting, and the check before the batch
+  host.greet();
+  const auto replies = host.ask({put(1), get(2), get(3, 0), get(4, version_of(host.entries.get("key")))});
+  REQUIRE(replies.size() == 5);
+  CHECK(replies[0].second.error_code() == Errc::outcome_unknown);
+  for (std::size_t i = 1; i < 4; ++i)
+    CHECK((replies[i].second.code == wire::ReplyHeader::Code::wrong_node));
+  CHECK((replies[4].first == MessageType::goodbye));
+}
+
+TEST_CASE("a stopping server ends waiting reads, refuses new requests, and then says goodbye") {
+  LeavingHost host;
+  host.greet();
+  CHECK(host.ask({get(1, 0)}).empty());
+  host.server.stop();
+  const auto replies = host.ask({put(2)});
+  REQUIRE(replies.size() == 3);
+  CHECK((replies[0].second.code == wire::ReplyHeader::Code::wrong_node));
+  CHECK(replies[1].second.error_code() == Errc::cancelled);
+  CHECK((replies[2] == std::pair(MessageType::goodbye, wire::ReplyHeader{.request = 77})));
+  CHECK(host.entries.size() == 0);
+}
+
+TEST_CASE("a malformed or unknown request is refused, and a repeated number ends the connection") {
+  LeavingHost host;
+  host.greet();
+  const auto replies = host.ask({{MessageType::write, get(1).second}, {MessageType{99}, get(2).second}});
+  CHECK(replies.at(0).second.error_code() == Errc::invalid_argument);
+  CHECK(replies.at(1).second.error_code() == Errc::incompatible);
+  CHECK((host.ask({get(3, 0), put(3)}).back().first == MessageType::goodbye));
+  CHECK(host.entries.size() == 0);
+}
+
+TEST_CASE("damaged routes are refused, or have only valid indices") {
+  const wire::RoutesReply reply{.routes = wire::routes_in(*map_of(1))};
+  const std::string bytes = wire::encode(reply);
+  CHECK((wire::decode_routes_reply(bytes + "a later field") == reply));
+  std::mt19937 random(1);
+  for (std::size_t i = 0; i < 5000; ++i) {
+    CHECK_FALSE(wire::decode_routes_reply(bytes.substr(0, i % bytes.size())));
+    std::string damaged = bytes;
+    damaged[random() % damaged.size()] = static_cast<char>(random());
+    const wire::Routes routes = wire::decode_routes_reply(damaged).value_or(reply).routes.value_or(wire::Routes{});
+    for (const std::uint32_t primary : routes.primaries)
+      CHECK((primary < routes.members.size() || primary == wire::Routes::kNoPrimary));
+  }
+}
+
+TEST_CASE("the response to the upgrade has the same meaning wherever it is split") {
+  const std::string refusal =
+      "HTTP/1.1 404 Not Found\r\nContent-Type: application/json\r\n\r\n{\"error\":\"no_such_route\"}";
+  for (const std::string& response : {std::string(wire::kClientUpgradeResponse), refusal}) {
+    for (std::size_t size = 0; size < response.size(); ++size) {
+      CHECK_FALSE(read_upgrade_response(response.substr(0, size), false));
+      CHECK(read_upgrade_response(response.substr(0, size), true).value_or(UpgradeResult{}).refusal);
+    }
+  }
+  CHECK(read_upgrade_response(refusal, false)
+            .value_or(UpgradeResult{})
+            .refusal.message.starts_with("runs release 0.2.0"));
+  CHECK(read_upgrade_response("HTTP/1." + std::string(20'000, 'x'), false).value_or(UpgradeResult{}).refusal);
+}
+
+TEST_CASE("a token loses the line end of its file, and cannot add a header") {
+  CHECK(checked_token(" secret\r\n") == "secret");
+  CHECK(checked_token("\n").empty());
+  CHECK_THROWS_AS(checked_token("a\r\nHost: b"), std::invalid_argument);
+}
+
+}  // namespace
+}  // namespace dht::client::protocol

@@ -1,0 +1,260 @@
+// dht::Client over TCP, against servers in this process.
+#include <atomic>
+#include <filesystem>
+#include <fstream>
+#include <future>
+#include <memory>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <asio/co_spawn.hpp>
+#include <asio/read_until.hpp>
+#include <asio/use_awaitable.hpp>
+#include <asio/use_future.hpp>
+#include <doctest/doctest.h>
+
+#include <dht/asio.h>
+#include <dht/client.h>
+#include <dht/gnutls.h>
+#include <dht/lock.h>
+
+#include "../../temp_directory.h"
+#include "access/token.h"
+#include "support/embedded.h"
+
+namespace dhtd::testing::tcp_clients {
+namespace {
+
+using namespace std::chrono_literals;
+using dht::Errc;
+
+struct RunningServer : dht::Server {
+  explicit RunningServer(dht::ServerOptions options = small_server()) : Server(std::move(options)) {
+    start();
+    wait_until_ready();
+  }
+  std::string where() const { return to_string(address()); }
+};
+
+dht::ServerOptions joining(const RunningServer& member) {
+  dht::ServerOptions options = small_server();
+  options.join = member.where();
+  return options;
+}
+
+/// Returns the code and the text of the exception that a get throws.
+dht::Status failure_of(dht::ClientOptions options, std::chrono::milliseconds deadline = 1min) {
+  dht::Client client{std::move(options)};
+  try {
+    client.get("key", {.deadline = deadline});
+  } catch (const std::system_error& error) {
+    return {error.code(), error.what()};
+  }
+  return {};
+}
+
+void check_failure(const dht::Status& failure, Errc code, const char* cause) {
+  CHECK(failure.code == code);
+  CHECK_MESSAGE(failure.message.find(cause) != std::string::npos, failure.message);
+}
+
+std::string saved(const std::filesystem::path& path, const std::string& text) {
+  std::ofstream(path) << text;
+  std::filesystem::permissions(path, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
+  return path;
+}
+
+asio::awaitable<std::int64_t> count_twice(dht::Table& table) {
+  co_await dht::async_increment(table, "counter", 1, asio::use_awaitable);
+  co_return co_await dht::async_increment(table, "counter", 1, asio::use_awaitable);
+}
+
+TEST_CASE("a client has blocking calls, handlers and futures, and keeps the server's limits") {
+  RunningServer server;
+  dht::Client client{{.servers = server.where()}};
+  const std::string largest(dht::kDefaultMaxValueBytes, 'v');
+  std::error_code error;
+  for (const std::size_t size : {largest.size() + 1, 12 * largest.size()}) {
+    auto beside = dht::async_put(client, "small", "1", asio::use_future);
+    client.put("large", std::string(size, 'v'), error);
+    CHECK(error == Errc::too_large);
+    CHECK(beside.get().version != 0);
+  }
+  client.put("large", largest, {.ttl = 1h});
+  CHECK(client.put("large", largest, {.precondition = dht::Precondition::equals(largest)}).existed);
+  CHECK(server.table().get("large").value_or(dht::Entry{}).value == largest);
+  client.transact(std::vector{dht::TransactionStep::read("a"), dht::TransactionStep::read("b")}, {}, error);
+  CHECK(error == Errc::different_slots);
+
+  std::promise<std::error_code> in_handler;
+  client.get("small", [&](std::error_code nested, const std::optional<dht::Entry>&) {
+    client.get("small", nested);
+    in_handler.set_value(nested);
+  });
+  CHECK(in_handler.get_future().get() == Errc::would_deadlock);
+  CHECK(fetch(server, "GET /metrics").find(R"(protocol="client",operation="put",result="ok"} 3)") != std::string::npos);
+  CHECK(fetch(server, "GET /dht/client").starts_with("HTTP/1.1 426"));
+}
+
+TEST_CASE("a client runs on the program's loop with co_await") {
+  const RunningServer server;
+  asio::io_context loop;
+  const dht::ClientOptions options{.servers = server.where()};
+  dht::AsioScheduler scheduler{loop};
+  const auto transport = dht::make_client_transport(loop, options);
+  dht::Client client{options, {.scheduler = &scheduler, .transport = transport.get()}};
+  std::int64_t sum = 0;
+  asio::co_spawn(loop, count_twice(client), [&](const std::exception_ptr&, std::int64_t result) {
+    sum = result;
+    loop.stop();
+  });
+  loop.run();
+  CHECK(sum == 2);
+}
+
+TEST_CASE("more waiting reads than a connection may have requests block nothing, and end with the client") {
+  const RunningServer server;
+  std::atomic<int> changed = 0;
+  std::atomic<int> stopped = 0;
+  {
+    dht::Client client{{.servers = server.where()}};
+    for (int i = 0; i < 1000; ++i) {
+      client.wait_for_change(i % 2 == 0 ? "even" : "odd", 0, 1h, [&](std::error_code error, const auto&) {
+        if (!error) ++changed;
+        if (error == Errc::stopped) ++stopped;
+      });
+    }
+    client.put("even", "now", {.deadline = 1min});
+    CHECK(comes_true([&] { return changed == 500; }));
+  }
+  CHECK(stopped == 500);
+}
+
+TEST_CASE("no write of many threads fails or is repeated while servers join and stop") {
+  auto first = std::make_unique<RunningServer>();
+  dht::Client client{{.servers = first->where()}};
+  client.wait_until_ready();
+  std::atomic<bool> is_done = false;
+  std::atomic<std::int64_t> acknowledged = 0;
+  std::atomic<int> failed = 0;
+  std::vector<std::thread> threads;
+  threads.reserve(4);
+  for (int t = 0; t < 4; ++t) {
+    threads.emplace_back([&] {
+      for (int i = 0; !is_done; ++i) {
+        std::error_code error;
+        client.increment("counter" + std::to_string(i % 20), 1, {.deadline = 1min}, error);
+        error ? void(++failed) : void(++acknowledged);
+      }
+    });
+  }
+  const RunningServer second{joining(*first)};
+  CHECK(comes_true([&] { return second.status().healthy == 16 && !second.status().serving.empty(); }));
+  first.reset();
+  CHECK(comes_true([&, before = acknowledged.load()] { return acknowledged > before + 100; }));
+  is_done = true;
+  for (std::thread& thread : threads)
+    thread.join();
+  std::int64_t sum = 0;
+  for (const auto& [key, entry] : client.entries())
+    sum += std::stoll(entry.value);
+  CHECK(failed == 0);
+  CHECK(sum == acknowledged);
+}
+
+TEST_CASE("tokens and certificates apply to a client, and each refusal names its cause") {
+  const dht::testing::TempDirectory directory;
+  const std::filesystem::path folder = directory.path();
+  const dht::TlsCredentials credentials = dht::make_development_certificate({"127.0.0.1"});
+  dht::ServerOptions options = small_server();
+  options.tokens_file = saved(folder / "tokens", "shop write shop/ " + access::sha256_of("secret") +
+                                                     "\nreader read * " + access::sha256_of("reader") + "\n");
+  options.tls_certificate_file = saved(folder / "cert", credentials.certificate);
+  options.tls_key_file = saved(folder / "key", credentials.key);
+  options.tls_authority_file = saved(folder / "ca", credentials.authorities);
+  options.tls = dht::TlsMode::required;
+  const RunningServer server{options};
+  const auto tls = dht::make_client_tls_context(credentials.authorities);
+  const std::string where = server.where();
+
+  dht::Client client{{.servers = where, .token = "secret\n", .tls = tls}};
+  const std::string value(300'000, 'v');
+  client.put("shop/cart", value);
+  CHECK(client.get("shop/cart").value_or(dht::Entry{}).value == value);
+  CHECK_THROWS_WITH(client.get("bank/gold"), doctest::Contains("role or prefix"));
+  dht::Client reader{{.servers = where, .token = "reader", .tls = tls}};
+  CHECK(reader.get("shop/cart"));
+  CHECK_THROWS_WITH(reader.erase("shop/cart"), doctest::Contains("role or prefix"));
+
+  const auto stranger = dht::make_client_tls_context(dht::make_development_certificate({"127.0.0.1"}).authorities);
+  check_failure(failure_of({.servers = where, .token = "wrong", .tls = tls}), Errc::access_denied,
+                "not know the token");
+  check_failure(failure_of({.servers = where, .tls = tls}), Errc::access_denied, "requires a token");
+  check_failure(failure_of({.servers = where, .token = "secret"}), Errc::access_denied, "requires TLS");
+  check_failure(failure_of({.servers = where, .token = "secret", .tls = stranger}), Errc::access_denied, "certificate");
+  check_failure(failure_of({.servers = RunningServer().where(), .tls = tls}), Errc::access_denied, "not speak TLS");
+}
+
+TEST_CASE("another program, a silent port, no server and a wrong list each name their cause") {
+  asio::io_context loop;
+  asio::ip::tcp::acceptor acceptor(loop, {asio::ip::make_address("127.0.0.1"), 0});
+  const std::string where = "127.0.0.1:" + std::to_string(acceptor.local_endpoint().port());
+  SUBCASE("another program") {
+    std::vector<asio::ip::tcp::socket> sockets;
+    std::function<void()> greet_next = [&] {
+      acceptor.async_accept([&](std::error_code, asio::ip::tcp::socket socket) {
+        asio::write(sockets.emplace_back(std::move(socket)), asio::buffer(std::string("SSH-2.0-OpenSSH\r\n")));
+        greet_next();
+      });
+    };
+    greet_next();
+    std::thread other_program([&] { loop.run(); });
+    check_failure(failure_of({.servers = where}), Errc::incompatible,
+                  "is no dht server: it answered \"SSH-2.0-OpenSSH\"");
+    loop.stop();
+    other_program.join();
+  }
+  SUBCASE("silence") { check_failure(failure_of({.servers = where}, 100ms), Errc::unreachable, " answer"); }
+  SUBCASE("no server") {
+    // A socket that is bound, but does not listen, keeps other tests off the port.
+    const asio::ip::tcp::socket bound(loop, {asio::ip::make_address("127.0.0.1"), 0});
+    dht::Client client{{.servers = "127.0.0.1:" + std::to_string(bound.local_endpoint().port())}};
+    CHECK(comes_true([&] {
+      std::error_code error;
+      client.get("key", {.deadline = 50ms}, error);
+      return error == Errc::unreachable && client.explain(error).ends_with("Connection refused");
+    }));
+    CHECK_THROWS_AS(client.wait_until_ready(10ms), std::system_error);
+  }
+  SUBCASE("wrong list") {
+    CHECK_THROWS_WITH(dht::Client({.servers = "db1"}), doctest::Contains("\"db1\" in ClientOptions::servers"));
+    CHECK_THROWS_AS(dht::Client({.servers = ""}), std::invalid_argument);
+  }
+}
+
+TEST_CASE("a lock is renewed in real time on a server's table and on a client") {
+  RunningServer server;
+  dht::Client client{{.servers = server.where()}};
+  for (dht::Table* const table : {&server.table(), static_cast<dht::Table*>(&client)}) {
+    std::promise<void> lost;
+    const dht::Lock lock{*table, "lock", {.ttl = 5s, .on_lost = [&] { lost.set_value(); }}};
+    CHECK(table->wait_for_change("lock", lock.token(), 1min).entry);
+    table->erase("lock");
+    CHECK((lost.get_future().wait_for(1min) == std::future_status::ready));
+  }
+}
+
+TEST_CASE("waiting for a server that finds no cluster tells what it waits for") {
+  dht::ServerOptions options = small_server();
+  options.join = "nobody.invalid:9876";
+  dht::Server server{options};
+  CHECK_THROWS_WITH(server.wait_until_ready(), doctest::Contains("is not started"));
+  server.start();
+  CHECK_THROWS_WITH(server.wait_until_ready(50ms), doctest::Contains("is not ready after 50 ms"));
+  CHECK_THROWS_WITH(server.table().get("key"), doctest::Contains("wait_until_ready"));
+  check_failure(failure_of({.servers = to_string(server.address())}, 1s), Errc::no_cluster, "looking for its cluster");
+}
+
+}  // namespace
+}  // namespace dhtd::testing::tcp_clients
