@@ -10,6 +10,10 @@ foreach name : examples
        suite: 'examples', timeout: 60)
 endforeach
 
+# This program needs a cluster. tests/tool has its test.
+client_example_exe = executable('example_client', 'client.cc', dependencies: dht_dep,
+                                override_options: 'optimization=0')
+
 if dht_server_dep.found()
   test('small_server', executable('example_small_server', 'small_server.cc', dependencies: dht_server_dep,
                                   override_options: 'optimization=0'), suite: 'examples', timeout: 60)

@@ -29,10 +29,10 @@ packages_for_security='curl iproute2 openssl python3 redis-tools'
 packages_for_ui='chromium fonts-inter'
 packages_to_break='iproute2 nftables'
 packages_to_package='build-essential debhelper'
-packages_to_consume='cmake'
+packages_to_consume='cmake git'
 packages_to_boot='iproute2 mmdebstrap systemd-container'
 packages_to_bootstrap='debian-archive-keyring iproute2 mmdebstrap'
-packages_to_compare='wrk nginx-light redis-server redis-tools etcd-server gnuplot-nox'
+packages_to_compare='libhiredis-dev wrk nginx-light redis-server redis-tools etcd-server gnuplot-nox'
 
 # The packages of the list that are not installed.
 missing_packages() {

@@ -142,8 +142,9 @@ step_release() {
   at_a_time="--timeout-multiplier=2 --num-processes $(($(nproc) + 1))"
   processes='--suite integration --suite tool --no-suite long'
   others='--no-suite integration --no-suite tool --no-suite long --no-suite files --no-suite planted --no-suite bench'
-  ninja -C build/release apps/dhtd/dhtd apps/dht/dht examples/example_embedded_server tests/integration/integration \
-    tests/bench/processes/move_bench </dev/null || { count 'build of build/release' 1; return; }
+  ninja -C build/release apps/dhtd/dhtd apps/dht/dht examples/example_client examples/example_embedded_server \
+    tests/integration/integration tests/bench/processes/move_bench </dev/null ||
+    { count 'build of build/release' 1; return; }
   build_ahead release "$others"
   run_tests build/release "--no-rebuild $at_a_time $processes"
   echo 'Compiling the remaining tests'

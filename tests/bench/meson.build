@@ -53,16 +53,22 @@ if benchmark_dep.found()
     # The programs that compare.sh measures with. The short run here only shows that they work.
     bench_ruler = executable('bench_ruler', 'compare/ruler.cc')
     bench_mixed_load = executable('bench_mixed_load', 'compare/mixed_load/mixed_load.cc', 'compare/mixed_load/speech.cc')
+    hiredis_dep = dependency('hiredis', required: false, include_type: 'system')
+    bench_client = hiredis_dep.found() ? executable('bench_client', 'client_bench.cc',
+                                                    dependencies: [dht_dep, fmt_dep, hiredis_dep]) : []
     if python.found()
       brief_parts = ['single', 'forwarded', 'copies', 'connections', 'threads', 'idle', 'start', 'tail', 'move', 'growth',
                      'redis', 'redis-cluster', 'ends']
       if dht_rocksdb_dep.found()
         brief_parts += 'disk'
       endif
+      if hiredis_dep.found()
+        brief_parts += 'client'
+      endif
       benchmark('export_import', python, env: harness_env, depends: [dhtd_exe, dht_exe], timeout: 120,
                 args: ['-B', files('export_import.py'), meson.project_build_root(), '100000'])
-      benchmark('compare', python, env: harness_env, depends: [dhtd_exe, bench_ruler, bench_mixed_load], timeout: 300,
-                args: [files('compare/compare.py'), meson.project_build_root(), '--brief', brief_parts])
+      benchmark('compare', python, env: harness_env, depends: [dhtd_exe, bench_ruler, bench_mixed_load, bench_client],
+                timeout: 300, args: [files('compare/compare.py'), meson.project_build_root(), '--brief', brief_parts])
     endif
   endif
 endif

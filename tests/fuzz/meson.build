@@ -33,7 +33,9 @@ if get_option('fuzz')
       ),
       cpp_args: fuzz_flags, include_directories: [server_include, dht_testing_include],
       dependencies: [crypto_dep, fmt_dep])
-    foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources}
+    client_sources = server_native_sources + files('../../libdht/src/client/request_server.cc',
+                                                   '../../libdht/src/client/upgrade.cc')
+    foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources, 'client': client_sources}
       fuzzer = executable('fuzz_' + name, sources, name + '_fuzz.cc',
         cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: [fuzzed_table_lib, fuzzed_libs],
         include_directories: [server_include, dht_testing_include,

@@ -10,6 +10,9 @@ foreach name : ['cluster', 'command_line', 'entries', 'export', 'symptoms']
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach
 if builds_examples
+  test('tool_client', find_program('python3'), args: ['-B', files('client_test.py')],
+       env: tool_env + {'CLIENT_EXAMPLE': client_example_exe.full_path()}, depends: [dhtd_exe, client_example_exe],
+       suite: 'tool', timeout: 300)
   test('tool_embedded', find_program('python3'), args: ['-B', files('embedded_test.py')],
        env: tool_env + {'EMBEDDED_SERVER': embedded_server_exe.full_path()}, depends: [dht_exe, embedded_server_exe],
        suite: 'tool', timeout: 300)

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import tempfile
 
+import client
 import durable
 import ends
 import load
@@ -78,7 +79,7 @@ class Bench:
 
 
 PARTS = {name[5:].replace("_", "-"): part
-         for module in (one_node, durable, peers, moves, redis_protocol, ends, security)
+         for module in (one_node, durable, peers, moves, redis_protocol, ends, security, client)
          for name, part in vars(module).items() if name.startswith("part_")}
 
 

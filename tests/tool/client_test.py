@@ -1,0 +1,46 @@
+"""Programs that use dht::Client, against dhtd. Meson names such a program in CLIENT_EXAMPLE."""
+import concurrent.futures
+import os
+import re
+import subprocess
+import unittest
+
+from harness.nodes import Servers
+from tool_case import NODE_OPTIONS, ToolTest
+
+PROGRAMS = 200
+
+
+def gauge(node, name):
+    return float(re.search(rf"(?m)^{re.escape(name)} (\S+)$", node.get("/metrics").decode())[1])
+
+
+class ClientTest(ToolTest):
+
+    def test_short_lived_programs_leave_nothing_behind(self):
+        servers = self.enterContext(Servers(os.environ["DHTD"]))
+        nodes = servers.start_cluster(3, *NODE_OPTIONS)
+        command = [os.environ["CLIENT_EXAMPLE"], f"127.0.0.1:{nodes[0].port}"]
+
+        def run_programs(count):
+            with concurrent.futures.ThreadPoolExecutor(4) as pool:
+                lines = list(pool.map(lambda _: subprocess.check_output(command, text=True), range(count)))
+            servers.wait_for("the clients' connections and requests are gone", lambda: all(
+                gauge(node, 'dhtd_connections{protocol="client"}') == gauge(node, "dhtd_request_memory_bytes") == 0
+                for node in nodes))
+            return [tuple(map(int, re.findall(r"\d+", line))) for line in lines]
+
+        revision = nodes[0].status()["revision"]
+        runs = run_programs(20)
+        descriptors = [gauge(node, "process_open_fds") for node in nodes]
+        runs = sorted(runs + run_programs(PROGRAMS))
+        self.assertEqual([number for number, _ in runs], list(range(1, len(runs) + 1)))
+        self.assertEqual(runs, sorted(runs, key=lambda run: run[1]), "a later holder has a higher token")
+        self.assertEqual(nodes[0].status()["revision"], revision)
+        for node, before in zip(nodes, descriptors, strict=True):
+            # Members connect to each other when they first forward a request.
+            self.assertLessEqual(gauge(node, "process_open_fds"), before + 4)
+
+
+if __name__ == "__main__":
+    unittest.main()
