@@ -10,11 +10,10 @@ root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 mkdir "$1"
 cd "$1"
 cp "$root"/tests/consumer/program/* .
-mkdir -p subprojects/packagefiles
-sed -n '/^    \[wrap-file\]/,/^    dependency_names/s/^    //p' "$root/libdht/doc/library.md" >subprojects/libdht.wrap
-# The archive has no apps, examples and tests, so the setup fails if the subproject wants to build them.
-tar -czf subprojects/packagefiles/libdht.tar.gz -C "$root" --transform 's|^|libdht/|' \
-  meson.build meson_options.txt libdht
+url=$(sh "$root/tests/consumer/repository.sh" repository)
+mkdir subprojects
+sed -n "/^    \[wrap-git\]/,/^    dependency_names/{s/^    //; s|= URL|= $url|; p}" "$root/libdht/doc/linking.md" \
+  >subprojects/libdht.wrap
 
 # The libraries are static by default. The shared libdht is then linked from the same object files.
 meson setup build --buildtype=plain -Dunity=subprojects -Dunity_size=40 --force-fallback-for=libdht

@@ -24,8 +24,9 @@ check() {
 # and both compilers. Meson with g++ is a test of the release build.
 check_libraries() {
   static=build/release shared=$work/subproject/build
-  rm -rf "$work/subproject"
+  rm -rf "$work/subproject" "$work/fetch-content"
   check subproject-clang env CC=clang CXX=clang++ sh tests/consumer/subproject.sh "$work/subproject" &&
+    check fetch-content-clang env CC=clang CXX=clang++ sh tests/consumer/fetch_content.sh "$work/fetch-content" &&
     check cmake-static-gcc env CXX=g++ sh tests/consumer/run.sh "$static" cmake &&
     check cmake-shared-clang env CXX=clang++ sh tests/consumer/run.sh "$shared" cmake &&
     check pkg-config-static-clang env CXX=clang++ sh tests/consumer/run.sh "$static" pkg-config &&

@@ -1,0 +1,24 @@
+#!/bin/sh
+# Builds and runs a program that gets libdht by CMake's FetchContent, with the lines that the manual shows.
+#
+#   sh tests/consumer/fetch_content.sh DIRECTORY     a new directory; CXX names the compiler
+set -eu
+[ $# -eq 1 ] || { echo 'usage: sh tests/consumer/fetch_content.sh DIRECTORY' >&2; exit 2; }
+here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
+mkdir "$1"
+cd "$1"
+url=$(sh "$here/repository.sh" repository)
+cp "$here/program/program.cc" .
+{
+  printf 'cmake_minimum_required(VERSION 3.18)\nproject(consumer CXX)\nadd_executable(program program.cc)\n'
+  sed -n "/^    include(FetchContent)/,/^\$/{s/^    //; s|GIT_REPOSITORY URL|GIT_REPOSITORY $url|; p}" \
+    "$here/../../libdht/doc/linking.md"
+} >CMakeLists.txt
+
+cmake -G Ninja -S . -B build -DDHT_MESON_OPTIONS=-Dbuildtype=plain
+cmake --build build
+build/program
+# A second configuration and build must not compile again.
+cmake build
+cmake --build build >second_build.log
+if grep -E 'Compiling|Building CXX' second_build.log; then exit 1; fi
