@@ -1,7 +1,9 @@
 // An entry that ends by itself, a counter, and a lock.
 #include <chrono>
 #include <iostream>
+#include <optional>
 
+#include <dht/lock.h>
 #include <dht/node.h>
 
 int main() {
@@ -14,8 +16,8 @@ int main() {
   // A limit of 100 requests a minute. The first request makes the counter, which ends a minute later.
   const bool is_allowed = node.increment("requests:anna", 1, {.ttl = 1min}) <= 100;
 
-  // A lock that ends after ten seconds. The result is its fencing token, or zero if somebody else has the lock.
-  const dht::Version token = node.compare_and_set("lock:report", 0, "anna", 10s);
+  // A lock that is renewed until the end of this scope. It is empty if somebody else has the lock.
+  const std::optional<dht::Lock> lock = dht::Lock::try_acquire(node, "lock:report");
 
-  std::cout << (is_allowed ? "allowed" : "too many requests") << (token != 0 ? ", locked\n" : ", the lock is taken\n");
+  std::cout << (is_allowed ? "allowed" : "too many requests") << (lock ? ", locked\n" : ", the lock is taken\n");
 }

@@ -1,4 +1,5 @@
-// The code of libdht/doc/library.md and server.md that no other example has: one function for each section.
+// The code of the C++ pages in libdht/doc that no other example has: one function for each section.
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <exception>
@@ -6,6 +7,7 @@
 #include <iostream>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -13,11 +15,28 @@
 #include <thread>
 #include <utility>
 
+#include <dht/client.h>
 #include <dht/gnutls.h>
+#include <dht/lock.h>
 #include <dht/node.h>
 #include <dht/rocksdb.h>
 #include <dht/server.h>
-#include <dht/waitable_event.h>
+#include <dht/typed_table.h>
+
+struct Point {
+  int x = 0;
+  int y = 0;
+};
+
+template <>
+struct dht::Codec<Point> {
+  static std::string encode(const Point& point) { return std::to_string(point.x) + " " + std::to_string(point.y); }
+  static std::optional<Point> decode(std::string_view bytes) {
+    Point point;
+    std::istringstream text{std::string(bytes)};
+    return text >> point.x >> point.y && text.eof() ? std::optional(point) : std::nullopt;
+  }
+};
 
 namespace {
 
@@ -56,23 +75,26 @@ void handle_errors(dht::Table& table) {
   check(!error, "the put succeeds");
 }
 
-void append(dht::Table& table, std::string_view key, std::string_view text) {
-  while (true) {
-    const std::optional<dht::Entry> old = table.get(key);
-    std::string value = old ? std::string(old->value) : "";
-    value += text;
-    if (table.compare_and_set(key, dht::version_of(old), value) != 0) return;
-  }
-}
+void update(dht::Table& table) {
+  table.put("word", "a");
 
-void compare_and_set(dht::Table& table) {
-  append(table, "word", "a");
-  append(table, "word", "b");
-  check(has_value(table, "word", "ab"), "both appends are applied");
+  table.update("word", [](const std::optional<dht::Entry>& old) { return (old ? std::string(old->value) : "") + "b"; });
+  check(has_value(table, "word", "ab"), "the update is applied");
 
   std::error_code error;
   table.erase("word", {.precondition = dht::Precondition::equals("abc")}, error);
   check(error == dht::Errc::precondition_failed, "an erase with a false precondition fails");
+}
+
+void typed_values(dht::Table& table) {
+  const dht::TypedTable<int> retries{table, "retries:"};
+  retries.put("job7", 0);  // the key is "retries:job7"
+  retries.update("job7", [](std::optional<int> old) { return old.value_or(0) + 1; });
+  const std::optional<int> count = retries.get("job7");
+
+  const dht::TypedTable<Point> points{table, "point:"};
+  points.put("home", {.x = 3, .y = -4});
+  check(count == 1 && points.get("home").value_or(Point{}).y == -4, "both views give their values back");
 }
 
 void expire(dht::Table& table) {
@@ -97,13 +119,16 @@ void count(dht::Table& table) {
 void write_report(dht::Version token) { check(token != 0, "the holder has the lock"); }
 
 void lock(dht::Table& table) {
-  const dht::Version token = table.compare_and_set("lock:report", 0, "anna", 10s);
-  if (token == 0) return;  // another client holds the lock
-  write_report(token);
-  std::error_code error;  // precondition_failed: the lock has expired meanwhile
-  table.erase("lock:report", {.precondition = dht::Precondition::matches(token)}, error);
+  {
+    const dht::Lock lock{table, "lock:report"};  // waits for the lock
+    write_report(lock.token());
+  }  // releases it
 
-  check(!error && !table.get("lock:report"), "the lock is released");
+  std::atomic<bool> must_stop = false;
+  const auto lock = dht::Lock::try_acquire(table, "lock:import", {.ttl = 30s, .on_lost = [&] { must_stop = true; }});
+  if (!lock) std::cout << "another program imports\n";
+
+  check(!table.get("lock:report") && lock && lock->is_held(), "the first lock is released, and the second is held");
 }
 
 void transact(dht::Table& table) {
@@ -150,32 +175,38 @@ void wait_for_change(dht::Table& table) {
   check(known != 0, "the wait ends with the new entry");
 }
 
-dht::Status leave_before_exit(dht::Node& node) {
-  dht::Status result;
-  for (int attempt = 0; attempt < 50; ++attempt) {
-    dht::WaitableEvent done;
-    node.leave_for_good([&](dht::Status status) {
-      result = std::move(status);
-      done.signal();
-    });
-    done.wait();
-    if (!result) break;  // a Status is true if it holds an error
-    std::this_thread::sleep_for(200ms);
+void join_and_leave() {
+  dht::Node seed{{.listen = "localhost:0", .partitions = 16, .leave_on_destruction = true}};
+  const std::string seeds = to_string(seed.address());
+  {
+    dht::Node node{{.listen = "localhost:0", .join = seeds, .leave_on_destruction = true}};
+    node.wait_until_ready();
+
+    node.put("key", "value");
   }
-  return result;
+  check(seed.peers().size() == 1 && has_value(seed, "key", "value"), "the node has left, and its entry stays");
 }
 
-void join_and_leave() {
-  dht::Node seed{{.listen = "localhost:0", .partitions = 16}};
-  const std::string seeds = to_string(seed.address());
+void use_a_cluster() {
+  dht::Server server{{.port = 0}};
+  server.start();
+  const std::string servers = to_string(server.address());
+  const std::string token;
+  const std::string authority = dht::make_development_certificate({"localhost"}).authorities;
+  {
+    dht::Client client{{.servers = servers, .token = token}};
+    client.put("key", "value");
+    std::cout << client.get("key")->value << '\n';
+  }
+  {
+    dht::Client client{{.servers = servers, .token = token, .tls = dht::make_client_tls_context(authority)}};
 
-  dht::Node node{{.listen = "localhost:0", .join = seeds}};
-  while (!node.is_ready())
-    std::this_thread::sleep_for(50ms);
+    std::error_code error;
+    client.get("key", error);
+    if (error) std::cerr << error.message() << ": " << client.explain(error) << '\n';
 
-  node.put("key", "value");
-  check(!leave_before_exit(node), "the node leaves");
-  check(has_value(seed, "key", "value"), "the entry stays in the cluster");
+    check(error == dht::Errc::access_denied, "a server without a certificate is refused");
+  }
 }
 
 void secure() {
@@ -186,7 +217,7 @@ void secure() {
                                    .tls = dht::make_tls_context({certificate, key, authority})};
   dht::Node node{{.listen = "localhost:0", .security = security}};
 
-  dht::Node other{{.listen = "localhost:0", .security = security}};
+  dht::Node other{{.listen = "localhost:0", .security = security, .leave_on_destruction = true}};
   other.join(to_string(node.address()));
   check(other.peers().size() == 2, "nodes with the same secret form a cluster");
 }
@@ -220,9 +251,10 @@ void serve_from_disk() {
 int main() try {
   dht::Node node{{.listen = "localhost:0"}};
   for (const auto section :
-       {put_get_erase, handle_errors, compare_and_set, expire, count, lock, transact, list, wait_for_change}) {
+       {put_get_erase, handle_errors, update, typed_values, expire, count, lock, transact, list, wait_for_change}) {
     section(node);
   }
+  use_a_cluster();
   join_and_leave();
   secure();
   log_and_measure();
