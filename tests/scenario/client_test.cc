@@ -137,6 +137,40 @@ TEST_CASE("a read survives each kind of failure of its server") {
   CHECK(cluster.timeline().now() - start < 2500ms);
 }
 
+TEST_CASE("a client with short deadlines leaves a silent server, too") {
+  Cluster cluster;
+  dht::Table& client = cluster.add_client();
+  const std::size_t victim = a_follower(cluster);
+  const std::string key = key_at(cluster, victim);
+  second_hops(cluster, client);
+  cluster.network().cut_one_way(cluster.address(victim), first_client());
+  std::error_code error = Errc::not_applied;
+  for (int attempt = 0; error && attempt < 30; ++attempt)
+    client.get(key, {.deadline = 50ms}, error);
+  CHECK_FALSE(error);
+}
+
+TEST_CASE("a client does not stay with a seed that is cut off from its cluster") {
+  Cluster cluster;
+  const std::size_t victim = a_follower(cluster);
+  const std::string key = key_at(cluster, 3 - victim);
+  for (const std::size_t other : {(victim + 1) % 3, (victim + 2) % 3})
+    cluster.network().cut(cluster.address(victim), cluster.address(other));
+  cluster.run_for(5s);
+  dht::Table& client = cluster.add_client({.servers = to_string(cluster.address(victim))});
+  CHECK(client.increment(key, 1, {.deadline = 1s}) == 1);
+}
+
+TEST_CASE("a node that has left loses its lock, and gets none") {
+  Cluster cluster;
+  const std::string key = key_at(cluster, 2);
+  const dht::Lock lock{cluster.table(2), key};
+  REQUIRE_FALSE(cluster.leave_and_wait(2));
+  const dht::Lock next{cluster.table(0), key};
+  CHECK_FALSE(lock.is_held());
+  CHECK_THROWS_WITH(dht::Lock::try_acquire(cluster.table(2), "other"), doctest::Contains("has left its cluster"));
+}
+
 TEST_CASE("a write that a node without a lease holds goes to the new primary") {
   Cluster cluster;
   dht::Table& client = cluster.add_client();
@@ -156,10 +190,14 @@ TEST_CASE("a waiting read follows a failover, and blocks no other request") {
   const std::string key = key_at(cluster, victim);
   second_hops(cluster, client);
   std::optional<dht::Entry> seen;
-  client.wait_for_change(key, 0, 1h,
-                         [&](std::error_code, std::optional<dht::Entry> entry) { seen = std::move(entry); });
+  bool is_answered = false;
+  client.wait_for_change(key, 0, 1h, [&](std::error_code, std::optional<dht::Entry> entry) {
+    is_answered = true;
+    seen = std::move(entry);
+  });
   CHECK(value_of(client, key) == "nothing");
-  cluster.run_for(1min);
+  cluster.run_for(150s);
+  CHECK_FALSE(is_answered);
   cluster.crash(victim, Crash::machine);
   cluster.run_for(3s);
   client.put(key, "new");

@@ -49,9 +49,10 @@ struct ClientOptions {
   std::size_t max_request_bytes = kDefaultRequestMemoryBytes;
   /// The client stays with the cluster that it has reached first. A cluster in memory that was restarted as a whole is
   /// another one, without the old entries. If this handler is set, the client moves to such a cluster when no known
-  /// server answers for the old one, and calls the handler before it passes on the new cluster's first answer.
+  /// server answers for the old one, and calls the handler. Unless several threads run the client's loop, this call
+  /// comes before the new cluster's first answer.
   std::function<void()> on_new_cluster{};
-  LogSink log{};
+  LogSink log{};  ///< gets a line when a server fails; must not call the client
 };
 
 /// The client makes each part that is null, and a thread for these parts.

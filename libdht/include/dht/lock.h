@@ -29,15 +29,17 @@ struct LockOptions {
   /// all.
   std::optional<std::chrono::milliseconds> wait{};
   std::string owner{};  ///< for people who read the entry; a random suffix makes it unique
-  /// Called once if the lock is lost, and never after `release` has returned. It runs like a handler of the table, so
-  /// it must not block, throw, or destroy the lock.
+  /// Called once if the lock is lost. `release` and the destructor wait for a running call, so do not hold a mutex
+  /// there that this function takes. Like a handler of the table, it must not block or throw. It must not destroy the
+  /// lock.
   std::function<void()> on_lost{};
 };
 
 class Lock {
  public:
   /// Waits for the lock. Throws std::system_error: Errc::conflict if `options.wait` is over, or an error of the table.
-  /// The lock is not reentrant.
+  /// Each request to the table may take its usual deadline beyond that. The lock is not reentrant. A node that has left
+  /// its cluster loses its locks, and gets none.
   Lock(Table& table, std::string_view key, LockOptions options = {});
   /// Returns nullopt if another holder has the lock. Throws for errors of the table.
   static std::optional<Lock> try_acquire(Table& table, std::string_view key, LockOptions options = {});

@@ -232,7 +232,7 @@ class Table {
   Version compare_and_set(std::string_view key, Version expected, std::string_view value, Ttl ttl = {});
   /// Reads the entry, calls `function`, and writes its result if the entry is still the same. Otherwise begins again,
   /// so `function` may be called several times. Returns the entry as this call has left it, without its TTL if it has
-  /// written. Fails with Errc::conflict if no attempt can succeed before the deadline. Never repeats a write after
+  /// written. Fails with Errc::conflict if other writers win until the deadline is near. Never repeats a write after
   /// Errc::outcome_unknown, because the function could then be applied twice.
   std::optional<Entry> update(std::string_view key, UpdateFunction function, const UpdateOptions& options = {});
   std::optional<Entry> update(std::string_view key, UpdateFunction function, const UpdateOptions& options,
@@ -265,6 +265,8 @@ class Table {
   std::string explain(std::error_code error) const { return do_explain(error); }
   /// The clock and timers of the table, valid as long as the table. Null means real time, without timers.
   Scheduler* time_source() { return do_time_source(); }
+  /// True if operations reach only a copy that the cluster does not see: see `Node::has_left`.
+  bool is_private_copy() const { return do_is_private_copy(); }
 
   // Keys and values are strings: see NotAString. A list in braces matches no `auto`, so options need their own line.
   // A function that has no overloads gets none, because programs may take its address.
@@ -291,8 +293,9 @@ class Table {
   virtual void do_cancel(OperationId operation) = 0;
   virtual void do_expect(std::span<const std::string_view> /*keys*/) {}
   virtual std::string do_explain(std::error_code /*error*/) const { return {}; }
-  /// A table that wraps another one should return that table's source, so that a Lock works on virtual time.
+  /// A table that wraps another one should pass these two on, because Lock needs them.
   virtual Scheduler* do_time_source() { return nullptr; }
+  virtual bool do_is_private_copy() const { return false; }
   /// Waits for the answer of a blocking call. By default the thread sleeps. A table on virtual time advances its clock
   /// until `completion.is_done()`.
   virtual void do_wait(WaitableEvent& completion) { completion.wait(); }

@@ -67,7 +67,7 @@ class TypedTable {
   /// `prefix` goes before each key.
   explicit TypedTable(Table& table, std::string prefix = {}) : table_(&table), prefix_(std::move(prefix)) {}
 
-  // The methods are those of Table, and have its three endings: nothing to throw, an error_code, or a handler.
+  // As in Table, a call throws unless its last argument is an error_code or a handler.
 
   std::optional<T> get(std::string_view key, const ReadOptions& options = {}) const {
     std::error_code error;
@@ -77,6 +77,11 @@ class TypedTable {
   }
   std::optional<T> get(std::string_view key, const ReadOptions& options, std::error_code& error) const {
     return decode(table_->get(full_key(key), options, error), error);
+  }
+  std::optional<T> get(std::string_view key, std::error_code& error) const { return get(key, {}, error); }
+  template <std::invocable<std::error_code, std::optional<T>> Handler>
+  OperationId get(std::string_view key, Handler handler) const {
+    return get(key, {}, std::move(handler));
   }
   template <std::invocable<std::error_code, std::optional<T>> Handler>
   OperationId get(std::string_view key, const ReadOptions& options, Handler handler) const {
@@ -88,17 +93,31 @@ class TypedTable {
         });
   }
 
-  template <typename... Ending>
-  auto put(std::string_view key, const T& value, const WriteOptions& options = {}, Ending&&... ending) const {
-    return table_->put(full_key(key), ValueCodec::encode(value), options, std::forward<Ending>(ending)...);
+  template <typename... ErrorOrHandler>
+  auto put(std::string_view key, const T& value, const WriteOptions& options = {}, ErrorOrHandler&&... last) const {
+    return table_->put(full_key(key), ValueCodec::encode(value), options, std::forward<ErrorOrHandler>(last)...);
   }
+  WriteResult put(std::string_view key, const T& value, std::error_code& error) const {
+    return put(key, value, {}, error);
+  }
+  OperationId put(std::string_view key, const T& value,
+                  std::invocable<std::error_code, WriteResult> auto handler) const {
+    return put(key, value, {}, std::move(handler));
+  }
+  template <NotAString Null>
+  requires std::same_as<T, std::string>
+  void put(std::string_view key, Null value, auto&&) const = delete;
   template <NotAString Null>
   requires std::same_as<T, std::string>
   void put(std::string_view key, Null value, const WriteOptions& = {}, auto&&...) const = delete;
 
-  template <typename... Ending>
-  auto erase(std::string_view key, const WriteOptions& options = {}, Ending&&... ending) const {
-    return table_->erase(full_key(key), options, std::forward<Ending>(ending)...);
+  template <typename... ErrorOrHandler>
+  auto erase(std::string_view key, const WriteOptions& options = {}, ErrorOrHandler&&... last) const {
+    return table_->erase(full_key(key), options, std::forward<ErrorOrHandler>(last)...);
+  }
+  WriteResult erase(std::string_view key, std::error_code& error) const { return erase(key, {}, error); }
+  OperationId erase(std::string_view key, std::invocable<std::error_code, WriteResult> auto handler) const {
+    return erase(key, {}, std::move(handler));
   }
 
   /// `function` takes a std::optional<T>, and returns the new value, or nullopt to change nothing.

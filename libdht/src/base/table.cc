@@ -177,6 +177,8 @@ TablePage Table::list(TableCursor from, const ListOptions& options, std::error_c
 std::optional<Entry> Table::update(std::string_view key, UpdateFunction function, const UpdateOptions& options,
                                    std::error_code& error) {
   const base::TimeBudget budget(time_source(), options.deadline);
+  const std::chrono::milliseconds whole_time = budget.left();
+  Errc why_too_late = Errc::not_applied;
   do {
     std::optional<Entry> old = get(key, {.deadline = budget.left()}, error);
     if (error) return std::nullopt;
@@ -184,13 +186,14 @@ std::optional<Entry> Table::update(std::string_view key, UpdateFunction function
     if (!value) return old;
     const Precondition unchanged = old ? Precondition::matches(old->version) : Precondition::absent();
     // A write that began just before the deadline would end with an unknown outcome.
-    if (budget.left() < options.deadline / 10) break;
+    if (budget.left() < whole_time / 10) break;
     const WriteResult written =
         put(key, *value, {.deadline = budget.left(), .precondition = unchanged, .ttl = options.ttl}, error);
     if (!error) return Entry{.value = Value(*std::move(value)), .version = written.version};
     if (error != Errc::precondition_failed) return std::nullopt;
-  } while (budget.left() > options.deadline / 5);
-  error = Errc::conflict;
+    why_too_late = Errc::conflict;
+  } while (budget.left() > whole_time / 5);
+  error = why_too_late;
   return std::nullopt;
 }
 

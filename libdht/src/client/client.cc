@@ -88,7 +88,7 @@ class Client::Impl final : private TransportReceiver {
     event(now);
     if (dispatcher_.wake_at() < timer_at_) set_timer(now);
     std::vector<client::Dispatcher::Ended> ended = dispatcher_.take_ended();
-    const bool has_new_cluster = pool_.take_news_of_cluster();
+    const bool has_new_cluster = pool_.take_cluster_change();
     lock.unlock();
     if (has_new_cluster) base::HandlerScope::give(options_.on_new_cluster);
     for (client::Dispatcher::Ended& one : ended)

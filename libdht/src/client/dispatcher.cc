@@ -48,7 +48,7 @@ std::uint32_t server_deadline_ms(const Request& request, Instant now) {
 bool invites_retry(const Request& request, const wire::ReplyHeader& header) {
   if (header.code == wire::ReplyHeader::Code::done) return false;
   const std::error_code error = header.error_code();
-  if (error == Errc::unchanged) return request.deadline - request.sent_at > kLongestWireTime;
+  if (error == Errc::unchanged) return request.deadline - request.sent_at > wire::kLongestClientWait;
   return header.code == wire::ReplyHeader::Code::wrong_node || error == Errc::stopped || error == Errc::no_cluster ||
          error == Errc::cancelled;
 }
@@ -97,7 +97,8 @@ void Dispatcher::reroute(Instant now) {
     if (request.link != nullptr && request.link->state == Link::State::ready) continue;
     if (request.link != nullptr && request.may_write) {
       // A node without a lease holds a write until its deadline. Once cancelled, the write can go elsewhere.
-      if (!pool_.is_member(*request.link)) recall(at, now);
+      // A node that has left in order answers sooner, and a cancellation would only hide the outcome.
+      if (!pool_.is_member(*request.link) && now - request.sent_at >= kOverdue) recall(at, now);
       continue;
     }
     take_off_link(request);
@@ -125,7 +126,7 @@ Dispatcher::Requests::node_type Dispatcher::on_reply(const Address& from, Frame 
   if (!header || type == MessageType::routes_reply || type == MessageType::goodbye) {
     Link* const link = pool_.find(from);
     if (link == nullptr || link->state == Link::State::closed) return {};
-    link->has_spoken = true;
+    link->has_new_input = true;
     if (!header) {
       abandon(*link, {Errc::incompatible, "has sent a malformed reply"}, true, now);
     } else if (type == MessageType::routes_reply) {
@@ -140,7 +141,7 @@ Dispatcher::Requests::node_type Dispatcher::on_reply(const Address& from, Frame 
   if (at == requests_.end() || at->second.link == nullptr || wire_number(at->first, at->second) != header->request)
     return {};
   Link& link = *at->second.link;
-  link.has_spoken = true;
+  link.has_new_input = true;
   if (invites_retry(at->second, *header)) {
     on_refusal(at->second, *header, now);
     return {};
@@ -180,11 +181,11 @@ void Dispatcher::on_timer(Instant now) {
   wake_at_ = kNever;
   pool_.check(now);
   const std::error_code no_reply = pool_.has_ready_link() ? Errc::not_applied : pool_.failure().code;
+  watch_links(now);
   for (auto next = requests_.begin(); next != requests_.end();) {
     const auto at = next++;
     if (now >= end_of(at->second)) end(at, at->second.given_up(no_reply));
   }
-  watch_links(now);
   reroute(now);
   for (const auto& [id, request] : requests_)
     wake_by(std::min(end_of(request), now + kCheckInterval));
@@ -204,14 +205,15 @@ void Dispatcher::watch_links(Instant now) {
     auto watch = std::ranges::find(watches, request.link, &Watch::link);
     if (watch == watches.end()) watch = watches.insert(watch, {request.link});
     const Duration overdue = request.waits_for_change ? kOverdueWait : kOverdue;
-    if (now - request.sent_at >= overdue) watch->pause = std::min(watch->pause, overdue);
-    watch->doublings = std::max(watch->doublings, request.silent_servers);
+    // With short deadlines no request would ever be overdue.
+    if (now >= std::min(request.sent_at + overdue, end_of(request))) watch->pause = std::min(watch->pause, overdue);
+    watch->doublings = std::max(watch->doublings, request.silence_timeouts);
   }
   for (const Watch& watch : watches) {
     Link& link = *watch.link;
     if (ServerPool::silence_of(link, now) >= kSilence * (1 << watch.doublings)) {
       for (auto& [id, request] : requests_) {
-        if (request.link == &link && request.silent_servers < kMostDoublings) ++request.silent_servers;
+        if (request.link == &link && request.silence_timeouts < kMostDoublings) ++request.silence_timeouts;
       }
       pool_.drain(link, {Errc::unreachable, "has ceased to answer"}, now);
     } else if (watch.pause != Duration::max()) {

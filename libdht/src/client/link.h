@@ -32,8 +32,8 @@ struct Link {
   std::uint64_t greeting = 0;  ///< the number of the first request for routes
   std::uint64_t probe = 0;     ///< the number of the request for routes that is in flight, or zero
   Instant probed_at{};
-  Instant heard_at{};       ///< as exact as the calls of `ServerPool::check`
-  bool has_spoken = false;  ///< since the last `ServerPool::check`
+  Instant heard_at{};          ///< as exact as the calls of `ServerPool::check`
+  bool has_new_input = false;  ///< since the last `ServerPool::check`
 
   // About the last failure.
   Status failure{};  ///< the message lacks its subject, as in "has refused the token"

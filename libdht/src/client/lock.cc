@@ -42,6 +42,8 @@ class Lock::Holder : public std::enable_shared_from_this<Holder> {
       const Instant sent_at = clock_->now();
       std::error_code error;
       const WriteResult written = table_.put(key_, value_, {.precondition = condition, .ttl = options_.ttl}, error);
+      if (table_.is_private_copy())
+        throw std::system_error(Errc::stopped, "a node that has left its cluster cannot take the cluster's locks");
       if (!error && clock_->now() < sent_at + safe_time()) return begin_holding(written.version, sent_at);
       // A reply that comes too late is as good as none.
       if (!error) error = Errc::outcome_unknown;
@@ -131,7 +133,7 @@ class Lock::Holder : public std::enable_shared_from_this<Holder> {
     const std::lock_guard lock(mutex_);
     if (!is_active_) return;
     // Once `is_held` has been false, it stays false.
-    if (error == Errc::precondition_failed || !is_held()) return lose();
+    if (error == Errc::precondition_failed || !is_held() || table_.is_private_copy()) return lose();
     if (!error) return extend(sent_at);
     renewal_ = at(clock_->now() + renewal_interval() / 10, &Holder::renew);
   }

@@ -38,8 +38,8 @@ struct Request {
   Link* link = nullptr;  ///< null while the request is not in flight
   Instant sent_at{};
   std::uint16_t attempt = 0;
-  std::uint8_t silent_servers = 0;  ///< how often a read was taken from a server that did not answer
-  bool is_recalled = false;         ///< the server was asked to cancel this attempt
+  std::uint8_t silence_timeouts = 0;  ///< how often a read was taken from a server that did not answer
+  bool is_recalled = false;           ///< the server was asked to cancel this attempt
 
   /// The error for a request that ends without a reply.
   std::error_code given_up(std::error_code certain) const {

@@ -49,9 +49,9 @@ bool RequestServer::handle(std::span<const Frame> frames) {
 }
 
 bool RequestServer::is_in_cluster() {
-  if (is_stopped_ || !table_) return false;
+  if (is_stopped_ || !cluster_) return false;
   const ClusterMapPtr map = host_.map();
-  if (map->table() != table_) return false;
+  if (map->table() != cluster_) return false;
   revision_ = wire::routes_revision(*map);
   return true;
 }
@@ -86,8 +86,9 @@ bool RequestServer::begin(Frame frame, const wire::RequestHeader& header) {
         refuse(header.request, Errc::overloaded);
         return true;
       }
+      const auto time = get->changed_from ? std::min(deadline, wire::kLongestClientWait) : deadline;
       start(header.request, read, get->changed_from ? RequestKind::wait : RequestKind::get, [&](auto done) {
-        return table.get(get->key, {deadline, get->changed_from}, std::move(done));
+        return table.get(get->key, {time, get->changed_from}, std::move(done));
       });
       return true;
     }
@@ -179,14 +180,15 @@ void RequestServer::answer_routes(const wire::RoutesRequest& request) {
   if (greeting_ == 0) greeting_ = request.header.request;
   wire::RoutesReply message{.header = {request.header.request}, .state = wire::ServerState::stopping};
   if (!is_stopped_) {
-    // In this order, because a node says that it has left before it has the map of its own cluster.
     const ClusterMapPtr map = host_.map();
     message.state = host_.state();
+    // The state belongs to this map only if the node has not changed its cluster meanwhile.
+    if (host_.map()->table() != map->table()) message.state = wire::ServerState::no_cluster;
     message.node = host_.node_id();
     message.table = map->table();
-    const bool fits = (!request.table || request.table == map->table()) && (!table_ || table_ == map->table());
+    const bool fits = (!request.table || request.table == map->table()) && (!cluster_ || cluster_ == map->table());
     if (fits && message.state <= wire::ServerState::not_ready) {
-      table_ = map->table();
+      cluster_ = map->table();
       message.header.revision = wire::routes_revision(*map);
       if (message.header.revision > request.header.revision) message.routes = wire::routes_in(*map);
     }
@@ -219,7 +221,7 @@ wire::ReplyHeader RequestServer::reply_header(std::uint64_t request, std::error_
 
 void RequestServer::append_reply(std::uint64_t request, const OpenRequest& open, std::error_code error, Frame frame,
                                  bool is_absent) {
-  const bool fits = open.may_write || host_.admit_reply(frame.size());
+  const bool fits = host_.admit_reply(frame.size(), !open.may_write);
   host_.note_end(open.admission, fits ? error : Errc::overloaded, is_absent);
   fits ? wire::append_client_frame(output_, frame) : refuse(request, Errc::overloaded);
 }

@@ -49,8 +49,8 @@ class RequestHost {
 
   // For limits and metrics.
   virtual bool admit_waiting_read() { return true; }
-  /// False refuses a read whose reply has this size.
-  virtual bool admit_reply(std::size_t /*bytes*/) { return true; }
+  /// Called for the reply of each operation. False replaces it by a refusal, which is possible only for a read.
+  virtual bool admit_reply(std::size_t /*bytes*/, bool /*is_refusable*/) { return true; }
   virtual Admission note_begin(RequestKind kind) { return {kind}; }
   virtual void note_end(const Admission& /*request*/, std::error_code /*error*/, bool /*is_absent*/) {}
 
@@ -68,7 +68,7 @@ class RequestServer {
   /// Answers a request that is not passed to `handle`.
   void refuse(std::uint64_t request, Errc error);
   /// Ends the waiting reads, and refuses all further requests. The last reply is followed by a goodbye, which tells the
-  /// client that its other requests are not applied. Afterwards only `post` and `note_end` of the host are called.
+  /// client that its other requests are not applied. Afterwards the server does not use the host's node.
   void stop();
 
   bool has_said_goodbye() const noexcept { return has_said_goodbye_; }
@@ -113,7 +113,7 @@ class RequestServer {
 
   RequestHost& host_;
   std::string& output_;
-  ClusterId table_{};  ///< the connection's cluster; zero while it has none
+  ClusterId cluster_{};  ///< the connection's cluster; zero while it has none
   Revision revision_ = 0;
   std::uint64_t greeting_ = 0;  ///< the number of the first request for routes
   bool is_stopped_ = false;

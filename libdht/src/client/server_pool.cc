@@ -22,6 +22,7 @@ constexpr milliseconds kLongestGreeting{7000};
 /// Behind a load balancer, the next attempt may reach another server.
 constexpr std::uint32_t kRefusalsBeforeGivingUp = 4;
 constexpr std::size_t kMostNamedServers = 3;
+constexpr const char* kIsNoMember = "is down, or has left the cluster";
 
 /// The higher the rank, the more a failure tells. Above zero, waiting is unlikely to help.
 int rank_of(std::error_code failure) {
@@ -52,6 +53,10 @@ Link* ServerPool::choose(std::string_view key, Instant now) {
     Link* const direct = primary == wire::Routes::kNoPrimary ? nullptr : by_member_[primary];
     if (direct != nullptr && direct->state == State::ready) return direct;
     if (direct != nullptr) open(*direct, now);
+    // A node that is not ready may be cut off, and would leave the outcome of a write open.
+    const bool is_coming =
+        direct != nullptr && direct->state == State::greeting && now < direct->probed_at + kHeadStart;
+    if (is_coming && !ready_.empty() && !ready_.front()->is_node_ready) return nullptr;
   }
   if (!ready_.empty()) return ready_.front();
   open_next(now);
@@ -141,7 +146,8 @@ void ServerPool::close(Link& link) {
 void ServerPool::ask_for_routes(Link& link, Instant now) {
   link.probe = ++probes_;
   link.probed_at = now;
-  const std::string payload = wire::encode(wire::RoutesRequest{{.request = link.probe, .revision = revision_}, table_});
+  const std::string payload =
+      wire::encode(wire::RoutesRequest{{.request = link.probe, .revision = revision_}, cluster_});
   if (link.state == State::ready) {
     if (send(link, wire::MessageType::routes, payload, now)) link.probe = 0;
     return;
@@ -165,7 +171,7 @@ void ServerPool::get_second_opinion(const Link& suspect, Duration pause, Instant
 
 void ServerPool::check(Instant now) {
   for (auto& [address, link] : links_) {
-    if (std::exchange(link.has_spoken, false)) link.heard_at = now;
+    if (std::exchange(link.has_new_input, false)) link.heard_at = now;
     if (link.state == State::greeting && now - link.probed_at >= kLongestGreeting)
       drain(link, {Errc::unreachable, "has not answered in time"}, now);
   }
@@ -181,7 +187,7 @@ Status ServerPool::judge(const wire::RoutesReply& reply) const {
   if (reply.state == no_cluster) return {Errc::no_cluster, "is still looking for its cluster"};
   if (reply.state == has_left)
     return {Errc::conflict, "has left its cluster, and has only an old copy of some entries"};
-  if (!table_ || reply.table == table_) return {};
+  if (!cluster_ || reply.table == cluster_) return {};
   return {Errc::conflict,
           "belongs to another cluster than at first: it has joined one, or was restarted without its entries. Make a "
           "new client, or set ClientOptions::on_new_cluster"};
@@ -193,11 +199,11 @@ void ServerPool::on_routes(Link& link, std::string_view payload, Instant now) {
   if (link.state == State::draining || reply->header.request != link.probe) return;
   link.probe = 0;
   link.node = reply->node;
-  link.has_other_cluster = reply->state <= wire::ServerState::not_ready && table_ && reply->table != table_;
+  link.has_other_cluster = reply->state <= wire::ServerState::not_ready && cluster_ && reply->table != cluster_;
   if (Status refusal = judge(*reply)) return drain(link, std::move(refusal), now);
-  if (!table_) {
-    table_ = reply->table;
-    has_new_cluster_ = former_table_ && std::exchange(former_table_, {}) != table_;
+  if (!cluster_) {
+    cluster_ = reply->table;
+    has_new_cluster_ = former_cluster_ && std::exchange(former_cluster_, {}) != cluster_;
   }
   link.is_node_ready = reply->state == wire::ServerState::ready;
   if (std::exchange(link.state, State::ready) == State::greeting) {
@@ -205,9 +211,13 @@ void ServerPool::on_routes(Link& link, std::string_view payload, Instant now) {
     link.failure = {};
     index_links();
   }
-  if (!reply->routes || reply->header.revision <= revision_) return;
-  revision_ = reply->header.revision;
-  adopt(*std::move(reply->routes), now);
+  if (reply->routes && reply->header.revision > revision_) {
+    revision_ = reply->header.revision;
+    adopt(*std::move(reply->routes), now);
+  }
+  // A node that is down by the routes is used only while there is no other.
+  while (!ready_.empty() && is_member(*ready_.front()) && !is_member(*ready_.back()))
+    drain(*ready_.back(), {Errc::unreachable, kIsNoMember}, now);
 }
 
 void ServerPool::adopt(wire::Routes routes, Instant now) {
@@ -226,7 +236,7 @@ void ServerPool::adopt(wire::Routes routes, Instant now) {
   links_.merge(kept);
   index_links();
   for (Link* const link : former_members) {
-    if (!is_member(*link)) drain(*link, {Errc::unreachable, "is down, or has left the cluster"}, now);
+    if (!is_member(*link)) drain(*link, {Errc::unreachable, kIsNoMember}, now);
   }
 }
 
@@ -250,14 +260,14 @@ void ServerPool::index_links() {
 
 /// Gives the client's cluster up if that is allowed, every address has failed, and one of them has another cluster.
 void ServerPool::consider_new_cluster() {
-  if (!options_.on_new_cluster || !table_) return;
+  if (!options_.on_new_cluster || !cluster_) return;
   bool has_other_cluster = false;
   for (const auto& [address, link] : links_) {
     if (link.failures == 0 || link.in_flight > 0) return;
     has_other_cluster = has_other_cluster || link.has_other_cluster;
   }
   if (!has_other_cluster) return;
-  former_table_ = std::exchange(table_, {});
+  former_cluster_ = std::exchange(cluster_, {});
   revision_ = 0;
   routes_ = {};
   index_links();

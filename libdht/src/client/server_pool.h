@@ -43,8 +43,8 @@ class ServerPool {
   void probe(Link& link, Duration pause, Instant now);
   /// Asks another server than `suspect` for the routes.
   void get_second_opinion(const Link& suspect, Duration pause, Instant now);
-  /// Notes which servers have spoken, and gives up greetings that take too long. Call this several times a second while
-  /// requests wait.
+  /// Notes which servers have sent something, and gives up greetings that take too long. Call this several times a
+  /// second while requests wait.
   void check(Instant now);
   /// How long the server has left a probe unanswered without sending anything else.
   static Duration silence_of(const Link& link, Instant now);
@@ -62,7 +62,7 @@ class ServerPool {
   /// True if every server has refused the client several times, so that it is useless to wait.
   bool is_refused_everywhere() const;
   /// True once after the pool has moved to another cluster.
-  bool take_news_of_cluster() noexcept { return std::exchange(has_new_cluster_, false); }
+  bool take_cluster_change() noexcept { return std::exchange(has_new_cluster_, false); }
 
  private:
   void open(Link& link, Instant now);
@@ -83,8 +83,8 @@ class ServerPool {
   Instant opened_at_{Duration::min()};
   std::uint64_t probes_ = 0;
 
-  ClusterId table_{};         ///< the client's cluster; zero before the first contact
-  ClusterId former_table_{};  ///< the cluster that the client has given up, until it has the next one
+  ClusterId cluster_{};         ///< see ClusterMap::table; zero before the first contact
+  ClusterId former_cluster_{};  ///< the cluster that the client has given up, until it has the next one
   bool has_new_cluster_ = false;
   Revision revision_ = 0;
   wire::Routes routes_;

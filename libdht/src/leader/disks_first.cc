@@ -20,9 +20,9 @@ void DisksFirst::apply(const ClusterMap& map, const MemberTracker& tracker, std:
   for (const ZonedMember& member : members) {
     if (map.is_durable(member.id)) durable.insert(member.id);
   }
-  const bool has_member_in_memory = !std::ranges::all_of(map.nodes, &NodeRecord::is_durable);
+  const bool has_member_in_memory = durable.size() < members.size();
   if (!has_member_in_memory || !std::ranges::includes(too_small_, durable)) too_small_.clear();
-  if (durable.empty() || durable.size() == members.size() || map.settings.when_full == WhenFull::evict) return;
+  if (durable.empty() || !has_member_in_memory || map.settings.when_full == WhenFull::evict) return;
   if (std::ranges::any_of(durable, [&](NodeId node) { return tracker.of(node).report.is_full; }))
     too_small_.insert(durable.begin(), durable.end());
 

@@ -24,7 +24,8 @@ class DisksFirst {
 
  private:
   /// The durable members at the time when one of them was full; empty if none was. Members in memory help until a
-  /// durable member is added. If they helped only while a disk is full, the data would move back and forth.
+  /// durable member is added, or all of them are gone. If they helped only while a disk is full, the data would move
+  /// back and forth.
   std::set<NodeId> too_small_;
 };
 

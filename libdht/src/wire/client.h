@@ -4,6 +4,7 @@
 // Thread rule: plain values and pure functions.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -22,6 +23,10 @@ inline constexpr std::string_view kClientPath = "/dht/client";
 inline constexpr std::string_view kClientUpgrade = "dht-client/1";
 inline constexpr std::string_view kClientUpgradeResponse =
     "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: dht-client/1\r\n\r\n";
+
+/// A server ends a waiting read after this time, and the client sends it again. A primary keeps a cancelled read until
+/// its time is over, so the time must not be the client's choice.
+inline constexpr std::chrono::milliseconds kLongestClientWait{60'000};
 
 inline constexpr std::size_t kClientFrameHeaderBytes = 6;
 inline constexpr std::size_t kRequestHeaderBytes = 24;

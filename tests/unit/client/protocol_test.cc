@@ -77,8 +77,8 @@ TEST_CASE("a connection serves nothing before its greeting") {
 
 TEST_CASE("results do not count if the node leaves while their operations begin") {
   LeavingHost host;
-  host.checks_in_cluster = 2;  // the greeting, and the check before the batch
   host.greet();
+  host.checks_in_cluster = 1;
   const auto replies = host.ask({put(1), get(2), get(3, 0), get(4, version_of(host.entries.get("key")))});
   REQUIRE(replies.size() == 5);
   CHECK(replies[0].second.error_code() == Errc::outcome_unknown);

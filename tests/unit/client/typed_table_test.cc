@@ -50,13 +50,18 @@ TEST_CASE("numbers are text that increment and update can change") {
   CHECK(table.increment(retries.full_key("job"), 20) == 20);
   CHECK(retries.update("job", [](std::optional<int> old) { return old.value_or(0) * 2; }) == 40);
   std::optional<int> seen;
-  retries.get("job", {}, [&](std::error_code, std::optional<int> value) { seen = value; });
+  retries.get("job", [&](std::error_code, std::optional<int> value) { seen = value; });
   CHECK(seen == 40);
   table.put("other", "x");
   std::map<std::string, int> all;
   retries.for_each([&](std::string_view key, int value) { all[std::string(key)] = value; });
   CHECK((all == std::map<std::string, int>{{"job", 40}}));
-  CHECK(retries.erase("job").existed);
+  std::error_code error;
+  CHECK(retries.put("job", 7, error).existed);
+  CHECK(retries.get("job", error) == 7);
+  retries.put("job", 8,
+              [&](std::error_code, WriteResult) { retries.erase("job", [](std::error_code, WriteResult) {}); });
+  CHECK_FALSE(retries.erase("job", error).existed);
 }
 
 TEST_CASE("a value of another type is an error, and stays as it is") {

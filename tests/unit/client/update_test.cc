@@ -15,7 +15,9 @@ std::string appended(const std::optional<Entry>& old) { return std::string(old.v
 
 TEST_CASE("update begins again if another writer comes first, and keeps the expiry") {
   testing::FakeTable table;
-  CHECK(table.update("key", appended, {.ttl = 1min}).value_or(Entry{}).value == "x");
+  CHECK(table.update("key", appended, {.deadline = std::chrono::milliseconds::max(), .ttl = 1min})
+            .value_or(Entry{})
+            .value == "x");
   int calls = 0;
   const auto result = table.update("key", [&](const std::optional<Entry>& old) {
     if (++calls == 1) table.put("key", "rival", {.ttl = Ttl::keep()});

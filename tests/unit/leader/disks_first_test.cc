@@ -44,7 +44,11 @@ TEST_CASE("members in memory help a full disk until a durable member is added") 
   CHECK(holders(rule, map, tracker) == 4);
   tracker.take_report(*tracker.find(NodeId{2}), {}, 1);
   CHECK(holders(rule, map, tracker) == 4);
-  CHECK(holders(rule, grown, tracker) == 3);
+  SUBCASE("a durable member is added") { CHECK(holders(rule, grown, tracker) == 3); }
+  SUBCASE("later visitors find the disks empty") {
+    CHECK(holders(rule, map_of("dd"), tracker) == 2);
+    CHECK(holders(rule, map, tracker) == 2);
+  }
 }
 
 TEST_CASE("in a cluster that evicts, all members hold copies") {

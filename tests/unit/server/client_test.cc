@@ -119,16 +119,19 @@ TEST_CASE("more waiting reads than a connection may have requests block nothing,
   std::atomic<int> stopped = 0;
   {
     dht::Client client{{.servers = server.where()}};
-    for (int i = 0; i < 1000; ++i) {
-      client.wait_for_change(i % 2 == 0 ? "even" : "odd", 0, 1h, [&](std::error_code error, const auto&) {
-        if (!error) ++changed;
-        if (error == Errc::stopped) ++stopped;
+    for (int i = 0; i < 1024; ++i) {
+      client.wait_for_change(i % 2 == 0 ? "even" : "odd", 0, 1h, [&](std::error_code end, const auto&) {
+        if (!end) ++changed;
+        if (end == Errc::stopped) ++stopped;
       });
     }
+    std::error_code error;
+    client.wait_for_change("one more", 0, 1h, error);
+    CHECK(error == Errc::overloaded);
     client.put("even", "now", {.deadline = 1min});
-    CHECK(comes_true([&] { return changed == 500; }));
+    CHECK(comes_true([&] { return changed == 512; }));
   }
-  CHECK(stopped == 500);
+  CHECK(stopped == 512);
 }
 
 TEST_CASE("no write of many threads fails or is repeated while servers join and stop") {

@@ -21,6 +21,10 @@ constexpr auto kOperationLabels = std::to_array<metrics::OperationLabel>(
 static_assert(kOperationLabels.size() == static_cast<std::size_t>(RequestKind::list) + 1);
 
 constexpr std::size_t kFramesTogether = 32;
+/// One write may wake all of them, and each then gets a copy of the value.
+constexpr std::size_t kMostWaitingReads = 1024;
+/// While so much output waits for the client, a read with a large reply is refused.
+constexpr std::size_t kMostUnsentBytes = std::size_t{64} << 20;
 /// These bytes tell whether the server takes a request, and have the number for a refusal.
 constexpr std::size_t kRequestHeadBytes = dht::wire::kClientFrameHeaderBytes + dht::wire::kRequestHeaderBytes;
 /// The most bytes of a transaction's step besides its key and values.
@@ -111,14 +115,17 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
   std::shared_ptr<RequestHost> share() override { return {host_.shared_from_this(), this}; }
   bool runs_here() const noexcept override { return host_.runs_here(); }
   void post(dht::Function<void()> task) override { host_.post(std::move(task)); }
-  bool admit_waiting_read() override { return host_.memory().try_hold(held_bytes() + listener::kBytesPerRequest); }
-  bool admit_reply(std::size_t bytes) override {
+  bool admit_waiting_read() override {
+    return server_.waiting_reads() < kMostWaitingReads &&
+           host_.memory().try_hold(held_bytes() + listener::kBytesPerRequest);
+  }
+  bool admit_reply(std::size_t bytes, bool is_refusable) override {
     expected_answer_.add_answer(bytes);
-    return bytes <= listener::kSmallRequestBytes || host_.memory().try_hold(held_bytes() + bytes);
+    if (!is_refusable || bytes <= listener::kSmallRequestBytes) return true;
+    return output().size() < kMostUnsentBytes && host_.memory().try_hold(held_bytes() + bytes);
   }
   Admission note_begin(RequestKind kind) override { return {kind, meter_.begin(static_cast<std::size_t>(kind)).began}; }
   void note_end(const Admission& request, std::error_code error, bool is_absent) override {
-    if (request.kind == RequestKind::put || request.kind == RequestKind::erase) expected_answer_.add_answer(0);
     meter_.end({request.began, static_cast<std::size_t>(request.kind)}, result_of(error, is_absent));
   }
 

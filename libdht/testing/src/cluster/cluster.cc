@@ -89,6 +89,7 @@ class Cluster::Member final : public Table {
   std::string do_explain(std::error_code error) const override {
     return is_running() ? process_->node().explain(error) : "";
   }
+  bool do_is_private_copy() const override { return is_running() && process_->node().has_left(); }
   Scheduler* do_time_source() override { return &true_time_; }
   void do_wait(WaitableEvent& completion) override {
     const bool is_answered = timeline_.run_until([&] { return completion.is_done(); });
