@@ -20,11 +20,11 @@
 #   ui          checks the page at /ui/ in Chromium, with real nodes; uses the release build
 #   chaos       breaks links, disks and processes of real clusters; uses the release build
 #   upgrade     upgrades a cluster of the last release node by node; uses the release build
-#   package     builds programs with the library in every supported way; builds the Debian package and, as root, runs a
-#               cluster from it in bare systems; uses the release build
+#   package     builds programs with the library in every supported way; uses the release build
 #   quickstart  runs apps/quickstart.sh twice, then stops its nodes
+#   debian      builds the Debian package and, as root, runs a cluster from it in bare systems
 #   debian13    as root, runs apps/quickstart.sh in a bare Debian 13
-#   all         everything above. On a slow machine it skips files and bench, to end in about an hour
+#   all         everything above. After 50 minutes it skips the last steps: debian, debian13, files and bench
 #   planted     looks for each planted bug with the simulators, for up to 20,000 seeds; takes some minutes
 #   rocksdb     runs the tests of the durable storage with other versions of RocksDB; needs micromamba
 #
@@ -118,9 +118,6 @@ build_ahead() {
   { "set_up_$1" && chrt --idle 0 meson test -C "build/$1" --wrapper true $2; } >/dev/null 2>&1 </dev/null &
 }
 
-# in_debian13 [prepare]: -O0 halves the time of the build, and shows as well that the code compiles and runs there.
-in_debian13() { CXXFLAGS=-O0 sh tests/systems/debian13.sh "$@" </dev/null; }
-
 step_format() {
   needs "$packages_to_format" || return
   git ls-files -co --exclude-standard -- '*.h' '*.cc' | xargs clang-format --dry-run -Werror
@@ -187,8 +184,6 @@ step_fuzz() { needs_clang && test_chosen asan '--suite fuzz'; }
 # Runs only the programs with several threads: there are no data races in the others.
 step_tsan() {
   wait
-  # The step "debian13" reports errors, because it repeats a preparation that has failed.
-  [ -z "$builds_ahead" ] || in_debian13 prepare >build/debian13-prepare.log 2>&1 &
   needs "$packages_to_build $packages_to_test" && test_chosen tsan '--timeout-multiplier=8 --suite threads'
 }
 
@@ -257,14 +252,18 @@ step_upgrade() {
 
 step_package() {
   [ -x build/release/apps/dhtd/dhtd ] || step_release
-  sh tests/package/check.sh </dev/null
+  sh tests/package/check.sh libraries </dev/null
   count 'package' $?
-  has_built_package=yes
+}
+
+step_debian() {
+  sh tests/package/check.sh debian </dev/null
+  count 'debian' $?
 }
 
 step_quickstart() {
-  # The step "package" has compiled the same groups of files with g++ and the optimizer. Do not repeat this.
-  if [ -n "$has_built_package" ]; then
+  # The step "release" has compiled the same files with g++ and the optimizer. Do not repeat this.
+  if [ -n "$builds_ahead" ]; then
     sh apps/quickstart.sh setup </dev/null
     count 'quickstart setup' $?
     export DHT_QUICKSTART_BUILD="$root/build/release"
@@ -281,8 +280,8 @@ step_quickstart() {
 }
 
 step_debian13() {
-  wait
-  in_debian13
+  # -O0 halves the time of the build, and shows as well that the code compiles and runs there.
+  CXXFLAGS=-O0 sh tests/systems/debian13.sh </dev/null
   count 'debian13' $?
 }
 
@@ -294,37 +293,43 @@ step_planted() {
 
 [ $# -gt 0 ] || set -- release
 builds_ahead=
-has_built_package=
 if [ "$*" = all ]; then
-  set -- format release long lint docs deploy redis security ui chaos upgrade package quickstart asan tsan fuzz debian13 \
-    files bench
+  set -- format release long lint docs deploy redis security ui chaos upgrade package quickstart asan tsan fuzz \
+    debian debian13 files bench
   builds_ahead=yes
   needs_clang && build_ahead asan ''
 fi
 for step in "$@"; do
   case $step in
     format | release | long | lint | asan | tsan | fuzz | bench | deploy | redis | security | ui | package | quickstart) ;;
-    docs | files | chaos | upgrade | debian13 | planted | rocksdb) ;;
+    docs | files | chaos | upgrade | debian | debian13 | planted | rocksdb) ;;
     *)
       echo "tests/run.sh: '$step' is not a step." \
         'Steps: format release long lint asan tsan fuzz bench deploy redis security ui chaos upgrade package quickstart' \
-        'docs files debian13 all planted rocksdb' >&2
+        'docs files debian debian13 all planted rocksdb' >&2
       exit 2
       ;;
   esac
 done
 run_started=$(date +%s)
+step_times=
 for step in "$@"; do
   say "$step"
   minutes=$((($(date +%s) - run_started) / 60))
-  if [ -n "$builds_ahead" ] && [ "$minutes" -ge 50 ] && { [ "$step" = files ] || [ "$step" = bench ]; }; then
-    echo "Skipped, because $minutes minutes have passed. To run it: sh tests/run.sh $step"
-    continue
-  fi
+  case $step in
+    debian | debian13 | files | bench)
+      if [ -n "$builds_ahead" ] && [ "$minutes" -ge 50 ]; then
+        echo "Skipped, because $minutes minutes have passed. To run it: sh tests/run.sh $step"
+        step_times="$step_times $step skipped,"
+        continue
+      fi
+      ;;
+  esac
   step_started=$(date +%s)
   "step_$step"
+  step_times="$step_times $step $(($(date +%s) - step_started)) s,"
   echo "Step $step took $(($(date +%s) - step_started)) s"
 done
-say "All steps done"
+say "All steps done:${step_times%,}"
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

@@ -1,11 +1,9 @@
 #!/bin/sh
 # Runs apps/quickstart.sh in a bare Debian 13: it installs its packages, builds, starts three nodes and stops them.
 #
-#   sh tests/systems/debian13.sh           the whole check
-#   sh tests/systems/debian13.sh prepare   only installs and builds, with idle priority; meant for the background
+#   sh tests/systems/debian13.sh
 #
-# The check waits for a running "prepare", and uses its result if the checkout is unchanged. The nodes never run with
-# idle priority, because their leases would expire on a busy machine. CXXFLAGS is passed to the build.
+# CXXFLAGS is passed to the build.
 # Without root the check is skipped. The system is in build/debian13, and is removed when the check has passed.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
@@ -57,22 +55,14 @@ in_system() {
 
 # Only this part needs the network: the quickstart installs its packages.
 set_up() {
-  rm -f "$work/prepared.tar"
   make_bare_system
   mkdir "$system/src"
   tar -xf "$work/checkout.tar" -C "$system/src"
   in_system host 'sh apps/quickstart.sh setup' || fail 'the quickstart could not set up its build'
 }
 
-prepare() {
-  set_up
-  in_system loopback 'ninja -C build/quick apps/dhtd/dhtd apps/dht/dht' || fail 'the build failed'
-  mv "$work/checkout.tar" "$work/prepared.tar"
-}
-
 check() {
-  cmp -s "$work/checkout.tar" "$work/prepared.tar" || set_up
-  rm -f "$work/prepared.tar"
+  set_up
   in_system loopback '
     sh apps/quickstart.sh
     build/quick/apps/dht/dht status --wait healthy --members 3 --timeout 60
@@ -82,19 +72,10 @@ check() {
   echo 'debian13: OK'
 }
 
-mode=${1:-check}
-case $mode in
-  check | prepare) ;;
-  *)
-    echo 'usage: sh tests/systems/debian13.sh [prepare]' >&2
-    exit 2
-    ;;
-esac
 if [ "$(id -u)" -ne 0 ] || ! unshare --mount --net true 2>/dev/null; then
   echo 'debian13: skipped, because a bare system needs root, with the right to make namespaces.'
   exit 0
 fi
-[ "$mode" = check ] || chrt --idle --pid 0 $$
 # shellcheck disable=SC2086,SC2154  # a list from tests/install.sh
 install_packages $packages_to_bootstrap
 mkdir -p "$work"
@@ -103,4 +84,4 @@ flock 9
 # Git also lists tracked files that were deleted.
 git ls-files -z --cached --others --exclude-standard >"$work/files"
 tar -cf "$work/checkout.tar" --ignore-failed-read --null --files-from="$work/files"
-"$mode"
+check
