@@ -1,10 +1,8 @@
 # For CMake's FetchContent, with SOURCE_SUBDIR libdht/cmake. Meson builds the libraries, so there is no second list of
-# sources. The targets are those of find_package(dht).
+# sources. The targets are those of find_package(dht). libdht/doc/linking.md describes DHT_COMPONENTS and
+# DHT_MESON_OPTIONS. They are not declared in the cache, because that would drop the project's own values at first.
 cmake_minimum_required(VERSION 3.18)
 project(libdht LANGUAGES C CXX)
-
-set(DHT_COMPONENTS "" CACHE STRING "The libraries to build beside dht::dht: testing, rocksdb, gnutls, server")
-set(DHT_MESON_OPTIONS "" CACHE STRING "Further options of meson setup, such as -Dbuildtype=debug")
 
 find_program(DHT_MESON meson)
 if(NOT DHT_MESON)

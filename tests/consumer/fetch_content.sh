@@ -11,11 +11,13 @@ url=$(sh "$here/repository.sh" repository)
 cp "$here/program/program.cc" .
 {
   printf 'cmake_minimum_required(VERSION 3.18)\nproject(consumer CXX)\nadd_executable(program program.cc)\n'
+  printf 'set(DHT_MESON_OPTIONS -Dbuildtype=plain)\n'
   sed -n "/^    include(FetchContent)/,/^\$/{s/^    //; s|GIT_REPOSITORY URL|GIT_REPOSITORY $url|; p}" \
     "$here/../../libdht/doc/linking.md"
 } >CMakeLists.txt
 
-cmake -G Ninja -S . -B build -DDHT_MESON_OPTIONS=-Dbuildtype=plain
+cmake -G Ninja -S . -B build
+meson introspect --buildoptions build/_deps/libdht-build/meson | grep -q '"buildtype", "value": "plain"'
 cmake --build build
 build/program
 # A second configuration and build must not compile again.
