@@ -67,7 +67,8 @@ class Client::Impl final : private TransportReceiver {
   }
 
   std::string explain(std::error_code error) {
-    if (error == Errc::too_large) return "the server's options --max-key-bytes and --max-value-bytes set the limits";
+    if (error == Errc::too_large)
+      return "the limits are the server's --max-key-bytes and --max-value-bytes, and dht::kMaxTransactionBytes";
     const std::lock_guard lock(mutex_);
     if (!pool_.has_ready_link()) {
       Status failure = pool_.failure();

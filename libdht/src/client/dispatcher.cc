@@ -20,6 +20,9 @@ constexpr milliseconds kOverdueWait{1000};
 /// A server that leaves a probe unanswered for this time loses its reads. It doubles each time for a read, because a
 /// large reply on a slow network looks like silence.
 constexpr milliseconds kSilence{1000};
+/// A write at a node that is down is cancelled after this time. A node that stops in order answers sooner, and a
+/// cancellation would only hide the outcome.
+constexpr milliseconds kStuckWrite{2000};
 constexpr std::uint8_t kMostDoublings = 8;
 constexpr milliseconds kCheckInterval{125};
 /// Each check looks at all requests, so deadlines are only this exact.
@@ -28,6 +31,8 @@ constexpr milliseconds kShortestCheckInterval{5};
 constexpr milliseconds kReplyMargin{100};
 /// A server waits for a change for the whole time, so the client waits this much longer for the reply.
 constexpr milliseconds kLateReply{500};
+/// The shortest time between two attempts of a waiting read that its server has ended early.
+constexpr milliseconds kPollInterval{1000};
 constexpr milliseconds kLongestWireTime{UINT32_MAX};
 
 /// Each attempt has its own number, so that a late reply to an earlier attempt is ignored.
@@ -35,7 +40,7 @@ constexpr unsigned kAttemptBits = 16;
 std::uint64_t wire_number(OperationId id, const Request& request) { return id << kAttemptBits | request.attempt; }
 
 Instant end_of(const Request& request) {
-  return request.waits_for_change && request.link != nullptr ? request.deadline + kLateReply : request.deadline;
+  return request.waits_for_change ? request.deadline + kLateReply : request.deadline;
 }
 
 std::uint32_t server_deadline_ms(const Request& request, Instant now) {
@@ -44,13 +49,18 @@ std::uint32_t server_deadline_ms(const Request& request, Instant now) {
   return static_cast<std::uint32_t>(std::clamp(left, milliseconds(1), kLongestWireTime).count());
 }
 
-/// True if the server has not applied the request for a reason that another attempt may not have.
-bool invites_retry(const Request& request, const wire::ReplyHeader& header) {
+/// True if the server has not applied the request, and takes no further one.
+bool has_ceased_to_serve(const wire::ReplyHeader& header) {
   if (header.code == wire::ReplyHeader::Code::done) return false;
   const std::error_code error = header.error_code();
-  if (error == Errc::unchanged) return request.deadline - request.sent_at > wire::kLongestClientWait;
   return header.code == wire::ReplyHeader::Code::wrong_node || error == Errc::stopped || error == Errc::no_cluster ||
          error == Errc::cancelled;
+}
+
+/// True if the server has ended a waiting read before its time, because of one of its limits.
+bool must_wait_on(const Request& request, const wire::ReplyHeader& header, Instant now) {
+  return request.waits_for_change && now < request.deadline &&
+         (header.error_code() == Errc::unchanged || header.error_code() == Errc::overloaded);
 }
 
 }  // namespace
@@ -62,9 +72,7 @@ OperationId Dispatcher::submit(Request&& request, Instant now) {
     ended_.push_back({std::move(request), is_stopped_ ? Errc::stopped : Errc::overloaded});
     return 0;
   }
-  // Waiting reads that end at once must still reach a server.
-  const milliseconds least = request.waits_for_change && !pool_.has_ready_link() ? kLateReply : milliseconds(0);
-  request.deadline = now + std::clamp(request.time, least, base::kLongestTime);
+  request.deadline = now + std::clamp(request.time, milliseconds(0), base::kLongestTime);
   bytes_ += request.payload.size();
   wake_by(std::min(request.deadline, now + kCheckInterval));
   route(requests_.emplace_hint(requests_.end(), ++last_id_, std::move(request)), now);
@@ -73,6 +81,7 @@ OperationId Dispatcher::submit(Request&& request, Instant now) {
 
 void Dispatcher::route(Position at, Instant now) {
   Request& request = at->second;
+  if (now < request.resend_at) return wake_by(request.resend_at);
   while (Link* const link = pool_.choose(request.key, now)) {
     if (request.payload.empty()) return end(at, {});
     ++request.attempt;
@@ -87,7 +96,7 @@ void Dispatcher::route(Position at, Instant now) {
     return;
   }
   if (pool_.is_refused_everywhere()) return end(at, pool_.failure().code);
-  wake_by(std::min(request.deadline, pool_.next_attempt(now)));
+  wake_by(std::min(end_of(request), pool_.next_attempt(now)));
 }
 
 void Dispatcher::reroute(Instant now) {
@@ -97,8 +106,7 @@ void Dispatcher::reroute(Instant now) {
     if (request.link != nullptr && request.link->state == Link::State::ready) continue;
     if (request.link != nullptr && request.may_write) {
       // A node without a lease holds a write until its deadline. Once cancelled, the write can go elsewhere.
-      // A node that has left in order answers sooner, and a cancellation would only hide the outcome.
-      if (!pool_.is_member(*request.link) && now - request.sent_at >= kOverdue) recall(at, now);
+      if (!pool_.is_member(*request.link) && now - request.sent_at >= kStuckWrite) recall(at, now);
       continue;
     }
     take_off_link(request);
@@ -116,7 +124,7 @@ void Dispatcher::recall(Position at, Instant now) {
 void Dispatcher::cancel(OperationId id, Instant now) {
   const auto at = requests_.find(id);
   if (at == requests_.end()) return;
-  recall(at, now);
+  if (!at->second.waits_for_change) recall(at, now);
   end(at, at->second.given_up(Errc::cancelled));
 }
 
@@ -132,7 +140,7 @@ Dispatcher::Requests::node_type Dispatcher::on_reply(const Address& from, Frame 
     } else if (type == MessageType::routes_reply) {
       pool_.on_routes(*link, frame.payload, now);
     } else if (header->request == link->greeting) {
-      abandon(*link, {Errc::unreachable, "is stopping, or has closed the connection"}, false, now);
+      abandon(*link, {Errc::unreachable, "is stopping, or needs the connection for another client"}, false, now);
     }
     reroute(now);
     return {};
@@ -142,8 +150,14 @@ Dispatcher::Requests::node_type Dispatcher::on_reply(const Address& from, Frame 
     return {};
   Link& link = *at->second.link;
   link.has_new_input = true;
-  if (invites_retry(at->second, *header)) {
-    on_refusal(at->second, *header, now);
+  if (has_ceased_to_serve(*header)) {
+    on_refusal(at, now);
+    return {};
+  }
+  if (must_wait_on(at->second, *header, now)) {
+    at->second.resend_at = std::min(at->second.sent_at + kPollInterval, at->second.deadline);
+    take_off_link(at->second);
+    route(at, now);
     return {};
   }
   if (header->revision > pool_.revision()) pool_.probe(link, kShortestCheckInterval, now);
@@ -153,12 +167,12 @@ Dispatcher::Requests::node_type Dispatcher::on_reply(const Address& from, Frame 
   return remove(at);
 }
 
-void Dispatcher::on_refusal(Request& request, const wire::ReplyHeader& header, Instant now) {
-  Link& link = *request.link;
+void Dispatcher::on_refusal(Position at, Instant now) {
+  Link& link = *at->second.link;
   const bool was_ready = link.state == Link::State::ready;
-  if (header.error_code() != Errc::unchanged) pool_.drain(link, {Errc::unreachable, "has ceased to serve"}, now);
-  take_off_link(request);
-  was_ready ? reroute(now) : route(requests_.find(header.request >> kAttemptBits), now);
+  pool_.drain(link, {Errc::unreachable, "has ceased to serve"}, now);
+  take_off_link(at->second);
+  was_ready ? reroute(now) : route(at, now);
 }
 
 void Dispatcher::on_broken(const Address& server, ConnectionId connection, Status cause, Instant now) {

@@ -54,7 +54,7 @@ class Dispatcher {
   void reroute(Instant now);
   /// The connection has ended. If `may_have_written` is false, its writes may be sent again.
   void abandon(Link& link, Status cause, bool may_have_written, Instant now);
-  void on_refusal(Request& request, const wire::ReplyHeader& header, Instant now);
+  void on_refusal(Position at, Instant now);
   void watch_links(Instant now);
   void recall(Position at, Instant now);
   void take_off_link(Request& request);

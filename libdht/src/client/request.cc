@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/integer_text.h"
 #include "base/transaction_run.h"
+#include "wire/client.h"
 #include "wire/transaction.h"
 
 namespace dht::client {
@@ -11,11 +13,23 @@ namespace {
 
 using wire::MessageType;
 
+/// Callers index their steps by the result, and parse the sum of an `add`, without a check.
+bool fits_steps(const wire::TransactReply& reply, std::string_view request) {
+  const auto steps = wire::decode_steps(request.substr(wire::kRequestHeaderBytes));
+  if (!steps || reply.result.failed_step.value_or(0) >= steps->size()) return false;
+  if (reply.header.error_code()) return true;
+  return std::ranges::equal(*steps, reply.result.steps, [](const TransactionStep& step, const StepResult& result) {
+    const bool has_sum = step.action == TransactionStep::Action::add && !step.skips &&
+                         step.returns == TransactionStep::Returns::value_after;
+    return !has_sum || (result.value && base::parse_integer(result.value->view()));
+  });
+}
+
 // Each of these returns false if the reply is not one for this handler.
 
-bool pass_reply(Request::ReadyHandler& /*handler*/, Frame /*frame*/) { return false; }
+bool pass_reply(Request::ReadyHandler& /*handler*/, Frame /*frame*/, std::string_view /*request*/) { return false; }
 
-bool pass_reply(GetHandler& handler, Frame frame) {
+bool pass_reply(GetHandler& handler, Frame frame, std::string_view /*request*/) {
   if (MessageType{frame.type} != MessageType::get_reply) return false;
   const auto reply = wire::decode_get_reply(frame.payload);
   if (!reply) return false;
@@ -25,14 +39,14 @@ bool pass_reply(GetHandler& handler, Frame frame) {
   return true;
 }
 
-bool pass_reply(WriteHandler& handler, Frame frame) {
+bool pass_reply(WriteHandler& handler, Frame frame, std::string_view /*request*/) {
   if (MessageType{frame.type} != MessageType::write_reply) return false;
   const auto reply = wire::decode_write_reply(frame.payload);
   if (reply) handler(reply->header.error_code(), reply->result);
   return reply.has_value();
 }
 
-bool pass_reply(TablePageHandler& handler, Frame frame) {
+bool pass_reply(TablePageHandler& handler, Frame frame, std::string_view /*request*/) {
   if (MessageType{frame.type} != MessageType::list_reply) return false;
   auto reply = wire::decode_list_reply(frame.payload);
   if (!reply) return false;
@@ -40,10 +54,10 @@ bool pass_reply(TablePageHandler& handler, Frame frame) {
   return true;
 }
 
-bool pass_reply(TransactionHandler& handler, Frame frame) {
+bool pass_reply(TransactionHandler& handler, Frame frame, std::string_view request) {
   if (MessageType{frame.type} != MessageType::transact_reply) return false;
   auto reply = wire::decode_transact_reply(frame.payload);
-  if (!reply || (!reply->header.error_code() && reply->result.steps.empty())) return false;
+  if (!reply || !fits_steps(*reply, request)) return false;
   handler(reply->header.error_code(), std::move(reply->result));
   return true;
 }
@@ -66,7 +80,7 @@ void Request::fail(std::error_code error) {
 }
 
 void Request::complete(Frame reply) {
-  if (std::visit([reply](auto& any) { return pass_reply(any, reply); }, handler)) return;
+  if (std::visit([&](auto& any) { return pass_reply(any, reply, payload); }, handler)) return;
   const auto refusal =
       MessageType{reply.type} == MessageType::done_reply ? wire::decode_done_reply(reply.payload) : std::nullopt;
   if (refusal && refusal->header.error_code()) return fail(refusal->header.error_code());

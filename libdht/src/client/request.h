@@ -37,6 +37,7 @@ struct Request {
   Instant deadline{};
   Link* link = nullptr;  ///< null while the request is not in flight
   Instant sent_at{};
+  Instant resend_at{Duration::min()};  ///< the next attempt is not earlier
   std::uint16_t attempt = 0;
   std::uint8_t silence_timeouts = 0;  ///< how often a read was taken from a server that did not answer
   bool is_recalled = false;           ///< the server was asked to cancel this attempt

@@ -15,6 +15,12 @@ using wire::MessageType;
 /// A page with this many bytes, and one largest entry, fits into a frame.
 constexpr std::uint32_t kLargestPageBytes = 1024 * 1024;
 
+/// Further reads that wake at the same moment are refused, and their client sends them again.
+constexpr std::size_t kMostWokenBytes = std::size_t{8} << 20;
+
+std::size_t value_bytes(const std::optional<Entry>& entry) { return entry ? entry->value.size() : 0; }
+std::size_t value_bytes(const auto& /*other_result*/) { return 0; }
+
 Frame frame_of(MessageType type, std::string_view payload) { return {static_cast<std::uint16_t>(type), payload}; }
 
 }  // namespace
@@ -28,7 +34,9 @@ bool RequestServer::handle(std::span<const Frame> frames) {
         header && (type == MessageType::cancel || type == MessageType::routes || !open_.contains(header->request));
     if (!is_sound || has_said_goodbye_) break;
     if (type == MessageType::cancel) {
-      cancel(header->request);
+      // The primary would keep a cancelled waiting read anyway, so it must go on counting for the limits.
+      const auto open = open_.find(header->request);
+      if (open != open_.end() && open->second.admission.kind != RequestKind::wait) cancel(header->request);
     } else if (type == MessageType::routes) {
       confirm_batch();
       const auto request = wire::decode_routes_request(frame.payload);
@@ -82,14 +90,13 @@ bool RequestServer::begin(Frame frame, const wire::RequestHeader& header) {
     case MessageType::get: {
       const auto get = wire::decode_get(frame.payload);
       if (!get) return false;
-      if (get->changed_from && !host_.admit_waiting_read()) {
-        refuse(header.request, Errc::overloaded);
-        return true;
-      }
-      const auto time = get->changed_from ? std::min(deadline, wire::kLongestClientWait) : deadline;
-      start(header.request, read, get->changed_from ? RequestKind::wait : RequestKind::get, [&](auto done) {
-        return table.get(get->key, {time, get->changed_from}, std::move(done));
-      });
+      // A read that may not wait is answered at once, so its client polls.
+      const bool waits = get->changed_from && host_.admit_waiting_read();
+      const ReadOptions options{waits ? std::min(deadline, wire::kLongestClientWait) : deadline,
+                                waits ? get->changed_from : std::nullopt};
+      start(header.request, {.bytes = read.bytes, .known = get->changed_from},
+            waits ? RequestKind::wait : RequestKind::get,
+            [&](auto done) { return table.get(get->key, options, std::move(done)); });
       return true;
     }
     case MessageType::write: {
@@ -133,10 +140,17 @@ void RequestServer::start(std::uint64_t request, OpenRequest open, RequestKind k
   batch_.back().may_write = open.may_write;
   starting_ = &open;
   starting_request_ = request;
-  open.operation = start_operation([this, host = host_.share(), request](std::error_code error, auto result) {
+  open.operation = start_operation([this, host = host_.share(), request, kind](std::error_code error, auto result) {
     if (host->runs_here() && starting_ != nullptr && starting_request_ == request)
       return reply(request, *std::exchange(starting_, nullptr), error, std::move(result));
-    host->post([this, host, request, error, result = std::move(result)]() mutable {
+    // One write may wake many reads, and the host counts their replies only on its own thread.
+    const std::size_t bytes = kind == RequestKind::wait ? value_bytes(result) : 0;
+    if (woken_bytes_.fetch_add(bytes) > kMostWokenBytes && bytes > 0) {
+      error = Errc::overloaded;
+      result = decltype(result)();
+    }
+    host->post([this, host, request, error, bytes, result = std::move(result)]() mutable {
+      woken_bytes_ -= bytes;
       answer_later(request, error, std::move(result));
     });
   });
@@ -228,8 +242,9 @@ void RequestServer::append_reply(std::uint64_t request, const OpenRequest& open,
 
 void RequestServer::reply(std::uint64_t request, const OpenRequest& open, std::error_code error,
                           const std::optional<Entry>& entry) {
+  if (!error && open.known == version_of(entry)) error = Errc::unchanged;
   wire::GetReply message{.header = reply_header(request, error)};
-  if (entry) message = {message.header, true, entry->version, entry->ttl, entry->value.view()};
+  if (entry && !error) message = {message.header, true, entry->version, entry->ttl, entry->value.view()};
   append_reply(request, open, error, frame_of(MessageType::get_reply, wire::encode_briefly(message)), !entry);
 }
 

@@ -8,10 +8,12 @@
 // Thread rule: used from the host's thread.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -84,6 +86,7 @@ class RequestServer {
     OperationId operation = 0;
     std::size_t bytes = 0;
     bool may_write = false;
+    std::optional<Version> known{};  ///< see `ReadOptions::changed_from`
   };
   struct Begun {
     std::uint64_t request = 0;
@@ -122,6 +125,7 @@ class RequestServer {
   std::map<std::uint64_t, OpenRequest> open_;  ///< by the client's number
   std::size_t waiting_reads_ = 0;
   std::size_t request_bytes_ = 0;
+  std::atomic<std::size_t> woken_bytes_ = 0;  ///< the values in posted tasks; used from any thread
 
   /// The operations since the last check of the cluster, and the size of the output before them.
   std::vector<Begun> batch_;

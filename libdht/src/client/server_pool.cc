@@ -22,7 +22,7 @@ constexpr milliseconds kLongestGreeting{7000};
 /// Behind a load balancer, the next attempt may reach another server.
 constexpr std::uint32_t kRefusalsBeforeGivingUp = 4;
 constexpr std::size_t kMostNamedServers = 3;
-constexpr const char* kIsNoMember = "is down, or has left the cluster";
+constexpr const char* kIsNoMember = "leads to a node that is down, or has left the cluster";
 
 /// The higher the rank, the more a failure tells. Above zero, waiting is unlikely to help.
 int rank_of(std::error_code failure) {

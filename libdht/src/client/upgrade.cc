@@ -57,7 +57,8 @@ std::string upgrade_request(const Address& server, std::string_view token) {
 
 std::optional<UpgradeResult> read_upgrade_response(std::string_view bytes, bool has_ended) {
   if (bytes.empty() && has_ended)
-    return UpgradeResult{{Errc::unreachable, "has closed the connection without an answer"}};
+    return UpgradeResult{
+        {Errc::unreachable, "has closed the connection without an answer; a proxy may lack a server, or expect TLS"}};
   const bool is_final = has_ended || bytes.size() > kLongestResponse;
   const std::size_t end = bytes.find(kEndOfHead);
   const bool is_http = kHttpVersion.starts_with(bytes.substr(0, kHttpVersion.size()));

@@ -5,6 +5,7 @@
 // Thread rule: plain values.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -42,6 +43,14 @@ struct ReplicaActions {
   struct Read {
     GetHandler handler{};
     ReadOutcome outcome{};
+    /// If this is set, it is the value of `outcome.entry`. Many reads may wait for one large value, so each gets its
+    /// copy only when it is answered.
+    std::shared_ptr<const std::string> shared_value{};
+
+    void answer() {
+      if (shared_value && outcome.entry) outcome.entry->value = Value(*shared_value);
+      handler(outcome.error, std::exchange(outcome.entry, std::nullopt));
+    }
   };
   struct Write {
     WriteHandler handler{};

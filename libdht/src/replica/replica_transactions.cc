@@ -244,9 +244,13 @@ void Replica::erase_expired(StorageScanResult& scanned, const ClusterTime& time,
 // Waiting reads.
 
 void Replica::wake_readers(std::span<const StorageChange> changes, ReplicaActions& effects) {
+  constexpr std::size_t kLargestCopiedValue = 1024;
   for (const StorageChange& change : changes) {
     const bool is_put = change.kind == StorageChange::Kind::put;
-    for (WaitingReads::WaitingRead& read : waiting_reads_.take(change.key)) {
+    std::vector<WaitingReads::WaitingRead> reads = waiting_reads_.take(change.key);
+    const bool is_shared = reads.size() > 1 && change.value.size() > kLargestCopiedValue;
+    const auto shared = is_shared ? std::make_shared<const std::string>(change.value) : nullptr;
+    for (WaitingReads::WaitingRead& read : reads) {
       if (read.known == (is_put ? change.version : 0)) {
         waiting_reads_.add(change.key, std::move(read));  // the version is the same; only `copy_of` has changed
         continue;
@@ -256,14 +260,14 @@ void Replica::wake_readers(std::span<const StorageChange> changes, ReplicaAction
         // A joining node may bring an expired entry. The read is repeated, and `may_end` then decides.
         outcome.error = Errc::not_applied;
       } else if (is_put) {
-        outcome.entry = Entry{.value = Value(change.value),
+        outcome.entry = Entry{.value = is_shared ? Value() : Value(change.value),
                               .version = change.version,
                               .ttl = base::ttl_at(now_ms_, change.expires_at_ms)};
       }
       if (pending_.contains(history_.seq())) {
-        pending_.hold(history_.seq(), ReplicaActions::Read{std::move(read.handler), std::move(outcome)});
+        pending_.hold(history_.seq(), ReplicaActions::Read{std::move(read.handler), std::move(outcome), shared});
       } else {
-        effects.reads.push_back({std::move(read.handler), std::move(outcome)});
+        effects.reads.push_back({std::move(read.handler), std::move(outcome), shared});
       }
     }
   }

@@ -26,7 +26,7 @@ inline constexpr std::string_view kClientUpgradeResponse =
 
 /// A server ends a waiting read after this time, and the client sends it again. A primary keeps a cancelled read until
 /// its time is over, so the time must not be the client's choice.
-inline constexpr std::chrono::milliseconds kLongestClientWait{60'000};
+inline constexpr std::chrono::milliseconds kLongestClientWait{10'000};
 
 inline constexpr std::size_t kClientFrameHeaderBytes = 6;
 inline constexpr std::size_t kRequestHeaderBytes = 24;

@@ -8,8 +8,10 @@
 
 #include <dht/testing/fake_table.h>
 
+#include "client/request.h"
 #include "client/request_server.h"
 #include "client/upgrade.h"
+#include "wire/transaction.h"
 
 namespace dht::client::protocol {
 namespace {
@@ -108,6 +110,30 @@ TEST_CASE("a malformed or unknown request is refused, and a repeated number ends
   CHECK(replies.at(1).second.error_code() == Errc::incompatible);
   CHECK((host.ask({get(3, 0), put(3)}).back().first == MessageType::goodbye));
   CHECK(host.entries.size() == 0);
+}
+
+TEST_CASE("a cancelled waiting read still counts for the limits") {
+  LeavingHost host;
+  host.greet();
+  host.ask({get(1, 0), {MessageType::cancel, get(1).second}});
+  CHECK(host.server.waiting_reads() == 1);
+}
+
+TEST_CASE("a result that does not fit the steps of its transaction is an unknown outcome") {
+  const StepResult sum{.is_done = true, .value = Value("7")};
+  const auto error_after = [](TransactionResult result) {
+    const TransactionStep step = TransactionStep::add("key", 1);
+    std::error_code seen;
+    make_transaction({&step, 1}, {}, [&](std::error_code error, const TransactionResult&) { seen = error; })
+        .complete({static_cast<std::uint16_t>(MessageType::transact_reply),
+                   wire::encode_briefly(wire::TransactReply{{}, std::move(result)})});
+    return seen;
+  };
+  CHECK_FALSE(error_after({.steps = {sum}}));
+  CHECK(error_after({.steps = {sum, sum}}) == Errc::outcome_unknown);
+  CHECK(error_after({.steps = {sum}, .failed_step = 1}) == Errc::outcome_unknown);
+  CHECK(error_after({.steps = {StepResult{}}}) == Errc::outcome_unknown);
+  CHECK(error_after({.steps = {{.value = Value("seven")}}}) == Errc::outcome_unknown);
 }
 
 TEST_CASE("damaged routes are refused, or have only valid indices") {

@@ -4,6 +4,7 @@
 #include <fstream>
 #include <future>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <vector>
@@ -114,24 +115,23 @@ TEST_CASE("a client runs on the program's loop with co_await") {
 }
 
 TEST_CASE("more waiting reads than a connection may have requests block nothing, and end with the client") {
+  constexpr std::size_t kValueBytes = 30'000;  // together more than a server sends at one moment
   const RunningServer server;
   std::atomic<int> changed = 0;
   std::atomic<int> stopped = 0;
   {
     dht::Client client{{.servers = server.where()}};
-    for (int i = 0; i < 1024; ++i) {
-      client.wait_for_change(i % 2 == 0 ? "even" : "odd", 0, 1h, [&](std::error_code end, const auto&) {
-        if (!end) ++changed;
+    for (int i = 0; i < 1200; ++i) {
+      client.wait_for_change(i % 2 == 0 ? "even" : "odd", 0, 1h, [&](std::error_code end, const auto& entry) {
+        if (entry && entry->value.size() == kValueBytes) ++changed;
         if (end == Errc::stopped) ++stopped;
       });
     }
-    std::error_code error;
-    client.wait_for_change("one more", 0, 1h, error);
-    CHECK(error == Errc::overloaded);
-    client.put("even", "now", {.deadline = 1min});
-    CHECK(comes_true([&] { return changed == 512; }));
+    CHECK_FALSE(client.wait_for_change("polled", 0, 10ms));
+    client.put("even", std::string(kValueBytes, 'v'), {.deadline = 1min});
+    CHECK(comes_true([&] { return changed == 600; }));
   }
-  CHECK(stopped == 512);
+  CHECK(stopped == 600);
 }
 
 TEST_CASE("no write of many threads fails or is repeated while servers join and stop") {
@@ -164,6 +164,22 @@ TEST_CASE("no write of many threads fails or is repeated while servers join and 
     sum += std::stoll(entry.value);
   CHECK(failed == 0);
   CHECK(sum == acknowledged);
+}
+
+TEST_CASE("a server that closes an idle connection for a new client says goodbye first") {
+  dht::ServerOptions options = small_server();
+  options.threads = 1;
+  options.max_connections = 1;
+  const RunningServer server{options};
+  std::promise<std::string> last_words;
+  std::once_flag first_line;
+  dht::Client idle{{.servers = server.where(), .log = [&](dht::LogLevel, std::string_view line) {
+                      std::call_once(first_line, [&] { last_words.set_value(std::string(line)); });
+                    }}};
+  idle.wait_until_ready();
+  dht::Client{{.servers = server.where()}}.wait_until_ready();
+  CHECK(last_words.get_future().get().ends_with("is stopping, or needs the connection for another client"));
+  CHECK(idle.increment("counter", 1, {.deadline = 1min}) == 1);
 }
 
 TEST_CASE("tokens and certificates apply to a client, and each refusal names its cause") {

@@ -399,6 +399,13 @@ void Connection::stop_taking_requests() {
   advance();
 }
 
+void Connection::evict() {
+  session_->on_eviction();
+  std::error_code ignored;
+  if (!session_->output().empty()) stream_.write_some(session_->output(), ignored);
+  close();
+}
+
 void Connection::close() {
   if (!open_) return;
   const auto self = shared();  // `remove` may drop the last other reference

@@ -76,6 +76,8 @@ class Connection final : public SessionHost {
   bool has_had_its_chance() const noexcept;
   /// Closes a connection whose client has not authenticated itself, and logs why.
   void close_unauthenticated(std::string_view why);
+  /// Closes an idle connection to make room for another one.
+  void evict();
   /// Closes the socket immediately, and removes this connection from the worker.
   void close();
 

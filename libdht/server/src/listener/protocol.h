@@ -98,6 +98,8 @@ class ProtocolSession {
   virtual void finish() = 0;
   /// The node will be destroyed: begin no further request.
   virtual void stop_taking_requests() = 0;
+  /// The idle connection will be closed at once, to make room. The session may add a last short output.
+  virtual void on_eviction() {}
   /// The socket is closed.
   virtual void on_closed() = 0;
   /// True if the requests that have arrived shall be carried out although the connection has broken.

@@ -225,7 +225,7 @@ bool Worker::close_longest_idle(const ConnectionQuota& places) {
     log(service_.idle_closed, dht::LogLevel::info,
         fmt::format("closing idle connections, the longest idle first, to make room for new ones: {} are open",
                     service_.connections.taken()));
-    connection.close();
+    connection.evict();
     return true;
   }
   return false;

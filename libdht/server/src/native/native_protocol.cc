@@ -21,7 +21,7 @@ constexpr auto kOperationLabels = std::to_array<metrics::OperationLabel>(
 static_assert(kOperationLabels.size() == static_cast<std::size_t>(RequestKind::list) + 1);
 
 constexpr std::size_t kFramesTogether = 32;
-/// One write may wake all of them, and each then gets a copy of the value.
+/// The client polls for further ones.
 constexpr std::size_t kMostWaitingReads = 1024;
 /// While so much output waits for the client, a read with a large reply is refused.
 constexpr std::size_t kMostUnsentBytes = std::size_t{64} << 20;
@@ -86,6 +86,7 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
     has_input_ended_ = true;
     server_.stop();
   }
+  void on_eviction() override { stop_taking_requests(); }
   void on_closed() override { stop_taking_requests(); }
   listener::SessionEnd end() const noexcept override {
     return server_.has_said_goodbye() ? listener::SessionEnd::linger : listener::SessionEnd::none;

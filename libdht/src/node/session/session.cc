@@ -56,7 +56,7 @@ void ClusterSession::before_unlock(PartitionSlot& slot, ReplicaActions& effects)
 void ClusterSession::after_unlock(ReplicaActions& effects) {
   add_to_metrics(effects);
   for (auto& read : effects.reads)
-    read.handler(read.outcome.error, std::move(read.outcome.entry));
+    read.answer();
   for (auto& write : effects.writes)
     write.handler(write.outcome.error, write.outcome.result);
   for (auto& transaction : effects.transactions)
