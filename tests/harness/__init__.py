@@ -6,9 +6,13 @@
     harness.resp     a raw connection that speaks Redis' protocol
 """
 import contextlib
+import fcntl
+import functools
 import http.client
+import os
 import random
 import socket
+import tempfile
 import time
 
 HOST = "127.0.0.1"
@@ -32,12 +36,22 @@ def wait_for(what, condition, seconds=PATIENCE):
     return result
 
 
+@functools.cache
+def _port_locks():
+    """A file in which each test process locks one byte for each of its ports. Closing it would release them."""
+    return os.open(os.path.join(tempfile.gettempdir(), f"dht-test-ports-{os.getuid()}"), os.O_RDWR | os.O_CREAT, 0o600)
+
+
 def free_port():
-    """A free port below the range from which the system takes the ports of outgoing connections."""
+    """A free port below the range from which the system takes the ports of outgoing connections.
+
+    No other test gets it while this process runs, even if nothing listens there yet.
+    """
     while True:
         port = random.randrange(10000, 32000)
         with socket.socket() as probe, contextlib.suppress(OSError):
             probe.bind((HOST, port))
+            fcntl.lockf(_port_locks(), fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
             if port not in _given_ports:
                 _given_ports.add(port)
                 return port
