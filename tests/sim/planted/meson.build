@@ -73,6 +73,7 @@ foreach name : [
   'timeouts_not_stretched',
   'token_given_twice',
   'transaction_before_its_turn',
+  'visitor_takes_copies',
   'vote_dropped_while_down',
   'voters_shrink_in_memory',
   'wait_from_proposal',
@@ -114,6 +115,8 @@ planted_tests = {
   # The simulator's listings stay in one cluster, and its frozen faults do not come back.
   'cursor_kept_across_clusters': [scenario_exe, '--test-case=a listing misses no entry*'],
   'return_not_damped': [scenario_exe, '--test-case=each relapse doubles*'],
+  # In a simulated cluster all nodes have disks, or none.
+  'visitor_takes_copies': [scenario_exe, '--source-file=*/mixed_cluster_test.cc'],
 }
 # The simulator finds these bugs, too. Here they show that the changed copy is what runs.
 foreach name : ['answers_before_backups', 'chunk_overtakes_write', 'clock_not_carried', 'level_learner_not_counted',
