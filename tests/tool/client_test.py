@@ -39,7 +39,7 @@ class ClientTest(ToolTest):
         self.assertEqual(nodes[0].status()["revision"], revision)
         for node, before in zip(nodes, descriptors, strict=True):
             # Members connect to each other when they first forward a request.
-            self.assertLessEqual(gauge(node, "process_open_fds"), before + 4)
+            self.assertLessEqual(gauge(node, "process_open_fds"), before + PROGRAMS // 10)
 
 
 if __name__ == "__main__":

@@ -23,6 +23,7 @@
 #include "../../temp_directory.h"
 #include "access/token.h"
 #include "support/embedded.h"
+#include "support/shared_parts.h"
 
 namespace dhtd::testing::tcp_clients {
 namespace {
@@ -134,13 +135,14 @@ TEST_CASE("more waiting reads than a connection may have requests block nothing,
   CHECK(stopped == 600);
 }
 
-TEST_CASE("no write of many threads fails or is repeated while servers join and stop") {
+TEST_CASE("no write of many threads is refused, lost or repeated while servers join and stop") {
   auto first = std::make_unique<RunningServer>();
   dht::Client client{{.servers = first->where()}};
   client.wait_until_ready();
   std::atomic<bool> is_done = false;
   std::atomic<std::int64_t> acknowledged = 0;
   std::atomic<int> failed = 0;
+  std::atomic<int> unknown = 0;  // a write may begin at the very moment of the leave
   std::vector<std::thread> threads;
   threads.reserve(4);
   for (int t = 0; t < 4; ++t) {
@@ -148,7 +150,8 @@ TEST_CASE("no write of many threads fails or is repeated while servers join and 
       for (int i = 0; !is_done; ++i) {
         std::error_code error;
         client.increment("counter" + std::to_string(i % 20), 1, {.deadline = 1min}, error);
-        error ? void(++failed) : void(++acknowledged);
+        if (!error) ++acknowledged;
+        if (error) ++(error == Errc::outcome_unknown ? unknown : failed);
       }
     });
   }
@@ -163,7 +166,9 @@ TEST_CASE("no write of many threads fails or is repeated while servers join and 
   for (const auto& [key, entry] : client.entries())
     sum += std::stoll(entry.value);
   CHECK(failed == 0);
-  CHECK(sum == acknowledged);
+  CHECK(unknown <= 4);
+  CHECK(sum >= acknowledged);
+  CHECK(sum <= acknowledged + unknown);
 }
 
 TEST_CASE("a server that closes an idle connection for a new client says goodbye first") {
@@ -252,10 +257,13 @@ TEST_CASE("another program, a silent port, no server and a wrong list each name 
   }
 }
 
-TEST_CASE("a lock is renewed in real time on a server's table and on a client") {
+TEST_CASE("a lock is renewed in real time on a server's table, on a client, and on a table without timers") {
   RunningServer server;
   dht::Client client{{.servers = server.where()}};
-  for (dht::Table* const table : {&server.table(), static_cast<dht::Table*>(&client)}) {
+  SharedParts shared(client);
+  access::Account wrapper(client, shared.audit, test_token("locks", access::Role::write, "lock"));
+  REQUIRE(wrapper.table().time_source() == nullptr);
+  for (dht::Table* const table : {&server.table(), static_cast<dht::Table*>(&client), &wrapper.table()}) {
     std::promise<void> lost;
     const dht::Lock lock{*table, "lock", {.ttl = 5s, .on_lost = [&] { lost.set_value(); }}};
     CHECK(table->wait_for_change("lock", lock.token(), 1min).entry);
@@ -272,7 +280,12 @@ TEST_CASE("waiting for a server that finds no cluster tells what it waits for") 
   server.start();
   CHECK_THROWS_WITH(server.wait_until_ready(50ms), doctest::Contains("is not ready after 50 ms"));
   CHECK_THROWS_WITH(server.table().get("key"), doctest::Contains("wait_until_ready"));
-  check_failure(failure_of({.servers = to_string(server.address())}, 1s), Errc::no_cluster, "looking for its cluster");
+  dht::Status failure;
+  comes_true([&] {
+    failure = failure_of({.servers = to_string(server.address())}, 200ms);
+    return failure.code != Errc::unreachable;
+  });
+  check_failure(failure, Errc::no_cluster, "looking for its cluster");
 }
 
 }  // namespace
