@@ -189,7 +189,7 @@ TEST_CASE("a server that closes an idle connection for a new client says goodbye
 
 TEST_CASE("tokens and certificates apply to a client, and each refusal names its cause") {
   const dht::testing::TempDirectory directory;
-  const std::filesystem::path folder = directory.path();
+  const std::filesystem::path& folder = directory.path();
   const dht::TlsCredentials credentials = dht::make_development_certificate({"127.0.0.1"});
   dht::ServerOptions options = small_server();
   options.tokens_file = saved(folder / "tokens", "shop write shop/ " + access::sha256_of("secret") +
