@@ -7,6 +7,8 @@ doctest_main_dep = declare_dependency(link_with: doctest_main, dependencies: doc
 
 # For tests that spend little time in their own code. The optimizer doubles the time to compile them.
 light_test_args = ['-O0']
+# For tests with co_await: dht/asio.h says why.
+coroutine_test_args = cpp.get_id() == 'clang' ? ['-fno-sanitize=function'] : []
 
 # Nearly every test program is one unit. Meson 1.0 cannot extract the objects of a target, as planted bugs do, if its
 # number of files is a multiple of the size.

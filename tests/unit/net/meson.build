@@ -10,7 +10,7 @@ unit_net = executable('unit_net',
     'tokens_test.cc',
     'transport_contract_test.cc',
   ),
-  cpp_args: [light_test_args, cpp.get_id() == 'clang' ? ['-fno-sanitize=function'] : []],  # dht/asio.h says why
+  cpp_args: [light_test_args, coroutine_test_args],
   include_directories: [dht_include, dht_src, dht_testing_include],
   dependencies: [doctest_main_dep, dht_testing_dep, dht_gnutls_dep, fmt_dep, asio_dep], override_options: in_units)
 test('unit_net', unit_net, suite: ['unit', 'threads'], timeout: 120)
