@@ -59,7 +59,7 @@ std::size_t run_until_proposal(Cluster& cluster) {
 
 TEST_CASE("a node that learns of its own election from other nodes leads, and answers all calls") {
   int heard_first = 0;
-  for (std::uint64_t seed = 1; seed <= dht::testing::seeds(200); ++seed) {
+  for (std::uint64_t seed = 1; seed <= dht::testing::seeds(250); ++seed) {
     CAPTURE(seed);
     Cluster cluster{{.nodes = 5, .seed = seed}};
     const std::size_t crashed = leader_of(cluster, 1);
