@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <random>
 #include <string>
 #include <utility>
 
@@ -11,6 +12,7 @@
 
 #include <dht/testing/cluster.h>
 
+#include "../seeds.h"
 #include "support/durable_cluster.h"
 
 namespace dht::testing {
@@ -62,6 +64,38 @@ TEST_CASE("a member that returns is sent what it missed, however long its copies
     CHECK(found(cluster, 2, kKeys, old_value) == kKeys - kMissed - 100);
     cluster.restart(other);
     REQUIRE(cluster.run_until([&] { return has_its_share(cluster, other); }, 10min));
+  }
+}
+
+TEST_CASE("no partition is copied in whole if a return is disturbed by a broken connection or a short pause") {
+  constexpr int kKeys = 128;
+  const std::string value(1000, 'v');
+  for (std::uint64_t seed = 1; seed <= seeds(120); ++seed) {
+    CAPTURE(seed);
+    std::mt19937_64 random(seed);
+    ClusterOptions options = durable(3, seed);
+    options.node.lease = 3s;
+    Cluster cluster(std::move(options));
+    put_all(cluster, 0, kKeys, value);
+    const std::size_t other = random() % 2;
+    const NodeId id = cluster.node(2).status().id;
+    const auto record = [&] { return *cluster.node(0).status().map->find(id); };
+    cluster.crash(2);
+    const std::uint64_t before = copied_by_all(cluster);
+    REQUIRE(cluster.run_until([&] { return record().state == NodeState::down; }));
+    cluster.run_for(random() % 100 * 1ms);
+    cluster.restart(2);
+    if (seed % 2 == 0) {
+      cluster.pause(1);
+      cluster.run_for(random() % 700 * 1ms);
+      cluster.resume(1);
+    } else {
+      REQUIRE(cluster.run_until([&] { return cluster.node(0).status().moving > 0; }));
+      cluster.run_for(random() % 10 * 1ms);
+      cluster.network().break_connections(cluster.address(other), cluster.address(2));
+    }
+    REQUIRE(cluster.run_until([&] { return has_its_share(cluster, 2); }, 10min));
+    CHECK(copied_by_all(cluster) - before < value.size());
   }
 }
 

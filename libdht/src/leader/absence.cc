@@ -53,6 +53,21 @@ void note_absences(const ClusterMap& chosen, const ClusterMap& next, const MoveI
   }
 }
 
+void note_released_copies(const ClusterMap& chosen, const ClusterMap& next, MemberTracker& members) {
+  for (const std::size_t changed : next.partitions.differing_indices(chosen.partitions)) {
+    const auto p = static_cast<PartitionId>(changed);
+    const auto note = [&](NodeId node, bool is_old_copy) {
+      TrackedMember* member = members.find(node);
+      if (member == nullptr || next.partitions[p].is_held_by(node) || next.partitions[p].has_learner(node)) return;
+      if (is_old_copy || !member->report.old_copies.empty()) member->released_at[p] = next.revision;
+    };
+    for (const NodeId backup : chosen.partitions[p].backups)
+      note(backup, false);
+    for (const LearnerRecord& learner : chosen.partitions[p].learners)
+      note(learner.node, learner.has_old_copy);
+  }
+}
+
 AwaitedMembers::AwaitedMembers(const ClusterMap& map, const MoveInputs& inputs, const AbsenceLimits& limits) {
   if (limits.patience == Duration{0}) return;
   const std::set<NodeId> replaced = replaced_nodes(map);

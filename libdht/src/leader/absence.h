@@ -26,6 +26,9 @@ struct AbsenceLimits {
 void note_absences(const ClusterMap& chosen, const ClusterMap& next, const MoveInputs& inputs,
                    const AbsenceLimits& limits);
 
+/// Updates `TrackedMember::released_at`. `next` is the map that follows `chosen`.
+void note_released_copies(const ClusterMap& chosen, const ClusterMap& next, MemberTracker& members);
+
 /// The members that are absent or about to stop, and until when the leader waits for each.
 class AwaitedMembers {
  public:

@@ -72,7 +72,8 @@ void MemberTracker::count_entries(const ClusterMap& map) {
 }
 
 bool MemberTracker::take_report(TrackedMember& member, NodeReport report, Revision revision) {
-  const bool has_news = !member.reported_at || member.report.partitions != report.partitions ||
+  const bool has_settled = std::erase_if(member.released_at, [&](const auto& at) { return at.second <= revision; }) > 0;
+  const bool has_news = has_settled || !member.reported_at || member.report.partitions != report.partitions ||
                         member.report.old_copies != report.old_copies || (report.is_full && !member.report.is_full);
   entries_ += report.statistics.entries - member.report.statistics.entries;
   member.report = std::move(report);

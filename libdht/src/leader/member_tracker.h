@@ -47,6 +47,9 @@ struct TrackedMember {
   /// The map revision that made a durable member active again. Reports made with an older map may not list all old
   /// copies.
   std::optional<Revision> returned_at{};
+  /// For a member with old copies: the partitions that it has lost since its last report, each with the revision of the
+  /// map that took it. The member keeps these copies, too, but its report does not list them yet.
+  std::map<PartitionId, Revision> released_at{};
 
   // For a node that stops or leaves.
   std::optional<PlannedRestart> step_aside{};

@@ -46,6 +46,14 @@ void avoid_broken_links(PartitionId p, const ClusterMap& map, const MoveInputs& 
   if (copies < map.settings.replicas && !others.empty()) wanted.push_back(others[p % others.size()]);
 }
 
+/// True if a short wait may save a full copy. The node may be about to report an old copy. Or it has one, and the
+/// report that the primary cannot reach it may date from its absence.
+bool awaits_old_copy(PartitionId p, NodeId primary, NodeId node, const MoveInputs& inputs) {
+  const TrackedMember& member = inputs.members.of(node);
+  if (member.released_at.contains(p)) return true;
+  return member.old_copy(p) && inputs.exclusions.links().is_undecided(primary, node, inputs.now);
+}
+
 }  // namespace
 
 struct MoveDriver::PartitionStatus {
@@ -229,6 +237,7 @@ void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapCh
 
 void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapChange& change) {
   note_absences(chosen, change.map(), inputs, absence_limits_);
+  note_released_copies(chosen, change.map(), inputs.members);
   if (!is_batch_) return;
   const auto reports = inputs.members.reports_of_primaries(chosen);
   moves_left_.clear();
@@ -272,6 +281,11 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
   std::erase_if(wanted, [&](NodeId node) { return !is_missing(node); });
   if (wanted.empty()) {
     if (record.primary != target.primary && record.is_held_by(target.primary)) ++moves_left_[target.primary];
+    return;
+  }
+  if (awaits_old_copy(p, record.primary, wanted.front(), inputs)) {
+    ++moves_left_[wanted.front()];
+    retry_at_ = std::min(retry_at_.value_or(Instant{Duration::max()}), inputs.now + kFirstBackOff);
     return;
   }
   avoid_broken_links(p, change.map(), inputs, wanted);
