@@ -61,7 +61,7 @@ class Database {
   /// Reports to `failure()` that an entry on disk is malformed.
   void malformed_entry();
   /// Writes without waiting. Returns Incomplete if nothing was written, because writes must wait for a flush or a
-  /// compaction. Other errors are as in `read`.
+  /// compaction. Other errors are as in `read`. Only OpenBatch calls this, so a write has the number of its batch.
   rocksdb::Status write(rocksdb::WriteBatch& batch);
   /// Decides whether calls that lack a file descriptor wait or fail. At first they fail. Switch waiting off before the
   /// threads that use the database are stopped.

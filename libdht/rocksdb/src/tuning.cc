@@ -132,7 +132,7 @@ rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tu
   made.write_buffer_size = tuning.write_buffer_bytes;
   made.target_file_size_base = tuning.table_file_bytes;
   made.max_bytes_for_level_base = 4 * tuning.table_file_bytes;
-  set_table(made, options.cache_bytes);
+  set_table(made, options.cache_bytes - entry_cache_bytes(options));
   made.memtable_insert_with_hint_prefix_extractor = std::make_shared<PartitionPrefixExtractor>();
   // Each write first reads its key. For a new key this filter saves the search in the write buffer.
   made.memtable_whole_key_filtering = true;

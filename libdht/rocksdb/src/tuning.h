@@ -32,6 +32,9 @@ struct Tuning {
   ReclaimLimits reclaim{};
 };
 
+/// The part of the cache that holds single entries. The rest holds the blocks, indexes and filters of table files.
+inline std::uint64_t entry_cache_bytes(const RocksdbOptions& options) noexcept { return options.cache_bytes / 2; }
+
 /// Returns options to open a database for writing. `failure` gets background failures, and must outlive the database.
 rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure);
 /// Returns options to open a database for reading. No file is changed.
