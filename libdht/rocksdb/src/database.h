@@ -50,6 +50,7 @@ class Database {
   rocksdb::DB& rocks() noexcept { return *rocks_; }
   CompactionWrites& compaction_writes() noexcept { return *compaction_writes_; }
   bool syncs_answers() const noexcept { return sync_answers_; }
+  void resize_block_cache(std::uint64_t bytes);
   /// Returns all partitions that have entries or a state. Throws OpenError if the database is damaged.
   std::map<StoredPartitionId, StoredPartitionState> read_partitions();
 
@@ -86,6 +87,7 @@ class Database {
   const std::shared_ptr<CompactionWrites> compaction_writes_ = std::make_shared<CompactionWrites>();
   const std::shared_ptr<DescriptorFileSystem> descriptors_;
   const std::unique_ptr<rocksdb::Env> files_;
+  std::shared_ptr<rocksdb::Cache> block_cache_;
   std::unique_ptr<rocksdb::DB> rocks_;
   std::optional<SyncNumberFile> sync_file_;
   std::uint64_t mark_ = 0;

@@ -114,6 +114,7 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   rocksdb::Status read_entry(ScanCursor position, std::string_view key, ReadScope reach, rocksdb::PinnableSlice& bytes,
                              std::optional<EntryValueView>& entry);
   bool find_replaced(ScanCursor position, std::string_view key, ReadScope reach, std::optional<ReplacedEntry>& found);
+  void submit_after_writes(ThreadPool& threads, std::optional<ScanCursor> position, Function<void()> task);
   bool await_written(OpenBatch::Number batch, ThreadPool& threads);
   /// Runs `scan` on a thread of the scanners.
   template <typename Scan>
@@ -155,7 +156,8 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   std::optional<KnownEntry> known_;         ///< the key that was looked up or changed last
   std::atomic<std::uint64_t> changes_ = 0;  ///< how often the entries were changed
   OpenBatch::Place last_write_;
-  /// Has the `bit_of` each key whose change RocksDB may lack. At first all are set: the partition may have been open.
+  /// Has the `bit_of` each key whose change RocksDB may lack. At first all are set, because an earlier instance may
+  /// have left changes in the open batch.
   std::uint64_t unwritten_ = ~std::uint64_t{0};
   std::deque<Queued> queue_;
   bool closed_ = false;

@@ -55,16 +55,17 @@ void EntryCache::clear() noexcept {
 }
 
 bool EntryCache::make_room(std::uint64_t bytes) {
-  const std::uint64_t share = budget_.limit_bytes / budget_.caches.load(std::memory_order_relaxed);
-  if (bytes > share) return false;
+  const std::uint64_t all_bytes = budget_.limit_bytes.load(std::memory_order_relaxed);
+  const std::uint64_t share = all_bytes / budget_.caches.load(std::memory_order_relaxed);
   // Caches above their share leave an eighth of the budget to the others, and shrink if the others take it.
   const bool is_above_share = counted_bytes_ > share;
-  const std::uint64_t limit_bytes = budget_.limit_bytes - (is_above_share ? budget_.limit_bytes / 8 : 0);
+  if (bytes > share && !is_above_share) return false;
+  const std::uint64_t limit_bytes = all_bytes - (is_above_share ? all_bytes / 8 : 0);
   const auto fits = [&](std::uint64_t most_bytes) {
     return budget_.used.bytes() + bytes <= most_bytes && counted_bytes_ + bytes <= kMostShares * share;
   };
   if (!fits(limit_bytes)) evict(is_above_share ? 2 * bytes : bytes);
-  return fits(budget_.limit_bytes);
+  return fits(all_bytes);
 }
 
 void EntryCache::evict(std::uint64_t bytes) {

@@ -20,7 +20,7 @@
 namespace dht::rocks {
 
 struct EntryCacheBudget {
-  const std::uint64_t limit_bytes = 0;
+  std::atomic<std::uint64_t> limit_bytes = 0;
   std::atomic<std::uint64_t> caches = 0;
   storage::MemoryTotal used{};
 };

@@ -4,9 +4,21 @@
 
 namespace dht::rocks {
 
-WriteOutcome OpenBatch::write_up_to(Number batch) noexcept try {
+WriteOutcome OpenBatch::write_up_to(Number batch) noexcept {
   if (is_written(batch)) return WriteOutcome::done;
   const std::lock_guard writing(writing_mutex_);
+  return write_locked(batch);
+}
+
+WriteOutcome OpenBatch::write_if_quick(Number batch) noexcept {
+  if (is_written(batch)) return WriteOutcome::done;
+  const std::unique_lock writing(writing_mutex_, std::try_to_lock);
+  if (!writing) return WriteOutcome::must_wait;
+  const std::size_t bytes = open_bytes_.load(std::memory_order_relaxed) + sealed_.changes.GetDataSize();
+  return bytes < full_bytes_ + kLongWriteBytes ? write_locked(batch) : WriteOutcome::must_wait;
+}
+
+WriteOutcome OpenBatch::write_locked(Number batch) noexcept try {
   WriteOutcome outcome = WriteOutcome::done;
   while (outcome == WriteOutcome::done && !is_written(batch))
     outcome = write_next();

@@ -30,6 +30,9 @@ enum class WriteOutcome : unsigned char {
 
 /// The pause after `WriteOutcome::must_wait`.
 inline constexpr std::chrono::milliseconds kTryWriteAgainAfter{2};
+/// Writes of this size or more run on the writer's thread. RocksDB copies the bytes several times. On the owner's
+/// thread this would delay the node's heartbeats.
+inline constexpr std::size_t kLongWriteBytes = std::size_t{1024} * 1024;
 
 class OpenBatch {
  public:
@@ -76,10 +79,11 @@ class OpenBatch {
   /// Passes all batches up to `batch` to RocksDB.
   WriteOutcome write_up_to(Number batch) noexcept;
   WriteOutcome write_all() noexcept { return write_up_to(newest()); }
-  /// Call this before `add`, and add nothing unless the result is `done`. This bounds the memory.
-  WriteOutcome make_room() noexcept {
-    return open_bytes_.load(std::memory_order_relaxed) < full_bytes_ ? WriteOutcome::done : write_all();
-  }
+  /// Like `write_up_to`, for an event loop. Returns `must_wait` if another thread is writing, or if the batch is long.
+  WriteOutcome write_if_quick(Number batch) noexcept;
+  bool is_full() const noexcept { return open_bytes_.load(std::memory_order_relaxed) >= full_bytes_; }
+  /// An event loop calls this before `add`, and adds nothing unless the result is `done`. This bounds the memory.
+  WriteOutcome make_room() noexcept { return is_full() ? write_if_quick(newest()) : WriteOutcome::done; }
 
  private:
   static constexpr std::size_t kNoRecord = SIZE_MAX;
@@ -89,6 +93,7 @@ class OpenBatch {
     std::vector<std::pair<StoredPartitionId, std::string>> records;
   };
 
+  WriteOutcome write_locked(Number batch) noexcept;
   WriteOutcome write_next();
 
   Database& database_;

@@ -29,15 +29,16 @@ std::optional<StorageReadResult> DurablePartition::read(std::string_view key, bo
   }
   if (std::optional<StorageReadResult> read = read_from(position, key, with_value, ReadScope::memory)) return read;
   const PendingHandlers::Number call = calls_.add(std::move(later));
-  engine_.readers.submit([core = shared_from_this(), position, key = std::string(key), with_value, call] {
-    std::optional<StorageReadResult> read;
-    try {
-      read = core->read_from(position, key, with_value, ReadScope::disk);
-    } catch (const std::bad_alloc&) {
-      read = StorageReadResult{out_of_memory(), std::nullopt};
-    }
-    core->calls_.complete(call, *std::move(read));
-  });
+  submit_after_writes(engine_.readers, position,
+                      [core = shared_from_this(), position, key = std::string(key), with_value, call] {
+                        std::optional<StorageReadResult> read;
+                        try {
+                          read = core->read_from(position, key, with_value, ReadScope::disk);
+                        } catch (const std::bad_alloc&) {
+                          read = StorageReadResult{out_of_memory(), std::nullopt};
+                        }
+                        core->calls_.complete(call, *std::move(read));
+                      });
   return std::nullopt;
 } catch (const std::bad_alloc&) {
   return StorageReadResult{out_of_memory(), std::nullopt};
@@ -54,7 +55,7 @@ std::optional<StorageReadResult> DurablePartition::read_from(ScanCursor position
   const std::uint64_t changes_before = changes_.load(std::memory_order_acquire);
   const OpenBatch::Number batch = batch_for(position);
   lock.unlock();
-  if (is_owner && engine_.batches.write_up_to(batch) != Outcome::done) return std::nullopt;
+  if (is_owner && engine_.batches.write_if_quick(batch) != Outcome::done) return std::nullopt;
   if (!await_written(batch, engine_.readers)) return StorageReadResult{read_failure(), std::nullopt};
   rocksdb::PinnableSlice bytes;
   std::optional<EntryValueView> entry;
@@ -96,6 +97,23 @@ bool DurablePartition::find_replaced(ScanCursor position, std::string_view key, 
   return status.ok() || status.IsNotFound();
 }
 
+/// Runs `task` on one of `threads`, when RocksDB has the changes at `position`, or else all changes. While RocksDB
+/// takes no writes, the task waits on the writer's thread, so that other reads go on.
+void DurablePartition::submit_after_writes(ThreadPool& threads, std::optional<ScanCursor> position,
+                                           Function<void()> task) {
+  std::unique_lock lock(mutex_);
+  const OpenBatch::Number batch = position ? batch_for(*position) : last_write_.batch;
+  lock.unlock();
+  if (engine_.batches.is_written(batch)) return threads.submit(std::move(task));
+  threads.submit([core = shared_from_this(), &threads, batch, task = std::move(task)]() mutable {
+    if (core->engine_.batches.write_up_to(batch) != Outcome::must_wait) return task();
+    core->engine_.writer.submit([core, &threads, batch, task = std::move(task)]() mutable {
+      core->await_written(batch, core->engine_.writer);
+      threads.submit(std::move(task));
+    });
+  });
+}
+
 /// Waits, on one of `threads`, until RocksDB has the batch. Returns false if the storage fails or ends.
 bool DurablePartition::await_written(OpenBatch::Number batch, ThreadPool& threads) {
   for (;;) {
@@ -122,7 +140,7 @@ template <typename Scan>
 std::optional<StorageScanResult> DurablePartition::scan_on_thread(Scan scan, StorageScanHandler later) try {
   if (failed()) return StorageScanResult{failure(), {}};
   const PendingHandlers::Number call = calls_.add(std::move(later));
-  engine_.scanners.submit([core = shared_from_this(), scan, call] {
+  submit_after_writes(engine_.scanners, std::nullopt, [core = shared_from_this(), scan, call] {
     StorageScanResult scanned;
     try {
       scanned = scan(*core);

@@ -11,9 +11,6 @@
 namespace dht::rocks {
 namespace {
 
-/// Writes of this size or more run on the writer's thread. RocksDB copies the bytes several times. On the owner's
-/// thread this would delay the node's heartbeats.
-constexpr std::size_t kLongWriteBytes = 1024 * 1024;
 /// RocksDB's limit for a stored value is 4 GiB, including the header that `entry_value` adds.
 constexpr std::size_t kMaxValueBytes = std::numeric_limits<std::uint32_t>::max() - std::size_t{64};
 
@@ -79,7 +76,7 @@ std::optional<StorageWriteResult> DurablePartition::sync(SyncPurpose purpose, St
 
 /// True if all writes so far are already as durable as `purpose` requires.
 bool DurablePartition::is_synced(SyncPurpose purpose) const noexcept {
-  // Without `sync_answers` each write goes to the operating system at once, and so survives a crash of the process.
+  // Without `sync_answers` a written batch is with the operating system, and so survives a crash of the process.
   if (purpose == SyncPurpose::answer && !engine_.database.syncs_answers())
     return engine_.batches.is_written(last_write_.batch);
   return last_write_.batch <= engine_.database.synced();
@@ -103,7 +100,7 @@ bool DurablePartition::apply_inline(std::span<const StorageChange> changes, std:
       found = known_->entry;
       return true;
     }
-    return engine_.batches.write_up_to(batch_for(position)) == Outcome::done &&
+    return engine_.batches.write_if_quick(batch_for(position)) == Outcome::done &&
            find_replaced(position, key, ReadScope::memory, found);
   };
   WriteBatchBuilder maker(name_, record_.statistics, changes);
@@ -121,7 +118,7 @@ bool DurablePartition::apply_inline(std::span<const StorageChange> changes, std:
   return true;
 }
 
-/// Ends an inline write. Without `sync_answers` no sync follows that would write the batch.
+/// Ends an inline write. Without `sync_answers` it writes the batch, so that the sync for the answer completes inline.
 std::optional<StorageWriteResult> DurablePartition::complete_write(StorageWriteHandler& later) {
   if (engine_.database.syncs_answers() || engine_.batches.write_up_to(last_write_.batch) != Outcome::failed)
     return StorageWriteResult{};
@@ -215,9 +212,9 @@ DurablePartition::Outcome DurablePartition::run(const Queued& queued) {
     if (closed_) return Outcome::must_wait;
     write_drop();
   }
-  // Write a long batch here, so that no owner has to.
-  const Outcome written = engine_.database.syncs_answers() ? engine_.batches.make_room() : engine_.batches.write_all();
-  return written == Outcome::failed ? written : Outcome::done;
+  // Write a full batch here, because owners do not write a long one.
+  const bool must_write = !engine_.database.syncs_answers() || engine_.batches.is_full();
+  return must_write && engine_.batches.write_all() == Outcome::failed ? Outcome::failed : Outcome::done;
 }
 
 DurablePartition::Outcome DurablePartition::run_apply(const Queued& queued) {

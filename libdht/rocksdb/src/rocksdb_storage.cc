@@ -64,7 +64,7 @@ class RocksdbStorage::Partition final : public PartitionStorage {
 };
 
 RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuning)
-    : entry_caches_{entry_cache_bytes(options)},
+    : cache_limit_bytes_(options.cache_bytes),
       database_(options, tuning),
       batches_(database_, tuning.write_buffer_bytes / kBatchesInWriteBuffer),
       closed_(database_.read_partitions()),
@@ -77,6 +77,7 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       engine_{database_, batches_, entry_caches_, reclaimer_, syncer_, writer_, readers_, scanners_} {
   for (const auto& [name, record] : closed_)
     stored_.push_back(name);
+  divide_cache();
   watcher_.submit([this, each = tuning.check_space_each] { watch_disk_and_memory(each); });
   database_.wait_for_descriptors(true);
 }
@@ -85,6 +86,7 @@ RocksdbStorage::~RocksdbStorage() {
   DHT_ASSERT(open_.empty());
   on_failure(nullptr);
   database_.wait_for_descriptors(false);
+  writer_.stop();  // its tasks and those of the readers submit to each other
 }
 
 std::unique_ptr<PartitionStorage> RocksdbStorage::open(const StoredPartitionId& name, const PartitionOptions& options) {
@@ -114,9 +116,19 @@ void RocksdbStorage::watch_disk_and_memory(std::chrono::milliseconds each) {
     database_.rocks().GetIntProperty(rocksdb::DB::Properties::kBlockCacheUsage, &cached);
     database_.rocks().GetIntProperty(rocksdb::DB::Properties::kSizeAllMemTables, &buffered);
     cache_bytes_ = cached + buffered + entry_caches_.used.bytes();
+    divide_cache();
     database_.reserve().check();
+    batches_.write_all();  // no sync may follow a drop, and a compaction frees only what RocksDB knows of
     reclaimer_.check(is_full());
   } while (watcher_.pause(each));
+}
+
+/// The caches of entries shrink only when they are used. The block cache gets their memory when it is free.
+void RocksdbStorage::divide_cache() {
+  const std::uint64_t for_entries = entry_cache_bytes(cache_limit_bytes_, reclaimer_.live_bytes());
+  entry_caches_.limit_bytes = for_entries;
+  const std::uint64_t taken = std::clamp(entry_caches_.used.bytes(), for_entries, cache_limit_bytes_ / 2);
+  database_.resize_block_cache(cache_limit_bytes_ - taken);
 }
 
 void RocksdbStorage::on_failure(Function<void(std::string)> handler) {

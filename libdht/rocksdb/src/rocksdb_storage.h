@@ -50,12 +50,14 @@ class RocksdbStorage final : public Storage {
   class Partition;
 
   void watch_disk_and_memory(std::chrono::milliseconds each);
+  void divide_cache();
 
   /// Called when a partition is closed. Keeps its record for the next `open`.
   void close(StoredPartitionId name, DurablePartition::Closed closed);
 
   // The order matters: each member uses the members above it.
   EntryCacheBudget entry_caches_;
+  const std::uint64_t cache_limit_bytes_;
   std::atomic<std::uint64_t> cache_bytes_ = 0;  ///< set by `watcher_`, because asking RocksDB takes a lock
   Database database_;
   OpenBatch batches_;

@@ -3,6 +3,7 @@
 // Thread rule: plain values.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -32,11 +33,15 @@ struct Tuning {
   ReclaimLimits reclaim{};
 };
 
-/// The part of the cache that holds single entries. The rest holds the blocks, indexes and filters of table files.
-inline std::uint64_t entry_cache_bytes(const RocksdbOptions& options) noexcept { return options.cache_bytes / 2; }
+/// The part of the cache that may hold single entries: half, or less if the indexes and filters of the table files need
+/// more than the other half. They take up to 2 % of the data, and each read loads them again if they do not fit.
+constexpr std::uint64_t entry_cache_bytes(std::uint64_t cache_bytes, std::uint64_t data_bytes) noexcept {
+  return std::min(cache_bytes / 2, cache_bytes - std::min(cache_bytes, data_bytes / 50));
+}
 
 /// Returns options to open a database for writing. `failure` gets background failures, and must outlive the database.
-rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure);
+rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
+                                 std::shared_ptr<rocksdb::Cache> block_cache);
 /// Returns options to open a database for reading. No file is changed.
 rocksdb::Options looking_options(const Tuning& tuning);
 

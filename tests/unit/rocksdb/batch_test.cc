@@ -72,7 +72,7 @@ TEST_CASE("batches: reads, scans and statistics see all changes, with a cache of
     CAPTURE(seed);
     std::mt19937_64 random(seed);
     Trial trial;
-    trial.options.cache_bytes = std::array<std::uint64_t, 3>{0, 8'000, 1 << 20}.at(seed % 3);
+    trial.options.cache_bytes = std::array<std::uint64_t, 3>{0, 60'000, 8 << 20}.at(seed % 3);
     trial.options.sync_answers = seed % 4 != 3;
     trial.open();
     std::array<ModelledPartition, 3> partitions;
@@ -131,6 +131,33 @@ TEST_CASE("batches: a write that comes during a sync is not confirmed by that sy
   CHECK(scanned_entries(*trial.partition()).size() == 3);
 }
 
+TEST_CASE("batches: reads that wait for a stalled batch do not delay other reads") {
+  Trial trial;
+  trial.options.read_threads = 1;
+  trial.tuning.write_buffer_bytes = std::size_t{64} << 10;
+  trial.open();
+  REQUIRE_FALSE(put(*trial.partition(1), "on disk", "v"));
+  REQUIRE(trial.rocks().Flush({}).ok());
+  trial.close();
+  trial.open();
+  const auto partition = trial.partition();
+  const auto other = trial.partition(1);
+  trial.files().hold(FaultFileSystem::Action::write, ".sst");
+  // Too large for the cache. RocksDB stops writes when its three write buffers are full.
+  const std::string value(20'000, 'v');
+  std::string key;
+  for (std::uint64_t written = 0, i = 0; i == 0 || trial.rocks().GetLatestSequenceNumber() > written; ++i) {
+    written = trial.rocks().GetLatestSequenceNumber();
+    key = std::to_string(i);
+    REQUIRE_FALSE(put(*partition, key, value));
+  }
+  std::promise<StorageReadResult> stalled;
+  REQUIRE_FALSE(partition->get(key, [&](StorageReadResult read) { stalled.set_value(std::move(read)); }));
+  CHECK(get(*other, "on disk").entry);
+  trial.files().release();
+  CHECK(stalled.get_future().get().entry);
+}
+
 TEST_CASE("batches: a power cut at any byte of a batch keeps the synced writes, and no part of a call") {
   namespace fs = std::filesystem;
   Trial trial;
@@ -169,6 +196,12 @@ TEST_CASE("batches: a power cut at any byte of a batch keeps the synced writes, 
     trial.close();
   }
   CHECK(state == "new");
+}
+
+TEST_CASE("single entries get half of the cache, but nothing that the indexes of large data need") {
+  CHECK(rocks::entry_cache_bytes(1000, 0) == 500);
+  CHECK(rocks::entry_cache_bytes(1000, 40'000) == 200);
+  CHECK(rocks::entry_cache_bytes(1000, 900'000) == 0);
 }
 
 TEST_CASE("the caches of entries stay within their budget, keep what is read, and make room for a late partition") {
