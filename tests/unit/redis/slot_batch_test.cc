@@ -1,4 +1,5 @@
 // SlotBatch: a pipeline in one hash slot takes few rounds, and has the replies of commands that are sent one by one.
+#include <algorithm>
 #include <random>
 #include <string>
 #include <vector>
@@ -55,6 +56,20 @@ TEST_CASE_FIXTURE(BatchInFlight, "a later command on the slot waits for the whol
   CHECK(table.gets.empty());
   answer(dht::Errc::not_applied);
   CHECK(table.gets.size() == 1);
+}
+
+TEST_CASE("commands with an absolute time, and reads that may be long or tell a time, join no batch") {
+  for (const std::string command : {"SET {a}2 x PXAT 1900000000000", "GETEX {a}2 exat 1900000000",
+                                    "EXPIREAT {a}2 1900000000", "PEXPIRETIME {a}2", "MGET {a}1 {a}2"}) {
+    CAPTURE(command);
+    ServiceOver<HeldTable> served;
+    served.wire.ask("SET {a}1 x\nSET {a}2 x\n" + command);
+    served.table.writes.at(0).handler({}, {});
+    served.wire.run();
+    served.table.transactions.at(0)(dht::Errc::outcome_unknown, {});
+    CHECK(std::ranges::count(served.wire.receive(), '\n') == 2);
+    CHECK(served.table.transactions.size() == 2);
+  }
 }
 
 TEST_CASE_FIXTURE(ServedCluster, "a pipeline of writes in one slot takes far fewer rounds than it has commands") {

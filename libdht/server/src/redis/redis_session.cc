@@ -122,7 +122,7 @@ void RedisSession::resume() {
     }
     if (!begin(reader_.front())) break;
     reader_.pop();
-    if (!reader_.has_command()) send_slot_batch();  // parsing ends the arguments of its commands
+    if (!reader_.has_command()) send_slot_batch();  // the next parse invalidates its arguments
     ++begun;
     unauthenticated_commands_ = login_.account().is_authenticated() ? 0 : unauthenticated_commands_ + 1;
     if (client_.has_quit || unauthenticated_commands_ == kMostUnauthenticatedCommands || !admit()) is_closing_ = true;

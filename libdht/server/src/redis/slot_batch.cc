@@ -1,5 +1,6 @@
 #include "redis/slot_batch.h"
 
+#include <algorithm>
 #include <memory>
 #include <span>
 #include <utility>
@@ -15,6 +16,16 @@ std::size_t bytes_of(Arguments arguments) noexcept {
   for (const std::string_view word : arguments)
     bytes += word.size();
   return bytes;
+}
+
+/// False for commands whose result may depend on the batch. An absolute time becomes a time to live when the command is
+/// translated, and would be too late if the command is sent again. Other reads than GET may tell a time, or may need
+/// several transactions.
+bool may_be_batched(const CommandCall& call) {
+  if (call.command.access != Access::writes) return call.command.name == "get";
+  const auto is_absolute_time = [](std::string_view word) { return is_word(word, "exat") || is_word(word, "pxat"); };
+  return call.command.translate != nullptr && !call.command.name.ends_with("expireat") &&
+         std::ranges::none_of(call.arguments, is_absolute_time);
 }
 
 /// A batch in flight. It goes on if the client disconnects.
@@ -62,7 +73,7 @@ class SentBatch : public std::enable_shared_from_this<SentBatch> {
 }  // namespace
 
 std::optional<Translation> SlotBatch::translate(const CommandCall& call, SlotUse slots) const try {
-  if (call.command.translate == nullptr || !slots.only_slot()) return std::nullopt;
+  if (!slots.only_slot() || !may_be_batched(call)) return std::nullopt;
   const bool follows = empty() ? call.command.access == Access::writes
                                : slots.only_slot() == slots_.only_slot() && &call.table() == table_;
   if (!follows || bytes_ + bytes_of(call.arguments) > kMostBatchedBytes) return std::nullopt;
