@@ -33,10 +33,10 @@ struct Tuning {
   ReclaimLimits reclaim{};
 };
 
-/// The part of the cache that may hold single entries: half, or less if the indexes and filters of the table files need
-/// more than the other half. They take up to 2 % of the data, and each read loads them again if they do not fit.
+/// The part of the cache that may hold single entries: at most half, and nothing of the first 4 % of the data's size.
+/// Indexes and filters take up to 2 %, and each read loads them again if other blocks displace them.
 constexpr std::uint64_t entry_cache_bytes(std::uint64_t cache_bytes, std::uint64_t data_bytes) noexcept {
-  return std::min(cache_bytes / 2, cache_bytes - std::min(cache_bytes, data_bytes / 50));
+  return std::min(cache_bytes / 2, cache_bytes - std::min(cache_bytes, data_bytes / 25));
 }
 
 /// Returns options to open a database for writing. `failure` gets background failures, and must outlive the database.

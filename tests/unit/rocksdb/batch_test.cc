@@ -200,7 +200,7 @@ TEST_CASE("batches: a power cut at any byte of a batch keeps the synced writes, 
 
 TEST_CASE("single entries get half of the cache, but nothing that the indexes of large data need") {
   CHECK(rocks::entry_cache_bytes(1000, 0) == 500);
-  CHECK(rocks::entry_cache_bytes(1000, 40'000) == 200);
+  CHECK(rocks::entry_cache_bytes(1000, 20'000) == 200);
   CHECK(rocks::entry_cache_bytes(1000, 900'000) == 0);
 }
 
