@@ -113,6 +113,7 @@ server_redis_sources = files(
   'src/redis/reply_queue.cc',
   'src/redis/reply_writer.cc',
   'src/redis/script_text.cc',
+  'src/redis/slot_batch.cc',
   'src/redis/slot_map.cc',
   'src/redis/slot_transaction.cc',
   'src/redis/table_walk.cc',

@@ -51,7 +51,7 @@ ALLOWED = {
     "net": {"base", "contracts", "codec", "wire", "asio"},
     "node": {"base", "contracts", "map", "wire", "membership", "replica", "storage", "net", "asio", "facade"},
     "client": {"base", "contracts", "wire", "net", "asio"},
-    "rocksdb": {"base", "contracts"},
+    "rocksdb": {"base", "contracts", "storage"},
     "gnutls": {"contracts"},
     # The simulator reads what nodes have stored, and counts majorities, to know which faults the cluster must survive.
     "testing": {"base", "contracts", "facade", "wire", "agreement", "membership", "client"},

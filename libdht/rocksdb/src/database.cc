@@ -5,6 +5,9 @@
 #include <utility>
 
 #include <rocksdb/perf_level.h>
+#if __has_include(<rocksdb/advanced_cache.h>)
+#include <rocksdb/advanced_cache.h>  // defines rocksdb::Cache from 8.0 on
+#endif
 
 #include "deletion_guard.h"
 #include "directory.h"
@@ -48,7 +51,8 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
   exclusive_use_.emplace(directory_);
   const std::optional<std::uint64_t> synced = read_sync_file(directory_);
   if (state == DirectoryState::used && synced) check_whole(directory_, *synced, tuning);
-  rocksdb::Options made = writing_options(options, tuning, failure_);
+  block_cache_ = rocksdb::NewLRUCache(static_cast<std::size_t>(options.cache_bytes));
+  rocksdb::Options made = writing_options(options, tuning, failure_, block_cache_);
   made.env = files_.get();
   made.listeners.push_back(compaction_writes_);
   // Limit the size of a flush, so that several flushes fit into the reserve.
@@ -65,6 +69,10 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
 Database::~Database() {
   if (synced() < written() && !failure_.failed()) sync();
   if (rocks_ != nullptr) rocks_->Close();
+}
+
+void Database::resize_block_cache(std::uint64_t bytes) {
+  if (block_cache_->GetCapacity() != bytes) block_cache_->SetCapacity(static_cast<std::size_t>(bytes));
 }
 
 std::map<StoredPartitionId, StoredPartitionState> Database::read_partitions() {

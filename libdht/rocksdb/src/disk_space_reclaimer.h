@@ -33,6 +33,8 @@ class DiskSpaceReclaimer {
 
   /// Call this with a partition's statistics before and after each write.
   void note_write(const StorageStatistics& before, const StorageStatistics& after) noexcept;
+  /// About the space that all entries take on disk, if they do not compress.
+  std::uint64_t live_bytes() const noexcept { return live_bytes_; }
   /// Begins a compaction if one is due, and adjusts the rate of a running one. Call this regularly.
   void check(bool is_disk_full);
 

@@ -5,6 +5,9 @@
 // for compaction, or if the size of the value that it replaces must be read from disk. While the queue is not empty,
 // all further writes and syncs go to the queue, too. So they stay in order.
 //
+// An inline write goes to the OpenBatch and to the EntryCache. Only the owner uses the cache. So a queued write removes
+// its keys from the cache at once, and nothing is cached while the queue is not empty.
+//
 // Thread rule: the owner makes one call at a time. The storage's threads call `work` and complete calls.
 #pragma once
 
@@ -19,11 +22,14 @@
 #include <string_view>
 #include <vector>
 
+#include <dht/error.h>
 #include <dht/storage.h>
 
 #include "database.h"
 #include "disk_space_reclaimer.h"
+#include "entry_cache.h"
 #include "expiry_bound.h"
+#include "open_batch.h"
 #include "pending_handlers.h"
 #include "syncer.h"
 #include "thread_pool.h"
@@ -34,6 +40,8 @@ namespace dht::rocks {
 /// The parts that all partitions of a storage share. They must outlive the partitions.
 struct SharedStorageParts {
   Database& database;
+  OpenBatch& batches;
+  EntryCacheBudget& entry_caches;
   DiskSpaceReclaimer& reclaimer;
   Syncer& syncer;
   ThreadPool& writer;
@@ -43,14 +51,16 @@ struct SharedStorageParts {
 
 class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
  public:
+  /// No batch after `last_batch` has a change of this partition.
   DurablePartition(const SharedStorageParts& engine, StoredPartitionId name, const PartitionOptions& options,
-                   StoredPartitionState record)
+                   StoredPartitionState record, OpenBatch::Number last_batch)
       : engine_(engine),
         name_(name),
         order_(options.scan_seed),
+        cache_(engine.entry_caches, options.scan_seed),
         record_(std::move(record)),
         expiry_(record_.statistics.entries != 0),
-        last_write_(engine.database.written()) {}
+        last_write_{.batch = last_batch} {}
 
   std::optional<StorageReadResult> read(std::string_view key, bool with_value, StorageReadHandler later);
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
@@ -62,10 +72,14 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   std::uint64_t next_expiry_ms() const noexcept { return expiry_.next_ms(); }
   StorageStatistics statistics() const;
   std::string state() const;
+  void expect(PartitionStorage::ExpectedKey& expected, unsigned step) const noexcept { cache_.expect(expected, step); }
 
-  /// Closes the partition. After this call no handler is called and nothing is written. Returns the partition's last
-  /// record.
-  StoredPartitionState close();
+  struct Closed {
+    StoredPartitionState record;
+    OpenBatch::Number last_batch = 0;
+  };
+  /// Closes the partition. After this call no handler is called and nothing is added to a batch.
+  Closed close();
 
  private:
   struct OwnedChange {
@@ -89,24 +103,40 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
     SyncPurpose purpose{};
     PendingHandlers::Number call = 0;
   };
-  enum class Outcome : unsigned char { done, must_wait, failed };
+  using Outcome = WriteOutcome;
 
   bool failed() const noexcept { return engine_.database.failure().failed(); }
   std::error_code failure() const noexcept { return engine_.database.failure().code(); }
+  std::error_code read_failure() const noexcept { return failed() ? failure() : make_error_code(Errc::stopped); }
 
-  std::optional<StorageReadResult> read_from(std::string_view key, bool with_value, ReadScope reach);
+  std::optional<StorageReadResult> read_from(ScanCursor position, std::string_view key, bool with_value,
+                                             ReadScope reach);
+  rocksdb::Status read_entry(ScanCursor position, std::string_view key, ReadScope reach, rocksdb::PinnableSlice& bytes,
+                             std::optional<EntryValueView>& entry);
+  bool find_replaced(ScanCursor position, std::string_view key, ReadScope reach, std::optional<ReplacedEntry>& found);
+  void submit_after_writes(ThreadPool& threads, std::optional<ScanCursor> position, Function<void()> task);
+  bool await_written(OpenBatch::Number batch, ThreadPool& threads);
   /// Runs `scan` on a thread of the scanners.
   template <typename Scan>
   std::optional<StorageScanResult> scan_on_thread(Scan scan, StorageScanHandler later);
   StorageScanResult scan_now(ScanCursor from, std::size_t max_bytes);
   StorageScanResult scan_expired_now(std::uint64_t up_to_ms, std::size_t most);
   bool is_synced(SyncPurpose purpose) const noexcept;
-  void submit_sync(PendingHandlers::Number call);
+  void submit_sync(PendingHandlers::Number call, OpenBatch::Number batch);
 
   // The caller of these functions must hold `mutex_`.
-  Outcome write(WriteBatchBuilder& maker, std::span<const StorageChange> changes, std::string_view state);
-  void note_written(const WriteBatchBuilder& maker, std::optional<KnownEntry> known, std::string state) noexcept;
-  Outcome write_drop();
+  /// True if a key that is not in the cache does not exist.
+  bool is_all_cached() const noexcept { return queue_.empty() && cache_.entries() == record_.statistics.entries; }
+  /// Returns the batch that RocksDB must have before it can answer for a key at `position`.
+  OpenBatch::Number batch_for(ScanCursor position) const noexcept {
+    return (unwritten_ & bit_of(position)) != 0 ? last_write_.batch : 0;
+  }
+  static constexpr std::uint64_t bit_of(ScanCursor position) noexcept { return std::uint64_t{1} << (position >> 58); }
+  bool apply_inline(std::span<const StorageChange> changes, std::string_view state);
+  void write(const WriteBatchBuilder& maker, std::size_t changes, std::string_view state,
+             std::unique_lock<std::mutex>* to_release);
+  void write_drop();
+  std::optional<StorageWriteResult> complete_write(StorageWriteHandler& later);
   void enqueue(Queued queued);
 
   // These functions run on the writer's thread.
@@ -117,6 +147,7 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   const SharedStorageParts engine_;
   const StoredPartitionId name_;
   const base::ScanOrder order_;
+  EntryCache cache_;
   PendingHandlers calls_;
   std::mutex writing_mutex_;  ///< held by the writer's thread while it writes; taken before `mutex_`
   mutable std::mutex mutex_;
@@ -124,7 +155,10 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   ExpiryBound expiry_;
   std::optional<KnownEntry> known_;         ///< the key that was looked up or changed last
   std::atomic<std::uint64_t> changes_ = 0;  ///< how often the entries were changed
-  std::uint64_t last_write_;                ///< number of the last write, see `Database::written`
+  OpenBatch::Place last_write_;
+  /// Has the `bit_of` each key whose change RocksDB may lack. At first all are set, because an earlier instance may
+  /// have left changes in the open batch.
+  std::uint64_t unwritten_ = ~std::uint64_t{0};
   std::deque<Queued> queue_;
   bool closed_ = false;
 };

@@ -22,48 +22,104 @@ StoredEntry stored_entry(const EntryValueView& entry, bool with_value) {
 std::optional<StorageReadResult> DurablePartition::read(std::string_view key, bool with_value,
                                                         StorageReadHandler later) try {
   if (failed()) return StorageReadResult{failure(), std::nullopt};
-  if (std::optional<StorageReadResult> read = read_from(key, with_value, ReadScope::memory)) return read;
+  const ScanCursor position = order_(key);
+  if (const storage::Record* cached = cache_.find(position, key)) {
+    return StorageReadResult{
+        {}, stored_entry({cached->value(), cached->version(), cached->copy_of(), cached->expires_at_ms()}, with_value)};
+  }
+  if (std::optional<StorageReadResult> read = read_from(position, key, with_value, ReadScope::memory)) return read;
   const PendingHandlers::Number call = calls_.add(std::move(later));
-  engine_.readers.submit([core = shared_from_this(), key = std::string(key), with_value, call] {
-    std::optional<StorageReadResult> read;
-    try {
-      read = core->read_from(key, with_value, ReadScope::disk);
-    } catch (const std::bad_alloc&) {
-      read = StorageReadResult{out_of_memory(), std::nullopt};
-    }
-    core->calls_.complete(call, *std::move(read));
-  });
+  submit_after_writes(engine_.readers, position,
+                      [core = shared_from_this(), position, key = std::string(key), with_value, call] {
+                        std::optional<StorageReadResult> read;
+                        try {
+                          read = core->read_from(position, key, with_value, ReadScope::disk);
+                        } catch (const std::bad_alloc&) {
+                          read = StorageReadResult{out_of_memory(), std::nullopt};
+                        }
+                        core->calls_.complete(call, *std::move(read));
+                      });
   return std::nullopt;
 } catch (const std::bad_alloc&) {
   return StorageReadResult{out_of_memory(), std::nullopt};
 }
 
-/// Returns nullopt if `reach` is `memory` and the read needs the disk.
-std::optional<StorageReadResult> DurablePartition::read_from(std::string_view key, bool with_value, ReadScope reach) {
+/// Returns nullopt if `reach` is `memory` and the read must wait. Only the owner passes `memory`.
+std::optional<StorageReadResult> DurablePartition::read_from(ScanCursor position, std::string_view key, bool with_value,
+                                                             ReadScope reach) {
   if (failed()) return StorageReadResult{failure(), std::nullopt};
+  const bool is_owner = reach == ReadScope::memory;
+  std::unique_lock lock(mutex_);
+  if (is_owner && is_all_cached()) return StorageReadResult{};
+  const bool may_cache = is_owner && queue_.empty() && with_value;
   const std::uint64_t changes_before = changes_.load(std::memory_order_acquire);
-  rocksdb::PinnableSlice value;
-  const rocksdb::Status status = engine_.database.read(entry_key(name_, order_(key), key), reach, value);
-  if (status.IsIncomplete() && reach == ReadScope::memory) return std::nullopt;
+  const OpenBatch::Number batch = batch_for(position);
+  lock.unlock();
+  if (is_owner && engine_.batches.write_if_quick(batch) != Outcome::done) return std::nullopt;
+  if (!await_written(batch, engine_.readers)) return StorageReadResult{read_failure(), std::nullopt};
+  rocksdb::PinnableSlice bytes;
+  std::optional<EntryValueView> entry;
+  if (read_entry(position, key, reach, bytes, entry).IsIncomplete() && is_owner) return std::nullopt;
   StorageReadResult read;
   std::optional<ReplacedEntry> found;
-  if (status.ok()) {
-    const std::optional<EntryValueView> entry = parse_entry_value({value.data(), value.size()});
-    if (entry) {
-      read.entry = stored_entry(*entry, with_value);
-      found = {entry->value.size(), entry->expires_at_ms};
-    } else {
-      engine_.database.malformed_entry();
-    }
+  if (entry) {
+    read.entry = stored_entry(*entry, with_value);
+    found = {entry->value.size(), entry->expires_at_ms};
+    if (may_cache) cache_.put(position, {key, entry->value, entry->version, entry->copy_of, entry->expires_at_ms});
   }
   if (failed()) return StorageReadResult{failure(), std::nullopt};
   if (!with_value) {
     // A read without the value comes before a write of the same key. Keep what this write must know, if no entry has
     // changed during the read.
-    const std::lock_guard lock(mutex_);
+    lock.lock();
     if (changes_.load(std::memory_order_relaxed) == changes_before) known_ = KnownEntry{std::string(key), found};
   }
   return read;
+}
+
+/// Reads from RocksDB; see `Database::read`. `entry` points into `bytes`.
+rocksdb::Status DurablePartition::read_entry(ScanCursor position, std::string_view key, ReadScope reach,
+                                             rocksdb::PinnableSlice& bytes, std::optional<EntryValueView>& entry) {
+  rocksdb::Status status = engine_.database.read(entry_key(name_, position, key), reach, bytes);
+  if (!status.ok()) return status;
+  entry = parse_entry_value({bytes.data(), bytes.size()});
+  if (entry) return status;
+  engine_.database.malformed_entry();
+  return rocksdb::Status::Corruption();
+}
+
+bool DurablePartition::find_replaced(ScanCursor position, std::string_view key, ReadScope reach,
+                                     std::optional<ReplacedEntry>& found) {
+  rocksdb::PinnableSlice bytes;
+  std::optional<EntryValueView> entry;
+  const rocksdb::Status status = read_entry(position, key, reach, bytes, entry);
+  if (entry) found = {entry->value.size(), entry->expires_at_ms};
+  return status.ok() || status.IsNotFound();
+}
+
+/// Runs `task` on one of `threads`, when RocksDB has the changes at `position`, or else all changes. While RocksDB
+/// takes no writes, the task waits on the writer's thread, so that other reads go on.
+void DurablePartition::submit_after_writes(ThreadPool& threads, std::optional<ScanCursor> position,
+                                           Function<void()> task) {
+  std::unique_lock lock(mutex_);
+  const OpenBatch::Number batch = position ? batch_for(*position) : last_write_.batch;
+  lock.unlock();
+  if (engine_.batches.is_written(batch)) return threads.submit(std::move(task));
+  threads.submit([core = shared_from_this(), &threads, batch, task = std::move(task)]() mutable {
+    if (core->engine_.batches.write_up_to(batch) != Outcome::must_wait) return task();
+    core->engine_.writer.submit([core, &threads, batch, task = std::move(task)]() mutable {
+      core->await_written(batch, core->engine_.writer);
+      threads.submit(std::move(task));
+    });
+  });
+}
+
+/// Waits, on one of `threads`, until RocksDB has the batch. Returns false if the storage fails or ends.
+bool DurablePartition::await_written(OpenBatch::Number batch, ThreadPool& threads) {
+  for (;;) {
+    const Outcome outcome = engine_.batches.write_up_to(batch);
+    if (outcome != Outcome::must_wait || !threads.pause(kTryWriteAgainAfter)) return outcome == Outcome::done;
+  }
 }
 
 std::optional<StorageScanResult> DurablePartition::scan(ScanCursor from, std::size_t max_bytes,
@@ -84,7 +140,7 @@ template <typename Scan>
 std::optional<StorageScanResult> DurablePartition::scan_on_thread(Scan scan, StorageScanHandler later) try {
   if (failed()) return StorageScanResult{failure(), {}};
   const PendingHandlers::Number call = calls_.add(std::move(later));
-  engine_.scanners.submit([core = shared_from_this(), scan, call] {
+  submit_after_writes(engine_.scanners, std::nullopt, [core = shared_from_this(), scan, call] {
     StorageScanResult scanned;
     try {
       scanned = scan(*core);
@@ -99,7 +155,10 @@ std::optional<StorageScanResult> DurablePartition::scan_on_thread(Scan scan, Sto
 }
 
 StorageScanResult DurablePartition::scan_now(ScanCursor from, std::size_t max_bytes) {
-  if (failed()) return {failure(), {}};
+  std::unique_lock lock(mutex_);
+  const OpenBatch::Number batch = last_write_.batch;
+  lock.unlock();
+  if (!await_written(batch, engine_.scanners) || failed()) return {read_failure(), {}};
   ScanChunk chunk;
   std::size_t bytes = 0;
   const auto take = [&](std::string_view key, std::string_view value) {
@@ -127,6 +186,7 @@ StorageScanResult DurablePartition::scan_expired_now(std::uint64_t up_to_ms, std
   if (failed()) return {failure(), {}};
   std::unique_lock lock(mutex_);
   const ExpiryBound::Range range = expiry_.begin_search(up_to_ms);
+  const OpenBatch::Number batch = last_write_.batch;
   lock.unlock();
   ScanChunk chunk;
   std::uint64_t first_ms = std::max(range.from_ms, range.to_ms);
@@ -144,7 +204,8 @@ StorageScanResult DurablePartition::scan_expired_now(std::uint64_t up_to_ms, std
   bool is_whole = false;
   try {
     is_whole = range.from_ms >= range.to_ms ||
-               engine_.database.scan(expiries_from(name_, range.from_ms), expiries_from(name_, range.to_ms), take);
+               (await_written(batch, engine_.scanners) &&
+                engine_.database.scan(expiries_from(name_, range.from_ms), expiries_from(name_, range.to_ms), take));
   } catch (const std::bad_alloc&) {
     // Every search must be ended, so the error is returned below.
   }

@@ -1,5 +1,4 @@
 // DurablePartition: writes, syncs and the queue.
-#include <chrono>
 #include <limits>
 #include <new>
 #include <utility>
@@ -12,10 +11,6 @@
 namespace dht::rocks {
 namespace {
 
-constexpr std::chrono::milliseconds kTryAgainAfter{2};
-/// Writes of this size or more run on the writer's thread. RocksDB copies the bytes several times. On the owner's
-/// thread this would delay the node's heartbeats.
-constexpr std::size_t kLongWriteBytes = 1024 * 1024;
 /// RocksDB's limit for a stored value is 4 GiB, including the header that `entry_value` adds.
 constexpr std::size_t kMaxValueBytes = std::numeric_limits<std::uint32_t>::max() - std::size_t{64};
 
@@ -38,11 +33,9 @@ std::optional<StorageWriteResult> DurablePartition::apply(std::span<const Storag
   }
   if (failed()) return StorageWriteResult{failure()};
   const std::lock_guard lock(mutex_);
-  if (queue_.empty() && bytes < kLongWriteBytes) {
-    WriteBatchBuilder maker(engine_.database, name_, order_, record_.statistics, known_);
-    const rocksdb::Status made = maker.make(changes, state, ReadScope::memory);
-    if (made.ok() && write(maker, changes, state) == Outcome::done) return StorageWriteResult{};
-  }
+  if (queue_.empty() && bytes < kLongWriteBytes && apply_inline(changes, state)) return complete_write(later);
+  for (const StorageChange& change : changes)
+    cache_.erase(order_(change.key), change.key);
   // Queue the write even if it has just failed, so that the caller gets the error later. An inline error would mean
   // that nothing was changed.
   Queued queued{.kind = Queued::Kind::apply, .state = std::string(state)};
@@ -59,7 +52,11 @@ std::optional<StorageWriteResult> DurablePartition::apply(std::span<const Storag
 std::optional<StorageWriteResult> DurablePartition::drop(StorageWriteHandler later) {
   if (failed()) return StorageWriteResult{failure()};
   const std::lock_guard lock(mutex_);
-  if (queue_.empty() && write_drop() == Outcome::done) return StorageWriteResult{};
+  cache_.clear();
+  if (queue_.empty() && engine_.batches.make_room() == Outcome::done) {
+    write_drop();
+    return complete_write(later);
+  }
   enqueue({.kind = Queued::Kind::drop, .call = calls_.add(std::move(later))});
   return std::nullopt;
 }
@@ -70,7 +67,7 @@ std::optional<StorageWriteResult> DurablePartition::sync(SyncPurpose purpose, St
   if (queue_.empty() && is_synced(purpose)) return StorageWriteResult{};
   const PendingHandlers::Number call = calls_.add(std::move(later));
   if (queue_.empty()) {
-    submit_sync(call);
+    submit_sync(call, last_write_.batch);
   } else {
     enqueue({.kind = Queued::Kind::sync, .purpose = purpose, .call = call});
   }
@@ -79,55 +76,94 @@ std::optional<StorageWriteResult> DurablePartition::sync(SyncPurpose purpose, St
 
 /// True if all writes so far are already as durable as `purpose` requires.
 bool DurablePartition::is_synced(SyncPurpose purpose) const noexcept {
-  // Without `sync_answers` each write goes to the operating system at once, and so survives a crash of the process.
-  if (purpose == SyncPurpose::answer && !engine_.database.syncs_answers()) return true;
-  return last_write_ <= engine_.database.synced();
+  // Without `sync_answers` a written batch is with the operating system, and so survives a crash of the process.
+  if (purpose == SyncPurpose::answer && !engine_.database.syncs_answers())
+    return engine_.batches.is_written(last_write_.batch);
+  return last_write_.batch <= engine_.database.synced();
 }
 
-void DurablePartition::submit_sync(PendingHandlers::Number call) {
-  engine_.syncer.submit([core = shared_from_this(), call](std::error_code error) {
+void DurablePartition::submit_sync(PendingHandlers::Number call, OpenBatch::Number batch) {
+  engine_.syncer.submit(batch, [core = shared_from_this(), call](std::error_code error) {
     core->calls_.complete(call, StorageWriteResult{error});
   });
 }
 
-DurablePartition::Outcome DurablePartition::write(WriteBatchBuilder& maker, std::span<const StorageChange> changes,
-                                                  std::string_view state) {
-  // Allocate memory before the write, because nothing may fail after the write.
-  std::optional<KnownEntry> known = maker.known_after(changes);
-  std::string new_state(state);
-  const rocksdb::Status status = engine_.database.write(maker.batch());
-  if (!status.ok()) return status.IsIncomplete() ? Outcome::must_wait : Outcome::failed;
-  note_written(maker, std::move(known), std::move(new_state));
-  return Outcome::done;
+/// Returns false, and changes nothing, if the write would have to wait.
+bool DurablePartition::apply_inline(std::span<const StorageChange> changes, std::string_view state) {
+  const auto find = [this](ScanCursor position, std::string_view key, std::optional<ReplacedEntry>& found) {
+    if (const storage::Record* cached = cache_.find(position, key)) {
+      found = {cached->value().size(), cached->expires_at_ms()};
+      return true;
+    }
+    if (is_all_cached()) return true;
+    if (known_ && known_->key == key) {
+      found = known_->entry;
+      return true;
+    }
+    return engine_.batches.write_if_quick(batch_for(position)) == Outcome::done &&
+           find_replaced(position, key, ReadScope::memory, found);
+  };
+  WriteBatchBuilder maker(name_, record_.statistics, changes);
+  if (engine_.batches.make_room() != Outcome::done || !maker.look_up(order_, find)) return false;
+  write(maker, changes.size(), state, nullptr);
+  for (std::size_t i = 0; i < changes.size(); ++i) {
+    const StorageChange& change = changes[i];
+    if (change.kind == StorageChange::Kind::erase) {
+      cache_.erase(maker.position_of(i), change.key);
+    } else {
+      cache_.put(maker.position_of(i),
+                 {change.key, change.value, change.version, change.copy_of, change.expires_at_ms});
+    }
+  }
+  return true;
 }
 
-void DurablePartition::note_written(const WriteBatchBuilder& maker, std::optional<KnownEntry> known,
-                                    std::string state) noexcept {
+/// Ends an inline write. Without `sync_answers` it writes the batch, so that the sync for the answer completes inline.
+std::optional<StorageWriteResult> DurablePartition::complete_write(StorageWriteHandler& later) {
+  if (engine_.database.syncs_answers() || engine_.batches.write_up_to(last_write_.batch) != Outcome::failed)
+    return StorageWriteResult{};
+  // The error comes later, because an inline error would mean that nothing was changed.
+  enqueue({.kind = Queued::Kind::sync, .call = calls_.add(std::move(later))});
+  return std::nullopt;
+}
+
+/// The writer's thread passes `to_release`, its lock of `mutex_`, so that the owner does not wait while a long write is
+/// copied. The node's heartbeat would be late.
+void DurablePartition::write(const WriteBatchBuilder& maker, std::size_t changes, std::string_view state,
+                             std::unique_lock<std::mutex>* to_release) {
+  // Allocate memory before the write, because nothing may fail after the write.
+  std::optional<KnownEntry> known = maker.known_after();
+  std::string new_state(state);
+  OpenBatch::Place place = last_write_;
+  if (to_release != nullptr) to_release->unlock();
+  engine_.batches.add(name_, partition_value(maker.statistics(), state), place,
+                      [&maker](rocksdb::WriteBatch& batch) { maker.add_to(batch); });
+  if (to_release != nullptr) to_release->lock();
+  if (engine_.batches.is_written(last_write_.batch)) unwritten_ = 0;
+  for (std::size_t i = 0; i < changes; ++i)
+    unwritten_ |= bit_of(maker.position_of(i));
+  last_write_ = place;
   engine_.reclaimer.note_write(record_.statistics, maker.statistics());
-  record_.statistics = maker.statistics();
-  record_.state = std::move(state);
-  known_ = std::move(known);
+  record_ = {maker.statistics(), std::move(new_state)};
+  if (known) known_ = std::move(known);
   expiry_.note_write(maker.earliest_expiry_ms());
   changes_.fetch_add(1, std::memory_order_release);
-  last_write_ = engine_.database.written();
 }
 
-DurablePartition::Outcome DurablePartition::write_drop() {
-  rocksdb::WriteBatch batch;
-  // Delete the range only if there are entries, because each deleted range slows later reads a little.
-  if (record_.statistics.entries > 0) batch.DeleteRange(entries_from(name_, 0), entries_end(name_));
-  if (record_.statistics.entries > 0 && next_expiry_ms() != PartitionStorage::kNeverExpires)
-    batch.DeleteRange(expiries_from(name_, 0), expiries_from(name_, PartitionStorage::kNeverExpires));
-  batch.Delete(partition_key(name_));
-  const rocksdb::Status status = engine_.database.write(batch);
-  if (!status.ok()) return status.IsIncomplete() ? Outcome::must_wait : Outcome::failed;
+void DurablePartition::write_drop() {
+  engine_.batches.add(name_, {}, last_write_, [this](rocksdb::WriteBatch& batch) {
+    // Delete the range only if there are entries, because each deleted range slows later reads a little.
+    if (record_.statistics.entries == 0) return;
+    batch.DeleteRange(entries_from(name_, 0), entries_end(name_));
+    if (next_expiry_ms() != PartitionStorage::kNeverExpires)
+      batch.DeleteRange(expiries_from(name_, 0), expiries_from(name_, PartitionStorage::kNeverExpires));
+  });
+  unwritten_ = ~std::uint64_t{0};
   engine_.reclaimer.note_write(record_.statistics, {});
   record_ = {};
   known_.reset();
   expiry_.note_drop();
   changes_.fetch_add(1, std::memory_order_release);
-  last_write_ = engine_.database.written();
-  return Outcome::done;
 }
 
 void DurablePartition::enqueue(Queued queued) {
@@ -145,16 +181,17 @@ void DurablePartition::work() {
       next = &queue_.front();  // stays valid: `push_back` does not move elements
     }
     const Outcome outcome = run(*next);
-    if (outcome == Outcome::must_wait && engine_.writer.pause(kTryAgainAfter)) continue;
+    if (outcome == Outcome::must_wait && engine_.writer.pause(kTryWriteAgainAfter)) continue;
     if (outcome == Outcome::must_wait) return;
     std::unique_lock lock(mutex_);
     const Queued done = std::move(queue_.front());
     queue_.pop_front();
     const bool is_last = queue_.empty();
     const bool needs_sync = done.kind == Queued::Kind::sync && outcome == Outcome::done && !is_synced(done.purpose);
+    const OpenBatch::Number batch = last_write_.batch;
     lock.unlock();
     if (needs_sync) {
-      submit_sync(done.call);
+      submit_sync(done.call, batch);
     } else {
       calls_.complete(done.call, StorageWriteResult{outcome == Outcome::failed ? failure() : std::error_code()});
     }
@@ -165,17 +202,19 @@ void DurablePartition::work() {
 
 DurablePartition::Outcome DurablePartition::run(const Queued& queued) {
   if (failed()) return Outcome::failed;
-  switch (queued.kind) {
-    case Queued::Kind::apply:
-      return run_apply(queued);
-    case Queued::Kind::drop: {
-      const std::lock_guard lock(mutex_);
-      return closed_ ? Outcome::must_wait : write_drop();
-    }
-    case Queued::Kind::sync:
-      break;
+  if (queued.kind == Queued::Kind::sync) return Outcome::done;
+  // RocksDB must have the earlier changes, because the replaced entries are read there.
+  if (const Outcome earlier = engine_.batches.write_all(); earlier != Outcome::done) return earlier;
+  if (queued.kind == Queued::Kind::apply) {
+    if (const Outcome applied = run_apply(queued); applied != Outcome::done) return applied;
+  } else {
+    const std::lock_guard lock(mutex_);
+    if (closed_) return Outcome::must_wait;
+    write_drop();
   }
-  return Outcome::done;
+  // Write a full batch here, because owners do not write a long one.
+  const bool must_write = !engine_.database.syncs_answers() || engine_.batches.is_full();
+  return must_write && engine_.batches.write_all() == Outcome::failed ? Outcome::failed : Outcome::done;
 }
 
 DurablePartition::Outcome DurablePartition::run_apply(const Queued& queued) {
@@ -185,23 +224,15 @@ DurablePartition::Outcome DurablePartition::run_apply(const Queued& queued) {
     changes.push_back(change.view());
   // No lock is needed: only this thread writes while the queue is not empty. Without the lock the owner need not wait
   // for the disk.
-  WriteBatchBuilder maker(engine_.database, name_, order_, record_.statistics, std::nullopt);
-  const rocksdb::Status made = maker.make(changes, queued.state, ReadScope::disk);
-  if (!made.ok()) return Outcome::failed;
-  // Allocate memory before the write, because nothing may fail after the write.
-  std::optional<KnownEntry> known = maker.known_after(changes);
-  std::string new_state = queued.state;
+  WriteBatchBuilder maker(name_, record_.statistics, changes);
+  const auto find = [this](ScanCursor position, std::string_view key, std::optional<ReplacedEntry>& found) {
+    return find_replaced(position, key, ReadScope::disk, found);
+  };
+  if (!maker.look_up(order_, find)) return Outcome::failed;
   const std::lock_guard writing(writing_mutex_);
-  {
-    const std::lock_guard lock(mutex_);
-    if (closed_) return Outcome::must_wait;
-  }
-  // Do not hold `mutex_` during the write: the owner's thread would wait for it, and the node's heartbeat would be
-  // late.
-  const rocksdb::Status status = engine_.database.write(maker.batch());
-  if (!status.ok()) return status.IsIncomplete() ? Outcome::must_wait : Outcome::failed;
-  const std::lock_guard lock(mutex_);
-  note_written(maker, std::move(known), std::move(new_state));
+  std::unique_lock lock(mutex_);
+  if (closed_) return Outcome::must_wait;
+  write(maker, changes.size(), queued.state, &lock);
   return Outcome::done;
 }
 
@@ -215,15 +246,16 @@ std::string DurablePartition::state() const {
   return record_.state;
 }
 
-StoredPartitionState DurablePartition::close() {
+DurablePartition::Closed DurablePartition::close() {
   {
     const std::lock_guard lock(mutex_);
     closed_ = true;
   }
   calls_.close();
+  cache_.clear();
   const std::lock_guard writing(writing_mutex_);
   const std::lock_guard lock(mutex_);
-  return record_;
+  return {record_, last_write_.batch};
 }
 
 }  // namespace dht::rocks

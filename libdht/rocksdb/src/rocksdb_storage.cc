@@ -8,6 +8,8 @@
 namespace dht::rocks {
 namespace {
 
+constexpr std::size_t kBatchesInWriteBuffer = 32;
+
 StorageStatistics sum_of(const std::map<StoredPartitionId, StoredPartitionState>& partitions) {
   StorageStatistics sum;
   for (const auto& [name, record] : partitions)
@@ -19,10 +21,11 @@ StorageStatistics sum_of(const std::map<StoredPartitionId, StoredPartitionState>
 
 class RocksdbStorage::Partition final : public PartitionStorage {
  public:
-  Partition(RocksdbStorage& owner, StoredPartitionId name, const PartitionOptions& options, StoredPartitionState record)
+  Partition(RocksdbStorage& owner, StoredPartitionId name, const PartitionOptions& options, StoredPartitionState record,
+            OpenBatch::Number last_batch)
       : owner_(owner),
         name_(name),
-        core_(std::make_shared<DurablePartition>(owner.engine_, name, options, std::move(record))) {}
+        core_(std::make_shared<DurablePartition>(owner.engine_, name, options, std::move(record), last_batch)) {}
   ~Partition() override { owner_.close(name_, core_->close()); }
 
   std::optional<StorageReadResult> get(std::string_view key, StorageReadHandler later) override {
@@ -48,6 +51,7 @@ class RocksdbStorage::Partition final : public PartitionStorage {
   std::uint64_t next_expiry_ms() const noexcept override { return core_->next_expiry_ms(); }
   std::optional<StorageWriteResult> drop(StorageWriteHandler later) override { return core_->drop(std::move(later)); }
   StorageStatistics statistics() const override { return core_->statistics(); }
+  void expect(ExpectedKey& expected, unsigned step) const noexcept override { core_->expect(expected, step); }
 
   bool is_durable() const noexcept override { return true; }
   std::string state() const override { return core_->state(); }
@@ -60,17 +64,20 @@ class RocksdbStorage::Partition final : public PartitionStorage {
 };
 
 RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuning)
-    : database_(options, tuning),
+    : cache_limit_bytes_(options.cache_bytes),
+      database_(options, tuning),
+      batches_(database_, tuning.write_buffer_bytes / kBatchesInWriteBuffer),
       closed_(database_.read_partitions()),
       reclaimer_(database_, tuning.reclaim, sum_of(closed_)),
-      syncer_(database_),
+      syncer_(database_, batches_),
       writer_(1),
       readers_(std::max(1U, options.read_threads)),
       scanners_(std::max(1U, options.read_threads)),
       watcher_(1),
-      engine_{database_, reclaimer_, syncer_, writer_, readers_, scanners_} {
+      engine_{database_, batches_, entry_caches_, reclaimer_, syncer_, writer_, readers_, scanners_} {
   for (const auto& [name, record] : closed_)
     stored_.push_back(name);
+  divide_cache();
   watcher_.submit([this, each = tuning.check_space_each] { watch_disk_and_memory(each); });
   database_.wait_for_descriptors(true);
 }
@@ -79,35 +86,49 @@ RocksdbStorage::~RocksdbStorage() {
   DHT_ASSERT(open_.empty());
   on_failure(nullptr);
   database_.wait_for_descriptors(false);
+  writer_.stop();  // its tasks and those of the readers submit to each other
 }
 
 std::unique_ptr<PartitionStorage> RocksdbStorage::open(const StoredPartitionId& name, const PartitionOptions& options) {
   StoredPartitionState record;
+  OpenBatch::Number last_batch = 0;
   {
     const std::lock_guard lock(mutex_);
     const bool is_new = open_.insert(name).second;
     DHT_ASSERT(is_new);
     if (auto known = closed_.extract(name)) record = std::move(known.mapped());
+    last_batch = last_batch_of_closed_;
   }
-  return std::make_unique<Partition>(*this, name, options, std::move(record));
+  return std::make_unique<Partition>(*this, name, options, std::move(record), last_batch);
 }
 
-void RocksdbStorage::close(StoredPartitionId name, StoredPartitionState record) {
+void RocksdbStorage::close(StoredPartitionId name, DurablePartition::Closed closed) {
   const std::lock_guard lock(mutex_);
   open_.erase(name);
-  if (!record.empty()) closed_.emplace(name, std::move(record));
+  last_batch_of_closed_ = std::max(last_batch_of_closed_, closed.last_batch);
+  if (!closed.record.empty()) closed_.emplace(name, std::move(closed.record));
 }
 
 void RocksdbStorage::watch_disk_and_memory(std::chrono::milliseconds each) {
   do {
     std::uint64_t cached = 0;
     std::uint64_t buffered = 0;
-    rocks().GetIntProperty(rocksdb::DB::Properties::kBlockCacheUsage, &cached);
-    rocks().GetIntProperty(rocksdb::DB::Properties::kSizeAllMemTables, &buffered);
-    cache_bytes_ = cached + buffered;
+    database_.rocks().GetIntProperty(rocksdb::DB::Properties::kBlockCacheUsage, &cached);
+    database_.rocks().GetIntProperty(rocksdb::DB::Properties::kSizeAllMemTables, &buffered);
+    cache_bytes_ = cached + buffered + entry_caches_.used.bytes();
+    divide_cache();
     database_.reserve().check();
+    batches_.write_all();  // no sync may follow a drop, and a compaction frees only what RocksDB knows of
     reclaimer_.check(is_full());
   } while (watcher_.pause(each));
+}
+
+/// The caches of entries shrink only when they are used. The block cache gets their memory when it is free.
+void RocksdbStorage::divide_cache() {
+  const std::uint64_t for_entries = entry_cache_bytes(cache_limit_bytes_, reclaimer_.live_bytes());
+  entry_caches_.limit_bytes = for_entries;
+  const std::uint64_t taken = std::clamp(entry_caches_.used.bytes(), for_entries, cache_limit_bytes_ / 2);
+  database_.resize_block_cache(cache_limit_bytes_ - taken);
 }
 
 void RocksdbStorage::on_failure(Function<void(std::string)> handler) {

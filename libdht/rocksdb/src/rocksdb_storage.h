@@ -40,19 +40,27 @@ class RocksdbStorage final : public Storage {
   std::uint64_t cache_bytes() const noexcept override { return cache_bytes_; }
   void on_failure(Function<void(std::string)> handler) override;
 
-  rocksdb::DB& rocks() noexcept { return database_.rocks(); }
+  /// Writes the open batch, and returns the database.
+  rocksdb::DB& rocks() noexcept {
+    batches_.write_all();
+    return database_.rocks();
+  }
 
  private:
   class Partition;
 
   void watch_disk_and_memory(std::chrono::milliseconds each);
+  void divide_cache();
 
   /// Called when a partition is closed. Keeps its record for the next `open`.
-  void close(StoredPartitionId name, StoredPartitionState record);
+  void close(StoredPartitionId name, DurablePartition::Closed closed);
 
   // The order matters: each member uses the members above it.
+  EntryCacheBudget entry_caches_;
+  const std::uint64_t cache_limit_bytes_;
   std::atomic<std::uint64_t> cache_bytes_ = 0;  ///< set by `watcher_`, because asking RocksDB takes a lock
   Database database_;
+  OpenBatch batches_;
   std::map<StoredPartitionId, StoredPartitionState> closed_;  ///< records of partitions that are not open
   DiskSpaceReclaimer reclaimer_;
   Syncer syncer_;
@@ -63,8 +71,9 @@ class RocksdbStorage final : public Storage {
   const SharedStorageParts engine_;
 
   std::vector<StoredPartitionId> stored_;
-  std::mutex mutex_;  ///< guards `closed_` and `open_`
+  std::mutex mutex_;  ///< guards `closed_` and the members below
   std::set<StoredPartitionId> open_;
+  OpenBatch::Number last_batch_of_closed_ = 0;
 };
 
 }  // namespace dht::rocks

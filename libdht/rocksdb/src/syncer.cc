@@ -1,10 +1,13 @@
 #include "syncer.h"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace dht::rocks {
 
-Syncer::Syncer(Database& database) : database_(database), thread_([this] { run(); }) {}
+Syncer::Syncer(Database& database, OpenBatch& batches)
+    : database_(database), batches_(batches), thread_([this] { run(); }) {}
 
 Syncer::~Syncer() {
   {
@@ -15,28 +18,41 @@ Syncer::~Syncer() {
   thread_.join();
 }
 
-void Syncer::submit(Done done) {
+void Syncer::submit(OpenBatch::Number batch, Done done) {
   {
     const std::lock_guard lock(mutex_);
-    waiting_.push_back(std::move(done));
+    waiting_.push_back({batch, std::move(done)});
   }
   changed_.notify_all();
 }
 
 void Syncer::run() {
+  std::vector<Request> requests;
   std::unique_lock lock(mutex_);
   for (;;) {
-    changed_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
+    const auto has_news = [this] { return stopping_ || !waiting_.empty(); };
+    requests.empty() ? changed_.wait(lock, has_news) : void(changed_.wait_for(lock, kTryWriteAgainAfter, has_news));
     if (stopping_) return;
-    std::vector<Done> waiting = std::exchange(waiting_, {});
+    std::ranges::move(waiting_, std::back_inserter(requests));
+    waiting_.clear();
     lock.unlock();
-    const bool synced = !database_.failure().failed() && database_.sync();
-    const std::error_code error = synced ? std::error_code() : database_.failure().code();
-    for (Done& done : waiting)
-      done(error);
-    waiting.clear();
+    serve(requests);
     lock.lock();
   }
+}
+
+/// Leaves the requests whose batch RocksDB does not take yet. They must not delay the others.
+void Syncer::serve(std::vector<Request>& requests) {
+  batches_.write_all();
+  if (!database_.failure().failed() && database_.synced() < database_.written()) database_.sync();
+  const std::error_code error = database_.failure().failed() ? database_.failure().code() : std::error_code();
+  const auto is_over = [&, synced = database_.synced()](const Request& request) {
+    return error || request.batch <= synced;
+  };
+  for (Request& request : requests) {
+    if (is_over(request)) request.done(error);
+  }
+  std::erase_if(requests, is_over);
 }
 
 }  // namespace dht::rocks

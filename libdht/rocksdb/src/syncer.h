@@ -1,5 +1,5 @@
-// Syncer: makes writes durable. One sync of the log serves all requests that wait. Requests that come during a sync
-// wait for the next sync.
+// Syncer: makes writes durable. One batch and one sync of the log serve all requests that wait. Requests that come
+// during a sync wait for the next sync.
 //
 // Thread rule: may be used from any thread. `done` is called on the syncer's thread.
 #pragma once
@@ -13,6 +13,7 @@
 #include <dht/function.h>
 
 #include "database.h"
+#include "open_batch.h"
 
 namespace dht::rocks {
 
@@ -20,23 +21,29 @@ class Syncer {
  public:
   using Done = Function<void(std::error_code)>;
 
-  explicit Syncer(Database& database);
+  Syncer(Database& database, OpenBatch& batches);
   /// Waits for a running sync. Drops requests for the next sync, without calling `done`.
   ~Syncer();
   Syncer(const Syncer&) = delete;
   Syncer& operator=(const Syncer&) = delete;
 
-  /// Calls `done` when all writes that returned before this call are durable. `done` gets an error if the storage has
-  /// failed.
-  void submit(Done done);
+  /// Calls `done` when all batches up to `batch` are durable. `done` gets an error if the storage has failed.
+  void submit(OpenBatch::Number batch, Done done);
 
  private:
+  struct Request {
+    OpenBatch::Number batch = 0;
+    Done done;
+  };
+
   void run();
+  void serve(std::vector<Request>& requests);
 
   Database& database_;
+  OpenBatch& batches_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::vector<Done> waiting_;
+  std::vector<Request> waiting_;
   bool stopping_ = false;
   std::thread thread_;
 };

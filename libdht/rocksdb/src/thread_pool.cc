@@ -26,6 +26,7 @@ void ThreadPool::stop() noexcept {
   stopped_.notify_all();
   for (std::thread& thread : threads_)
     thread.join();
+  threads_.clear();
 }
 
 void ThreadPool::submit(Function<void()> task) {

@@ -25,10 +25,11 @@ class ThreadPool {
   void submit(Function<void()> task);
   /// Makes the calling task wait for `time`. Returns false at once if the threads are being stopped.
   bool pause(std::chrono::milliseconds time);
+  /// Waits for running tasks. No further task begins.
+  void stop() noexcept;
 
  private:
   void run();
-  void stop() noexcept;
 
   std::mutex mutex_;
   std::condition_variable submitted_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdarg>
 #include <limits>
+#include <utility>
 
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
@@ -66,9 +67,9 @@ rocksdb::CompressionType compression() {
   return has_lz4 ? rocksdb::kLZ4Compression : rocksdb::kNoCompression;
 }
 
-void set_table(rocksdb::Options& made, std::uint64_t cache_bytes) {
+void set_table(rocksdb::Options& made, std::shared_ptr<rocksdb::Cache> block_cache) {
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(static_cast<std::size_t>(cache_bytes));
+  table.block_cache = std::move(block_cache);
   // Ten bits for each key: only one of a hundred reads of a missing key reads a block. Most writes begin with such a
   // read.
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
@@ -126,13 +127,14 @@ rocksdb::Options looking_options(const Tuning& tuning) {
   return made;
 }
 
-rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure) {
+rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
+                                 std::shared_ptr<rocksdb::Cache> block_cache) {
   rocksdb::Options made;
   made.env = tuning.env;
   made.write_buffer_size = tuning.write_buffer_bytes;
   made.target_file_size_base = tuning.table_file_bytes;
   made.max_bytes_for_level_base = 4 * tuning.table_file_bytes;
-  set_table(made, options.cache_bytes);
+  set_table(made, std::move(block_cache));
   made.memtable_insert_with_hint_prefix_extractor = std::make_shared<PartitionPrefixExtractor>();
   // Each write first reads its key. For a new key this filter saves the search in the write buffer.
   made.memtable_whole_key_filtering = true;

@@ -3,6 +3,7 @@
 // Thread rule: plain values.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -32,8 +33,15 @@ struct Tuning {
   ReclaimLimits reclaim{};
 };
 
+/// The part of the cache that may hold single entries: at most half, and nothing of the first 4 % of the data's size.
+/// Indexes and filters take up to 2 %, and each read loads them again if other blocks displace them.
+constexpr std::uint64_t entry_cache_bytes(std::uint64_t cache_bytes, std::uint64_t data_bytes) noexcept {
+  return std::min(cache_bytes / 2, cache_bytes - std::min(cache_bytes, data_bytes / 25));
+}
+
 /// Returns options to open a database for writing. `failure` gets background failures, and must outlive the database.
-rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure);
+rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
+                                 std::shared_ptr<rocksdb::Cache> block_cache);
 /// Returns options to open a database for reading. No file is changed.
 rocksdb::Options looking_options(const Tuning& tuning);
 

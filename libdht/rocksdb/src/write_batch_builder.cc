@@ -1,76 +1,59 @@
 #include "write_batch_builder.h"
 
 #include <algorithm>
+#include <unordered_map>
 
 namespace dht::rocks {
+namespace {
 
-rocksdb::Status WriteBatchBuilder::make(std::span<const StorageChange> changes, std::string_view state,
-                                        ReadScope reach) {
-  several_ = changes.size() > 1;
-  for (const StorageChange& change : changes) {
-    rocksdb::Status status = add(change, reach);
-    if (!status.ok()) return status;
-  }
-  batch_.Put(partition_key(partition_), partition_value(statistics_, state));
-  return rocksdb::Status::OK();
+std::optional<ReplacedEntry> entry_after(const StorageChange& change) noexcept {
+  if (change.kind == StorageChange::Kind::erase) return std::nullopt;
+  return ReplacedEntry{change.value.size(), change.expires_at_ms};
 }
 
-rocksdb::Status WriteBatchBuilder::add(const StorageChange& change, ReadScope reach) {
-  const ScanCursor position = order_(change.key);
-  const std::string key = entry_key(partition_, position, change.key);
-  std::optional<ReplacedEntry> before;
-  rocksdb::Status status = find(change.key, key, reach, before);
-  if (!status.ok()) return status;
-  if (before) {
-    --statistics_.entries;
-    statistics_.bytes -= change.key.size() + before->value_bytes;
-    if (before->expires_at_ms != 0) batch_.Delete(expiry_key(partition_, before->expires_at_ms, position, change.key));
-  }
-  std::optional<ReplacedEntry> after;
-  if (change.kind == StorageChange::Kind::put) {
-    batch_.Put(key, entry_value(change));
-    after = {change.value.size(), change.expires_at_ms};
-    statistics_ += {1, change.key.size() + change.value.size()};
-    if (change.expires_at_ms != 0) {
-      batch_.Put(expiry_key(partition_, change.expires_at_ms, position, change.key), {});
-      earliest_expiry_ms_ = std::min(earliest_expiry_ms_, change.expires_at_ms);
+}  // namespace
+
+bool WriteBatchBuilder::look_up(const base::ScanOrder& order, Find find) {
+  std::unordered_map<std::string_view, std::optional<ReplacedEntry>> changed;
+  targets_.reserve(changes_.size());
+  for (const StorageChange& change : changes_) {
+    Target& target = targets_.emplace_back(Target{order(change.key)});
+    if (const auto earlier = changed.find(change.key); earlier != changed.end()) {
+      target.before = earlier->second;
+    } else if (!find(target.position, change.key, target.before)) {
+      return false;
     }
-  } else if (before) {
-    batch_.Delete(key);
+    if (target.before) {
+      --statistics_.entries;
+      statistics_.bytes -= change.key.size() + target.before->value_bytes;
+    }
+    const std::optional<ReplacedEntry> after = entry_after(change);
+    if (after) statistics_ += {1, change.key.size() + after->value_bytes};
+    if (after && after->expires_at_ms != 0) earliest_expiry_ms_ = std::min(earliest_expiry_ms_, after->expires_at_ms);
+    if (&change != &changes_.back()) changed[change.key] = after;
   }
-  if (several_) made_[change.key] = after;
-  return status;
+  return true;
 }
 
-rocksdb::Status WriteBatchBuilder::find(std::string_view key, std::string_view key_on_disk, ReadScope reach,
-                                        std::optional<ReplacedEntry>& found) {
-  if (const auto made = made_.find(key); made != made_.end()) {
-    found = made->second;
-    return rocksdb::Status::OK();
+void WriteBatchBuilder::add_to(rocksdb::WriteBatch& batch) const {
+  for (std::size_t i = 0; i < changes_.size(); ++i) {
+    const StorageChange& change = changes_[i];
+    const auto& [position, before] = targets_[i];
+    const std::string key = entry_key(partition_, position, change.key);
+    if (before && before->expires_at_ms != 0)
+      batch.Delete(expiry_key(partition_, before->expires_at_ms, position, change.key));
+    if (change.kind == StorageChange::Kind::put) {
+      batch.Put(key, entry_value(change));
+      if (change.expires_at_ms != 0) batch.Put(expiry_key(partition_, change.expires_at_ms, position, change.key), {});
+    } else if (before) {
+      batch.Delete(key);
+    }
   }
-  if (known_ && known_->key == key) {
-    found = known_->entry;
-    return rocksdb::Status::OK();
-  }
-  rocksdb::PinnableSlice value;
-  rocksdb::Status status = database_.read(key_on_disk, reach, value);
-  if (status.IsNotFound()) return rocksdb::Status::OK();
-  if (!status.ok()) return status;
-  const std::optional<EntryValueView> entry = parse_entry_value({value.data(), value.size()});
-  if (!entry) {
-    database_.malformed_entry();
-    return rocksdb::Status::Corruption();
-  }
-  found = {entry->value.size(), entry->expires_at_ms};
-  return status;
 }
 
-std::optional<KnownEntry> WriteBatchBuilder::known_after(std::span<const StorageChange> changes) const {
-  if (changes.empty()) return known_;
-  const StorageChange& last = changes.back();
-  KnownEntry known{.key = std::string(last.key)};
-  if (last.kind == StorageChange::Kind::put) known.entry = {last.value.size(), last.expires_at_ms};
-  return known;
+std::optional<KnownEntry> WriteBatchBuilder::known_after() const {
+  if (changes_.empty()) return std::nullopt;
+  return KnownEntry{std::string(changes_.back().key), entry_after(changes_.back())};
 }
 
 }  // namespace dht::rocks

@@ -1,9 +1,8 @@
-// WriteBatchBuilder: turns the changes of one `apply` into one write of RocksDB, with the new statistics of the
+// WriteBatchBuilder: turns the changes of one `apply` into changes of RocksDB, and computes the new statistics of the
 // partition.
 //
 // Exact statistics need the size of every value that is replaced, and the list of entries that expire needs its end.
-// Both come from an earlier change of the same batch, from the partition's last lookup or change if that had the same
-// key, or from the database.
+// Both come from an earlier change of the same call, or from the partition.
 //
 // Thread rule: none of its own; each partition makes one batch at a time.
 #pragma once
@@ -13,12 +12,12 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <unordered_map>
+#include <vector>
 
 #include <rocksdb/write_batch.h>
 
 #include "base/scan_order.h"
-#include "database.h"
+#include "layout.h"
 
 namespace dht::rocks {
 
@@ -36,38 +35,38 @@ struct KnownEntry {
 
 class WriteBatchBuilder {
  public:
-  WriteBatchBuilder(Database& database, StoredPartitionId partition, const base::ScanOrder& order,
-                    const StorageStatistics& statistics, std::optional<KnownEntry> known)
-      : database_(database), partition_(partition), order_(order), statistics_(statistics), known_(std::move(known)) {}
+  /// Sets `found` to the present entry of the key. Returns false if this entry cannot be read now.
+  using Find = Function<bool(ScanCursor position, std::string_view key, std::optional<ReplacedEntry>& found)>;
 
-  /// Fills the batch. Call this once. Returns Incomplete if a replaced entry cannot be read now (see
-  /// `Database::read`). All other errors are already reported to the database's `StorageFailure`.
-  rocksdb::Status make(std::span<const StorageChange> changes, std::string_view state, ReadScope reach);
+  /// `changes` must outlive the builder.
+  WriteBatchBuilder(StoredPartitionId partition, const StorageStatistics& statistics,
+                    std::span<const StorageChange> changes)
+      : partition_(partition), statistics_(statistics), changes_(changes) {}
 
-  rocksdb::WriteBatch& batch() noexcept { return batch_; }
-  /// The statistics that the partition has after the batch is written.
+  /// Finds the entries that the changes replace. Call this once, first. Returns false if `find` does.
+  bool look_up(const base::ScanOrder& order, Find find);
+  void add_to(rocksdb::WriteBatch& batch) const;
+
+  /// The place of a change's key in the scan order.
+  ScanCursor position_of(std::size_t change) const noexcept { return targets_[change].position; }
+  /// The statistics that the partition has after the changes.
   const StorageStatistics& statistics() const noexcept { return statistics_; }
-  /// The last key that the batch changes, with its new entry.
-  std::optional<KnownEntry> known_after(std::span<const StorageChange> changes) const;
-  /// The earliest end among the entries that the batch stores; `kNeverExpires` if none of them ends.
+  /// The last key that is changed, with its new entry.
+  std::optional<KnownEntry> known_after() const;
+  /// The earliest end among the stored entries; `kNeverExpires` if none of them ends.
   std::uint64_t earliest_expiry_ms() const noexcept { return earliest_expiry_ms_; }
 
  private:
-  rocksdb::Status add(const StorageChange& change, ReadScope reach);
-  /// Sets `found` to the entry before the change.
-  rocksdb::Status find(std::string_view key, std::string_view key_on_disk, ReadScope reach,
-                       std::optional<ReplacedEntry>& found);
+  struct Target {
+    ScanCursor position = 0;
+    std::optional<ReplacedEntry> before{};
+  };
 
-  Database& database_;
   const StoredPartitionId partition_;
-  const base::ScanOrder& order_;
   StorageStatistics statistics_;
-  std::optional<KnownEntry> known_;
+  const std::span<const StorageChange> changes_;
+  std::vector<Target> targets_;  ///< one for each change
   std::uint64_t earliest_expiry_ms_ = PartitionStorage::kNeverExpires;
-  /// The keys that this batch has changed so far, and their new entries. The caller owns the keys.
-  std::unordered_map<std::string_view, std::optional<ReplacedEntry>> made_;
-  bool several_ = false;
-  rocksdb::WriteBatch batch_;
 };
 
 }  // namespace dht::rocks

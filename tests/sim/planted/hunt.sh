@@ -12,6 +12,7 @@ here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 found_by_tests='copy_opened_unreported|cursor_kept_across_clusters|founders_counted_by_address'
 found_by_tests="$found_by_tests|serial_look_ups|acknowledgement_proves_life|return_not_damped"
 found_by_tests="$found_by_tests|nearest_copy_opened|vote_dropped_while_down|expiry_from_lower_bound|visitor_takes_copies"
+found_by_tests="$found_by_tests|answers_before_batch_synced|cached_after_.*"
 [ $# -gt 0 ] || set -- $(cd "$here" && ls ./*.bug | sed 's|^\./||; s|\.bug$||' | grep -vxE "$found_by_tests")
 
 found=0

@@ -135,3 +135,21 @@ foreach name, finder : planted_tests
       cpp_args: light_test_args, override_options: 'unity=off'),
     args: ['--abort-after=1', finder.get(1, [])], suite: 'planted', should_fail: true, timeout: 300)
 endforeach
+
+# The simulator has disks of its own, so the tests of the durable storage must find these bugs.
+if dht_rocksdb_dep.found()
+  rocksdb_by_file = static_library('rocksdb_by_file', dht_rocksdb_sources,
+    include_directories: [dht_include, dht_rocksdb_include, dht_src], dependencies: [rocksdb_dep, fmt_dep],
+    build_by_default: false, override_options: ['unity=off', 'optimization=0'])
+  foreach name : ['answers_before_batch_synced', 'cached_after_drop', 'cached_after_erase', 'cached_after_failure']
+    source = custom_target('planted_' + name,
+      input: name + '.bug', output: name + '.cc', depfile: name + '.d',
+      command: [python, files('plant.py'), '@INPUT@', meson.project_source_root(), '@OUTPUT@', '@DEPFILE@'])
+    test('planted_' + name,
+      executable('unit_rocksdb_with_' + name, source, objects: unit_rocksdb.extract_all_objects(recursive: false),
+        link_with: rocksdb_by_file, include_directories: [dht_rocksdb_include, dht_rocksdb_src, dht_src],
+        dependencies: [dht_testing_dep, rocksdb_dep, doctest_main_dep, fmt_dep], cpp_args: light_test_args,
+        build_by_default: false, override_options: 'unity=off'),
+      args: ['--abort-after=1', '--test-case=batches:*'], suite: 'planted', should_fail: true, timeout: 300)
+  endforeach
+endif

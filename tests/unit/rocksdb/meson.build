@@ -2,6 +2,7 @@
 if dht_rocksdb_dep.found()
   unit_rocksdb = executable('unit_rocksdb',
     files(
+      'batch_test.cc',
       'bit_flip_test.cc',
       'damage_test.cc',
       'disk_reserve_test.cc',

@@ -26,7 +26,8 @@ struct RocksdbOptions {
   /// If true, `SyncPurpose::answer` waits for the disk. If false, answered writes can be lost when the machine crashes,
   /// but not when only the process crashes.
   bool sync_answers = true;
-  /// Memory for a cache of entries and of their index. The newest writes take up to 96 MiB more.
+  /// Memory for caches: up to half for single entries, the rest for blocks of table files and their index. The
+  /// newest writes take up to 100 MiB more.
   std::uint64_t cache_bytes = kDefaultCacheBytes;
   /// The number of threads for reads that need the disk. Scans have as many threads of their own.
   unsigned read_threads = 2;

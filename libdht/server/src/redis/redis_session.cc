@@ -122,13 +122,21 @@ void RedisSession::resume() {
     }
     if (!begin(reader_.front())) break;
     reader_.pop();
+    if (!reader_.has_command()) send_slot_batch();  // the next parse invalidates its arguments
     ++begun;
     unauthenticated_commands_ = login_.account().is_authenticated() ? 0 : unauthenticated_commands_ + 1;
     if (client_.has_quit || unauthenticated_commands_ == kMostUnauthenticatedCommands || !admit()) is_closing_ = true;
   }
+  send_slot_batch();
   replies_.continue_long_reply();
   begun_commands_ += begun;
   if (is_closing_) reader_.clear();
+}
+
+void RedisSession::send_slot_batch() {
+  if (slot_batch_.empty()) return;
+  uses_slot_batches_ = slot_batch_.size() > 1;
+  slot_batch_.send();
 }
 
 /// Returns true if a complete command waits.
@@ -166,7 +174,16 @@ bool RedisSession::begin(Arguments arguments) {
     queue(*command, arguments, slots);
     return true;
   }
-  if (replies_.has_conflict(slots)) return false;
+  std::optional<Translation> batched;
+  if (!slot_batch_.empty()) batched = slot_batch_.translate(call, slots);
+  if (!batched) {
+    send_slot_batch();
+    if (replies_.has_conflict(slots)) {
+      uses_slot_batches_ = true;
+      return false;
+    }
+    if (uses_slot_batches_) batched = slot_batch_.translate(call, slots);
+  }
   const BegunCommand begun{.operation = operation_of(command),
                            .slots = slots,
                            .only_reads = client_.queued ? !client_.queued->writes : command->access == Access::reads,
@@ -177,7 +194,9 @@ bool RedisSession::begin(Arguments arguments) {
     if (command->access == Access::reads && !command->is_never_queued && !memory_.may_begin_read())
       throw CommandError(error_text(dht::Errc::overloaded));
     if (client_.view == View::cluster && !redirector_.admit(call, slots, reader_.is_at_last_command())) return false;
-    run_command(call, slots, replier.emplace(replies_, replies_.add(begun), client_.version));
+    replier.emplace(replies_, replies_.add(begun), client_.version);
+    batched ? slot_batch_.add(call, slots, *std::move(batched), *std::move(replier))
+            : run_command(call, slots, *replier);
   } catch (const CommandError& error) {
     if (client_.queued && command->name == "exec") client_.end_transaction();
     const std::string reply = error_reply(error.what());

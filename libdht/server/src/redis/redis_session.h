@@ -1,7 +1,8 @@
 // RedisSession: the Redis side of one connection, without the socket. RedisProtocol makes the sessions of one worker.
 //
 // Commands on different hash slots run side by side. Commands on the same slot run one after the other, because the
-// table may reorder operations that are under way together.
+// table may reorder operations that are under way together. Once a command has had to wait for this reason, the session
+// sends such commands in a SlotBatch, until a batch has only one command.
 //
 // Backpressure: no command begins while too many replies wait. Many clients send a whole pipeline before they read the
 // first reply. So the session goes on reading while its output is full, up to `max_batch_bytes`. The session buffers
@@ -21,6 +22,7 @@
 #include "redis/command_reader.h"
 #include "redis/redirector.h"
 #include "redis/reply_queue.h"
+#include "redis/slot_batch.h"
 
 namespace dhtd::redis {
 
@@ -80,6 +82,7 @@ class RedisSession final : public listener::ProtocolSession {
   bool admit();
   std::size_t operation_of(const Command* command) const noexcept;
   bool begin(Arguments arguments);
+  void send_slot_batch();
   void refuse_command(Arguments arguments, std::string_view error, const Command* command);
   void queue(const Command& command, Arguments arguments, SlotUse slots);
   void reply_with(std::string_view reply, const Command* command);
@@ -95,9 +98,11 @@ class RedisSession final : public listener::ProtocolSession {
   ReplyQueue replies_;
   ClientState client_;
   Redirector redirector_;
+  SlotBatch slot_batch_;  ///< empty outside of `resume`
   std::uint64_t begun_commands_ = 0;
   unsigned unauthenticated_commands_ = 0;  ///< in a row
   bool is_client_ = false;
+  bool uses_slot_batches_ = false;
   bool waits_for_room_ = false;   ///< a command waits because of the limits of ReplyQueue
   bool has_input_ended_ = false;  ///< the complete commands in `reader_` are the last ones
   bool is_closing_ = false;       ///< no further command begins

@@ -1,0 +1,55 @@
+#include "open_batch.h"
+
+#include <new>
+
+namespace dht::rocks {
+
+WriteOutcome OpenBatch::write_up_to(Number batch) noexcept {
+  if (is_written(batch)) return WriteOutcome::done;
+  const std::lock_guard writing(writing_mutex_);
+  return write_locked(batch);
+}
+
+WriteOutcome OpenBatch::write_if_quick(Number batch) noexcept {
+  if (is_written(batch)) return WriteOutcome::done;
+  const std::unique_lock writing(writing_mutex_, std::try_to_lock);
+  if (!writing) return WriteOutcome::must_wait;
+  const std::size_t bytes = open_bytes_.load(std::memory_order_relaxed) + sealed_.changes.GetDataSize();
+  return bytes < full_bytes_ + kLongWriteBytes ? write_locked(batch) : WriteOutcome::must_wait;
+}
+
+WriteOutcome OpenBatch::write_locked(Number batch) noexcept try {
+  WriteOutcome outcome = WriteOutcome::done;
+  while (outcome == WriteOutcome::done && !is_written(batch))
+    outcome = write_next();
+  return outcome;
+} catch (const std::bad_alloc&) {
+  database_.failure().fail(rocksdb::Status::MemoryLimit(), "cannot write to the log");
+  return WriteOutcome::failed;
+}
+
+WriteOutcome OpenBatch::write_next() {
+  if (database_.failure().failed()) return WriteOutcome::failed;
+  if (sealed_.changes.Count() == 0) {
+    const std::lock_guard lock(mutex_);
+    std::swap(sealed_, open_);
+    ++open_number_;
+    open_bytes_.store(0, std::memory_order_relaxed);
+  }
+  for (const auto& [partition, record] : sealed_.records) {
+    const std::string key = partition_key(partition);
+    record.empty() ? sealed_.changes.Delete(key) : sealed_.changes.Put(key, record);
+  }
+  sealed_.records.clear();
+  const rocksdb::Status status = database_.write(sealed_.changes);
+  if (!status.ok()) return status.IsIncomplete() ? WriteOutcome::must_wait : WriteOutcome::failed;
+  // Keep the memory for the next batch, unless a large value has made it grow.
+  if (sealed_.changes.GetDataSize() > 2 * full_bytes_) {
+    const rocksdb::WriteBatch freed = std::move(sealed_.changes);
+    sealed_.changes = rocksdb::WriteBatch();
+  }
+  sealed_.changes.Clear();
+  return WriteOutcome::done;
+}
+
+}  // namespace dht::rocks
