@@ -131,27 +131,28 @@ TEST_CASE("writes that wait for a flush complete later and in order, and do not 
   const auto partition = trial.partition();
   const auto other = trial.partition(1);
   trial.files().hold(Action::write, ".sst");
-  std::atomic<int> later = 0;
+  // A write may also complete later because another thread is writing a batch. So any of them may be inline or not.
+  std::atomic<int> done = 0;
+  std::atomic<int> last_later = -1;
   std::atomic<int> wrong = 0;
-  int inline_writes = 0;
   for (int i = 0; i < 600; ++i) {
     const std::string key = "key " + std::to_string(i);
     const std::string value(1000, 'v');
     const StorageChange change{StorageChange::Kind::put, key, value, 1, {}};
     const auto written = partition->apply({&change, 1}, std::to_string(i), [&, number = i](StorageWriteResult result) {
-      if (result.error || number != inline_writes + later) ++wrong;
-      ++later;
+      if (result.error || last_later.exchange(number) >= number) ++wrong;
+      ++done;
     });
-    if (written && later == 0) ++inline_writes;
+    if (written) ++(written->error ? wrong : done);
   }
-  CHECK(inline_writes > 20);
-  CHECK(inline_writes < 600);
-  CHECK(later == 0);
+  while (done < 20)
+    std::this_thread::yield();
   CHECK_FALSE(sync(*other));  // no write of this partition waits
+  CHECK(done < 600);
   trial.files().release();
   REQUIRE_FALSE(sync(*partition));
   CHECK(wrong == 0);
-  CHECK(inline_writes + later == 600);
+  CHECK(done == 600);
   CHECK(partition->statistics().entries == 600);
   CHECK(partition->state() == "599");
 }
