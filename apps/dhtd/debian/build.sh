@@ -4,7 +4,8 @@
 #   sh apps/dhtd/debian/build.sh [DIRECTORY]     where the package is put; by default build/debian
 #
 # Debian's tools want debian/ at the top of the sources, so the sources are copied into a scratch tree.
-# DEB_BUILD_OPTIONS has its usual meaning, such as "noopt parallel=1".
+# DEB_BUILD_OPTIONS has its usual meaning, such as "noopt parallel=1". "nopgo" leaves out profile-guided
+# optimization, which halves the time of the build.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../../.." && pwd)
 output=$(realpath -m -- "${1:-$root/build/debian}")
