@@ -70,7 +70,8 @@ inline constexpr std::size_t kMaxNameBytes = kMaxHostBytes + 6;
 /// in lists), no blank or colon at either end.
 bool is_valid_name(std::string_view name) noexcept;
 
-/// Parses "host:port" or "[ipv6]:port", with a port from 1 to 65535. Returns nullopt for any other text.
+/// Parses "host:port" or "[ipv6]:port", with a port from 1 to 65535, also as a URL: "http://host:port/". The scheme has
+/// no meaning here. Returns nullopt for any other text.
 std::optional<Address> parse_address(std::string_view text);
 
 /// A peer in a list of peers. `name` is empty if the list has only the peer's address.

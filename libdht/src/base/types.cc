@@ -84,6 +84,18 @@ std::string_view without_blanks(std::string_view text) noexcept {
   return text.substr(first, text.find_last_not_of(kBlanks) - first + 1);
 }
 
+/// Returns "host:port" for a URL such as "http://host:port/", and any other text unchanged.
+std::string_view without_url_parts(std::string_view text) noexcept {
+  const auto is_same = [](char lower, char any) { return lower == any || lower - 'a' + 'A' == any; };
+  const std::string_view scheme = text.substr(0, text.find("://"));
+  for (const std::string_view known : {"http", "https"}) {
+    if (scheme.size() < text.size() && std::ranges::equal(known, scheme, is_same))
+      text.remove_prefix(scheme.size() + 3);
+  }
+  if (text.ends_with('/')) text.remove_suffix(1);
+  return text;
+}
+
 /// Makes text from outside safe to show: at most 80 bytes, "?" for each unprintable byte.
 std::string printable(std::string_view text) {
   constexpr std::size_t kMost = 80;
@@ -115,13 +127,13 @@ bool is_valid_name(std::string_view name) noexcept {
 }
 
 std::optional<Address> parse_address(std::string_view text) {
-  std::optional<ParsedAddress> parsed = parse_trailing_address(text);
+  std::optional<ParsedAddress> parsed = parse_trailing_address(without_url_parts(text));
   if (!parsed || !parsed->before.empty()) return std::nullopt;
   return std::move(parsed->address);
 }
 
 std::optional<NamedAddress> parse_peer(std::string_view text) {
-  std::optional<ParsedAddress> parsed = parse_trailing_address(text);
+  std::optional<ParsedAddress> parsed = parse_trailing_address(without_url_parts(text));
   if (!parsed) return std::nullopt;
   std::string_view name = parsed->before;
   if (!name.empty()) {

@@ -1,6 +1,8 @@
 dht_codec_sources = files(
   'export_format.cc',
   'tagged.cc',
+  'text.cc',
+  'units.cc',
 )
 dht_codec_lib = static_library('dht_codec', dht_codec_sources,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

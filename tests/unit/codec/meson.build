@@ -2,6 +2,8 @@
 unit_codec = executable('unit_codec',
   files(
     'tagged_test.cc',
+    'text_test.cc',
+    'units_test.cc',
   ),
   cpp_args: light_test_args,
   include_directories: [dht_include, dht_src], link_with: [dht_codec_lib, dht_base_lib],
