@@ -8,7 +8,9 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include <dht/text.h>
 #include <dht/types.h>
+#include <dht/units.h>
 
 #include "bash_completion.h"
 #include "command_error.h"
@@ -29,6 +31,7 @@ constexpr const char* kDescription =
 
 constexpr const char* kFooter =
     "'dht COMMAND --help' lists the options of a command. Write -- before a key or value that begins with -.\n"
+    "A number of seconds may have a unit: 500ms, 90s, 1h30m.\n"
     "\n"
     "Exit codes:\n"
     "  0  done\n"
@@ -59,9 +62,29 @@ std::string check_seconds(const std::string& text) {
 
 CLI::Validator up_to(int most) { return CLI::Range(1, most).description(""); }
 
+/// Turns a count or a time, as people type it, into a plain decimal number. Leaves any other text to the checks.
+std::string normalize(std::string_view value_name, std::string text) {
+  const auto count = value_name == "N" ? dht::parse_count(text) : std::nullopt;
+  const auto time = value_name == "SECONDS" ? dht::parse_duration(text, {}) : std::nullopt;
+  if (time) return fmt::format("{}.{:06}", time->count() / 1'000'000, time->count() % 1'000'000);
+  return count ? std::to_string(*count) : text;
+}
+
+std::string read_token_file(const std::string& path) try {
+  return dht::decode_text(File::open(path).read_all(4096));
+} catch (const std::invalid_argument& error) {
+  throw CommandError(ExitCode::bad_file, fmt::format("Cannot use {}: {}.", path, error.what()));
+}
+
 std::string read_token(const std::string& file) {
   const char* const variable = std::getenv("DHT_TOKEN");
-  std::string token = !file.empty() ? File::open(file).read_all(4096) : variable != nullptr ? variable : "";
+  std::istringstream lines(!file.empty() ? read_token_file(file) : variable != nullptr ? variable : "");
+  std::string token;
+  for (std::string line; std::getline(lines >> std::ws, line);) {
+    // A token may begin with #, but then has no blank.
+    const bool is_comment = line.starts_with("# ");
+    if (!is_comment) token += " " + line.substr(0, std::min(line.find(" #"), line.find("\t#")));
+  }
   CLI::detail::trim(token);
   if (std::ranges::all_of(token, [](char c) { return c > ' ' && c < 0x7f; })) return token;
   throw CommandError(ExitCode::bad_usage,
@@ -99,14 +122,15 @@ class ToolParser {
   }
   template <typename Value>
   CLI::Option* option(const char* names, Value& value, const char* type, const char* description) {
-    return last_->add_option(names, value, description)->type_name(type);
+    return with_type(last_->add_option(names, value, description), type);
   }
   /// CLI11 would turn an empty text into nullopt.
   CLI::Option* option(const char* names, std::optional<std::string>& value, const char* type, const char* description) {
-    return last_
-        ->add_option_function<std::string>(
-            names, [&value](const std::string& text) { value = text; }, description)
-        ->type_name(type);
+    const auto set = [&value](const std::string& text) { value = text; };
+    return with_type(last_->add_option_function<std::string>(names, set, description), type);
+  }
+  static CLI::Option* with_type(CLI::Option* option, const char* type) {
+    return option->type_name(type)->transform([type](std::string text) { return normalize(type, std::move(text)); });
   }
   CLI::Option* flag(const char* names, bool& value, const char* description) {
     return last_->add_flag(names, value, description);
@@ -213,7 +237,7 @@ void ToolParser::add_cluster_commands() {
   command("status", run_status, "Show the cluster and its members");
   option("--wait", call_.wait, "healthy",
          "First wait until all members are active, all copies exist, and\nrebalancing is done")
-      ->check(CLI::IsMember({"healthy"}).description(""));
+      ->transform(CLI::IsMember({"healthy"}, CLI::ignore_case).description(""));
   add_least_members();
   last_->get_option("--members")->needs("--wait");
   json("Print the answer of /dht/status");
@@ -274,14 +298,18 @@ void ToolParser::add_file_commands() {
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
   flag("--force", call_.force, "Also replace an export of another cluster");
 
-  command("import", run_import, "Write the entries of an export into the cluster",
-          "The whole file is checked first. An import deletes nothing, and may be interrupted and repeated.");
+  command(
+      "import", run_import, "Write the entries of a file into the cluster",
+      "The file is an export, JSON lines with \"key\" and \"value\", a JSON object, CSV with the title row key,value,\n"
+      "or the output of 'consul kv export' or 'etcdctl get -w json'.\n"
+      "The whole file is checked first. An import deletes nothing, and may be interrupted and repeated.");
   option("FILE", call_.file, "", "The file, or - for the standard input")->required()->check(check_not_empty);
   option("--if", rule_, "newer|absent|always",
          "When to write an entry. absent: if the key has no entry. newer: also\nif the file's entry was written later "
          "than the cluster's\n(default: newer)")
-      ->check(CLI::IsMember({"newer", "absent", "always"}).description(""));
+      ->transform(CLI::IsMember({"newer", "absent", "always"}, CLI::ignore_case).description(""));
   flag("--check", call_.only_check, "Only check the file; needs no cluster");
+  flag("--no-checksum", call_.no_checksum, "Also take an export that lacks its last line, or that was changed");
   flag("--restart-ttl", call_.restart_ttl,
        "Give each entry the TTL that it had left at the export\n"
        "(default: keep each expiry time, and skip expired entries)");
@@ -289,13 +317,13 @@ void ToolParser::add_file_commands() {
 
 void ToolParser::finish_server_options() {
   ServerOptions& server = call_.server;
-  const bool is_plain = server.address.starts_with("http://");
-  const bool is_https = server.address.starts_with("https://");
-  server.uses_tls = is_https || (!is_plain && !server.tls_authority_file.empty());
-  if (is_plain || is_https) server.address.erase(0, server.address.find("//") + 2);
-  if (server.address.ends_with('/')) server.address.pop_back();
+  const std::string typed = CLI::detail::to_lower(server.address);
+  server.uses_tls =
+      typed.starts_with("https://") || (!typed.starts_with("http://") && !server.tls_authority_file.empty());
   if (const std::string fault = check_address(server.address); !fault.empty())
     throw CommandError(ExitCode::bad_usage, fault + ". Check --server and DHT_SERVER.");
+  server.address = to_string(*dht::parse_address(server.address));
+  if (!call_.peer.empty()) call_.peer = to_string(*dht::parse_address(call_.peer));
   server.token = read_token(token_file_);
 }
 

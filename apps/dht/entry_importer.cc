@@ -111,7 +111,7 @@ EntryImporter::ImportStep EntryImporter::take_answer(PendingEntry& pending, std:
   } else if (answer.status == 200 || answer.status == 201) {
     ++counts_.written;
   } else if (answer.status == 412) {
-    if (call_.rule == ImportRule::newer) return ImportStep::read_version;
+    if (call_.rule == ImportRule::newer && pending.entry->version != 0) return ImportStep::read_version;
     ++counts_.skipped;
   } else if (answer.status == 400 || answer.status == 403 || answer.status == 413) {
     return refuse(pending, to_command_error(answer.status, line).what());
@@ -132,7 +132,7 @@ EntryImporter::ImportStep EntryImporter::refuse(const PendingEntry& pending, std
 }
 
 double EntryImporter::seconds_left(const JsonLine& entry, std::int64_t now_ms) const {
-  if (call_.restart_ttl) return *entry.ttl_s;
+  if (call_.restart_ttl || !entry.end_ms) return *entry.ttl_s;
   // Even if this machine's clock is behind, no entry gets more time than it had.
   return std::min(*entry.ttl_s, (*entry.end_ms - static_cast<double>(now_ms)) / 1000);
 }

@@ -61,6 +61,7 @@ struct Invocation {
   ImportRule rule = ImportRule::newer;
   bool only_check = false;
   bool restart_ttl = false;
+  bool no_checksum = false;
 };
 
 }  // namespace dht_tool

@@ -40,6 +40,10 @@ bool read_field(simdjson::dom::key_value_pair field, JsonLine& line) {
 std::optional<JsonLine> JsonLineParser::parse(std::string_view text) {
   simdjson::dom::object object;
   if (parser_.parse(text.data(), text.size()).get(object) != simdjson::SUCCESS) return std::nullopt;
+  return to_json_line(object);
+}
+
+std::optional<JsonLine> to_json_line(simdjson::dom::object object) {
   JsonLine line;
   for (const simdjson::dom::key_value_pair field : object) {
     if (!read_field(field, line)) return std::nullopt;

@@ -21,6 +21,9 @@ struct JsonLine {
   std::int64_t status = 0;
 };
 
+/// Returns nullopt if a known field is malformed.
+std::optional<JsonLine> to_json_line(simdjson::dom::object object);
+
 class JsonLineParser {
  public:
   /// Returns nullopt if `text` is not a JSON object, or if a known field is malformed. Ignores unknown fields, because

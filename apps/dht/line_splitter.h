@@ -30,10 +30,10 @@ class LineSplitter {
   /// The beginning of a line that is not complete.
   std::string_view rest() const noexcept { return rest_; }
 
- private:
   /// In JSON a byte takes up to six characters.
   static constexpr std::size_t kLongestLine = 6 * (dht::kMaxKeyBytes + dht::kMaxValueBytes) + 1024;
 
+ private:
   std::string rest_;
 };
 

@@ -6,6 +6,24 @@ dht_command_line_lib = static_library('dht_command_line', 'bash_completion.cc', 
   include_directories: server_headers, cpp_args: version_args,
   dependencies: [cli11_dep, fmt_dep, man_page_dep], override_options: lightly_optimized + in_units)
 
+# The tests and a fuzz target use these, too.
+dht_import_sources = files(
+  'file.cc',
+  'import/csv_format.cc',
+  'import/entry_file.cc',
+  'import/entry_format.cc',
+  'import/export_checker.cc',
+  'import/json_format.cc',
+  'import/json_splitter.cc',
+  'json_line.cc',
+  'output.cc',
+)
+dht_tool_include = include_directories('.')
+dht_import_dep = declare_dependency(
+  include_directories: dht_tool_include, dependencies: [dht_dep, simdjson_dep, fmt_dep],
+  link_with: static_library('dht_import', dht_import_sources, dependencies: [dht_dep, simdjson_dep, fmt_dep],
+                            override_options: lightly_optimized + ['unity=on', 'unity_size=40']))
+
 dht_exe = executable('dht',
   files(
     'cluster_status.cc',
@@ -16,14 +34,10 @@ dht_exe = executable('dht',
     'commands/plan.cc',
     'commands/status.cc',
     'entry_importer.cc',
-    'export_reader.cc',
-    'file.cc',
     'http_client.cc',
-    'json_line.cc',
     'main.cc',
-    'output.cc',
     'progress_bar.cc',
   ),
   link_with: dht_command_line_lib,
-  dependencies: [dht_dep, curl_dep, simdjson_dep, json_dep, fmt_dep, threads_dep],
+  dependencies: [dht_import_dep, curl_dep, json_dep, threads_dep],
   override_options: lightly_optimized + ['unity=on', 'unity_size=40'], install: true, install_rpath: program_rpath)

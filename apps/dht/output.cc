@@ -5,19 +5,23 @@
 
 #include <fmt/format.h>
 
+#include <dht/text.h>
+
 #include "file.h"
 
 namespace dht_tool {
 
-void print_line(std::string line) { write_standard_output(line.append("\n")); }
+void print_line(std::string line) { write_standard_output(dht::escape_controls_as_json(line.append("\n"))); }
 
-void print_notice(std::string_view line) { std::fputs(fmt::format("{}\n", line).c_str(), stderr); }
+void print_notice(std::string_view line) { std::fputs((dht::escape_controls_as_json(line) + "\n").c_str(), stderr); }
 
-void print_table(std::string_view alignment, const TableRows& rows) {
+void print_table(std::string_view alignment, TableRows rows) {
   std::vector<std::size_t> widths(alignment.size());
-  for (const auto& row : rows) {
-    for (std::size_t i = 0; i < widths.size(); ++i)
-      widths[i] = std::max(widths[i], row.at(i).size());
+  for (auto& row : rows) {
+    for (std::size_t i = 0; i < widths.size(); ++i) {
+      row.at(i) = dht::escape_controls_as_json(row.at(i));
+      widths[i] = std::max(widths[i], row[i].size());
+    }
   }
   for (const auto& row : rows) {
     std::string line;
@@ -28,18 +32,7 @@ void print_table(std::string_view alignment, const TableRows& rows) {
   }
 }
 
-std::string printable(std::string_view bytes) {
-  std::string text;
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte < 0x20 || byte == 0x7f || c == '\\') {
-      text += fmt::format("\\x{:02x}", byte);
-    } else {
-      text.push_back(c);
-    }
-  }
-  return text;
-}
+std::string printable(std::string_view bytes) { return dht::escape_controls(bytes, "\\"); }
 
 std::string format_bytes(std::uint64_t bytes) {
   if (bytes < 1024) return fmt::format("{} B", bytes);

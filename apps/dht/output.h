@@ -10,12 +10,13 @@
 
 namespace dht_tool {
 
+// These three escape the characters that could control a terminal, in a way that keeps JSON valid.
 void print_line(std::string line);
 void print_notice(std::string_view line);
 
 using TableRows = std::vector<std::vector<std::string>>;
 /// `alignment` has `<` (left) or `>` (right) for each column.
-void print_table(std::string_view alignment, const TableRows& rows);
+void print_table(std::string_view alignment, TableRows rows);
 
 /// Replaces control characters and backslashes by `\xHH`, so that a key takes one line and cannot control a terminal.
 std::string printable(std::string_view bytes);

@@ -18,4 +18,5 @@ if not many_threads_only
   subdir('replica')
   subdir('session')
   subdir('redis')
+  subdir('import')
 endif

@@ -8,6 +8,7 @@
 
 #include <dht/entry.h>
 #include <dht/export_format.h>
+#include <dht/text.h>
 
 #include "cluster_status.h"
 #include "commands/commands.h"
@@ -149,7 +150,7 @@ void run_ls(const Invocation& call) {
         if (last.contains("error")) throw to_command_error(503, line);
         is_complete = true;
       } else if (call.json) {
-        text += line;
+        text += dht::escape_controls_as_json(line);
       } else {
         text += printable(entry.key) + (entry.value ? "\t" + printable(*entry.value) : "") + "\n";
       }

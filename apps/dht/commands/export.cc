@@ -7,8 +7,9 @@
 
 #include "cluster_status.h"
 #include "commands/commands.h"
-#include "export_reader.h"
 #include "file.h"
+#include "import/entry_file.h"
+#include "import/export_checker.h"
 #include "output.h"
 #include "progress_bar.h"
 #include "stopwatch.h"
@@ -33,7 +34,9 @@ void protect_old_export(const std::string& path, const ClusterStatus& status) {
   if (path == "-" || status.members().empty() || !std::filesystem::is_regular_file(path, ignored)) return;
   std::string begin(128, '\0');
   std::ifstream(path).read(begin.data(), std::ssize(begin));
-  if (!begin.starts_with(kExportBegin) || begin.find(status.json().at("cluster").dump()) != std::string::npos) return;
+  if (begin.find(kExportBegin) == std::string::npos ||
+      begin.find(status.json().at("cluster").dump()) != std::string::npos)
+    return;
   throw CommandError(
       ExitCode::refused,
       fmt::format("{} is an export of another cluster. \"{}\" may have left that cluster or lost its data. "
@@ -42,7 +45,7 @@ void protect_old_export(const std::string& path, const ClusterStatus& status) {
 }
 
 /// Returns the number of members.
-std::size_t download(const Invocation& call, ExportReader& reader, ReplacingFile& file) {
+std::size_t download(const Invocation& call, EntryFile& reader, ReplacingFile& file) {
   HttpClient client(call.server);
   const ClusterStatus status = ClusterStatus::fetch(client);
   if (!call.force) protect_old_export(call.file, status);
@@ -51,10 +54,11 @@ std::size_t download(const Invocation& call, ExportReader& reader, ReplacingFile
   const auto take = [&](std::string_view piece) {
     check_answer([&] { reader.feed(piece); });
     file.write(piece);
-    bar.show(reader.entries(), expected);
+    bar.show(reader.report().entries, expected);
   };
   client.send({.target = "/dht/export?prefix=" + percent_encode(call.prefix), .take_body = take});
   check_answer([&] { reader.finish(); });
+  if (!reader.report().is_verified) throw CommandError(ExitCode::unavailable, "The answer is no complete export.");
   return status.members().size();
 }
 
@@ -63,7 +67,7 @@ std::size_t download(const Invocation& call, ExportReader& reader, ReplacingFile
 void run_export(const Invocation& call) {
   const Stopwatch time;
   ReplacingFile file(call.file);
-  ExportReader reader("the export from " + call.server.address);
+  EntryFile reader("the export from " + call.server.address);
   std::size_t members = 0;
   try {
     members = download(call, reader, file);

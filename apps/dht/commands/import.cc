@@ -1,6 +1,8 @@
 // The command `import`. It reads the file twice: first to check all of it, then to write its entries.
+#include <algorithm>
 #include <deque>
 #include <future>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -9,8 +11,8 @@
 #include "cluster_status.h"
 #include "commands/commands.h"
 #include "entry_importer.h"
-#include "export_reader.h"
 #include "file.h"
+#include "import/entry_file.h"
 #include "output.h"
 #include "progress_bar.h"
 #include "stopwatch.h"
@@ -65,13 +67,26 @@ class ImportPipeline {
   ImportCounts counts_;
 };
 
+/// What the first pass has found.
+struct CheckedFile {
+  FileReport report;
+  std::string summary;
+};
+
+/// The notices are printed even with --quiet, because the user may rely on a check that was not made.
+void print_report(const std::string& name, const FileReport& report) {
+  if (!report.is_verified) print_notice(fmt::format("Read {} as {}. No checksum was checked.", name, report.format));
+  std::ranges::for_each(report.notices, print_notice);
+}
+
 /// Reads the whole file, and also writes its bytes to `copy` unless this is null.
-ExportReader check_file(const Invocation& call, File& file, File* copy) {
+CheckedFile check_file(const Invocation& call, File& file, File* copy) {
   constexpr std::uint64_t kMiB = 1024 * 1024;
   const std::uint64_t size = file.size_if_rewindable();
-  ProgressBar bar("Checking", "MiB", call.quiet);
-  ExportReader reader(file.name(), [](const JsonLine&) {});
+  EntryFile reader(
+      file.name(), [](const JsonLine&) {}, !call.no_checksum);
   try {
+    ProgressBar bar("Checking", "MiB", call.quiet);
     file.read([&](std::string_view piece) {
       reader.feed(piece);
       if (copy != nullptr) copy->write(piece);
@@ -81,14 +96,16 @@ ExportReader check_file(const Invocation& call, File& file, File* copy) {
   } catch (const CommandError& error) {
     throw CommandError(error.code(), fmt::format("{} Nothing was imported.", error.what()));
   }
-  return reader;
+  print_report(file.name(), reader.report());
+  return {reader.report(), reader.summary()};
 }
 
 ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t entries) {
   HttpClient client(call.server);
   ProgressBar bar("Importing", "entries", call.quiet);
   ImportPipeline pipeline(call, fetch_cluster_id(client));
-  ExportReader reader(file.name(), [&](JsonLine entry) { pipeline.add(std::move(entry)); });
+  EntryFile reader(
+      file.name(), [&](JsonLine entry) { pipeline.add(std::move(entry)); }, !call.no_checksum);
   try {
     file.rewind();
     file.read([&](std::string_view piece) {
@@ -105,19 +122,24 @@ ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t ent
   return pipeline.counts();
 }
 
-ImportCounts check_and_write(const Invocation& call, File& file) {
-  if (file.size_if_rewindable() > 0) return write_entries(call, file, check_file(call, file, nullptr).entries());
-  File copy = File::temporary();
-  return write_entries(call, copy, check_file(call, file, &copy).entries());
+void only_check(const Invocation& call, File& file) {
+  const auto [report, summary] = check_file(call, file, nullptr);
+  // Scripts check their backups in this way, and a lost line looks like a filter.
+  if (report.is_filtered && !call.no_checksum) {
+    throw CommandError(ExitCode::bad_file,
+                       "The export is not complete. Nothing was imported, but an import would take its entries.");
+  }
+  if (call.quiet) return;
+  print_notice(fmt::format("The {}: {}. Nothing was imported.",
+                           report.is_verified ? "export is complete" : "file can be imported", summary));
 }
 
-void print_counts(const ImportCounts& counts, ImportRule rule, double seconds) {
+void print_counts(const ImportCounts& counts, bool only_if_absent, double seconds) {
   print_notice(fmt::format("Imported {} of {} in {:.1f} s.", counts.written,
                            counted(counts.total(), "entry", "entries"), seconds));
   if (counts.skipped > 0) {
-    print_notice(
-        fmt::format("Left out {}: {} (--if always overwrites).", counts.skipped,
-                    rule == ImportRule::absent ? "the key exists" : "the cluster has the same or a later version"));
+    print_notice(fmt::format("Left out {}: {} (--if always overwrites).", counts.skipped,
+                             only_if_absent ? "the key exists" : "the cluster has the same or a later version"));
   }
   if (counts.ended > 0)
     print_notice(fmt::format("Left out {}: ended since the export (see --restart-ttl).", counts.ended));
@@ -128,13 +150,11 @@ void print_counts(const ImportCounts& counts, ImportRule rule, double seconds) {
 void run_import(const Invocation& call) {
   const Stopwatch time;
   File file = File::open(call.file);
-  if (call.only_check) {
-    const std::string summary = check_file(call, file, nullptr).summary();
-    if (!call.quiet) print_notice(fmt::format("The export is complete: {}. Nothing was imported.", summary));
-    return;
-  }
-  const ImportCounts counts = check_and_write(call, file);
-  if (!call.quiet) print_counts(counts, call.rule, time.seconds());
+  if (call.only_check) return only_check(call, file);
+  const std::unique_ptr<File> copy(file.size_if_rewindable() > 0 ? nullptr : new File(File::temporary()));
+  const FileReport report = check_file(call, file, copy.get()).report;
+  const ImportCounts counts = write_entries(call, copy ? *copy : file, report.entries);
+  if (!call.quiet) print_counts(counts, call.rule == ImportRule::absent || report.lacks_versions, time.seconds());
   if (counts.refused == 0) return;
   throw CommandError(ExitCode::refused, fmt::format("The cluster has refused {}. The first is {}",
                                                     counted(counts.refused, "entry", "entries"), counts.first_refusal));

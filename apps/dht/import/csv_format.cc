@@ -1,0 +1,192 @@
+// Reads CSV (RFC 4180) with commas, semicolons or tabs. A title row must name the columns: otherwise a title would be
+// taken for an entry, or the first entry for a title.
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <vector>
+
+#include <dht/entry.h>
+#include <dht/text.h>
+#include <dht/units.h>
+
+#include "import/entry_format.h"
+
+namespace dht_tool {
+namespace {
+
+using CsvRow = std::vector<std::string>;
+
+/// Cuts text that arrives in pieces into rows.
+class CsvSplitter {
+ public:
+  explicit CsvSplitter(char separator) noexcept : separator_(separator) {}
+
+  /// From now on, blanks around a field are no part of it, unless they are in quotes.
+  void trim_fields() noexcept { trims_ = true; }
+  std::uint64_t line() const noexcept { return row_line_; }
+
+  template <typename Take>
+  void feed(std::string_view text, Take take) {
+    for (const char c : text) {
+      const bool is_line_end = c == '\r' || (c == '\n' && last_ != '\r');
+      line_ += is_line_end ? 1 : 0;
+      last_ = c;
+      if (++row_bytes_ > kMostRowBytes || row_.size() > kMostColumns)
+        refuse_file("line {} is longer than the largest entry. Is a quote missing?", row_line_);
+      if (state_ == State::quoted) {
+        c == '"' ? void(state_ = State::after_quote) : field_.push_back(c);
+      } else if (c == separator_) {
+        end_field();
+      } else if (is_line_end) {
+        end_row(take);
+      } else if (c != '\n') {
+        add_outside_quotes(c);
+      }
+    }
+  }
+  template <typename Take>
+  void finish(Take take) {
+    if (state_ == State::quoted) refuse_file("a quote in line {} is never closed", row_line_);
+    end_row(take);
+  }
+
+ private:
+  enum class State : std::uint8_t { plain, quoted, after_quote, after_field };
+  static constexpr std::size_t kMostRowBytes = 2 * (dht::kMaxKeyBytes + dht::kMaxValueBytes);
+  static constexpr std::size_t kMostColumns = 16384;
+
+  void add_outside_quotes(char c) {
+    const bool is_blank = c == ' ' || c == '\t';
+    if (c == '"' && (state_ == State::after_quote || (state_ == State::plain && field_.empty()))) {
+      if (std::exchange(state_, State::quoted) == State::after_quote) field_.push_back(c);
+    } else if (state_ != State::plain) {
+      if (!is_blank) refuse_file("line {} has text after a closing quote. Write a quote in a field twice", row_line_);
+      state_ = State::after_field;
+    } else if (!trims_ || !is_blank || !field_.empty()) {
+      field_.push_back(c);
+    }
+  }
+  void end_field() {
+    if (trims_ && state_ == State::plain) field_.erase(field_.find_last_not_of(" \t") + 1);
+    row_.push_back(std::exchange(field_, {}));
+    state_ = State::plain;
+  }
+  template <typename Take>
+  void end_row(Take& take) {
+    end_field();
+    take(std::exchange(row_, {}));
+    row_bytes_ = 0;
+    row_line_ = line_;
+  }
+
+  char separator_;
+  bool trims_ = false;
+  State state_ = State::plain;
+  char last_ = 0;
+  std::string field_;
+  CsvRow row_;
+  std::size_t row_bytes_ = 0;
+  std::uint64_t line_ = 1;
+  std::uint64_t row_line_ = 1;
+};
+
+std::optional<std::size_t> find_column(const CsvRow& titles, std::string_view name) {
+  const auto is_named = [name](std::string title) {
+    std::erase(title, '"');  // the splitter keeps quotes that follow a blank
+    return plain_name(title) == name;
+  };
+  const auto found = std::ranges::find_if(titles, is_named);
+  if (found == titles.end()) return std::nullopt;
+  if (std::any_of(found + 1, titles.end(), is_named)) refuse_file("it has two columns '{}'", name);
+  return static_cast<std::size_t>(found - titles.begin());
+}
+
+bool is_title_row(const CsvRow& row) { return find_column(row, "key") && find_column(row, "value"); }
+
+class CsvFormat final : public EntryFormat {
+ public:
+  CsvFormat(EntrySink& sink, char separator) : sink_(sink), rows_(separator) { sink.report.format = "CSV"; }
+
+  void feed(std::string_view text) override { rows_.feed(text, std::bind_front(&CsvFormat::take, this)); }
+  void finish() override {
+    rows_.finish(std::bind_front(&CsvFormat::take, this));
+    if (titles_.empty()) refuse_file("its title row is inside quotes");
+  }
+
+ private:
+  void take(CsvRow row) {
+    if (std::ranges::all_of(row, [](const std::string& field) { return plain_name(field).empty(); })) return;
+    if (titles_.empty()) return take_before_entries(std::move(row));
+    const std::uint64_t line = rows_.line();
+    if (row.size() != titles_.size()) {
+      refuse_file("line {} has {} fields, but the title row has {}. Put a field with the separator in quotes", line,
+                  row.size(), titles_.size());
+    }
+    if (!dht::is_utf8(row[key_]) || !dht::is_utf8(row[value_]))
+      refuse_file("line {} is not UTF-8. Save the file so", line);
+    for (std::size_t column = 0; column < row.size(); ++column) {
+      if (column == key_ || column == value_ || column == ttl_ || row[column].empty()) continue;
+      if (plain_name(titles_[column]).empty()) refuse_file("line {} has a field in a column without a title", line);
+      sink_.ignore(titles_[column]);
+    }
+    JsonLine entry{.key = std::move(row[key_]), .value = std::move(row[value_])};
+    if (ttl_ && !plain_name(row[*ttl_]).empty()) {
+      const auto ttl = dht::parse_duration(row[*ttl_], std::chrono::seconds(1));
+      if (!ttl) refuse_file("the ttl in line {} is no time such as 60, 1.5 or 2h", line);
+      entry.ttl_s = std::chrono::duration<double>(*ttl).count();
+    }
+    sink_.add(std::move(entry), line);
+  }
+
+  void take_before_entries(CsvRow row) {
+    if (!is_title_row(row)) {
+      // Excel's "sep=;" has no content.
+      if (!row.front().starts_with("sep="))
+        sink_.report.notices.insert("The lines above the title row are not imported.");
+      return;
+    }
+    key_ = *find_column(row, "key");
+    value_ = *find_column(row, "value");
+    ttl_ = find_column(row, "ttl");
+    // Who writes "key, value" means the blanks in the other rows as layout, too.
+    if (row[key_].size() > 3 || row[value_].size() > 5) rows_.trim_fields();
+    titles_ = std::move(row);
+  }
+
+  EntrySink& sink_;
+  CsvSplitter rows_;
+  CsvRow titles_;
+  std::size_t key_ = 0;
+  std::size_t value_ = 0;
+  std::optional<std::size_t> ttl_;
+};
+
+/// Splits without regard to quotes, which is enough to recognize titles.
+bool has_title_row(std::string_view text, char separator) {
+  constexpr int kMostLinesAbove = 10;
+  CsvRow row(1);
+  int lines = 0;
+  for (const char c : std::string(text) + '\n') {
+    if (c == separator) {
+      row.emplace_back();
+    } else if (c != '\r' && c != '\n') {
+      row.back().push_back(c);
+    } else if (row != CsvRow(1)) {
+      if (is_title_row(std::exchange(row, CsvRow(1)))) return true;
+      if (++lines > kMostLinesAbove) break;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view beginning) {
+  for (const char separator : {',', ';', '\t'}) {
+    if (has_title_row(beginning, separator)) return std::make_unique<CsvFormat>(sink, separator);
+  }
+  refuse_file(
+      "it is not an export, and neither JSON nor CSV with a title row. If it is CSV, add the first line key,value");
+}
+
+}  // namespace dht_tool

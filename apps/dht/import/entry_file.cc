@@ -1,0 +1,78 @@
+#include "import/entry_file.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "command_error.h"
+#include "output.h"
+
+namespace dht_tool {
+namespace {
+
+using namespace std::string_view_literals;
+
+/// This much text is enough to tell the format of a file that is no JSON.
+constexpr std::size_t kBeginningBytes = 4096;
+
+struct ForeignFormat {
+  std::size_t offset;
+  std::string_view signature;
+  std::string_view advice;
+};
+constexpr ForeignFormat kForeignFormats[] = {
+    {0, "\x1f\x8b", "it is compressed with gzip. Unpack it: gunzip -c FILE | dht import -"},
+    {0, "\x28\xb5\x2f\xfd", "it is compressed with zstd. Unpack it: zstd -dc FILE | dht import -"},
+    {1, "7zXZ\0"sv, "it is compressed with xz. Unpack it: xz -dc FILE | dht import -"},
+    {4, "1AY&SY", "it is compressed with bzip2. Unpack it: bzip2 -dc FILE | dht import -"},
+    {0, "PK\3\4", "it is a ZIP archive or a spreadsheet. Unpack it, or save the sheet as CSV in UTF-8"},
+    {257, "ustar", "it is a tar archive. Unpack it"},
+    {0, "REDIS0",
+     "it is an RDB file of Redis. Load it into a redis-server, and copy the keys from there (see redis.md)"},
+    {0, "VALKEY0", "it is an RDB file of Valkey. Load it into a server, and copy the keys from there (see redis.md)"},
+    {0, "*2\r\n$6\r\n", "it is an AOF file of Redis. Send it to a node: redis-cli -p PORT --pipe <FILE"},
+    {16, "\xed\xda\x0c\xed", "it is a snapshot of etcd. Restore it, and import: etcdctl get --prefix '' -w json"},
+};
+
+/// Names the file in the faults that `read` finds.
+template <typename Read>
+void with_name(const std::string& name, Read read) try {
+  read();
+} catch (const std::invalid_argument& error) {
+  throw CommandError(ExitCode::bad_file, fmt::format("Cannot use {}: {}.", name, error.what()));
+}
+
+}  // namespace
+
+void EntryFile::feed(std::string_view piece) {
+  bytes_ += piece.size();
+  with_name(name_, [&] { take_text(decoder_.decode(piece), /*is_last=*/false); });
+}
+
+void EntryFile::finish() {
+  with_name(name_, [this] {
+    take_text(decoder_.finish(), /*is_last=*/true);
+    format_->finish();
+  });
+}
+
+void EntryFile::take_text(std::string_view text, bool is_last) {
+  if (format_) return format_->feed(text);
+  if (beginning_.append(text).size() < kBeginningBytes && !is_last) return;
+  const std::string_view beginning = std::string_view(beginning_).substr(0, kBeginningBytes);
+  const std::size_t first = beginning.find_first_not_of(" \t\r\n");
+  if (first == std::string_view::npos && beginning.size() < kBeginningBytes) refuse_file("it is empty");
+  for (const auto& [offset, signature, advice] : kForeignFormats) {
+    if (offset < beginning.size() && beginning.substr(offset).starts_with(signature)) refuse_file("{}", advice);
+  }
+  const bool is_json = first == std::string_view::npos || beginning[first] == '{' || beginning[first] == '[';
+  format_ = is_json ? make_json_format(sink_, needs_checksum_) : make_csv_format(sink_, beginning);
+  format_->feed(std::exchange(beginning_, {}));
+}
+
+std::string EntryFile::summary() const {
+  return fmt::format("{}{} ({})", counted(report().entries, "entry", "entries"),
+                     report().prefix.empty() ? "" : " with the prefix " + report().prefix, format_bytes(bytes_));
+}
+
+}  // namespace dht_tool

@@ -1,0 +1,71 @@
+// EntryFormat: the reader of one family of file formats. EntrySink: takes the entries that it finds, and what the user
+// must know about the file. Both throw std::invalid_argument with a clause that says what is wrong.
+//
+// Thread rule: use an object from one thread at a time.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "json_line.h"
+
+namespace dht_tool {
+
+struct FileReport {
+  std::string format{};  ///< such as "CSV"
+  std::uint64_t entries = 0;
+  bool is_verified = false;  ///< the file is an export with the right checksum
+  bool is_filtered = false;  ///< the file is an export with fewer entries than its last line counts
+  bool lacks_versions = false;
+  std::string prefix{};             ///< of an export, in quotes
+  std::set<std::string> notices{};  ///< sentences about what was left out
+};
+
+class EntrySink {
+ public:
+  using Handler = std::function<void(JsonLine)>;
+
+  explicit EntrySink(Handler handler) : handler_(std::move(handler)) {}
+
+  bool wants_entries() const noexcept { return static_cast<bool>(handler_); }
+  /// `line` is for messages.
+  void add(JsonLine entry, std::uint64_t line);
+  /// Tells the user that a field or column of this name is not imported.
+  void ignore(std::string_view name);
+
+  FileReport report;
+
+ private:
+  Handler handler_;
+  std::set<std::pair<std::size_t, std::uint32_t>> key_hashes_;  ///< of the entries without a version
+};
+
+class EntryFormat {
+ public:
+  virtual ~EntryFormat() = default;
+  virtual void feed(std::string_view text) = 0;
+  virtual void finish() = 0;
+};
+
+/// For exports, lines of JSON, arrays, objects, and the output of consul and etcdctl.
+std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum);
+/// `beginning` must have the title row.
+std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view beginning);
+
+template <typename... Values>
+[[noreturn]] void refuse_file(fmt::format_string<Values...> reason, Values&&... values) {
+  throw std::invalid_argument(fmt::format(reason, std::forward<Values>(values)...));
+}
+
+/// Returns the name of a field or column in lower case, without blanks at its ends.
+std::string plain_name(std::string_view name);
+
+}  // namespace dht_tool

@@ -1,0 +1,81 @@
+#include "import/export_checker.h"
+
+#include <iterator>
+
+#include <dht/export_format.h>
+
+#include "output.h"
+
+namespace dht_tool {
+namespace {
+
+constexpr std::int64_t kExportFormat = 1;
+constexpr std::string_view kWayOn = "To import the entries that it has, add --no-checksum";
+
+void append_as_exported(std::string& out, simdjson::dom::element value) {
+  if (value.is_string()) return dht::append_text(out, value.get_string().value_unsafe());
+  if (!value.is_double()) return void(out.append(simdjson::minify(value)));
+  fmt::format_to(std::back_inserter(out), "{:.3f}", value.get_double().value_unsafe());
+  out.erase(out.find_last_not_of('0') + 1);
+  if (out.ends_with('.')) out.pop_back();
+}
+
+}  // namespace
+
+ExportChecker::ExportChecker(FileReport& report, bool needs_checksum, simdjson::dom::object header,
+                             std::string_view text)
+    : report_(report), needs_checksum_(needs_checksum) {
+  std::int64_t format = 0;
+  if (header["dht_export"].get(format) != simdjson::SUCCESS) refuse_file("line 1 is damaged");
+  if (format != kExportFormat) refuse_file("it has the format {}, which needs a newer dht", format);
+  std::string_view prefix;
+  const bool is_base64 = header["prefix"].get(prefix) != simdjson::SUCCESS;
+  if (is_base64 && header["prefix64"].get(prefix) != simdjson::SUCCESS) prefix = {};
+  if (!prefix.empty()) report_.prefix = fmt::format("\"{}\"{}", printable(prefix), is_base64 ? " in base64" : "");
+  report_.format = "an export";
+  add_entry(header, text);
+}
+
+void ExportChecker::add_text(std::string_view text) {
+  checksum_ = dht::extend_export_checksum(dht::extend_export_checksum(checksum_, text), "\n");
+}
+
+void ExportChecker::add_entry(simdjson::dom::object entry, std::string_view text) {
+  add_text(text);
+  rewritten_ = "{";
+  for (const auto [name, value] : entry) {
+    dht::append_text(rewritten_.append(rewritten_.size() > 1 ? "," : ""), name);
+    append_as_exported(rewritten_.append(":"), value);
+  }
+  rewritten_checksum_ = dht::extend_export_checksum(rewritten_checksum_, rewritten_.append("}\n"));
+}
+
+void ExportChecker::take_trailer(simdjson::dom::object trailer) {
+  has_ended_ = true;
+  std::uint64_t count = 0;
+  std::string_view checksum;
+  if (trailer["count"].get(count) != simdjson::SUCCESS || trailer["crc32c"].get(checksum) != simdjson::SUCCESS)
+    refuse_file("its last line is damaged");
+  const auto is_checksum = [checksum](std::uint32_t own) { return checksum == fmt::format("{:08x}", own); };
+  const bool has_right_checksum = is_checksum(checksum_) || is_checksum(rewritten_checksum_);
+  report_.is_verified = has_right_checksum && count == report_.entries;
+  if (report_.is_verified) return;
+  const std::string difference =
+      fmt::format("it has {}, but its last line counts {}", counted(report_.entries, "entry", "entries"), count);
+  report_.is_filtered = report_.entries < count && !has_right_checksum;
+  if (needs_checksum_ && !report_.is_filtered) {
+    refuse_file("{}. {}", count == report_.entries ? "its checksum is wrong, so it was changed or damaged" : difference,
+                kWayOn);
+  }
+  report_.format = report_.is_filtered ? "a filtered export (" + difference + ")" : "a changed export";
+}
+
+void ExportChecker::finish(bool is_cut) {
+  if (has_ended_ && is_cut) refuse_file("more bytes follow the checksum");
+  if (has_ended_) return;
+  if (needs_checksum_) refuse_file("it is cut off after {}. {}", counted(report_.entries, "entry", "entries"), kWayOn);
+  report_.format = "an export without its last line";
+  if (is_cut) report_.notices.insert("The line that is cut off is not imported.");
+}
+
+}  // namespace dht_tool

@@ -1,0 +1,158 @@
+// EntryFile: each format gives the same entries however it is saved, or a message with the cause.
+#include "import/entry_file.h"
+
+#include <map>
+#include <random>
+
+#include <doctest/doctest.h>
+
+#include <dht/export_format.h>
+
+#include "../../saved_text.h"
+#include "command_error.h"
+
+namespace dht_tool {
+namespace {
+
+using Entries = std::map<std::string, std::string>;
+
+struct Outcome {
+  Entries entries;
+  FileReport report;
+  std::string error;
+};
+
+Outcome read(std::string_view bytes, std::size_t piece_bytes = 7, bool needs_checksum = true) {
+  Outcome outcome;
+  EntryFile file(
+      "the file", [&](const JsonLine& entry) { outcome.entries[entry.key] = *entry.value; }, needs_checksum);
+  try {
+    for (std::size_t at = 0; at < bytes.size(); at += piece_bytes)
+      file.feed(bytes.substr(at, piece_bytes));
+    file.finish();
+  } catch (const CommandError& error) {
+    outcome.error = error.what();
+  }
+  outcome.report = file.report();
+  return outcome;
+}
+
+constexpr std::string_view kHeader = "{\"dht_export\":1,\"prefix\":\"\"}\n";
+constexpr std::string_view kFirst = "{\"key\":\"a\",\"version\":\"117849173567078400\",\"value\":\"1.10\"}\n";
+constexpr std::string_view kSecond =
+    "{\"key\":\"b\",\"version\":\"117849173567078401\",\"ttl\":0.07,\"value\":\"x\\u0009\\\"y\",\"end_ms\":"
+    "1798239280706}\n";
+
+std::string join(std::initializer_list<std::string_view> lines) { return fmt::format("{}", fmt::join(lines, "")); }
+
+std::string trailer() {
+  return fmt::format("{{\"count\":2,\"crc32c\":\"{:08x}\"}}\n",
+                     dht::extend_export_checksum(0, join({kHeader, kFirst, kSecond})));
+}
+
+TEST_CASE("every format gives its entries however it is saved") {
+  const std::pair<std::string, std::string> files[] = {
+      {"an export", join({kHeader, kFirst, kSecond, trailer()})},
+      {"an export", join({kHeader, kFirst,
+                          "{\n \"key\": \"\\u0062\", \"version\": \"117849173567078401\",\n \"ttl\": 7e-2,"
+                          "\"value\": \"x\\t\\\"y\", \"end_ms\": 1798239280706\n}\n",
+                          trailer()})},
+      {"JSON lines", join({kFirst, kSecond})},
+      {"JSON lines",
+       "{\"Key\": \"a\", \"Value\": 1.10}\n{\"key64\":\"Yg==\",\"value\":\"x\\t\\\"y\",\"ttl\":\"1h\"}\n"},
+      {"a listing of GET /kv", join({kFirst, kSecond, "{\"next\":null}\n"})},
+      {"a JSON object", "{\n\"a\": 1.10 ,\n\"b\": \"x\\t\\\"y\"\n}\n"},
+      {"a JSON array", join({"[", kFirst, ",", kSecond, "]\n"})},
+      {"an export of Consul", R"([{"key":"a","flags":0,"value":"MS4xMA=="},{"key":"b","flags":0,"value":"eAkieQ=="}])"
+                              "\n"},
+      {"the output of etcdctl",
+       R"({"header":{"cluster_id":14841639068965178418},"kvs":[{"key":"YQ==","value":"MS4xMA=="},)"
+       R"({"key":"Yg==","value":"eAkieQ=="}],"count":2})"
+       "\n"},
+      {"CSV", "key,value\na,1.10\nb,\"x\t\"\"y\"\n"},
+      {"CSV", "sep=;\nValue;Note;KEY\n1.10;;a\n;;\nx\t\"y;n;b\n"},
+      {"CSV", "Prices, as of May\n\"key\", \"value\"\na , 1.10\nb, \"x\t\"\"y\" \n"},
+      {"CSV", "key\tvalue\tttl\na\t1.10\t\nb\t\"x\t\"\"y\"\t60\n"},
+  };
+  for (const auto& file : files) {
+    for (const std::string& saved : dht::testing::saved_variants(file.second)) {
+      CAPTURE(saved);
+      const Outcome outcome = read(saved);
+      REQUIRE(outcome.error == "");
+      CHECK((outcome.entries == Entries{{"a", "1.10"}, {"b", "x\t\"y"}}));
+      CHECK(outcome.report.format == file.first);
+      CHECK(outcome.report.is_verified == (file.first == "an export"));
+    }
+  }
+}
+
+TEST_CASE("a file that could be misread is refused with the cause") {
+  const std::pair<std::string, std::string> files[] = {
+      {"\n", "empty"},
+      {"\x1f\x8b\x08", "gunzip"},
+      {"REDIS0010", "RDB"},
+      {"a,1\nb,2\n", "title row"},
+      {"key,value\na,1,5\n", "line 2 has 3 fields"},
+      {"key,value\na,\"1\nb,2\n", "never closed"},
+      {"key,value\na,\xe4\n", "not UTF-8"},
+      {"key,value\na,1\na,2\n", "line 3 has the key 'a' a second time"},
+      {"key,value,ttl\na,1,0\n", "not above 0"},
+      {R"({"key":"a"})", "no value"},
+      {R"({"a":null})", "no value"},
+      {R"({"op":"delete","key":"a"})", "/batch"},
+      {R"({"a":"1"} {"a":"2"})", "one such object"},
+      {R"([{"key":"a","value":"1"},)", "cut off"},
+      {join({kFirst, R"({"next":"1","error":"not_applied","message":"down"})"}), "could not finish"},
+      {join({kHeader, kFirst, kSecond}), "--no-checksum"},
+      {join({kHeader, kSecond, kFirst, trailer()}), "checksum is wrong"},
+  };
+  for (const auto& file : files)
+    CHECK_MESSAGE(read(file.first).error.find(file.second) != std::string::npos, read(file.first).error, file.second);
+}
+
+TEST_CASE("a part of an export is read, but never counts as checked") {
+  const Outcome filtered = read(join({kHeader, kSecond, trailer()}));
+  CHECK(filtered.error == "");
+  CHECK(filtered.report.is_filtered);
+  CHECK_FALSE(filtered.report.is_verified);
+  const Outcome cut = read(join({kHeader, kFirst, kSecond.substr(0, 20)}), 7, /*needs_checksum=*/false);
+  CHECK(cut.error == "");
+  CHECK((cut.entries == Entries{{"a", "1.10"}}));
+  CHECK_FALSE(cut.report.is_verified);
+}
+
+TEST_CASE("no changed byte of an export gives other entries with a right checksum") {
+  const std::string whole = join({kHeader, kFirst, kSecond, trailer()});
+  const Entries entries = read(whole).entries;
+  std::mt19937_64 random(1);
+  for (int i = 0; i < 3000; ++i) {
+    std::string changed = whole;
+    changed[random() % changed.size()] = static_cast<char>(random());
+    const Outcome outcome = read(changed, 1000);
+    REQUIRE((!outcome.error.empty() || (outcome.report.is_verified && outcome.entries == entries)));
+  }
+}
+
+TEST_CASE("random entries are read back from CSV and JSON in pieces of any size") {
+  std::mt19937_64 random(1);
+  for (int round = 0; round < 30; ++round) {
+    Entries entries;
+    std::string csv = "key,value\n";
+    std::string json = "{";
+    for (int i = 0; i < 400; ++i) {
+      std::string& value = entries[std::to_string(i)];
+      csv += std::to_string(i) + ",\"";
+      while (random() % 10 != 0) {
+        value.push_back("a \",;\r\n\\{}[]:"[random() % 13]);
+        csv.append(value.back() == '"' ? 2 : 1, value.back());
+      }
+      csv += "\"\r\n";
+      dht::append_text_field(json.append(i == 0 ? "" : ","), std::to_string(i), value);
+    }
+    REQUIRE((read(csv, 1 + random() % 50).entries == entries));
+    REQUIRE((read(json + "}", 1 + random() % 50).entries == entries));
+  }
+}
+
+}  // namespace
+}  // namespace dht_tool
