@@ -2,7 +2,8 @@
 // allocator.
 //
 // By default jemalloc returns unused memory to the system only inside malloc and free. So an idle node would keep the
-// memory of deleted entries. A background thread returns this memory within seconds.
+// memory of deleted entries. A background thread returns this memory within a second (`dirty_decay_ms`). With
+// the default of ten seconds, a busy cache whose values change in size would keep a multiple of its entries.
 //
 // By default jemalloc does not cut a block out of an unused range that is more than 64 times as large. When many
 // connections end together, their buffers merge into such a range, and the next connections would take new memory
@@ -19,7 +20,7 @@
 #include <sys/mman.h>
 
 extern "C" const char* malloc_conf;  // jemalloc looks for a variable with this name
-const char* malloc_conf = "background_thread:true,lg_extent_max_active_fit:63";
+const char* malloc_conf = "background_thread:true,lg_extent_max_active_fit:63,dirty_decay_ms:1000";
 
 namespace {
 

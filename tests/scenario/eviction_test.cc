@@ -117,6 +117,33 @@ TEST_CASE("puts without end are all taken, what is read stays, and the memory st
     CHECK(cache.memory(node) > kEvictionLimit * 3 / 4);
 }
 
+TEST_CASE("a client that waits for each answer is never refused, reads what it wrote, and finds the cache full") {
+  for (const std::size_t nodes : {1U, 3U}) {
+    Cache cache(std::vector<std::uint64_t>(nodes, kEvictionLimit));
+    for (std::size_t i = 0; i < 6000; ++i) {
+      REQUIRE_FALSE(cache.put(Cache::new_key(i)));
+      REQUIRE(cache.has(Cache::new_key(i)));
+      for (std::size_t node = 0; node < nodes; ++node)
+        REQUIRE(cache.memory(node) <= kEvictionLimit);
+    }
+    cache.cluster.run_for(5s);
+    std::uint64_t sum = 0;
+    for (std::size_t node = 0; node < nodes; ++node)
+      sum += cache.memory(node);
+    CHECK(sum > nodes * kEvictionLimit * 8 / 10);
+  }
+}
+
+TEST_CASE("keys that are only rewritten stay") {
+  Cache cache({kEvictionLimit, kEvictionLimit, kEvictionLimit});
+  const std::vector<std::string> rewritten = put_all(cache, "used", 100);
+  for (int round = 0; round < 30; ++round) {
+    put_all(cache, "used", 100);
+    cache.flood(100, 1ms, {});
+  }
+  CHECK(cache.count_present(rewritten) == 100);
+}
+
 TEST_CASE("one partition may hold nothing but entries in use: then the others give room") {
   Cache cache({kEvictionLimit, kEvictionLimit, kEvictionLimit});
   const std::vector<std::string> in_use = put_all(cache, "{tag}", 200);

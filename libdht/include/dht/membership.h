@@ -66,9 +66,12 @@ struct RetainedCopy {
 
 /// A node's load, memory and age.
 struct NodeUsage {
-  std::uint64_t operations_per_s = 0;  ///< gets, writes and transactions as a primary, over about the last second
-  std::uint64_t memory_bytes = 0;      ///< `Storage::memory_bytes()` plus `Storage::cache_bytes()`
-  std::uint64_t uptime_ms = 0;         ///< time since the Node was made
+  std::uint64_t operations_per_s = 0;    ///< gets, writes and transactions as a primary, over about the last second
+  std::uint64_t memory_bytes = 0;        ///< `Storage::memory_bytes()` plus `Storage::cache_bytes()`
+  std::uint64_t uptime_ms = 0;           ///< time since the Node was made
+  std::uint64_t memory_limit_bytes = 0;  ///< `NodeOptions::max_memory_bytes`
+  /// The node's version of libdht: major * 1,000,000 + minor * 1000 + patch. Zero if the node or the leader runs 0.2.0.
+  std::uint64_t release = 0;
 
   bool operator==(const NodeUsage&) const = default;
 };

@@ -121,6 +121,11 @@ struct NodeOptions {
   /// still run on another thread. False: the other members see the node's end as a crash.
   bool leave_on_destruction = false;
   std::chrono::milliseconds leave_timeout{30000};
+  /// If the stored membership has this zone, the node keeps it and ignores `zone`. So a corrected spelling moves no
+  /// data.
+  std::string former_zone{};
+  /// True: `lease` counts only if this node founds a cluster. Any other cluster's lease is accepted.
+  bool adopts_cluster_lease = false;
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the

@@ -172,13 +172,15 @@ class PartitionStorage {
   /// values may be missing, and `ScanChunk::next` has no meaning.
   virtual std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                         StorageScanHandler later) = 0;
-  /// Like `scan`, but returns only the entries that no `get` has read since the last `scan_unread` passed them, or
-  /// since they were stored. So the result may be empty although more entries follow. The values may be missing. A
-  /// storage that does not note reads (`PartitionOptions::notes_reads`) returns every entry.
+  /// Like `scan`, but returns only the entries that were not used lately. A `get` is a use, and a put should be one.
+  /// Each use lets one more `scan_unread` pass the entry by, but an entry that is no longer used is returned by pass
+  /// number `kMostPassesWithoutUse` at the latest. So the result may be empty although more entries follow. The values
+  /// may be missing. A storage that does not note uses (`PartitionOptions::notes_reads`) returns every entry.
   virtual std::optional<StorageScanResult> scan_unread(ScanCursor from, std::size_t max_bytes,
                                                        StorageScanHandler later) {
     return scan(from, max_bytes, std::move(later));
   }
+  static constexpr unsigned kMostPassesWithoutUse = 4;
   /// No entry ends before this cluster time. `kNeverExpires` if certainly no entry ends. The call must be cheap.
   virtual std::uint64_t next_expiry_ms() const noexcept = 0;
   static constexpr std::uint64_t kNeverExpires = ~std::uint64_t{0};
@@ -224,8 +226,8 @@ struct PartitionOptions {
   /// Decides the order of scans (`scan_position`). Always the same for one partition, because entries may be stored in
   /// this order. It is a secret of the cluster: whoever knows it can choose keys that share a position.
   std::uint64_t scan_seed = 0;
-  /// True in clusters that evict: `get` notes which entries are read, for `PartitionStorage::scan_unread`. A storage
-  /// may ignore this.
+  /// True in clusters that evict: the storage notes which entries are used, for `PartitionStorage::scan_unread`. A
+  /// storage may ignore this.
   bool notes_reads = false;
 };
 

@@ -23,6 +23,7 @@ ClusterMapPtr founded(const MemberOptions& options, Scheduler& scheduler) {
   settings.scan_seed = scheduler.random();
   settings.partitions = options.requested.partitions.value_or(kDefaultPartitions);
   settings.replicas = options.requested.replicas.value_or(kDefaultReplicas);
+  if (options.default_lease) settings.lease_ms = static_cast<std::uint32_t>(options.default_lease->count());
   settings.lease_ms = options.requested.lease_ms.value_or(settings.lease_ms);
   settings.when_full = options.requested.when_full.value_or(settings.when_full);
   if (!options.requested.partitioner.empty()) settings.partitioner = options.requested.partitioner;

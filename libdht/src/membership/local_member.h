@@ -49,6 +49,8 @@ struct MemberOptions {
   std::uint32_t expect = 0;  ///< see NodeOptions::expect
   /// The node's votes on a founding, stored by an earlier process that had no cluster.
   agreement::FoundingVoterState founding{};
+  /// The lease of a cluster that this node founds, if `requested` has none.
+  std::optional<std::chrono::milliseconds> default_lease{};
 };
 
 /// In a cluster of up to this size, each node greets all other nodes and stores their counts of claims. In a larger

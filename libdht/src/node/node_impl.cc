@@ -183,6 +183,7 @@ void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) {
 
 NodeReport Node::Impl::report() const {
   NodeReport report = current()->report();
+  report.usage.release = DHT_RELEASE;
   report.usage.uptime_ms =
       static_cast<std::uint64_t>((parts_.scheduler->now() - started_) / std::chrono::milliseconds(1));
   return report;

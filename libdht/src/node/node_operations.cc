@@ -120,7 +120,7 @@ void Node::Impl::on_view(const MembershipView& view) {
 }
 
 void Node::Impl::wake_eviction() {
-  const bool is_urgent = memory_.must_evict_now();
+  const bool is_urgent = memory_.urgent_bytes() != 0;
   std::atomic<bool>& will_run = is_urgent ? is_evicting_now_ : is_evicting_;
   if (will_run || will_run.exchange(true)) return;
   is_evicting_ = true;

@@ -236,9 +236,11 @@ class Replica {
     double checked_bytes = 0;  ///< about how many bytes of keys and values were checked
     bool ends_pass = false;    ///< the last entry was checked, or none can be checked now
   };
-  /// Checks about `most_bytes` of the entries, and erases those that nobody has read since their last check. The next
+  /// Checks about `most_bytes` of the entries, and erases those that `PartitionStorage::scan_unread` finds. The next
   /// call goes on from there.
   Eviction evict(std::size_t most_bytes, ReplicaActions& effects);
+  /// True while an operation waits for the storage, so that `statistics` may lack its changes.
+  bool waits_for_storage() const noexcept { return !turns_.is_idle(); }
 
   /// The newest version that the clock has seen or given. No entry of this replica has a newer version.
   Version last_version() const noexcept { return clock_.last(); }

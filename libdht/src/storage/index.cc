@@ -137,7 +137,7 @@ Record::Owner Index::erase(Position position, std::string_view key) noexcept {
 Record::Owner Index::exchange(LeafSlot& slot, Record::Owner record) noexcept {
   memory_bytes_ += record->memory_bytes();
   memory_bytes_ -= slot.record()->memory_bytes();
-  if (slot.record()->is_marked_read()) record->mark_read();
+  record->copy_uses_of(*slot.record());
   return slot.exchange(std::move(record));
 }
 

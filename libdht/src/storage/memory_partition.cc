@@ -4,6 +4,7 @@
 #include <new>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <dht/entry.h>
 #include <dht/error.h>
@@ -125,6 +126,17 @@ void MemoryPartition::put(const StorageChange& change) {
   }
 }
 
+Record::Owner MemoryPartition::move_record(const Record& record) {
+  const Index::Position position = index_.position_of(record);
+  LeafSlot& slot = *index_.find(position, record.key());
+  Record::Owner made = Record::make(
+      {record.key(), record.value(), record.version(), record.copy_of(), record.expires_at_ms()}, position);
+  expiring_.remove(*slot.record());
+  Record::Owner old = index_.exchange(slot, std::move(made));
+  expiring_.add(*slot.record());
+  return old;
+}
+
 void MemoryPartition::erase(const StorageChange& change) noexcept {
   const Record::Owner record = index_.erase(index_.position_of(change.key), change.key);
   if (record == nullptr) return;
@@ -178,17 +190,31 @@ std::optional<StorageReadResult> ReadMarkingPartition::get(std::string_view key,
   return read(record);
 }
 
+std::optional<StorageWriteResult> ReadMarkingPartition::apply(std::span<const StorageChange> changes,
+                                                              std::string_view state, StorageWriteHandler later) {
+  const std::optional<StorageWriteResult> written = MemoryPartition::apply(changes, state, std::move(later));
+  for (const StorageChange& change : changes) {
+    const Record* record = change.kind == StorageChange::Kind::put ? find(change.key) : nullptr;
+    if (record != nullptr) record->mark_read();
+  }
+  return written;
+}
+
 std::optional<StorageScanResult> ReadMarkingPartition::scan_unread(ScanCursor from, std::size_t max_bytes,
                                                                    StorageScanHandler) try {
   ScanChunk chunk;
   std::size_t bytes = 0;
+  std::vector<const Record*> lasting;
   Function<bool(const Record&)> collect = [&](const Record& record) {
     if (!record.take_read_mark())
       chunk.entries.push_back({std::string(record.key()), version_of(record), index().position_of(record)});
+    if (record.is_marked_read() && record.bytes() <= MovedRecords::kLargestMovedBytes) lasting.push_back(&record);
     bytes += record.bytes();
     return bytes < max_bytes;
   };
   chunk.next = index().scan(from, collect);
+  for (const Record* record : lasting)
+    moved_.add(move_record(*record));
   return StorageScanResult{{}, std::move(chunk)};
 } catch (const std::bad_alloc&) {
   return StorageScanResult{out_of_memory(), {}};

@@ -18,6 +18,7 @@
 #include "storage/index.h"
 #include "storage/key_hash.h"
 #include "storage/memory_total.h"
+#include "storage/moved_records.h"
 
 namespace dht::storage {
 
@@ -46,6 +47,8 @@ class MemoryPartition : public PartitionStorage {
   /// Returns the record of `key`, or null. It is valid until the next change.
   const Record* find(std::string_view key) const noexcept;
   static StorageReadResult read(const Record* record) noexcept;
+  /// Copies an entry into a new block, and returns the old one.
+  Record::Owner move_record(const Record& record);
   const Index& index() const noexcept { return index_; }
 
  private:
@@ -61,15 +64,22 @@ class MemoryPartition : public PartitionStorage {
   StorageStatistics statistics_;
 };
 
-/// A partition of a cluster that evicts: `get` marks what it reads. This is a class of its own, so that other clusters
-/// pay neither time nor memory for the marks.
+/// A partition of a cluster that evicts: `get` and `apply` count the uses of entries. This is a class of its own, so
+/// that other clusters pay neither time nor memory for the marks.
 class ReadMarkingPartition final : public MemoryPartition {
  public:
-  using MemoryPartition::MemoryPartition;
+  /// The arguments must outlive the partition.
+  ReadMarkingPartition(const KeyPosition& hash, MemoryTotal* total, MovedRecords& moved)
+      : MemoryPartition(hash, total), moved_(moved) {}
 
   std::optional<StorageReadResult> get(std::string_view key, StorageReadHandler later) override;
+  std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
+                                          StorageWriteHandler later) override;
   std::optional<StorageScanResult> scan_unread(ScanCursor from, std::size_t max_bytes,
                                                StorageScanHandler later) override;
+
+ private:
+  MovedRecords& moved_;
 };
 
 }  // namespace dht::storage

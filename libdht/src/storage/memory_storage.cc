@@ -18,7 +18,7 @@ class MemoryStorage final : public Storage {
   /// Entries do not outlive their PartitionStorage, so a partition always opens empty.
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId&, const PartitionOptions& options) override {
     const storage::KeyPosition& hash = position_hash(options.scan_seed);
-    if (options.notes_reads) return std::make_unique<storage::ReadMarkingPartition>(hash, &total_);
+    if (options.notes_reads) return std::make_unique<storage::ReadMarkingPartition>(hash, &total_, moved_);
     return std::make_unique<storage::MemoryPartition>(hash, &total_);
   }
 
@@ -34,6 +34,7 @@ class MemoryStorage final : public Storage {
   std::mutex mutex_;
   std::map<std::uint64_t, storage::KeyPosition> hashes_;  ///< by seed
   storage::MemoryTotal total_;
+  storage::MovedRecords moved_;
 };
 
 }  // namespace

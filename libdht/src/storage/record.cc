@@ -41,7 +41,7 @@ bool Record::can_hold(const Contents& contents) const noexcept { return block_si
 
 void Record::overwrite(const Contents& contents, std::uint64_t position) noexcept {
   version_ = contents.version;
-  flags_ = static_cast<std::uint8_t>(flags_for(contents) | (flags_ & kRead));
+  flags_ = static_cast<std::uint8_t>(flags_for(contents) | (flags_ & kUses));
   if (wide()) {
     store(block() + kKeySizeOffset, static_cast<std::uint32_t>(contents.key.size()));
     store(block() + kValueSizeOffset, static_cast<std::uint32_t>(contents.value.size()));

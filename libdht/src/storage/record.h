@@ -2,7 +2,7 @@
 //
 //   offset  bytes
 //   0       8      version
-//   8       1      flags: 1 wide lengths, 2 copy_of is there, 4 doomed, 8 expires, 16 read
+//   8       1      flags: 1 wide lengths, 2 copy_of is there, 4 doomed, 8 expires, 16 and 32 the count of uses
 //   9       1      key length, if not wide
 //   10      2      value length, if not wide
 //   12      4 + 4  key length, value length, if wide
@@ -85,19 +85,22 @@ class Record {
   bool doomed() const noexcept { return (flags_ & kDoomed) != 0; }
   void set_doomed(bool doomed) noexcept;
 
-  // The mark for eviction. It is no part of the entry, so scans may clear it, and `overwrite` keeps it.
+  // The count of uses, for eviction. It is no part of the entry, so scans may lower it, and `overwrite` keeps it.
 
-  /// Writes only if the mark is not set: a read of a hot entry must not make its cache line dirty.
+  /// Counts a use, up to three. At this limit it does not write: a read of a hot entry must not dirty its cache line.
   void mark_read() const noexcept {
-    if ((flags_ & kRead) == 0) flags_ |= kRead;
+    if ((flags_ & kUses) != kUses) flags_ += kOneUse;
   }
-  /// Returns the mark and clears it.
+  /// Lowers the count. Returns false if it was zero.
   bool take_read_mark() const noexcept {
-    const bool was_read = (flags_ & kRead) != 0;
-    if (was_read) flags_ &= static_cast<std::uint8_t>(~kRead);
+    const bool was_read = (flags_ & kUses) != 0;
+    if (was_read) flags_ -= kOneUse;
     return was_read;
   }
-  bool is_marked_read() const noexcept { return (flags_ & kRead) != 0; }
+  bool is_marked_read() const noexcept { return (flags_ & kUses) != 0; }
+  void copy_uses_of(const Record& other) noexcept {
+    flags_ = static_cast<std::uint8_t>((flags_ & ~kUses) | (other.flags_ & kUses));
+  }
 
   // The links of the ExpiryTree. Only records that expire have them.
 
@@ -115,7 +118,8 @@ class Record {
   static constexpr std::uint8_t kHasCopyOf = 2;
   static constexpr std::uint8_t kDoomed = 4;
   static constexpr std::uint8_t kExpires = 8;
-  static constexpr std::uint8_t kRead = 16;
+  static constexpr std::uint8_t kOneUse = 16;
+  static constexpr std::uint8_t kUses = 3 * kOneUse;
   static constexpr std::size_t kWord = sizeof(std::uint64_t);
   static constexpr std::size_t kExpiryBytes = 3 * kWord;
   static constexpr std::size_t kNarrowHeader = 12;

@@ -47,7 +47,7 @@ namespace member_tag {
 enum : std::uint32_t { node = 1, statistics, usage };
 }
 namespace usage_tag {
-enum : std::uint32_t { operations_per_s = 1, memory_bytes, uptime_ms };
+enum : std::uint32_t { operations_per_s = 1, memory_bytes, uptime_ms, memory_limit_bytes, release };
 }
 namespace cluster_statistics_tag {
 enum : std::uint32_t { member = 1, operation };
@@ -235,6 +235,8 @@ TaggedWriter write(const NodeUsage& usage) {
   w.put_u64(usage_tag::operations_per_s, usage.operations_per_s);
   w.put_u64(usage_tag::memory_bytes, usage.memory_bytes);
   w.put_u64(usage_tag::uptime_ms, usage.uptime_ms);
+  if (usage.memory_limit_bytes != 0) w.put_u64(usage_tag::memory_limit_bytes, usage.memory_limit_bytes);
+  if (usage.release != 0) w.put_u64(usage_tag::release, usage.release);
   return w;
 }
 
@@ -243,6 +245,8 @@ bool read(TaggedReader r, NodeUsage& usage) {
     if (r.tag() == usage_tag::operations_per_s) usage.operations_per_s = r.u64();
     if (r.tag() == usage_tag::memory_bytes) usage.memory_bytes = r.u64();
     if (r.tag() == usage_tag::uptime_ms) usage.uptime_ms = r.u64();
+    if (r.tag() == usage_tag::memory_limit_bytes) usage.memory_limit_bytes = r.u64();
+    if (r.tag() == usage_tag::release) usage.release = r.u64();
   }
   return r.ok();
 }

@@ -155,15 +155,18 @@ TEST_CASE("an operator is told once that puts are refused, and once that there i
   CHECK_FALSE(memory.news());
 }
 
-TEST_CASE("a node that evicts takes puts until its reserve is used up, too") {
+TEST_CASE("a node that evicts refuses puts only over its limit, while eviction is behind") {
   StorageDouble storage;
   MemoryLimit memory(kLimit, kLargestValue, storage);
   memory.set_when_full(WhenFull::evict);
   storage.bytes = kForClients;
   CHECK_FALSE(memory.must_evict());
-  CHECK(memory.part_to_check() == 0);
+  CHECK(memory.part_to_free() == 0);
   ++storage.bytes;
   CHECK(memory.must_evict());
+  CHECK(memory.fits_here(kForClients));
+  CHECK_FALSE(memory.fits_here(kForClients + 1));
+  memory.add_backlog(kLimit);
   CHECK(memory.fits_here(kLimit - storage.bytes));
   CHECK_FALSE(memory.fits_here(kLimit - storage.bytes + 1));
   CHECK_FALSE(memory.report().is_full);
@@ -171,23 +174,21 @@ TEST_CASE("a node that evicts takes puts until its reserve is used up, too") {
   CHECK(memory.report().is_full);
   memory.set_when_full(WhenFull::refuse);
   CHECK_FALSE(memory.must_evict());
-  CHECK(memory.part_to_check() == 0);
+  CHECK(memory.part_to_free() == 0);
 }
 
-TEST_CASE("the part of the entries to check is at first what must become free, and grows faster than that") {
+TEST_CASE("a node reports its excess, and that it evicts until a twentieth of its limit is free") {
   StorageDouble storage;
   MemoryLimit memory(kLimit, kLargestValue, storage);
   memory.set_when_full(WhenFull::evict);
   storage.bytes = kForClients + 10;
-  CHECK(memory.part_to_check() == doctest::Approx(10.0 / 9010).epsilon(0.05));
-  storage.bytes = kForClients + 500;
-  CHECK(memory.part_to_check() > 3 * 500.0 / 9500);
-  storage.bytes = kLimit;
-  const double most = memory.part_to_check();
-  CHECK(most > 10);
-  CHECK(memory.report().eviction_ppm == 1'000'000);
-  storage.bytes = 2 * kLimit;
-  CHECK(memory.part_to_check() < 10 * most);
+  CHECK(memory.part_to_free() == doctest::Approx(10.0 / 9010).epsilon(0.05));
+  storage.bytes = kForClients - kLimit / 20 + 1;
+  CHECK(memory.report().eviction_ppm == 1);
+  --storage.bytes;
+  CHECK(memory.report().eviction_ppm == 0);
+  storage.bytes = kForClients;
+  CHECK(memory.report().eviction_ppm == 0);
 }
 
 TEST_CASE("a node that begins to evict reports that early, and the newest view tells which members evict") {
@@ -222,6 +223,7 @@ TEST_CASE("an operator is told once that a node evicts, and once that it has ref
   CHECK(evicting->level == LogLevel::info);
   CHECK_FALSE(memory.news());
   storage.bytes = kLimit;
+  memory.add_backlog(kLimit);
   CHECK_FALSE(memory.fits_here(1));
   const auto refusing = memory.news();
   REQUIRE(refusing);

@@ -303,6 +303,7 @@ TEST_CASE("evict() erases what nobody has read since the last check, at the back
     pair.primary.put(key, "1");
   pair.settle();
   pair.primary.get("read");
+  pair.primary.evict();  // each put has counted as a use
   CHECK(pair.primary.evict().ends_pass);
   const auto read = pair.primary.get("unread");
   CHECK_FALSE(read->is_there());  // nobody is told so before the backup has the erase
@@ -339,6 +340,7 @@ TEST_CASE("a put that comes while a slow storage evicts its key is kept") {
   Host host;
   host.serve(1);
   host.put("a", "old");
+  host.evict();
   host.disk.slow = true;
   host.evict();
   const auto put = host.put("a", "new");

@@ -13,8 +13,7 @@ namespace {
 /// index.
 constexpr std::uint64_t kEntryOverhead = 48;
 constexpr double kMillion = 1e6;
-/// Limits how fast entries are checked when the reserve is used up.
-constexpr double kLeastReserveLeft = 0.05;
+constexpr std::uint64_t kLargestEvictionStep = 8 * 1024;
 
 }  // namespace
 
@@ -33,10 +32,20 @@ std::uint64_t MemoryLimit::bytes_of_entry(std::string_view key, std::string_view
   return key.size() + value.size() + kEntryOverhead;
 }
 
+std::uint64_t MemoryLimit::bytes_of_entries(const StorageStatistics& entries) noexcept {
+  return entries.bytes + entries.entries * kEntryOverhead;
+}
+
+std::uint64_t MemoryLimit::eviction_step_bytes() const noexcept {
+  return max_bytes_ == 0 ? kLargestEvictionStep : std::min(kLargestEvictionStep, (max_bytes_ - for_clients_) / 16);
+}
+
 bool MemoryLimit::fits_here(std::uint64_t added_bytes) noexcept {
   if (storage_.is_full()) return false;
   if (max_bytes_ == 0) return true;
   if (storage_.memory_bytes() + added_bytes <= limit_for_puts()) return true;
+  const bool is_eviction_behind = backlog_bytes() > static_cast<std::int64_t>((max_bytes_ - for_clients_) / 2);
+  if (is_cache() && !is_eviction_behind && added_bytes <= for_clients_) return true;
   has_refused_.store(true, std::memory_order_relaxed);
   return false;
 }
@@ -52,7 +61,8 @@ void MemoryLimit::set_view(const MembershipView& view) {
   std::vector<NodeId> full;
   std::vector<MemberPart> evicting;
   for (const MemberView& member : view.members) {
-    if (member.is_full && member.alive) full.push_back(member.node);
+    // A put does not make an evicting member grow, because the primary frees as much.
+    if (member.is_full && member.alive && member.eviction_ppm == 0) full.push_back(member.node);
     if (member.eviction_ppm != 0 && member.alive) evicting.push_back({member.node, member.eviction_ppm / kMillion});
   }
   const bool has_full = !full.empty();
@@ -63,12 +73,14 @@ void MemoryLimit::set_view(const MembershipView& view) {
   may_refuse_ = can_be_full_ || has_full;
 }
 
-double MemoryLimit::part_to_check() const noexcept {
-  if (!must_evict()) return 0;
-  const auto used = static_cast<double>(storage_.memory_bytes());
-  const double excess = std::max(used - static_cast<double>(for_clients_), 0.0);
-  const double left = std::max(1 - excess / static_cast<double>(max_bytes_ - for_clients_), kLeastReserveLeft);
-  return excess / used / (left * left);
+double MemoryLimit::part_to_free() noexcept {
+  if (max_bytes_ == 0 || !is_cache()) return 0;
+  const std::uint64_t used = storage_.memory_bytes();
+  const bool was_evicting = is_evicting_;
+  const bool is_evicting = used > (was_evicting ? for_clients_ - max_bytes_ / 20 : for_clients_);
+  if (is_evicting != was_evicting) is_evicting_ = is_evicting;
+  if (!is_evicting) return 0;
+  return std::max(1 - static_cast<double>(for_clients_) / static_cast<double>(used), kPartWithoutExcess);
 }
 
 std::vector<MemoryLimit::MemberPart> MemoryLimit::parts_of_members() const {
@@ -77,8 +89,7 @@ std::vector<MemoryLimit::MemberPart> MemoryLimit::parts_of_members() const {
 }
 
 MemoryLimit::Report MemoryLimit::report() noexcept {
-  // Others act on a report for up to half a lease. So it asks for one whole check at most.
-  const double part = std::min(part_to_check(), 1.0);
+  const double part = part_to_free();
   const Report report{.is_full = is_full(), .eviction_ppm = static_cast<std::uint32_t>(std::ceil(part * kMillion))};
   if (can_be_full_) reported_ = report.is_full || report.eviction_ppm != 0;
   return report;
@@ -118,7 +129,7 @@ std::optional<MemoryLimit::LogNotice> MemoryLimit::news_of_memory() {
     if (used <= for_clients_ || std::exchange(told_evicting_, true)) return std::nullopt;
     return LogNotice{LogLevel::info,
                      fmt::format("memory is at its limit: entries take {} of {} bytes; from now on, entries that "
-                                 "nobody has read lately are evicted",
+                                 "nobody has used lately are evicted",
                                  used, max_bytes_)};
   }
   if (!told_full_ && (has_refused || used > for_clients_)) {

@@ -5,8 +5,8 @@
 // partitions that move to this node, the table of a joining node, and writes of primaries that do not know yet that
 // this node is full.
 //
-// In a cluster that evicts, eviction begins where the reserve begins. Clients' puts may use the reserve meanwhile. They
-// are refused when the reserve is used up, too.
+// In a cluster that evicts, eviction begins where the reserve begins. Clients' puts are refused only if the node is
+// over its limit and the Evictor is behind, or if they could never fit.
 //
 // Thread rule: call `news` on one thread at a time. All other methods may be called from any thread.
 #pragma once
@@ -33,6 +33,7 @@ class MemoryLimit {
   /// If `max_bytes` is 0, this node has no memory limit, but other members may. `storage` outlives this object.
   MemoryLimit(std::uint64_t max_bytes, std::uint64_t largest_value, const Storage& storage) noexcept;
 
+  std::uint64_t max_bytes() const noexcept { return max_bytes_; }
   /// Call this when the node's cluster is known or changes.
   void set_when_full(WhenFull when_full) noexcept { when_full_ = when_full; }
 
@@ -45,6 +46,7 @@ class MemoryLimit {
   bool may_refuse() const noexcept { return may_refuse_.load(std::memory_order_relaxed); }
   /// Returns about how many bytes of memory an entry takes.
   static std::uint64_t bytes_of_entry(std::string_view key, std::string_view value) noexcept;
+  static std::uint64_t bytes_of_entries(const StorageStatistics& entries) noexcept;
   /// True if this node has room for new entries of `added_bytes`. The size of overwritten entries is not subtracted.
   bool fits_here(std::uint64_t added_bytes) noexcept;
   bool has_full_members() const noexcept { return has_full_members_.load(std::memory_order_relaxed); }
@@ -52,20 +54,27 @@ class MemoryLimit {
 
   void set_view(const MembershipView& view);
 
-  // Eviction. In a cluster that does not evict, nothing must be checked.
+  // Eviction. In a cluster that does not evict, nothing must be freed.
 
+  bool is_cache() const noexcept { return when_full_.load(std::memory_order_relaxed) == WhenFull::evict; }
   /// True if this node has only its reserve left, so that entries must be evicted. Every put makes this call.
-  bool must_evict() const noexcept {
-    return max_bytes_ != 0 && when_full_ == WhenFull::evict && storage_.memory_bytes() > for_clients_;
+  bool must_evict() const noexcept { return max_bytes_ != 0 && is_cache() && storage_.memory_bytes() > for_clients_; }
+  /// The bytes above half of the reserve. This node must free them at once, without waiting for other primaries.
+  std::uint64_t urgent_bytes() const noexcept {
+    if (max_bytes_ == 0 || !is_cache()) return 0;
+    const std::uint64_t used = storage_.memory_bytes();
+    return used - std::min(used, for_clients_ + (max_bytes_ - for_clients_) / 2);
   }
-  /// True if half of the reserve is in use, so that eviction must not wait.
-  bool must_evict_now() const noexcept {
-    return must_evict() && storage_.memory_bytes() > for_clients_ + (max_bytes_ - for_clients_) / 2;
-  }
-  /// Returns which part of this node's entries must be checked for eviction within half a lease. 1 means all of them,
-  /// once. While little of the reserve is in use, this is the part of the memory that must become free. It grows faster
-  /// than that: the more entries are in use, the more must be checked to free the same memory.
-  double part_to_check() const noexcept;
+  /// Returns which part of this node's memory is in the reserve. A node that has begun to evict returns at least
+  /// kPartWithoutExcess, until it has a twentieth of its limit free again. Otherwise each report of room would let the
+  /// other primaries flood it.
+  double part_to_free() noexcept;
+  static constexpr double kPartWithoutExcess = 1e-6;
+  /// The bytes that the Evictor has yet to free. Negative if it has freed too many.
+  std::int64_t backlog_bytes() const noexcept { return backlog_bytes_; }
+  void add_backlog(std::int64_t bytes) noexcept { backlog_bytes_ += bytes; }
+  /// Writes that add fewer bytes need not evict yet.
+  std::uint64_t eviction_step_bytes() const noexcept;
   struct MemberPart {
     NodeId node{};
     double part = 0;
@@ -109,6 +118,8 @@ class MemoryLimit {
   std::atomic<bool> has_refused_ = false;  ///< a put was refused since the last `news`
   std::atomic<bool> reported_ = false;     ///< the last report said that this node is full or evicts
   std::atomic<WhenFull> when_full_ = WhenFull::refuse;
+  std::atomic<bool> is_evicting_ = false;
+  std::atomic<std::int64_t> backlog_bytes_ = 0;
   bool told_evicting_ = false;
   bool told_full_ = false;
   bool told_full_disk_ = false;

@@ -2,77 +2,112 @@
 
 #include <algorithm>
 #include <chrono>
-#include <vector>
+#include <limits>
+#include <memory>
 
 namespace dht::node {
 namespace {
 
 /// The bytes of entries that are checked while the lock of their partition is held.
-constexpr std::size_t kCheckedTogether = 16 * 1024;
+constexpr std::int64_t kCheckedTogether = 16 * 1024;
 /// How long the strand may evict before it does other work.
 constexpr Duration kLongestEviction = std::chrono::milliseconds(5);
-/// While over half of the memory reserve is in use, `evict` may check this extra fraction of the entries. With a larger
-/// fraction, entries that are in use would be checked again before their next read.
-constexpr double kUrgentPart = 1.0 / 16;
+/// A write checks at most this many times its own bytes. If all entries are in use, the hand must pass them four times,
+/// and has done so before the writes have filled the reserve.
+constexpr double kCheckedPerWrittenByte = 64;
+/// A report may be most of a lease old. So one lease frees at most this fraction, or the cache would be emptied.
+constexpr double kLargestPartPerLease = 0.1;
 
 }  // namespace
 
-/// Spreads the checks of the reported fraction over half a lease. Other members learn up to half a lease later that
-/// there is room again. If they checked the whole fraction in each interval until then, they would empty the table.
+Evictor::EvictingMembers Evictor::evicting_members() const {
+  return {table_.map(), parts_.memory.part_to_free(), parts_.memory.parts_of_members()};
+}
+
+double Evictor::part_of(PartitionId partition, const EvictingMembers& members) const {
+  const PartitionRecord& record = members.map->partitions[partition];
+  if (record.primary != parts_.self) return 0;
+  // An erase frees memory at every member that has a copy, so the largest fraction counts.
+  double part = members.own_part;
+  for (const MemoryLimit::MemberPart& member : members.others) {
+    if (member.part > part && record.has_backup(member.node)) part = member.part;
+  }
+  return part;
+}
+
+void Evictor::note_write(PartitionId partition, std::uint64_t bytes) {
+  if (parts_.memory.part_to_free() == 0 && part_of(partition, evicting_members()) == 0) return;
+  parts_.memory.add_backlog(static_cast<std::int64_t>(bytes));
+  new_bytes_ += bytes;
+}
+
+void Evictor::make_room() {
+  // Several small writes share one erase, which is replicated.
+  if (new_bytes_ < parts_.memory.eviction_step_bytes() || is_moving_) return;
+  move_hand(evicting_members(), kCheckedPerWrittenByte * static_cast<double>(new_bytes_.exchange(0)),
+            table_.lease() / 10);
+}
+
 bool Evictor::evict(Instant now) {
-  const std::vector<MemoryLimit::MemberPart> members = parts_.memory.parts_of_members();
-  const double own_part = parts_.memory.part_to_check();
-  const ClusterMapPtr map = table_.map();
-  if (map->settings.when_full != WhenFull::evict || (own_part == 0 && members.empty())) {
+  const EvictingMembers members = evicting_members();
+  const auto has_excess = [](double part) { return part > MemoryLimit::kPartWithoutExcess; };
+  if (members.own_part == 0 && members.others.empty()) parts_.memory.add_backlog(-parts_.memory.backlog_bytes());
+  if (!has_excess(members.own_part) &&
+      std::ranges::none_of(members.others, has_excess, &MemoryLimit::MemberPart::part)) {
     last_eviction_.reset();
-    bytes_to_check_ = 0;
     return false;
   }
-  const Duration half_lease = std::chrono::milliseconds(map->settings.lease_ms) / 2;
-  const Duration elapsed = std::min(now - last_eviction_.value_or(now), half_lease);
+  const Duration elapsed = std::min(now - last_eviction_.value_or(now), table_.lease() / 2);
   last_eviction_ = now;
-  // An erase frees memory at every member that has a copy, so the largest fraction counts.
-  const auto part_of = [&](PartitionId partition) {
-    const PartitionRecord& record = map->partitions[partition];
-    if (record.primary != parts_.self) return 0.0;
-    double part = own_part;
-    for (const MemoryLimit::MemberPart& member : members) {
-      if (member.part > part && record.has_backup(member.node)) part = member.part;
-    }
-    return part;
-  };
-  const double share = static_cast<double>(elapsed.count()) / static_cast<double>(half_lease.count());
-  double urgent_bytes = 0;
+  double excess_bytes = 0;
   for (PartitionId partition = 0; partition < table_.size(); ++partition) {
-    const double part = part_of(partition);
-    if (part == 0) continue;
-    const double bytes = table_.with_slot(partition, [](const PartitionSlot& slot) {
-      return slot.replica ? static_cast<double>(slot.replica->statistics().bytes) : 0;
+    const double part = part_of(partition, members);
+    if (!has_excess(part)) continue;
+    const std::uint64_t bytes = table_.with_slot(partition, [](const PartitionSlot& slot) {
+      return slot.replica ? MemoryLimit::bytes_of_entries(slot.replica->statistics()) : 0;
     });
-    bytes_to_check_ += bytes * part * share;
-    urgent_bytes += bytes * kUrgentPart;
+    excess_bytes += static_cast<double>(bytes) * std::min(part, kLargestPartPerLease);
   }
-  for (PartitionId passed = 0; passed < table_.size();) {
-    const bool is_urgent = bytes_to_check_ + urgent_bytes > 0 && parts_.memory.must_evict_now();
-    if (bytes_to_check_ <= 0 && !is_urgent) break;
-    if (parts_.scheduler.now() - now > kLongestEviction) break;
+  // Add nothing while the hand is behind: the next call measures the excess again.
+  if (parts_.memory.backlog_bytes() < kCheckedTogether)
+    parts_.memory.add_backlog(1 + static_cast<std::int64_t>(excess_bytes * (1.0 * elapsed / table_.lease())));
+  move_hand(members, std::numeric_limits<double>::infinity(), kLongestEviction);
+  return true;
+}
+
+void Evictor::move_hand(const EvictingMembers& members, double most_checked_bytes, Duration longest) {
+  if (is_moving_.exchange(true)) return;
+  const std::unique_ptr<std::atomic<bool>, decltype([](std::atomic<bool>* flag) { *flag = false; })> moving(
+      &is_moving_);
+  MemoryLimit& memory = parts_.memory;
+  const Instant began = parts_.scheduler.now();
+  for (PartitionId passed = 0; passed <= table_.size() * PartitionStorage::kMostPassesWithoutUse;) {
+    const std::int64_t wanted = std::max(memory.backlog_bytes(), static_cast<std::int64_t>(memory.urgent_bytes()));
+    if (wanted <= 0 || most_checked_bytes <= 0) return;
     Replica::Eviction step{.ends_pass = true};
-    if (part_of(hand_) > 0) {
-      const double most = std::min(std::max(bytes_to_check_, 0.0) + (is_urgent ? urgent_bytes : 0) + 1,
-                                   static_cast<double>(kCheckedTogether));
+    if (part_of(hand_, members) > 0) {
+      const Instant now = parts_.scheduler.now();
+      if (now - began > longest) return;
+      std::int64_t freed = 0;
       table_.step(hand_, [&](PartitionSlot& slot, ReplicaActions& effects) {
-        if (table_.serves(slot, now)) step = slot.replica->evict(static_cast<std::size_t>(most), effects);
+        if (!table_.serves(slot, now) || slot.replica->waits_for_storage()) return;
+        const std::uint64_t before = MemoryLimit::bytes_of_entries(slot.replica->statistics());
+        if (before == 0) return;
+        const std::int64_t most = std::min(wanted, kCheckedTogether);
+        step = slot.replica->evict(static_cast<std::size_t>(most), effects);
+        // A storage that answers later has not erased anything yet, so assume that half of the entries go.
+        freed = slot.replica->waits_for_storage()
+                    ? (std::min(most, static_cast<std::int64_t>(before)) + 1) / 2
+                    : static_cast<std::int64_t>(before - MemoryLimit::bytes_of_entries(slot.replica->statistics()));
       });
-      bytes_to_check_ -= step.checked_bytes;
+      most_checked_bytes -= step.checked_bytes;
+      // An entry may be larger than the backlog. The rest counts for later writes, unless the eviction was urgent.
+      if (memory.backlog_bytes() > 0) memory.add_backlog(-freed);
     }
     if (!step.ends_pass) continue;
     hand_ = (hand_ + 1) % table_.size();
     ++passed;
   }
-  // Do not carry unchecked bytes over: the next call measures the memory again. Of the bytes that were checked in
-  // excess, at most kCheckedTogether count for the next call.
-  bytes_to_check_ = std::clamp(bytes_to_check_, -static_cast<double>(kCheckedTogether), 0.0);
-  return true;
 }
 
 }  // namespace dht::node

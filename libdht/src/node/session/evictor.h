@@ -1,14 +1,18 @@
-// Evictor: eviction. In a cluster with WhenFull::evict each full member reports what fraction of its entries must be
-// checked. Each primary checks this fraction of the entries that the member has a copy of, and evicts what nobody has
-// read since the last check (CLOCK). So an entry stays equally long at every primary if nobody reads it.
+// Evictor: eviction, in a cluster with WhenFull::evict. One CLOCK hand moves through all partitions of which this node
+// is the primary. There is no quota of bytes to free per partition, because a partition may have only entries that are
+// in use.
 //
-// One CLOCK hand moves through all partitions of which this node is the primary. There is no quota of bytes to free per
-// partition, because a partition may have only entries that are in use.
+// While a member evicts, each write that makes it grow frees as many bytes, before its answer. So the member's memory
+// stays level at any rate of writes, and however old its last report is. What the member has in excess is freed
+// slowly, by the same fraction at each primary.
 //
-// Thread rule: on the strand.
+// Thread rule: call `evict` on the strand. The other methods may be called from any thread.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "node/session/partition_table.h"
 
@@ -18,15 +22,40 @@ class Evictor {
  public:
   explicit Evictor(PartitionTable& table) : table_(table), parts_(table.parts()) {}
 
-  /// Checks a part of the entries. Returns false if no member must evict.
+  /// Notes that a client's write has added bytes to a partition. May be called under the lock of a slot.
+  void note_write(PartitionId partition, std::uint64_t bytes);
+  /// Notes that another primary has sent bytes to this node.
+  void note_copy(std::uint64_t bytes) noexcept {
+    if (parts_.memory.urgent_bytes() != 0) new_bytes_ += bytes;
+  }
+  /// Makes room for the noted bytes. Call it without the lock of a slot. Cheap if there are none.
+  void keep_up() {
+    if (new_bytes_.load(std::memory_order_relaxed) != 0) make_room();
+  }
+  /// Frees a part of the members' excess. Returns false if no member has any.
   bool evict(Instant now);
 
  private:
+  /// The members that evict, and the map in which to find their partitions.
+  struct EvictingMembers {
+    ClusterMapPtr map;
+    double own_part = 0;
+    std::vector<MemoryLimit::MemberPart> others;
+  };
+
+  EvictingMembers evicting_members() const;
+  /// The largest `part_to_free` of the members that have the partition. Zero unless this node is its primary.
+  double part_of(PartitionId partition, const EvictingMembers& members) const;
+  void make_room();
+  /// Moves the hand until nothing more must be freed, or a limit is reached. Does nothing if another call is at it.
+  void move_hand(const EvictingMembers& members, double most_checked_bytes, Duration longest);
+
   PartitionTable& table_;
   const SessionParts& parts_;
-  PartitionId hand_ = 0;
-  double bytes_to_check_ = 0;             ///< negative if `evict` has checked too much
-  std::optional<Instant> last_eviction_;  ///< the last call of `evict`, while members must evict
+  std::atomic<std::uint64_t> new_bytes_ = 0;  ///< noted since the last `make_room`
+  std::atomic<bool> is_moving_ = false;       ///< no mutex, because the handlers of an eviction may write
+  PartitionId hand_ = 0;                      ///< belongs to the call that has set `is_moving_`
+  std::optional<Instant> last_eviction_;      ///< the last call of `evict`, while members have an excess
 };
 
 }  // namespace dht::node

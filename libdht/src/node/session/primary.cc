@@ -57,6 +57,16 @@ std::uint64_t bytes_added_by(std::span<const TransactionStep> steps) noexcept {
 
 }  // namespace
 
+template <typename Write>
+auto Primary::measure_growth(std::uint64_t added_bytes, Write write) {
+  if (added_bytes == 0 || !table_.parts().memory.is_cache()) return write();
+  const std::uint64_t before = MemoryLimit::bytes_of_entries(slot_.replica->statistics());
+  auto outcome = write();
+  const std::uint64_t after = MemoryLimit::bytes_of_entries(slot_.replica->statistics());
+  effects_.grown_bytes += slot_.replica->waits_for_storage() ? added_bytes : after - std::min(before, after);
+  return outcome;
+}
+
 std::optional<replica::ReadOutcome> Primary::get(std::string_view key, std::optional<Version> changed_from,
                                                  Duration wait, GetHandler& handler) {
   ++slot_.operations;
@@ -72,10 +82,12 @@ std::optional<replica::WriteOutcome> Primary::write(const WriteRequest& request,
                                                     WriteHandler& handler) {
   ++slot_.operations;
   const bool is_put = request.kind == WriteRequest::Kind::put;
-  if (is_put && table_.parts().memory.may_refuse() &&
-      !has_room(MemoryLimit::bytes_of_entry(request.key, request.value)))
+  const std::uint64_t added_bytes = is_put ? MemoryLimit::bytes_of_entry(request.key, request.value) : 0;
+  if (table_.parts().memory.may_refuse() && !has_room(added_bytes))
     return replica::WriteOutcome{Errc::out_of_memory, {}};
-  return slot_.replica->write(request, options, table_.operation_time(now_), handler, effects_);
+  return measure_growth(added_bytes, [&] {
+    return slot_.replica->write(request, options, table_.operation_time(now_), handler, effects_);
+  });
 }
 
 std::optional<replica::TransactionOutcome> Primary::transact(std::span<const TransactionStep> steps,
@@ -83,9 +95,11 @@ std::optional<replica::TransactionOutcome> Primary::transact(std::span<const Tra
   ++slot_.operations;
   // The node that began the transaction may be of an older release, or may have joined another cluster since.
   if (!table_.share_partition(steps)) return replica::TransactionOutcome{.error = Errc::different_slots};
-  if (table_.parts().memory.may_refuse() && !has_room(bytes_added_by(steps)))
+  const std::uint64_t added_bytes = bytes_added_by(steps);
+  if (table_.parts().memory.may_refuse() && !has_room(added_bytes))
     return replica::TransactionOutcome{.error = Errc::out_of_memory};
-  return slot_.replica->transact(steps, table_.operation_time(now_), handler, effects_);
+  return measure_growth(added_bytes,
+                        [&] { return slot_.replica->transact(steps, table_.operation_time(now_), handler, effects_); });
 }
 
 bool Primary::has_room(std::uint64_t added_bytes) const {

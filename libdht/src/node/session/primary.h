@@ -51,6 +51,9 @@ class Primary {
  private:
   /// True if this node and the backups have memory for a client's write.
   bool has_room(std::uint64_t added_bytes) const;
+  /// Returns `write()`, and sets `ReplicaActions::grown_bytes`. `added_bytes` ignores the entries that are replaced.
+  template <typename Write>
+  auto measure_growth(std::uint64_t added_bytes, Write write);
   void scan_for_page(const wire::ListRequest& request, std::size_t scan_bytes, PageHandler handler);
 
   PartitionTable& table_;

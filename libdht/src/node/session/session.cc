@@ -25,6 +25,7 @@ void ClusterSession::on_request(const LinkInfo& from, Frame frame) {
   if (from.lane == Lane::request)
     return is_of_former_cluster ? peers_.refuse(from, frame) : peers_.on_request(from, frame);
   if (!has_type(frame, wire::MessageType::stream_piece)) return;
+  evictor_.note_copy(frame.payload.size());
   is_of_former_cluster ? streams_.refuse_piece(from, frame.payload) : streams_.on_piece(from, frame.payload);
 }
 
@@ -48,6 +49,7 @@ void ClusterSession::before_unlock(PartitionSlot& slot, ReplicaActions& effects)
     expiry_.look_again();
     if (slot.replica->has_waiting_reads()) expiry_.note_waiting_read();
   }
+  if (effects.grown_bytes != 0) evictor_.note_write(slot.replica->partition(), effects.grown_bytes);
   if (!effects.written_keys.empty()) join_source_.add_written_keys(std::exchange(effects.written_keys, {}));
   if (!effects.chunk_asks.empty()) copies_.queue(std::exchange(effects.chunk_asks, {}));
   if (!effects.pieces.empty()) streams_.send_pieces(slot, effects);
@@ -55,6 +57,7 @@ void ClusterSession::before_unlock(PartitionSlot& slot, ReplicaActions& effects)
 
 void ClusterSession::after_unlock(ReplicaActions& effects) {
   add_to_metrics(effects);
+  evictor_.keep_up();
   for (auto& read : effects.reads)
     read.answer();
   for (auto& write : effects.writes)
@@ -137,6 +140,7 @@ NodeReport ClusterSession::report() {
     report.symptoms.push_back({Symptom::Kind::stalled_copies, parts_.self, {}, static_cast<std::uint64_t>(stalled_ms)});
   }
   report.usage.memory_bytes = parts_.storage.memory_bytes() + parts_.storage.cache_bytes();
+  report.usage.memory_limit_bytes = parts_.memory.max_bytes();
   report.usage.operations_per_s = copies_.operations_per_s();
   report.copies_of = origins_.all();
   return report;

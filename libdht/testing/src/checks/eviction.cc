@@ -18,17 +18,27 @@ std::unique_ptr<PartitionStorage> open_noting(StorageTester& tester) {
   return partition;
 }
 
+/// Makes so many passes that no earlier use counts.
+void forget_uses(StorageTester& tester, PartitionStorage& partition) {
+  for (unsigned pass = 1; pass < PartitionStorage::kMostPassesWithoutUse; ++pass)
+    tester.unread(partition);
+}
+
 void unread_are_found(StorageTester& tester) {
   const auto partition = open_noting(tester);
   std::set<std::string> all;
   for (std::uint64_t i = 0; i < kKeys; ++i)
     all.insert(numbered_key(i));
-  require(tester.unread(*partition) == all, "entries that nobody has read are missing");
-  require(tester.unread(*partition) == all, "entries that nobody has read are missing in the second pass");
+  for (int i = 0; i < 100; ++i)
+    tester.get(*partition, numbered_key(0));
+  forget_uses(tester, *partition);
+  require(tester.unread(*partition) == all, "entries that nobody has used are missing");
+  require(tester.unread(*partition) == all, "entries that nobody has used are missing in the next pass");
 }
 
 void reads_count_once(StorageTester& tester) {
   const auto partition = open_noting(tester);
+  forget_uses(tester, *partition);
   for (std::uint64_t i = 0; i < kKeys; i += 2)
     tester.get(*partition, numbered_key(i));
   tester.put(*partition, numbered_key(0), "a longer value, which needs another block of memory", 2);
@@ -38,11 +48,12 @@ void reads_count_once(StorageTester& tester) {
     require(first.contains(numbered_key(i)) == (i % 2 == 1 || !notes_reads),
             "an entry is unread although it was read, or the reverse");
   }
-  require(tester.unread(*partition).size() == kKeys, "a read protects an entry for more than one pass");
+  require(tester.unread(*partition).size() >= kKeys - 1, "one read protects an entry for more than one pass");
 }
 
 void other_calls_do_not_count(StorageTester& tester) {
   const auto partition = open_noting(tester);
+  forget_uses(tester, *partition);
   tester.contents(*partition);
   tester.get_version(*partition, numbered_key(1));
   require(tester.unread(*partition).size() == kKeys, "a scan or a read of a version counts as a read");
