@@ -10,6 +10,8 @@
 #include <spdlog/sinks/base_sink.h>
 #include <unistd.h>
 
+#include <dht/text.h>
+
 #include "log_writer.h"
 
 namespace dhtd {
@@ -56,20 +58,6 @@ std::string timestamp(std::chrono::system_clock::time_point at) {
                      milliseconds);
 }
 
-std::string without_control_characters(std::string_view text) {
-  std::string clean;
-  clean.reserve(text.size());
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte < 0x20 || byte == 0x7f) {
-      clean += fmt::format("\\x{:02x}", byte);
-    } else {
-      clean.push_back(c);
-    }
-  }
-  return clean;
-}
-
 /// `flush` waits at most this long until all lines are written.
 constexpr std::chrono::milliseconds kLastLines{1000};
 
@@ -98,13 +86,14 @@ class LogWriterSink final : public spdlog::sinks::base_sink<spdlog::details::nul
 std::string format_log_line(LogFormat format, dht::LogLevel level, std::chrono::system_clock::time_point at,
                             std::string_view message) {
   if (format == LogFormat::text) {
-    return fmt::format("{} {:<7} {}\n", timestamp(at), level_name(level), without_control_characters(message));
+    return fmt::format("{} {:<7} {}\n", timestamp(at), level_name(level), dht::escape_controls(message));
   }
   nlohmann::ordered_json json;
   json["time"] = timestamp(at);
   json["level"] = level_name(level);
   json["message"] = message;
-  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+  return dht::escape_controls_as_json(json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)) +
+         "\n";
 }
 
 Log::Log(LogFormat format, dht::LogLevel least)

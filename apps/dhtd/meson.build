@@ -2,7 +2,7 @@ spdlog_dep = dependency('spdlog')
 
 # The tests link this, too.
 dhtd_log_dep = declare_dependency(
-  include_directories: '.',
+  include_directories: '.', dependencies: dht_dep,
   link_with: static_library('dhtd_log', 'log.cc', 'log_writer.cc', include_directories: server_headers,
                             dependencies: [spdlog_dep, json_dep, fmt_dep], override_options: lightly_optimized + in_units))
 

@@ -44,6 +44,7 @@ subdir('src/ui')
 server_common_sources = files(
   'src/access/access_control.cc',
   'src/access/account.cc',
+  'src/access/secret_file.cc',
   'src/access/token.cc',
   'src/admin/diagnosis.cc',
   'src/metrics/request_metrics.cc',
@@ -113,6 +114,7 @@ server_redis_sources = files(
   'src/redis/reply_queue.cc',
   'src/redis/reply_writer.cc',
   'src/redis/script_text.cc',
+  'src/redis/sliced_command.cc',
   'src/redis/slot_batch.cc',
   'src/redis/slot_map.cc',
   'src/redis/slot_transaction.cc',
@@ -125,7 +127,7 @@ server_runtime_sources = files(
   'src/access/credential_files.cc',
   'src/access/make_commands.cc',
   'src/access/watched_files.cc',
-  'src/config/byte_size.cc',
+  'src/config/container_limits.cc',
   'src/config/descriptor_budget.cc',
   'src/config/option_checks.cc',
   'src/lifecycle/closable_table.cc',
@@ -152,7 +154,9 @@ foreach used : server_uses
   server_includes_of += used.partial_dependency(compile_args: true, includes: true)
 endforeach
 # CLI11 takes long to optimize, and its speed does not matter.
-server_parts = [static_library('server_command_line', 'src/config/command_line.cc', 'src/config/option_sources.cc',
+server_parts = [static_library('server_command_line',
+  'src/config/command_line.cc', 'src/config/config_file.cc', 'src/config/option_sources.cc',
+  'src/config/option_values.cc',
   include_directories: server_include, cpp_args: version_args, dependencies: server_includes_of,
   override_options: lightly_optimized + in_units)]
 foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources + server_common_sources,

@@ -1,5 +1,6 @@
 """Tokens, secrets and certificates change while the nodes run."""
 import contextlib
+import time
 import unittest
 
 from support.case import NodeTest
@@ -97,7 +98,15 @@ class RotationTest(NodeTest):
         replace_file(self.certificate.path, new.path.read_text())
         check_refused("the key does not belong to the certificate, which must be the first of its chain")
         self.certificate.overwrite_with(self.new(Certificate, self.authority, days=-1))
-        check_refused("the certificate has expired")
+        check_refused("the certificate, or one of its chain, has expired")
+        self.certificate.overwrite_with(self.new(Certificate, self.authority, days=9))
+        self.wait_for("the metric is cleared", lambda: node.metric("dhtd_credentials_refused") == 0)
+        leaf = self.certificate.path.read_text()
+        replace_file(self.certificate.path, leaf + self.new(Certificate, self.authority, days=-1).path.read_text())
+        self.wait_for_log(node, "has expired. The former contents stay in use", times=2)
+        replace_file(self.certificate.path, leaf + self.new(Certificate, self.authority, days=1).path.read_text())
+        self.wait_for("the metric has the earliest expiry of the chain",
+                      lambda: node.metric("dhtd_certificate_expiry_timestamp_seconds") < time.time() + 2 * 86400)
         self.certificate.overwrite_with(new)
         self.wait_for("the metric is cleared", lambda: node.metric("dhtd_credentials_refused") == 0)
         self.assertEqual(node.presented_certificate(), new.der())

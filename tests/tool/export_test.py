@@ -51,9 +51,9 @@ class Export(ToolTest):
         self.fill(self.a, 5000)
         whole = self.dht(self.a, "export", "-")
         lines = whole.splitlines(keepends=True)
-        for damaged, says in ((b"", "empty"), (whole[:5], "cut off"), (whole[:-1], "cut off"),
-                              (b"".join(lines[:-1]), "cut off after 5000"), (b"".join(lines[1:]), "not an export"),
-                              (b"".join(lines[:-2] + lines[-1:]), "counts 5000"), (whole + b"x", "follow"),
+        for damaged, says in ((b"", "empty"), (whole[:5], "cut off"), (whole[:-2], "cut off"),
+                              (b"".join(lines[:-1]), "cut off after 5000"), (b"x" + whole, "not an export"),
+                              (b"".join(lines[:2] + lines[1:]), "counts 5000"), (whole + b"x", "follow"),
                               (whole.replace(b"key-77", b"key-78"), "checksum"),
                               (make_export({"key": "k", "value": ""}, {"key": "no value"}), "line 3"),
                               (make_export(format_number=2), "newer dht")):

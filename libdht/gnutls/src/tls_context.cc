@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <utility>
 
 #include <dht/gnutls.h>
@@ -51,15 +52,31 @@ SessionSetup setup_without_certificate(const std::string& authorities) {
   return setup;
 }
 
-SharedSetup load_setup(const TlsCredentials& texts) {
-  const auto certificate = new_certificate();
-  const gnutls_datum_t pem = datum_of(texts.certificate);
-  if (gnutls_x509_crt_import(certificate.get(), &pem, GNUTLS_X509_FMT_PEM) < 0)
-    throw std::invalid_argument("the certificate is incomplete, or not in PEM format");
+/// Sets the time in which the whole chain is valid. A self-signed certificate after the first does not count, because
+/// the other side ignores it and uses its own copy.
+void set_validity(SessionSetup& setup, const std::string& chain) {
+  constexpr std::string_view kBegin = "-----BEGIN ";
   const auto to_time = [](time_t time) { return std::chrono::sys_seconds(std::chrono::seconds(time)); };
+  std::size_t certificates = 0;
+  for (std::size_t at = chain.find(kBegin); at != std::string::npos; at = chain.find(kBegin, at + 1)) {
+    const std::string block = chain.substr(at, chain.find(kBegin, at + 1) - at);
+    if (block.substr(0, block.find('\n')).find("CERTIFICATE-----") == std::string::npos) continue;
+    const auto certificate = new_certificate();
+    const gnutls_datum_t pem = datum_of(block);
+    if (gnutls_x509_crt_import(certificate.get(), &pem, GNUTLS_X509_FMT_PEM) < 0) break;
+    const bool is_first = certificates++ == 0;
+    if (!is_first && gnutls_x509_crt_check_issuer(certificate.get(), certificate.get()) != 0) continue;
+    const auto from = to_time(gnutls_x509_crt_get_activation_time(certificate.get()));
+    const auto until = to_time(gnutls_x509_crt_get_expiration_time(certificate.get()));
+    setup.valid_from = is_first ? from : std::max(setup.valid_from, from);
+    setup.valid_until = is_first ? until : std::min(setup.valid_until, until);
+  }
+  if (certificates == 0) throw std::invalid_argument("the certificate is incomplete, or not in PEM format");
+}
+
+SharedSetup load_setup(const TlsCredentials& texts) {
   SessionSetup setup = setup_without_certificate(texts.authorities);
-  setup.valid_from = to_time(gnutls_x509_crt_get_activation_time(certificate.get()));
-  setup.valid_until = to_time(gnutls_x509_crt_get_expiration_time(certificate.get()));
+  set_validity(setup, texts.certificate);
   set_certificate(setup.credentials.get(), texts);
   return std::make_shared<const SessionSetup>(std::move(setup));
 }
@@ -76,8 +93,8 @@ class GnutlsContext final : public ReplaceableTlsContext {
   void replace(const TlsCredentials& credentials) override {
     SharedSetup next = load_setup(credentials);
     const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-    if (next->valid_until < now) throw std::invalid_argument("the certificate has expired");
-    if (next->valid_from > now) throw std::invalid_argument("the certificate is not valid yet");
+    if (next->valid_until < now) throw std::invalid_argument("the certificate, or one of its chain, has expired");
+    if (next->valid_from > now) throw std::invalid_argument("the certificate, or one of its chain, is not valid yet");
     const std::lock_guard lock(mutex_);
     setup_ = std::move(next);
   }

@@ -33,6 +33,31 @@ TEST_CASE("a pipeline has the same replies wherever it is cut") {
   }
 }
 
+TEST_CASE_FIXTURE(ServiceOver<FakeTable>,
+                  "a command with very many keys runs in slices, and is refused only as a whole") {
+  const auto ask = [this](std::string command, std::string_view value, std::string_view last) {
+    const std::size_t words = value.empty() ? 1 : 2;
+    command =
+        "*" + std::to_string(1 + words * 12'001) + "\r\n$" + std::to_string(command.size()) + "\r\n" + command + "\r\n";
+    const auto add = [&command](std::string_view word) {
+      command.append("$" + std::to_string(word.size()) + "\r\n").append(word).append("\r\n");
+    };
+    for (int i = 0; i <= 12'000; ++i) {
+      add(i == 12'000 ? std::string(last) : (i % 2 == 0 ? "{tag}" : "") + std::to_string(i));
+      if (words == 2) add(i == 12'000 ? "last" : value);
+    }
+    wire.send(command);
+    return wire.receive();
+  };
+  CHECK(ask("MSET", "v", std::string(70'000, 'k')).find("--max-key-bytes") != std::string::npos);
+  CHECK(table.size() == 0);
+  CHECK(ask("MSET", "v", "{tag}0") == "+OK\r\n");
+  CHECK(table.get("{tag}0")->value == "last");
+  CHECK(ask("EXISTS", "", "1") == ":12001\r\n");
+  CHECK(ask("DEL", "", "1") == ":12000\r\n");
+  CHECK(table.size() == 0);
+}
+
 TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "an array that is announced and never sent ends by the time-out") {
   wire.send("*1000000\r\n$3\r\nDEL\r\n");
   CHECK(wire.receive().empty());

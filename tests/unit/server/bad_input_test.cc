@@ -216,9 +216,8 @@ TEST_CASE("an empty condition is 400, since the client did not mean to write wit
 
 TEST_CASE("conditions that make no sense are 400, and nothing is written") {
   ServerDouble server;
-  for (const char* fields :
-       {"If-Match: 123", "If-Match: \"1\", \"2\"", "If-Match: \"1\"\r\nIf-Match: \"2\"", "If-None-Match: \"1\"",
-        "If-Match: *\r\nIf-None-Match: *", "If-Match: \"unclosed", "If-Match: \"a\"b\""}) {
+  for (const char* fields : {"If-Match: 123", "If-Match: \"1\", 2", "If-Match: *, \"2\"", "If-None-Match: 1",
+                             "If-Match: ,", "If-Match: \"unclosed", "If-Match: \"a\"b\""}) {
     CAPTURE(fields);
     CHECK(status_of(server.exchange(put_with(std::string(fields) + "\r\nContent-Length: 1", "v"))) == "400");
   }

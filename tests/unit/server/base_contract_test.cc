@@ -12,7 +12,8 @@ namespace {
 
 const std::string kOk = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
 const std::string kAbsent =
-    "HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\nX-Content-Type-Options: nosniff\r\n"
+    "HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\nX-Content-Type-Options: nosniff\r\nCache-Control: "
+    "no-cache\r\n"
     "Content-Length: 0\r\n\r\n";
 
 std::string get(std::string_view target) { return "GET " + std::string(target) + " HTTP/1.1\r\nHost: a\r\n\r\n"; }
@@ -41,7 +42,8 @@ TEST_CASE("GET returns what was put, with an ETag, and a write answers with the 
   CHECK(body_of(written).empty());
   const auto read = server.exchange(get("/db/key"));
   CHECK(read ==
-        "HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\nX-Content-Type-Options: nosniff\r\nETag: " +
+        "HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\nX-Content-Type-Options: "
+        "nosniff\r\nCache-Control: no-cache\r\nETag: " +
             field_of(written, "ETag") + "\r\nContent-Length: 10\r\n\r\nsome value");
   CHECK(field_of(written, "ETag").front() == '"');
 
@@ -218,7 +220,7 @@ TEST_CASE("If-None-Match on GET answers 304 without a body if the client has thi
   const auto ask = [&](const std::string& known) {
     return server.exchange("GET /db/key HTTP/1.1\r\nHost: a\r\nIf-None-Match: " + known + "\r\n\r\n");
   };
-  CHECK(ask(tag) == "HTTP/1.1 304 Not Modified\r\nETag: " + tag + "\r\n\r\n");
+  CHECK(ask(tag) == "HTTP/1.1 304 Not Modified\r\nETag: " + tag + "\r\nCache-Control: no-cache\r\n\r\n");
   CHECK(status_of(ask("\"1\", " + tag)) == "304");
   CHECK(status_of(ask("W/" + tag)) == "304");
   CHECK(status_of(ask("\"1\"")) == "200");

@@ -22,7 +22,8 @@ TEST_CASE("/dht/peers has one name a line, this node first") {
   ServerDouble server;
   server.admin.peer_names = {"localhost:9876", "b", "c"};
   CHECK(server.exchange("GET /dht/peers HTTP/1.1\r\nHost: a\r\n\r\n") ==
-        "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n"
+        "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: "
+        "nosniff\r\nCache-Control: no-cache\r\n"
         "Content-Length: 22\r\n\r\nlocalhost:9876\r\nb\r\nc\r\n");
 }
 
@@ -135,6 +136,7 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
     "members": [{"name": "a", "id": "0000000000000001", "address": "localhost:9876", "state": "active", "lease": true,
                  "zone": "localhost", "primary": 342, "backup": 341, "only_copy": 5,
                  "entries": 100012, "bytes": 11601392, "operations_per_s": 7, "memory_bytes": 8,
+                 "memory_limit_bytes": 0, "version": "",
                  "uptime_ms": 9, "durable": false, "dispensable": false, "excluded": false, "waits_for": ""}],
     "operations": [{"kind": "join", "node": "d", "done": 80, "total": 256, "bytes_done": 900000, "seconds": 0.5}]})"));
 

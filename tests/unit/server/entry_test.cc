@@ -124,7 +124,7 @@ TEST_CASE("a wait without a change is 304 when the time is over") {
   server.table.advance_time(1999ms);
   CHECK(server.wire.receive().empty());
   server.table.advance_time(1ms);
-  CHECK(server.wire.receive() == "HTTP/1.1 304 Not Modified\r\nETag: " + tag + "\r\n\r\n");
+  CHECK(server.wire.receive() == "HTTP/1.1 304 Not Modified\r\nETag: " + tag + "\r\nCache-Control: no-cache\r\n\r\n");
 }
 
 TEST_CASE("a wait ends with 304 if the client closes its side or the server stops") {

@@ -55,7 +55,8 @@ TEST_CASE("/healthz says that the process is alive, in whatever state the node i
     server.state = state;
     server.admin.node_status.ready = false;
     CHECK(ask(server, "/healthz") ==
-          "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n"
+          "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: "
+          "nosniff\r\nCache-Control: no-cache\r\n"
           "Content-Length: 6\r\n\r\nalive\n");
   }
 }

@@ -11,7 +11,8 @@ using namespace dhtd::testing;
 namespace {
 
 const std::string kHead =
-    "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n";
+    "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\nCache-Control: "
+    "no-cache\r\n";
 
 const std::string kChunkedHead = kHead + "Transfer-Encoding: chunked\r\n\r\n";
 const std::string kRootAnswer = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";

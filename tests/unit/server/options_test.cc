@@ -252,7 +252,7 @@ TEST_CASE("bad usage is exit code 2 and a message on stderr") {
                                                     {"--lease", "9"},
                                                     {"--lease", "60001"},
                                                     {"--lease", "-10"},
-                                                    {"--lease", "1s"},
+                                                    {"--lease", "1h"},
                                                     {"--lease", "0.5"},
                                                     {"--lease", "99999999999999999999"},
                                                     {"--lease", ""},
@@ -305,14 +305,14 @@ TEST_CASE("help and version go to stdout with exit code 0") {
   CHECK(version.out.starts_with("dhtd "));
 }
 
-TEST_CASE("a value in the file is the rest of its line, and the last line of a name counts") {
+TEST_CASE("a value in the file may have blanks and brackets, and the lines of a list add up") {
   const File file(
       "# a comment\n; another\n\n  name=hello world of [all] #1  \njoin = a:1\n join = [::1]:1, b:2,c:3\r\n"
       "host = '::1'\nadvertise = \"x:1\"\nport=1");
   const auto read = parse({"--config", file.path()});
   REQUIRE_MESSAGE(read.options.has_value(), read.err);
   CHECK(read.options->name == "hello world of [all] #1");
-  CHECK(read.options->join == "[::1]:1, b:2,c:3");
+  CHECK(read.options->join == "a:1,[::1]:1, b:2,c:3");
   CHECK(read.options->host == "::1");
   CHECK(read.options->advertise == "x:1");
   CHECK(read.options->port == 1);

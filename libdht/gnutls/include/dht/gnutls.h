@@ -48,8 +48,9 @@ struct TlsCredentials {
 class ReplaceableTlsContext : public TlsContext {
  public:
   /// Makes new sessions use these credentials. Throws std::invalid_argument with the reason, and changes nothing, if a
-  /// part is malformed, if the key does not belong to the certificate, or if the certificate is not valid now.
+  /// part is malformed, if the key does not belong to the certificate, or if the chain is not valid now.
   virtual void replace(const TlsCredentials& credentials) = 0;
+  /// The earliest expiry of the certificate and its intermediate certificates.
   virtual std::chrono::sys_seconds certificate_expiry() const = 0;
 };
 

@@ -47,7 +47,7 @@ struct ServerOptions {
   std::optional<std::uint32_t> replicas{};
   std::optional<std::chrono::milliseconds> lease{};
   std::optional<WhenFull> when_full{};
-  unsigned threads = 0;  ///< zero: as many as the machine has cores
+  unsigned threads = 0;  ///< zero: as many as the process may use cores
   std::size_t max_key_bytes = kMaxKeyBytes;
   std::size_t max_value_bytes = kDefaultMaxValueBytes;
   std::size_t max_batch_bytes = kDefaultMaxBatchBytes;
@@ -75,6 +75,11 @@ struct ServerOptions {
   /// Called once, with the result of `Server::wait`, when a started server ends for any reason. The call comes before
   /// the server closes its storage, which can take long on a failed disk. Do not block, and do not destroy the server.
   std::function<void(const Status&)> on_end{};
+  /// See NodeOptions. `parse_command_line` sets these two for values that release 0.2.0 read in another way.
+  std::string former_zone{};
+  bool adopts_cluster_lease = false;
+
+  std::string advertise_redis_cluster{};  ///< a flag; empty: the advertised host, and `redis_cluster_port`
 };
 
 enum class LogFormat : std::uint8_t { text, json };

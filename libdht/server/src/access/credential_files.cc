@@ -2,20 +2,15 @@
 
 #include <algorithm>
 #include <functional>
-#include <sstream>
 #include <stdexcept>
+
+#include <dht/text.h>
+
+#include "access/secret_file.h"
 
 namespace dhtd {
 
-std::vector<std::string> secrets_in(const std::string& text) {
-  std::vector<std::string> secrets;
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines >> std::ws, line);)
-    secrets.push_back(line.erase(line.find_last_not_of(" \t\r") + 1));
-  return secrets;
-}
-
-CredentialFiles::CredentialFiles(const dht::ServerOptions& options, const dht::LogSink& log) {
+CredentialFiles::CredentialFiles(const dht::ServerOptions& options, const dht::LogSink& log) : log_(log) {
   const auto watch = [&](const char* what, std::vector<std::string> paths, auto apply) {
     std::erase(paths, "");
     if (!paths.empty()) files_.emplace_back(what, std::move(paths), std::bind_front(apply, this), log);
@@ -28,7 +23,7 @@ CredentialFiles::CredentialFiles(const dht::ServerOptions& options, const dht::L
     if (tls_->certificate_expiry() <
         std::chrono::time_point_cast<std::chrono::seconds>(std::chrono::system_clock::now())) {
       log(dht::LogLevel::error,
-          "the certificate in " + options.tls_certificate_file +
+          "a certificate in " + options.tls_certificate_file +
               " has expired, so clients and other nodes refuse it. Replace the file; no restart is needed");
     }
   }
@@ -61,22 +56,27 @@ void CredentialFiles::apply_tokens(const std::vector<std::string>& texts) {
 }
 
 void CredentialFiles::apply_secrets(const std::vector<std::string>& texts) {
-  std::vector<std::string> secrets = secrets_in(texts.front());
-  // A comment must not become a valid secret.
-  const bool has_comment = std::ranges::any_of(secrets, [](const std::string& line) { return line.starts_with('#'); });
-  if (secrets.empty() || secrets.size() > 2 || has_comment)
+  const auto [lines, secrets, has_two_readings] = access::parse_secret_file(texts.front());
+  if (lines == 0 || lines > 2)
     throw std::invalid_argument(
-        "the file must have one or two lines, each with a secret, and no comment. dhtd make-secret writes such a line");
-  secrets.resize(2);
-  if (secret_) return secret_->set(secrets[0], secrets[1]);
-  secret_ = std::make_shared<dht::HmacSecret>(secrets[0], secrets[1]);
+        "the file must have one or two lines with a secret, which does not begin with #. dhtd make-secret writes such "
+        "a "
+        "line");
+  secret_ ? secret_->set(secrets[0], secrets[1])
+          : void(secret_ = std::make_shared<dht::HmacSecret>(secrets[0], secrets[1]));
+  if (!has_two_readings) return;
+  log_(dht::LogLevel::warning,
+       "the file of the cluster secret has a byte order mark, UTF-16 or a comment, which release 0.2.0 took for a part "
+       "of the secret. Both readings are accepted. When no node runs 0.2.0, save the file as plain text without "
+       "comments");
 }
 
 void CredentialFiles::apply_certificate(const std::vector<std::string>& texts) {
   const bool has_authority = texts.size() > 2;
   // An empty text would make the node trust all authorities of the system.
-  if (has_authority && texts[2].empty()) throw std::invalid_argument("the authority's file is empty");
-  const dht::TlsCredentials credentials{texts[0], texts[1], has_authority ? texts[2] : ""};
+  if (has_authority && dht::decode_text(texts[2]).empty()) throw std::invalid_argument("the authority's file is empty");
+  const dht::TlsCredentials credentials{dht::decode_text(texts[0]), dht::decode_text(texts[1]),
+                                        has_authority ? dht::decode_text(texts[2]) : ""};
   if (tls_) return tls_->replace(credentials);
   tls_ = dht::make_tls_context(credentials);
 }

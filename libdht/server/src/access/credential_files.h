@@ -19,9 +19,6 @@
 
 namespace dhtd {
 
-/// Returns the lines of a file of cluster secrets, without blank lines and without blanks at their ends.
-std::vector<std::string> secrets_in(const std::string& text);
-
 class CredentialFiles {
  public:
   static constexpr std::chrono::milliseconds kPollInterval{500};
@@ -46,6 +43,7 @@ class CredentialFiles {
   void apply_secrets(const std::vector<std::string>& texts);
   void apply_certificate(const std::vector<std::string>& texts);
 
+  const dht::LogSink log_;
   std::vector<access::Token> tokens_;
   access::AccessControl* control_ = nullptr;
   std::shared_ptr<dht::HmacSecret> secret_;

@@ -11,7 +11,10 @@
 #include <fmt/core.h>
 #include <unistd.h>
 
+#include <dht/text.h>
+
 #include "access/credential_files.h"
+#include "access/secret_file.h"
 
 namespace dhtd {
 namespace {
@@ -33,7 +36,11 @@ void append_to_file(const std::string& path, std::string_view text, mode_t mode)
 }
 
 std::string text_if_exists(const std::string& path) {
-  return std::filesystem::exists(path) ? read_small_file(path) : "";
+  const std::string text = std::filesystem::exists(path) ? read_small_file(path) : "";
+  dht::TextDecoder decoder;
+  decoder.decode(text);
+  if (decoder.is_utf16()) throw std::invalid_argument(path + " is UTF-16, so no line can be added. Save it as UTF-8");
+  return text;
 }
 
 /// Returns what must be appended to `text` so that `line` is its last line.
@@ -61,7 +68,7 @@ void make_token(const std::string& path, const std::string& name, const std::str
 
 void make_secret(const std::string& path) {
   const std::string text = text_if_exists(path);
-  if (secrets_in(text).size() > 1) {
+  if (access::parse_secret_file(text).lines > 1) {
     throw std::invalid_argument(path + " has two secrets already. When all nodes have both, remove the first line");
   }
   append_to_file(path, as_next_line(text, access::random_secret()), kOnlyForOwner);

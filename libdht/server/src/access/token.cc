@@ -10,6 +10,8 @@
 
 #include <gnutls/crypto.h>
 
+#include <dht/text.h>
+
 namespace dhtd::access {
 namespace {
 
@@ -32,8 +34,11 @@ bool is_token_name(std::string_view name) {
          });
 }
 
-Token to_token(const std::vector<std::string>& words) {
+Token to_token(std::vector<std::string> words) {
+  if (words.size() > 4 && words[4].starts_with('#')) words.resize(4);
   if (words.size() != 4) throw std::invalid_argument("a line must have four words: NAME ROLE PREFIX SHA256");
+  for (std::string* word : {&words[1], &words[3]})
+    std::ranges::transform(*word, word->begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
   const auto role = std::find(kRoleNames.begin() + 1, kRoleNames.end(), words[1]);
   if (role == kRoleNames.end()) throw std::invalid_argument("the role must be read, write or operate");
   Token token{words[0], static_cast<Role>(role - kRoleNames.begin()), words[2] == "*" ? "" : words[2], words[3]};
@@ -43,8 +48,7 @@ Token to_token(const std::vector<std::string>& words) {
     throw std::invalid_argument(
         "wildcards are not allowed in a prefix: write the beginning of the keys without *, or only * for all keys");
   if (token.sha256.size() != 2 * sizeof(Bits256) || token.sha256.find_first_not_of(kHexDigits) != std::string::npos)
-    throw std::invalid_argument(
-        "the last word must be the SHA-256 of the token, as 64 hexadecimal digits in lower case");
+    throw std::invalid_argument("the last word must be the SHA-256 of the token, as 64 hexadecimal digits");
   if (token.sha256 == sha256_of("")) throw std::invalid_argument("this is the SHA-256 of an empty token");
   return token;
 }
@@ -56,7 +60,7 @@ std::string_view to_string(Role role) noexcept { return kRoleNames[static_cast<s
 std::vector<Token> parse_tokens(std::string_view text) {
   std::vector<Token> tokens;
   std::set<std::string> hashes;
-  std::istringstream lines{std::string(text)};
+  std::istringstream lines(dht::decode_text(text));
   std::string line;
   for (int number = 1; std::getline(lines, line); ++number) {
     std::istringstream stream(line);

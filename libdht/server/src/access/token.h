@@ -25,6 +25,7 @@ struct Token {
   bool operator==(const Token&) const = default;
 };
 
+/// Takes the bytes of the file, in any encoding that dht::decode_text knows.
 /// Throws std::invalid_argument with the number of the first malformed line. The error quotes nothing, because the line
 /// may contain a token by mistake.
 std::vector<Token> parse_tokens(std::string_view text);

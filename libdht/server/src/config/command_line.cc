@@ -6,15 +6,17 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <dht/cluster_map.h>
 #include <dht/node.h>
 #include <dht/partitioner.h>
 #include <dht/server_options.h>
+#include <dht/text.h>
 #include <dht/types.h>
+#include <dht/units.h>
 
 #include "access/make_commands.h"
-#include "config/byte_size.h"
 #include "config/option_checks.h"
 #include "config/option_sources.h"
 #include "http/allowed_hosts.h"
@@ -47,8 +49,9 @@ constexpr const char* kDescription =
 constexpr const char* kFooter =
     "Every option can also be set by an environment variable: DHTD_ and the option's name in upper case\n"
     "(DHTD_MAX_VALUE_BYTES=2000000). The file of --config has one option per line (max-value-bytes = 2000000);\n"
-    "the value is the rest of the line, and lines that begin with # are comments.\n"
+    "a # at the beginning of a line or after a blank begins a comment.\n"
     "The command line overrides the environment, and the environment overrides the file.\n"
+    "Sizes may have a unit (512M, 1.5GB, 1Gi: always powers of 1024), and so may times (500ms, 60s, 1h).\n"
     "\n"
     "SIGTERM, SIGINT and SIGQUIT drain the node, then end the process. A second signal ends it at once. A node in\n"
     "memory hands its entries over and leaves the cluster. With --data-dir the node stays a member and keeps its\n"
@@ -114,13 +117,8 @@ std::string check_lease(const std::string& text) {
                      dht::kLongestLeaseMs);
 }
 
-std::string check_byte_size(const std::string& text) {
-  if (parse_byte_size(text)) return "";
-  return fmt::format("'{}' is not a number of bytes, such as 1000000 or 512M", text);
-}
-
 std::string check_move_rate(const std::string& text) {
-  const std::uint64_t bytes_per_s = parse_byte_size(text).value_or(0);
+  const std::uint64_t bytes_per_s = dht::parse_count(text).value_or(0);
   if (bytes_per_s == 0 || bytes_per_s >= kLeastMoveBytesPerS) return "";
   return fmt::format("{} bytes a second is too slow to move data; give at least 16K, such as 50M", bytes_per_s);
 }
@@ -134,13 +132,8 @@ std::string check_seconds(const std::string& text) {
 
 /// Parses a time with its unit, such as "100ms".
 std::optional<std::chrono::microseconds> parse_time(const std::string& text) {
-  for (const auto& [unit, unit_us] : {std::pair<std::string_view, double>("us", 1), {"ms", 1e3}, {"s", 1e6}}) {
-    double number = 0;
-    if (text.ends_with(unit) && CLI::detail::lexical_cast(text.substr(0, text.size() - unit.size()), number) &&
-        number >= 0 && number * unit_us <= kLongestSeconds * 1e6)
-      return std::chrono::microseconds(static_cast<std::int64_t>(number * unit_us));
-  }
-  return std::nullopt;
+  const auto time = dht::parse_duration(text, {});
+  return time && *time <= kLongestTimeout ? time : std::nullopt;
 }
 
 std::string check_time(const std::string& text) {
@@ -170,7 +163,9 @@ CLI::Validator in_range(Number least, Most most) {
 class CommandLineParser {
  public:
   CommandLineParser();
-  dht::ParsedCommandLine parse(std::vector<std::string> arguments, const dht::Environment& environment);
+  /// `variables` has the names of all variables in the environment, as far as they are known.
+  dht::ParsedCommandLine parse(std::vector<std::string> arguments, const dht::Environment& environment,
+                               std::span<const std::string> variables);
 
  private:
   void add_identity();
@@ -183,24 +178,24 @@ class CommandLineParser {
   template <typename Value, typename... Defaults>
   CLI::Option* add(const std::string& names, Value& value, const std::string& type, std::string_view description,
                    const Defaults&... defaults) {
-    return app_.add_option(names, value, fmt::format(fmt::runtime(description), defaults...))->type_name(type);
+    CLI::Option* option = app_.add_option(names, value, fmt::format(fmt::runtime(description), defaults...));
+    const auto normalize = [this, option, type](std::string& text) {
+      return values_.normalize(option->get_name(), type, text);
+    };
+    return option->type_name(type)->transform(CLI::Validator(normalize, ""));
   }
   dht::ServerOptions collect() const;
   dht::CommandLineHelp help() const;
 
   CLI::App app_{kDescription, "dhtd"};
   dht::ServerOptions options_;  ///< has the default values while the help texts are made
+  OptionValues values_;
   std::string config_;
   std::string tls_;
-  std::string max_request_memory_;
   std::string slow_;
   std::string redis_exec_;
   std::string sync_;
-  std::string cache_;
-  std::string max_batch_;
-  std::string max_memory_;
   std::string when_full_;
-  std::string move_rate_;
   std::string log_level_;
   std::string log_format_;
   std::optional<std::uint32_t> lease_ms_;
@@ -279,7 +274,9 @@ void CommandLineParser::add_identity() {
       "(default: {}, or the setting of the joined cluster)",
       dht::ClusterSettings().lease_ms)
       ->check(check_lease);
-  add("--threads", options_.threads, "N", "Threads that serve requests (default: one for each core)")
+  add("--threads", options_.threads, "N",
+      "Threads that serve requests (default: one for each core that the CPU\n"
+      "affinity and the quota of the control group allow)")
       ->check(in_range(0u, dht::kMostThreads));
 }
 
@@ -316,9 +313,12 @@ void CommandLineParser::add_redis() {
       "also accepts inline commands (default: none)")
       ->check(in_range(0, 65535));
   add("--redis-cluster-port", options_.redis_cluster_port, "PORT",
-      "A port for Redis Cluster clients. Give every node one. Clients reach it\n"
-      "at the host of --advertise (default: none)")
+      "A port for Redis Cluster clients. Give every node one (default: none)")
       ->check(in_range(0, 65535));
+  add("--advertise-redis-cluster", options_.advertise_redis_cluster, "HOST:PORT",
+      "Address at which clients reach --redis-cluster-port. Needed behind port\n"
+      "maps (default: the host of --advertise, and --redis-cluster-port)")
+      ->check(check_advertised);
   add("--redis-exec", redis_exec_, "MODE",
       "What EXEC does with keys of several hash slots. by-slot: one transaction\nfor each slot. one-slot: refuse "
       "(default: by-slot)")
@@ -336,9 +336,8 @@ void CommandLineParser::add_storage() {
       "writes are lost if the machine fails, but not if only the process does\n"
       "(default: always)")
       ->check(CLI::IsMember({"always", "none"}).description(""));
-  add("--cache", cache_, "BYTES", "Cache for entries read from disk. Suffix K, M or G (default: {}M)",
-      options_.cache_bytes >> 20)
-      ->check(check_byte_size);
+  add("--cache", options_.cache_bytes, "BYTES", "Cache for entries read from disk (default: {}M)",
+      options_.cache_bytes >> 20);
   add("--return-patience", return_seconds_, "SECONDS",
       "With --data-dir: how long a member may be down before other members\n"
       "take over its copies and its vote (default: {})",
@@ -353,28 +352,25 @@ void CommandLineParser::add_limits() {
   add("--max-value-bytes", options_.max_value_bytes, "BYTES", "Largest value (default: {}, maximum: {})",
       options_.max_value_bytes, dht::kMaxValueBytes)
       ->check(in_range(1, dht::kMaxValueBytes));
-  add("--max-batch-bytes", max_batch_, "BYTES",
+  add("--max-batch-bytes", options_.max_batch_bytes, "BYTES",
       "Largest body of POST /batch, and largest command, transaction or unread\n"
-      "pipeline of a Redis client. Suffix K, M or G (default: {}M)",
-      options_.max_batch_bytes >> 20)
-      ->check(check_byte_size);
-  add("--max-memory", max_memory_, "BYTES",
-      "Memory for entries on this node. Suffix K, M or G. Near the limit\n"
+      "pipeline of a Redis client (default: {}M)",
+      options_.max_batch_bytes >> 20);
+  add("--max-memory", options_.max_memory_bytes, "BYTES",
+      "Memory for entries on this node. Near the limit\n"
       "--when-full applies; a tenth is reserved for repair and rebalancing.\n"
-      "Not with --data-dir (default: 0, no limit)")
-      ->check(check_byte_size);
-  add("--max-request-memory", max_request_memory_, "BYTES",
+      "Not with --data-dir (default: 0, no limit)");
+  add("--max-request-memory", options_.max_request_memory_bytes, "BYTES",
       "Memory for requests and responses in flight. Beyond a connection's fair\n"
       "share, large ones are refused with 503 (default: {}M or a tenth of\n"
       "--max-memory, whichever is less; at least {}M and 16 largest values)",
       dht::kDefaultRequestMemoryBytes >> 20, (dht::kDefaultRequestMemoryBytes >> 20) / 8)
-      ->check(check_byte_size)
       ->check([](const std::string& text) {
-        return parse_byte_size(text) < kLeastRequestMemoryBytes ? "it must be at least 1M" : "";
+        return dht::parse_count(text) < kLeastRequestMemoryBytes ? "it must be at least 1M" : "";
       });
   add("--when-full", when_full_, "WHAT",
       "What members do at --max-memory, fixed at bootstrap. refuse: refuse puts\n"
-      "(507). evict: evict entries not read recently, also locks; not with\n"
+      "(507). evict: evict entries not used recently, also locks; not with\n"
       "--data-dir (default: refuse, or the setting of the joined cluster)")
       ->check(CLI::IsMember({"refuse", "evict"}).description(""));
   add("--max-connections", options_.max_connections, "N",
@@ -400,11 +396,10 @@ void CommandLineParser::add_limits() {
       "Time limit for the hand-over after SIGTERM (default: none while it makes\n"
       "progress, and 60 s without progress)")
       ->check(check_seconds);
-  add("--move-rate", move_rate_, "BYTES",
+  add("--move-rate", options_.move_bytes_per_s, "BYTES",
       "Fixed rate for rebalancing and repair, in bytes that this node sends per\n"
       "second: 16K or more (default: 0, full speed under light load, and\n"
       "throttled under heavy load)")
-      ->check(check_byte_size)
       ->check(check_move_rate);
 }
 
@@ -418,18 +413,14 @@ void CommandLineParser::add_log() {
 
 dht::ServerOptions CommandLineParser::collect() const {
   const auto milliseconds = [](double seconds) {
-    return std::chrono::milliseconds(static_cast<std::int64_t>(seconds * 1000));
+    return std::chrono::round<std::chrono::milliseconds>(std::chrono::duration<double>(seconds));
   };
   dht::ServerOptions options = options_;
   options.exec_needs_one_slot = redis_exec_ == "one-slot";
   options.sync_answers = sync_ != "none";
-  options.cache_bytes = parse_byte_size(cache_).value_or(options.cache_bytes);
-  options.max_batch_bytes = parse_byte_size(max_batch_).value_or(options.max_batch_bytes);
-  options.max_memory_bytes = parse_byte_size(max_memory_).value_or(options.max_memory_bytes);
-  options.move_bytes_per_s = parse_byte_size(move_rate_).value_or(options.move_bytes_per_s);
-  options.max_request_memory_bytes = parse_byte_size(max_request_memory_).value_or(options.max_request_memory_bytes);
   if (!when_full_.empty()) options.when_full = when_full_ == "evict" ? dht::WhenFull::evict : dht::WhenFull::refuse;
   if (lease_ms_) options.lease = std::chrono::milliseconds(*lease_ms_);
+  options.adopts_cluster_lease = values_.was_lease_octal();
   if (batching_delay_us_) options.max_batching_delay = std::chrono::microseconds(*batching_delay_us_);
   if (return_seconds_) options.return_patience = milliseconds(*return_seconds_);
   if (idle_seconds_) options.idle_timeout = milliseconds(*idle_seconds_);
@@ -449,13 +440,16 @@ dht::CommandLineHelp CommandLineParser::help() const {
   return help;
 }
 
-dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> arguments,
-                                                const dht::Environment& environment) try {
+dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> arguments, const dht::Environment& environment,
+                                                std::span<const std::string> variables) try {
+  values_.set_home(environment("HOME"));
   std::reverse(arguments.begin(), arguments.end());  // CLI11 takes the last argument first
   app_.parse(std::move(arguments));
   OptionSources sources;
-  std::vector<std::string> warnings = take_environment(app_, environment, sources);
-  if (!config_.empty()) take_config_file(app_, config_, sources);
+  take_environment(app_, environment, sources, values_);
+  warn_of_misspelled_variables(app_, variables, values_);
+  if (!config_.empty()) options_.former_zone = take_config_file(app_, config_, sources, values_);
+  std::vector<std::string> warnings = values_.take_warnings();
   dht::ServerOptions options = collect();
   for (const char* option : {"--sync", "--cache", "--return-patience"}) {
     if (!options.data_dir.empty() || app_.get_option(option)->empty()) continue;
@@ -474,10 +468,11 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   const int code = app_.exit(error, out, err);
   return {.exit_code = code == 0 ? 0 : kBadUsage,
           .out = out.str(),
-          .err = err.str(),
+          .err = dht::escape_controls_as_json(err.str()),
           .manual = wants_manual_ ? std::optional(help()) : std::nullopt};
 } catch (const std::exception& error) {
-  return {.exit_code = kBadUsage, .err = fmt::format("{}\nRun with --help for more information.\n", error.what())};
+  return {.exit_code = kBadUsage,
+          .err = fmt::format("{}\nRun with --help for more information.\n", dht::escape_controls(error.what()))};
 }
 
 }  // namespace
@@ -490,7 +485,11 @@ ParsedCommandLine parse_command_line(const std::vector<std::string>& arguments, 
     const char* value = std::getenv(variable.c_str());
     return value == nullptr ? std::nullopt : std::optional<std::string>(value);
   };
-  return dhtd::CommandLineParser().parse(arguments, environment ? environment : Environment(of_process));
+  if (environment) return dhtd::CommandLineParser().parse(arguments, environment, {});
+  std::vector<std::string> variables;
+  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry)
+    variables.emplace_back(std::string_view(*entry).substr(0, std::string_view(*entry).find('=')));
+  return dhtd::CommandLineParser().parse(arguments, of_process, variables);
 }
 
 ParsedCommandLine parse_command_line(int argc, const char* const* argv) {

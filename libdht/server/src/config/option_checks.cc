@@ -3,14 +3,15 @@
 #include <algorithm>
 #include <stdexcept>
 #include <string_view>
-#include <thread>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include <dht/node.h>
 
+#include "config/container_limits.h"
 #include "http/allowed_hosts.h"
+#include "http/text.h"
 
 namespace dhtd {
 namespace {
@@ -40,6 +41,9 @@ void check_security(const dht::ServerOptions& options, std::vector<std::string>&
     warnings.push_back("--insecure has no effect with --tokens and --cluster-secret-file: both are checked");
   const bool names_tls_file =
       !(options.tls_certificate_file + options.tls_key_file + options.tls_authority_file).empty();
+  if ((options.tls == dht::TlsMode::off || !names_tls_file) &&
+      http::to_lower(options.join).find("https://") != std::string::npos)
+    throw std::invalid_argument("--join has an address with https://, but this node has no TLS (option --tls)");
   if (options.tls == dht::TlsMode::off) {
     if (names_tls_file) warnings.push_back("the files of TLS have no effect with --tls off");
   } else if ((names_tls_file || options.tls) &&
@@ -68,6 +72,8 @@ void check_ranges(const dht::ServerOptions& options) {
                             kLongestBatchingDelay.count(), " us");
   if (const auto seeds = dht::parse_peer_list(options.join); !options.join.empty() && seeds && seeds->empty())
     throw std::invalid_argument("--join has no address; leave it empty to start a new cluster");
+  if (!options.advertise_redis_cluster.empty() && !dht::parse_address(options.advertise_redis_cluster))
+    throw std::invalid_argument("--advertise-redis-cluster must be of the form HOST:PORT");
   check_timeout("--idle-timeout", options.idle_timeout);
   check_timeout("--header-timeout", options.header_timeout);
   if (options.stop_timeout) check_timeout("--stop-timeout", *options.stop_timeout);
@@ -115,6 +121,16 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
     warnings.push_back(called("--when-full") +
                        " has no effect on this node's memory without --max-memory: the node has no limit");
   }
+  if (!options.advertise_redis_cluster.empty() && !options.redis_cluster_port)
+    throw std::invalid_argument(called("--advertise-redis-cluster") + " needs the option --redis-cluster-port");
+  const std::optional<dht::Address> advertised = dht::parse_address(options.advertise);
+  if (advertised && options.port != 0 && advertised->port != options.port && options.redis_cluster_port &&
+      options.advertise_redis_cluster.empty()) {
+    warnings.push_back(
+        fmt::format("--advertise names another port than --port, but Redis Cluster clients are sent to port {}. If "
+                    "that port is mapped, too, set --advertise-redis-cluster",
+                    *options.redis_cluster_port));
+  }
   check_security(options, warnings);
   return warnings;
 }
@@ -123,7 +139,7 @@ dht::ServerOptions completed(dht::ServerOptions options) {
   check_ranges(options);
   check_together(options, {});
   if (!options.tls) options.tls = options.tls_certificate_file.empty() ? dht::TlsMode::off : dht::TlsMode::required;
-  if (options.threads == 0) options.threads = std::max(1U, std::thread::hardware_concurrency());
+  if (options.threads == 0) options.threads = default_threads(read_container_limits());
   if (options.max_request_memory_bytes == 0) options.max_request_memory_bytes = default_request_memory(options);
   if (!options.log) options.log = [](dht::LogLevel, std::string_view) {};
   return options;

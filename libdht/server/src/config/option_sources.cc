@@ -1,55 +1,38 @@
 #include "config/option_sources.h"
 
+#include <algorithm>
 #include <cctype>
+#include <filesystem>
 #include <fstream>
-#include <optional>
+#include <map>
+#include <numeric>
 #include <stdexcept>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
+
+#include "config/config_file.h"
+#include "http/text.h"
 
 namespace dhtd {
 namespace {
 
-std::string trimmed(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r";
-  const auto first = text.find_first_not_of(kBlanks);
-  if (first == std::string_view::npos) return {};
-  return std::string(text.substr(first, text.find_last_not_of(kBlanks) - first + 1));
-}
-
-std::string without_quotes(std::string text) {
-  const bool quoted = text.size() >= 2 && (text.front() == '"' || text.front() == '\'') && text.back() == text.front();
-  return quoted ? text.substr(1, text.size() - 2) : text;
-}
-
-struct ConfigLine {
-  std::string place;  ///< the file and the line number, for error messages
-  std::string name;
-  std::string value;
-};
-
+/// The file may be a pipe, so its size is not known before the read.
 std::vector<ConfigLine> read_config_file(const std::string& path) {
-  std::ifstream file(path);
-  std::vector<ConfigLine> settings;
-  std::string line;
-  for (int number = 1; std::getline(file, line); ++number) {
-    if (number == 1 && line.starts_with("\xEF\xBB\xBF")) line.erase(0, 3);  // the byte order mark of some editors
-    const std::string text = trimmed(line);
-    if (text.empty() || text.front() == '#' || text.front() == ';') continue;
-    std::string place = fmt::format("{}, line {}", path, number);
-    const auto equals = text.find('=');
-    if (equals == std::string::npos) throw std::runtime_error(place + ": the line is not of the form name = value");
-    ConfigLine setting{.place = std::move(place),
-                       .name = trimmed(std::string_view(text).substr(0, equals)),
-                       .value = without_quotes(trimmed(std::string_view(text).substr(equals + 1)))};
-    std::erase_if(settings, [&](const ConfigLine& earlier) { return earlier.name == setting.name; });
-    settings.push_back(std::move(setting));
-  }
+  constexpr std::size_t kMostBytes = std::size_t{1} << 20;
+  std::ifstream file(path, std::ios::binary);
+  std::string bytes(kMostBytes + 1, '\0');
+  bytes.resize(static_cast<std::size_t>(file.read(bytes.data(), std::ssize(bytes)).gcount()));
   // Check `bad()`, too: a directory can be opened, but not read.
   if (!file.is_open() || file.bad()) throw std::runtime_error(path + ": the file of options cannot be read");
-  return settings;
+  if (bytes.size() > kMostBytes) throw std::runtime_error(path + ": the file of options is larger than 1 MiB");
+  try {
+    return parse_config_file(bytes);
+  } catch (const std::invalid_argument& error) {
+    throw std::runtime_error(fmt::format("{}, {}", path, error.what()));
+  }
 }
 
 /// Returns false for --help and --version, which set nothing.
@@ -86,33 +69,107 @@ void set(CLI::Option& option, const std::string& value, const std::string& sourc
   }
 }
 
+std::size_t edit_distance(std::string_view from, std::string_view to) {
+  std::vector<std::size_t> row(to.size() + 1);
+  std::iota(row.begin(), row.end(), 0);
+  for (const char letter : from) {
+    std::size_t diagonal = row[0]++;
+    for (std::size_t i = 1; i < row.size(); ++i)
+      diagonal =
+          std::exchange(row[i], std::min({row[i] + 1, row[i - 1] + 1, diagonal + (letter == to[i - 1] ? 0 : 1)}));
+  }
+  return row.back();
+}
+
+/// Returns the option whose name differs from `name` only by case, separators and a typing error; or null.
+const CLI::Option* find_similar(CLI::App& options, std::string_view name) {
+  const auto letters_of = [](std::string_view text) {
+    std::string letters = http::to_lower(text);
+    std::erase_if(letters, [](char c) { return c == '-' || c == '_'; });
+    return letters;
+  };
+  const std::string typed = letters_of(name);
+  const CLI::Option* similar = nullptr;
+  std::size_t least = typed.size() < 8 ? 2 : 3;
+  for (const CLI::Option* option : options.get_options(takes_value)) {
+    const std::size_t distance = edit_distance(typed, letters_of(option->get_lnames().front()));
+    if (distance < std::exchange(least, std::min(least, distance))) similar = option;
+  }
+  return similar;
+}
+
+std::string value_name_of(const CLI::Option& option) {
+  const std::string described = option.get_type_name();
+  return described.substr(0, described.find(':'));
+}
+
+/// Decides whether the comment of a line is a part of its value after all, so that a running node keeps its data.
+std::string value_in(const ConfigLine& line, std::string_view value_name, const std::string& place,
+                     OptionValues& values) {
+  if (line.value == line.rest_of_line) return line.value;
+  std::error_code unreadable;
+  const bool is_existing_path = is_path(value_name) && std::filesystem::exists(line.rest_of_line, unreadable);
+  const bool is_whole = is_existing_path || (value_name == "NAME" && line.has_doubtful_comment);
+  if (is_whole || line.name == "name") {
+    values.warn(fmt::format("{}: {} is '{}'{}. Put the value in quotes, and a comment on a line of its own", place,
+                            line.name, is_whole ? line.rest_of_line : line.value,
+                            is_existing_path ? ", because this path exists" : ""));
+  }
+  return is_whole ? line.rest_of_line : line.value;
+}
+
 }  // namespace
 
-std::vector<std::string> take_environment(CLI::App& options, const dht::Environment& environment,
-                                          OptionSources& sources) {
-  std::vector<std::string> warnings;
+void take_environment(CLI::App& options, const dht::Environment& environment, OptionSources& sources,
+                      OptionValues& values) {
   for (CLI::Option* option : options.get_options(takes_value)) {
     const std::string variable = variable_of(*option);
     const auto value = option->empty() ? environment(variable) : std::nullopt;
     if (!value || value->empty()) continue;
     if (is_service_link(variable, *value)) {
-      warnings.push_back(fmt::format(
-          "ignored {}={}: Kubernetes or Docker have set this variable for a service called dhtd", variable, *value));
+      values.warn(fmt::format("ignored {}={}: Kubernetes or Docker have set this variable for a service called dhtd",
+                              variable, *value));
     } else {
-      set(*option, *value, variable, sources);
+      // A file of variables with Windows' line ends leaves a CR in each value.
+      set(*option, value->substr(0, value->find_last_not_of('\r') + 1), variable, sources);
     }
   }
-  return warnings;
 }
 
-void take_config_file(CLI::App& options, const std::string& path, OptionSources& sources) {
-  for (const ConfigLine& line : read_config_file(path)) {
-    CLI::Option* option = options.get_option_no_throw("--" + line.name);
-    if (option == nullptr || !takes_value(option) || line.name == "config") {
-      throw std::runtime_error(fmt::format("{}: there is no option '{}'", line.place, line.name));
-    }
-    if (option->empty()) set(*option, line.value, fmt::format("{}: {}", line.place, line.name), sources);
+void warn_of_misspelled_variables(CLI::App& options, std::span<const std::string> variables, OptionValues& values) {
+  constexpr std::string_view kPrefix = "DHTD_";
+  for (const std::string_view variable : variables) {
+    if (!http::equal_ignoring_case(variable.substr(0, kPrefix.size()), kPrefix)) continue;
+    const CLI::Option* const meant = find_similar(options, variable.substr(kPrefix.size()));
+    if (meant != nullptr && variable != variable_of(*meant))
+      values.warn(fmt::format("ignored {}: there is no such option. Did you mean {}?", variable, variable_of(*meant)));
   }
+}
+
+std::string take_config_file(CLI::App& options, const std::string& path, OptionSources& sources, OptionValues& values) {
+  std::map<std::string, std::pair<std::string, std::string>> chosen;  // by option: its value, and its source
+  std::string former_zone;
+  for (const ConfigLine& line : read_config_file(path)) {
+    const std::string place = fmt::format("{}, line {}", path, line.number);
+    const CLI::Option* const option = options.get_option_no_throw("--" + line.name);
+    if (option == nullptr || !takes_value(option) || line.name == "config") {
+      const CLI::Option* const meant = option == nullptr ? find_similar(options, line.name) : nullptr;
+      throw std::runtime_error(fmt::format("{}: there is no option '{}'{}", place, line.name,
+                                           meant ? ". Did you mean '" + meant->get_lnames().front() + "'?" : ""));
+    }
+    if (!option->empty()) continue;
+    const std::string value = value_in(line, value_name_of(*option), place, values);
+    if (line.name == "zone") former_zone = value == line.rest_of_line ? "" : line.rest_of_line;
+    auto& [whole_value, source] = chosen[option->get_name()];
+    const bool adds_up = !source.empty() && value_name_of(*option) == "LIST";
+    if (!source.empty() && !adds_up && whole_value != value)
+      values.warn(fmt::format("{}: {} is set again, and the earlier line is ignored", place, line.name));
+    whole_value = adds_up ? whole_value + "," + value : value;
+    source = fmt::format("{}{}: {}", place, adds_up ? " or an earlier one" : "", line.name);
+  }
+  for (const auto& [name, setting] : chosen)
+    set(*options.get_option(name), setting.first, setting.second, sources);
+  return former_zone;
 }
 
 }  // namespace dhtd

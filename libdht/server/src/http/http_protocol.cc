@@ -14,7 +14,7 @@ using listener::SessionEnd;
 class HostedSession final : public listener::ProtocolSession, public ResponseSink {
  public:
   HostedSession(listener::SessionHost& host, metrics::RequestMeter& meter, const Limits& limits, RequestBatch& batch)
-      : host_(host), batch_(batch), session_(limits, host.login(), host.memory(), meter) {}
+      : host_(host), limits_(limits), batch_(batch), session_(limits, host.login(), host.memory(), meter) {}
 
   /// If the session does not take all bytes, handles the batch and then offers the rest.
   std::size_t take(std::string_view bytes) override {
@@ -60,7 +60,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   void respond(RequestTag tag, const Response& response) override {
     if (host_.runs_here()) return deliver_here([&] { session_.respond(tag, response); });
     std::string bytes;
-    append_response(bytes, response, tag);
+    append_response(bytes, response, tag, DateLine().now(limits_));
     deliver([this, tag, bytes = std::move(bytes)]() mutable { session_.respond_written(tag, std::move(bytes)); });
   }
   void stream(RequestTag tag, ContentType type, BodyPiece first, std::unique_ptr<BodySource> source) override {
@@ -106,6 +106,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   }
 
   listener::SessionHost& host_;
+  const Limits& limits_;
   RequestBatch& batch_;
   HttpSession session_;
   SessionEnd upgrade_ = SessionEnd::none;

@@ -26,6 +26,8 @@ struct Limits : listener::ConnectionLimits {
   std::size_t max_header_fields = 100;
   /// If this is set, it names further requests whose body may be as large as a value.
   std::function<bool(std::string_view path, Method method)> takes_value{};
+  /// Returns the seconds since 1970, for the field Date. If this is null, answers have no such field.
+  std::int64_t (*wall_clock_s)() = nullptr;
 
   /// Enough for the longest key with every byte percent-encoded, and for the rest of the path and a query.
   std::size_t max_url_bytes() const noexcept { return 3 * max_key_bytes + 64; }

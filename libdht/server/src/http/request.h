@@ -22,8 +22,11 @@ constexpr bool is_read(Method method) noexcept { return method == Method::get ||
 
 /// The header fields that dhtd uses. All others are ignored.
 enum class Field : std::uint8_t {
+  accept,
   authorization,
   connection,
+  content_encoding,
+  content_range,
   expect,
   host,
   if_match,
@@ -34,7 +37,7 @@ enum class Field : std::uint8_t {
   upgrade,
   user_agent,
 };
-inline constexpr std::size_t kFields = 11;
+inline constexpr std::size_t kFields = 14;
 
 struct Request {
   Method method = Method::get;

@@ -17,6 +17,9 @@ constexpr KnownHeaderField kKnownFields[] = {
     {"host", Field::host, false},
     {"authorization", Field::authorization, false},
     {"connection", Field::connection, true},
+    {"accept", Field::accept, true},
+    {"content-encoding", Field::content_encoding, true},
+    {"content-range", Field::content_range, true},
     {"expect", Field::expect, true},
     {"if-match", Field::if_match, true},
     {"if-none-match", Field::if_none_match, true},
@@ -194,6 +197,10 @@ void RequestHead::fill(Request& request) const noexcept {
   for (std::size_t i = 0; left != 0; ++i, left >>= 1) {
     if ((left & 1) != 0) request.fields[i] = trim(values_[i].view());
   }
+  if (target.host.empty()) return;
+  // The host of an absolute target replaces the Host field (RFC 9112, 3.2.2).
+  request.fields[static_cast<std::size_t>(Field::host)] = target.host;
+  request.present |= 1U << static_cast<unsigned>(Field::host);
 }
 
 }  // namespace dhtd::http

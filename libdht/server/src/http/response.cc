@@ -42,6 +42,8 @@ std::string_view status_line(unsigned status) noexcept {
       return "HTTP/1.1 413 Content Too Large\r\n";
     case 414:
       return "HTTP/1.1 414 URI Too Long\r\n";
+    case 415:
+      return "HTTP/1.1 415 Unsupported Media Type\r\n";
     case 417:
       return "HTTP/1.1 417 Expectation Failed\r\n";
     case 426:
@@ -106,7 +108,8 @@ class HeadWriter {
   std::string_view text() const noexcept { return {bytes_, static_cast<std::size_t>(at_ - bytes_)}; }
 
  private:
-  char bytes_[256];  // enough for the longest lines of status, type, ETag, connection and length together
+  char
+      bytes_[320];  // enough for the longest lines of status, date, type, caching, ETag, connection and length together
   char* at_ = bytes_;
 };
 
@@ -117,11 +120,12 @@ std::string_view connection_line(RequestTag tag) noexcept {
 
 }  // namespace
 
-void append_response(std::string& out, const Response& response, RequestTag tag) {
+void append_response(std::string& out, const Response& response, RequestTag tag, std::string_view date_line) {
   HeadWriter head;
   const std::string_view first_line = status_line(response.status);
   first_line.empty() ? head.add("HTTP/1.1 ").add(response.status).add(" \r\n") : head.add(first_line);
-  head.add(type_lines(response.type));
+  head.add(date_line).add(type_lines(response.type));
+  if (response.type != ContentType::none) head.add(kNoCache);
   if (response.etag != 0) head.add("ETag: \"").add(response.etag).add("\"\r\n");
   head.add(connection_line(tag));
   // Answers with status 204 and 304 have no body, and no Content-Length. With status 304 it would be the length of the
@@ -139,9 +143,9 @@ unsigned status_in(std::string_view answer) noexcept {
   return digit(0) * 100 + digit(1) * 10 + digit(2);
 }
 
-void append_stream_head(std::string& out, ContentType type, RequestTag tag) {
+void append_stream_head(std::string& out, ContentType type, RequestTag tag, std::string_view date_line) {
   out.append(status_line(200));
-  out.append(type_lines(type));
+  out.append(date_line).append(type_lines(type)).append(kNoCache);
   out.append(connection_line(tag));
   if (!tag.http_1_0) out.append("Transfer-Encoding: chunked\r\n");
   out.append("\r\n");

@@ -34,12 +34,16 @@ struct RequestTag {
   bool operator==(const RequestTag&) const = default;
 };
 
-void append_response(std::string& out, const Response& response, RequestTag tag);
+/// Entries change at any time, so a cache must ask again before it uses an answer. Every answer with a ContentType has
+/// this line.
+inline constexpr std::string_view kNoCache = "Cache-Control: no-cache\r\n";
+
+void append_response(std::string& out, const Response& response, RequestTag tag, std::string_view date_line = {});
 /// Returns the status of an answer that `append_response` has written.
 unsigned status_in(std::string_view answer) noexcept;
 /// Appends the head of an answer of unknown length. The body is sent in chunks. An HTTP/1.0 body ends when the
 /// connection ends.
-void append_stream_head(std::string& out, ContentType type, RequestTag tag);
+void append_stream_head(std::string& out, ContentType type, RequestTag tag, std::string_view date_line = {});
 /// Appends a piece of a streamed body. An empty piece adds nothing.
 void append_stream_piece(std::string& out, std::string_view piece, RequestTag tag);
 void append_stream_end(std::string& out, RequestTag tag);

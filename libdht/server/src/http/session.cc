@@ -203,13 +203,13 @@ void HttpSession::respond(RequestTag tag, const Response& response) {
   if (tag.number == first_unanswered_) {
     DHT_ASSERT(source_ == nullptr);
     const std::size_t before = output_.text().size();
-    append_response(output_.text(), response, tag);
+    append_response(output_.text(), response, tag, date_.now(limits_));
     expected_answer_.add_answer(output_.text().size() - before);
     answered();
     return;
   }
   std::string bytes;
-  append_response(bytes, response, tag);
+  append_response(bytes, response, tag, date_.now(limits_));
   keep_aside(tag, std::move(bytes), nullptr);
 }
 
@@ -228,7 +228,7 @@ void HttpSession::stream(RequestTag tag, ContentType type, BodyPiece first, std:
     tag.close = true;
   }
   std::string bytes;
-  append_stream_head(bytes, type, tag);
+  append_stream_head(bytes, type, tag, date_.now(limits_));
   append_stream_piece(bytes, first.bytes, tag);
   const bool complete = first.last || tag.head;
   if (complete) append_stream_end(bytes, tag);

@@ -27,6 +27,7 @@
 
 #include "base/ring_queue.h"
 #include "http/authorization.h"
+#include "http/date_line.h"
 #include "http/limits.h"
 #include "http/parser.h"
 #include "http/request_batch.h"
@@ -154,6 +155,7 @@ class HttpSession {
   listener::MemoryShare& memory_;
   metrics::RequestMeter& meter_;
   Parser parser_;
+  DateLine date_;
 
   std::uint64_t next_ticket_ = 0;
   std::uint64_t first_unanswered_ = 0;

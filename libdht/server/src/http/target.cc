@@ -15,24 +15,26 @@ int hex_digit(char c) noexcept {
 }
 
 /// Returns the path and query of a target like `http://host/path?query`, and any other text unchanged.
-std::string_view without_authority(std::string_view target) noexcept {
+std::string_view without_authority(std::string_view target, std::string_view& host) noexcept {
   const auto scheme_end = target.find("://");
   if (scheme_end == std::string_view::npos) return target;
   const auto scheme = target.substr(0, scheme_end);
   if (!equal_ignoring_case(scheme, "http") && !equal_ignoring_case(scheme, "https")) return target;
   target.remove_prefix(scheme_end + 3);
   const auto path = target.find_first_of("/?");
+  host = target.substr(0, path);
   return path == std::string_view::npos ? std::string_view() : target.substr(path);
 }
 
 }  // namespace
 
 RequestTarget split_target(std::string_view target) noexcept {
-  if (target.empty() || target.front() != '/') target = without_authority(target);
+  std::string_view host;
+  if (target.empty() || target.front() != '/') target = without_authority(target, host);
   const auto mark = target.find('?');
-  if (mark == std::string_view::npos) return {target.empty() ? "/" : target, {}};
+  if (mark == std::string_view::npos) return {target.empty() ? "/" : target, {}, host};
   const auto path = target.substr(0, mark);
-  return {path.empty() ? "/" : path, target.substr(mark + 1)};
+  return {path.empty() ? "/" : path, target.substr(mark + 1), host};
 }
 
 std::optional<std::string_view> percent_decode(std::string_view encoded, std::string& space) {

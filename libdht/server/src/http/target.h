@@ -12,6 +12,7 @@ namespace dhtd::http {
 struct RequestTarget {
   std::string_view path;
   std::string_view query;
+  std::string_view host{};  ///< with its port; empty unless the target is absolute
 };
 
 /// Splits a target of the form `/path?query` or `http://host/path?query` (RFC 9112, 3.2). A target of another form,

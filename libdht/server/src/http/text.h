@@ -3,12 +3,15 @@
 // Thread rule: pure functions.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 namespace dhtd::http {
 
 /// True if both texts are equal. Ignores the case of ASCII letters only, as HTTP does.
 bool equal_ignoring_case(std::string_view a, std::string_view b) noexcept;
+
+std::string to_lower(std::string_view text);
 
 /// Removes spaces and tabs at both ends.
 std::string_view trim(std::string_view text) noexcept;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ctime>
 #include <filesystem>
 #include <stdexcept>
 #include <utility>
@@ -15,6 +16,7 @@
 #include <dht/types.h>
 
 #include "base/handler_scope.h"
+#include "config/container_limits.h"
 #include "http/http_protocol.h"
 #include "metrics/metrics_page.h"
 #include "native/native_protocol.h"
@@ -31,6 +33,7 @@ http::Limits to_limits(const dht::ServerOptions& options) {
   limits.max_value_bytes = options.max_value_bytes;
   limits.max_batch_bytes = options.max_batch_bytes;
   limits.max_in_flight = options.max_in_flight;
+  limits.wall_clock_s = []() -> std::int64_t { return std::time(nullptr); };
   return limits;
 }
 
@@ -100,6 +103,12 @@ std::string_view warning_for_public_address(const dht::ServerOptions& options) {
                                              : "but their clients are refused. Start with --tokens, or with --insecure";
 }
 
+/// Where clients reach the cluster port. An empty host is the advertised one; port zero means that there is no port.
+dht::Address cluster_address(const dht::ServerOptions& options) {
+  return dht::parse_address(options.advertise_redis_cluster)
+      .value_or(dht::Address{.port = options.redis_cluster_port.value_or(0)});
+}
+
 dht::Instant steady_now() { return {std::chrono::steady_clock::now().time_since_epoch()}; }
 
 metrics::MeterOptions meter_options(const dht::ServerOptions& options, const dht::LogSink& log) {
@@ -167,6 +176,9 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                                      .hosts = allowed_hosts(options),
                                                      .program_routes = added});
   redis_.emplace(redis_parts());
+  if (const std::string warning = warning_for_memory_limit(options, read_container_limits());
+      !parts.storage && !warning.empty())
+    log_(dht::LogLevel::warning, warning);
   announce(bound);
 
   listener::ListenerOptions serve;
@@ -246,7 +258,7 @@ redis::RedisParts Service::redis_parts() {
           .admin = *admin_,
           .limits = limits_,
           .exec_needs_one_slot = options_.exec_needs_one_slot,
-          .cluster_port = options_.redis_cluster_port.value_or(0),
+          .cluster_port = cluster_address(options_).port,
           .now = steady_now,
           .wall_ms = [] { return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1); },
           .process_facts =
@@ -254,6 +266,7 @@ redis::RedisParts Service::redis_parts() {
                 return redis::ProcessFacts{
                     .version = DHTD_VERSION,
                     .process_id = static_cast<std::uint64_t>(getpid()),
+                    .is_ready = why_not_ready(*admin_, state_).empty(),
                     .is_durable = storage_->is_durable(),
                     .memory_bytes = storage_->memory_bytes(),
                     .max_memory_bytes = options_.max_memory_bytes,
@@ -328,14 +341,16 @@ dht::NodeOptions Service::node_options() {
   node.listen = to_string(dht::Address{bare_host(options_.host), options_.port});
   node.advertise = options_.advertise.empty() ? node.listen : options_.advertise;
   node.name = options_.name.empty() ? node.advertise : options_.name;
-  if (options_.redis_cluster_port) node.metadata = redis::metadata_for(*options_.redis_cluster_port);
+  if (options_.redis_cluster_port) node.metadata = redis::metadata_for(cluster_address(options_));
   node.join = options_.join;
   node.expect = options_.expect;
   node.zone = options_.zone;
+  node.former_zone = options_.former_zone;
   node.partitions = options_.partitions;
   node.replicas = options_.replicas;
   node.when_full = options_.when_full;
   node.lease = options_.lease;
+  node.adopts_cluster_lease = options_.adopts_cluster_lease;
   node.max_key_bytes = options_.max_key_bytes;
   node.max_value_bytes = options_.max_value_bytes;
   node.max_memory_bytes = options_.max_memory_bytes;

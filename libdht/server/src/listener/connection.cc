@@ -356,6 +356,7 @@ bool Connection::close_if_abusive() {
 }
 
 void Connection::close_hoarder() {
+  if (session_->refuse_backlog()) return wake();
   login_.log_refusal(access::RefusalReason::too_slow,
                      "closed, because it sends or reads slowly, and other clients need its memory");
   give_up();
@@ -379,12 +380,16 @@ void Connection::sweep() {
   const auto phase = session_->phase();
   const bool is_exhausted = patience_.exhausted(phase, session_->progress(), timeouts);
   if (phase != Phase::idle || patience_.had_progress()) worker_.note_active(*this);
+  const bool is_stuck = phase == Phase::writing && !session_->wants_input() &&
+                        (is_exhausted || patience_.lasted(timeouts.backlog, timeouts));
+  if (is_stuck && session_->refuse_backlog()) return advance();
   if (!is_exhausted || (phase == Phase::idle && session_->may_stay_idle())) return;
   if (phase == Phase::head || phase == Phase::body) {
     worker_.access().audit().count_refusal(access::RefusalReason::too_slow);
     session_->time_out();
     advance();
   } else {
+    if (phase == Phase::writing) log_refusal("closed, because it did not read its answers (option --idle-timeout)");
     give_up();
   }
 }

@@ -19,6 +19,8 @@ struct Timeouts {
   std::chrono::milliseconds idle = dht::kDefaultIdleTimeout;
   std::chrono::milliseconds header = dht::kDefaultHeaderTimeout;  ///< for the whole head of a request to arrive
   std::chrono::milliseconds linger{2'000};  ///< for a client to read the last answer and close its side
+  /// For a client that cannot send any more to begin reading its answers. A slow reader is only held back.
+  std::chrono::milliseconds backlog{3'000};
 
   /// The time between two checks of all connections. A time-out is at most two checks late.
   std::chrono::milliseconds sweep_period() const noexcept {
@@ -53,12 +55,12 @@ class ProgressTimeout {
 
   /// True if there was progress between the last two sweeps.
   bool had_progress() const noexcept { return sweeps_ == 0; }
-
- private:
+  /// True if there was no progress for `limit`.
   bool lasted(std::chrono::milliseconds limit, const Timeouts& timeouts) const noexcept {
     return timeouts.sweep_period() * sweeps_ >= limit;
   }
 
+ private:
   Phase phase_ = Phase::idle;
   std::uint64_t progress_ = 0;
   std::uint32_t sweeps_ = 0;

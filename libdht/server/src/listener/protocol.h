@@ -92,6 +92,9 @@ class ProtocolSession {
   virtual void end_waiting_reads() {}
   /// A request has not arrived in time.
   virtual void time_out() = 0;
+  /// The client reads no answers, and its waiting requests take too much memory. Answers these and all later requests
+  /// with an error, so that the client can finish sending. Returns false if there are no such requests.
+  virtual bool refuse_backlog() { return false; }
   /// The server will stop soon.
   virtual void announce_end() noexcept {}
   /// The server stops: end once the requests that have arrived are answered.

@@ -139,6 +139,8 @@ void write_room(PageWriter& page, const MetricsSources& sources) {
       .value(sources.memory_bytes);
   page.gauge("dhtd_memory_limit_bytes", "The option --max-memory. 0 if there is no limit.")
       .value(sources.memory_limit_bytes);
+  page.gauge("dhtd_memory_fragmentation_ratio", "Resident memory divided by dhtd_memory_bytes. 0 if that is 0.")
+      .value(sources.memory_bytes == 0 ? 0.0 : sources.process.resident_ratio(sources.memory_bytes));
   page.gauge("dhtd_request_memory_bytes", "Memory that is counted for requests and answers under way.")
       .value(sources.request_memory_bytes);
   page.gauge("dhtd_request_memory_limit_bytes", "The option --max-request-memory.")
@@ -161,7 +163,7 @@ void write_waits(PageWriter& page, const MetricsSources& sources) {
 
 void write_process(PageWriter& page, const MetricsSources& sources) {
   if (sources.certificate_expiry) {
-    page.gauge("dhtd_certificate_expiry_timestamp_seconds", "When the certificate in use expires.")
+    page.gauge("dhtd_certificate_expiry_timestamp_seconds", "When the first certificate of the chain in use expires.")
         .value(sources.certificate_expiry->time_since_epoch().count());
   }
   page.gauge("dhtd_credentials_refused", "1 while a changed file of tokens, secrets or certificates cannot be used.")

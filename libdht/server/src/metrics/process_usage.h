@@ -14,6 +14,11 @@ struct ProcessUsage {
   std::uint64_t resident_bytes = 0;
   std::uint64_t virtual_bytes = 0;
   std::uint64_t max_descriptors = 0;
+
+  /// `used_bytes` must not be zero.
+  double resident_ratio(std::uint64_t used_bytes) const noexcept {
+    return static_cast<double>(resident_bytes) / static_cast<double>(used_bytes);
+  }
 };
 
 ProcessUsage read_process_usage();

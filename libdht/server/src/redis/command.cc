@@ -81,10 +81,18 @@ void check_database(const CommandCall& call) {
   }
 }
 
+void check_sizes(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value) {
+  if (key.empty()) throw CommandError(error_text(dht::Errc::invalid_argument));
+  if (key.size() > limits.max_key_bytes) throw CommandError(limit_text(size_limit("key", limits.max_key_bytes)));
+  if (value.size() > limits.max_value_bytes)
+    throw CommandError(limit_text(size_limit("value", limits.max_value_bytes)));
+}
+
 Translation checked_translation(const CommandCall& call) {
   Translation translation = call.command.translate(call);
   const listener::ConnectionLimits& limits = call.service.limits;
   for (const Step& step : translation.steps) {
+    check_sizes(limits, step.key, step.value);
     const std::error_code error = dht::base::check_steps({&step, 1}, limits.max_key_bytes, limits.max_value_bytes);
     if (error) throw CommandError(error_text(error));
   }

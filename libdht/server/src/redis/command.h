@@ -133,6 +133,8 @@ SlotUse slots_of(const Command& command, Arguments arguments) noexcept;
 void check_access(const CommandCall& call);
 /// Throws CommandError if the command would use another database than 0.
 void check_database(const CommandCall& call);
+/// Throws CommandError, with the limit that was hit, if the table would refuse this key or value.
+void check_sizes(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value = {});
 /// Calls the command's `translate`. Throws CommandError if the table would refuse a step, so that a command on several
 /// slots is refused as a whole.
 Translation checked_translation(const CommandCall& call);

@@ -90,7 +90,9 @@ inline std::optional<CommandReader::LengthLine> CommandReader::read_length(std::
 bool CommandReader::parse_array_head() {
   const auto line = read_length("too big mbulk count string");
   if (!line) return false;
-  if (line->length > static_cast<std::int64_t>(kMostArguments)) return fail("invalid multibulk length");
+  if (line->length > INT32_MAX) return fail("invalid multibulk length");
+  if (line->length > static_cast<std::int64_t>(kMostArguments))
+    return fail("invalid multibulk length: a command has at most 1048576 words");
   missing_words_ = line->length > 0 ? static_cast<std::size_t>(line->length) : 0;
   at_ += line->bytes;
   return true;
@@ -103,7 +105,12 @@ bool CommandReader::parse_bulk_string() {
   if (line->length < 0) return fail("invalid bulk length");
   const Word word{at_ + line->bytes, static_cast<std::size_t>(line->length)};
   const std::size_t end = word.begin + word.size + 2;
-  if (end - command_begin_ > max_command_bytes_) return fail("invalid bulk length");
+  if (end - command_begin_ > max_command_bytes_) {
+    // Clients know the short text from Redis, which gives it above 512 MiB.
+    return fail(word.size > std::size_t{512} << 20
+                    ? "invalid bulk length"
+                    : "invalid bulk length: the command is larger than --max-batch-bytes");
+  }
   if (end > input_.size()) {
     announced_bytes_ = end - command_begin_;
     return false;

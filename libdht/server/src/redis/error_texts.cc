@@ -1,5 +1,7 @@
 #include "redis/error_texts.h"
 
+#include <fmt/core.h>
+
 #include <dht/error.h>
 
 #include "admin/diagnosis.h"
@@ -10,6 +12,11 @@ namespace {
 
 using dht::Errc;
 
+constexpr std::string_view kDoneInPart =
+    "OUTCOMEUNKNOWN the write was done at least in part, so read the keys. Then the command failed: ";
+
+std::string over(std::string_view limit) { return "it is over a limit: " + std::string(limit) + "."; }
+
 std::string cause_of(std::error_code error) {
   if (error == Errc::not_applied) return "no primary took it in time. GET /dht/status on the HTTP port tells why.";
   if (error == Errc::no_cluster) return "this node has no cluster yet. GET /readyz on the HTTP port tells why.";
@@ -19,10 +26,7 @@ std::string cause_of(std::error_code error) {
   if (error == Errc::out_of_memory)
     return "a member has a full disk, or is at its limit of memory (option --max-memory).";
   if (error == Errc::invalid_argument) return "a key must not be empty.";
-  if (error == Errc::too_large) {
-    return "it is over a limit. By default a value has at most 1 MiB (option --max-value-bytes), a key 64 KiB, and a "
-           "reply 128 MiB. A transaction has at most 1024 steps and 8 MiB in one hash slot.";
-  }
+  if (error == Errc::too_large) return over(kTransactionBytesLimit);
   return error.message() + ".";
 }
 
@@ -50,8 +54,15 @@ std::string error_text(std::error_code error, const ClusterAdmin& admin) {
 
 std::string error_text_after_changes(std::error_code error) {
   if (error == Errc::outcome_unknown) return error_text(error);
-  return "OUTCOMEUNKNOWN the write was done at least in part, so read the keys. Then the command failed: " +
-         cause_of(error);
+  return std::string(kDoneInPart) + cause_of(error);
+}
+
+std::string size_limit(std::string_view what, std::size_t limit_bytes) {
+  return fmt::format("a {0} has at most {1} bytes (option --max-{0}-bytes)", what, limit_bytes);
+}
+
+std::string limit_text(std::string_view limit, bool has_written) {
+  return std::string(has_written ? kDoneInPart : "ERR the command was not carried out: ") + over(limit);
 }
 
 }  // namespace dhtd::redis

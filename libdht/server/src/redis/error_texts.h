@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <system_error>
 
 #include "admin/cluster_admin.h"
@@ -16,5 +17,16 @@ std::string error_text(std::error_code error);
 std::string error_text(std::error_code error, const ClusterAdmin& admin);
 /// Like `error_text`, for a command that may have changed some hash slots before the error.
 std::string error_text_after_changes(std::error_code error);
+
+// The limits that a command can hit, for `limit_text`.
+inline constexpr std::string_view kStepsLimit =
+    "a transaction has at most 1024 steps and watched keys in one hash slot";
+inline constexpr std::string_view kTransactionBytesLimit =
+    "a transaction reads or writes at most 8 MiB in one hash slot";
+inline constexpr std::string_view kReplyLimit = "the reply would be larger than --max-batch-bytes";
+/// `what` is "key" or "value".
+std::string size_limit(std::string_view what, std::size_t limit_bytes);
+/// The error of a command that has hit `limit`, before or after it has changed entries.
+std::string limit_text(std::string_view limit, bool has_written = false);
 
 }  // namespace dhtd::redis

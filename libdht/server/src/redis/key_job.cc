@@ -44,6 +44,13 @@ std::deque<SlotTransaction> group_by_slot(KeyJob& job) {
   return transactions;
 }
 
+std::string_view exceeded_limit_of(const std::deque<SlotTransaction>& transactions) {
+  for (const SlotTransaction& transaction : transactions) {
+    if (const std::string_view limit = transaction.exceeded_limit(); !limit.empty()) return limit;
+  }
+  return {};
+}
+
 class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
  public:
   KeyJobRun(const JobContext& context, KeyJob job, JobHandler handler)
@@ -51,7 +58,8 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
 
   void start() {
     transactions_ = group_by_slot(job_);
-    if (std::ranges::any_of(transactions_, &SlotTransaction::is_too_large)) fail(dht::Errc::too_large);
+    if (const std::string_view limit = exceeded_limit_of(transactions_); !limit.empty())
+      fail(dht::Errc::too_large, limit);
     begin_transactions();
     if (steps_under_way_ == 0) context_.host.post([self = shared_from_this()] { self->finish(); });
   }
@@ -85,7 +93,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
     const bool has_memory = context_.host.memory().collect(bytes);
     if (!has_memory && returned_bytes_ > kResultWindowBytes && next_ < transactions_.size())
       fail(dht::Errc::overloaded);
-    if (returned_bytes_ > context_.service.limits.max_batch_bytes) fail(dht::Errc::too_large);
+    if (returned_bytes_ > context_.service.limits.max_batch_bytes) fail(dht::Errc::too_large, kReplyLimit);
   }
 
   void take(SlotTransaction& transaction, dht::Instant give_up_at, std::error_code error,
@@ -117,8 +125,10 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   }
 
   /// An unknown outcome replaces other errors, because it forbids the client to repeat the command.
-  void fail(std::error_code error) {
-    if (!result_.error || error == dht::Errc::outcome_unknown) result_.error = error;
+  void fail(std::error_code error, std::string_view limit = {}) {
+    if (result_.error && error != dht::Errc::outcome_unknown) return;
+    result_.error = error;
+    result_.limit = limit;
   }
 
   void finish() {
@@ -144,10 +154,11 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
 
 }  // namespace
 
-bool KeyJob::is_too_large() { return std::ranges::any_of(group_by_slot(*this), &SlotTransaction::is_too_large); }
+std::string_view KeyJob::exceeded_limit() { return exceeded_limit_of(group_by_slot(*this)); }
 
 std::string JobResult::to_reply(const ClusterAdmin& admin) && {
   if (!error) return std::move(replies);
+  if (!limit.empty()) return error_reply(limit_text(limit, has_written));
   return error_reply(has_written ? error_text_after_changes(error) : error_text(error, admin));
 }
 

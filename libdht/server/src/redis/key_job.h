@@ -30,13 +30,14 @@ struct KeyJob {
   /// True: a slot with too many steps for one transaction gets several transactions. False: the job fails.
   bool may_split_slots = false;
 
-  /// True if `run_key_job` would refuse the job as a whole.
-  bool is_too_large();
+  /// See SlotTransaction::exceeded_limit.
+  std::string_view exceeded_limit();
 };
 
 /// The result of commands that need several operations of the table.
 struct JobResult {
   std::error_code error{};
+  std::string_view limit{};  ///< if the error is too_large: the limit that was hit, where it is known
   bool has_written = false;  ///< true if a transaction with a writing step has succeeded, even if another one failed
   bool has_watched_key_changed = false;
   std::string replies{};  ///< without an error: one reply for each command

@@ -6,7 +6,8 @@
 //
 // Backpressure: no command begins while too many replies wait. Many clients send a whole pipeline before they read the
 // first reply. So the session goes on reading while its output is full, up to `max_batch_bytes`. The session buffers
-// these commands without running them, because their replies may be much larger.
+// these commands without running them, because their replies may be much larger. If such a client is stuck at the
+// limit, each of its further commands gets an error, and the connection ends.
 //
 // Thread rule: used from the worker's thread.
 #pragma once
@@ -14,6 +15,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -65,6 +68,7 @@ class RedisSession final : public listener::ProtocolSession {
 
   void end_of_input() override { has_input_ended_ = true; }
   void time_out() override { close_with_error("ERR Protocol error: the rest of the command did not arrive in time"); }
+  bool refuse_backlog() override;
   void finish() override { has_input_ended_ = true; }
   void stop_taking_requests() override { is_closing_ = true; }
   void on_closed() override { replies_.break_off(); }
@@ -79,6 +83,7 @@ class RedisSession final : public listener::ProtocolSession {
  private:
   void parse();
   bool read_commands();
+  void continue_refusing();
   bool admit();
   std::size_t operation_of(const Command* command) const noexcept;
   bool begin(Arguments arguments);
@@ -100,7 +105,9 @@ class RedisSession final : public listener::ProtocolSession {
   Redirector redirector_;
   SlotBatch slot_batch_;  ///< empty outside of `resume`
   std::uint64_t begun_commands_ = 0;
-  unsigned unauthenticated_commands_ = 0;  ///< in a row
+  std::optional<std::uint64_t> refused_commands_;  ///< after `refuse_backlog`: those that have no reply yet
+  std::string backlog_error_;                      ///< the next of these replies
+  unsigned unauthenticated_commands_ = 0;          ///< in a row
   bool is_client_ = false;
   bool uses_slot_batches_ = false;
   bool waits_for_room_ = false;   ///< a command waits because of the limits of ReplyQueue

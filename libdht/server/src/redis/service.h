@@ -32,6 +32,7 @@ inline constexpr std::chrono::milliseconds kDeadline{4000};
 struct ProcessFacts {
   std::string version{};
   std::uint64_t process_id = 0;
+  bool is_ready = false;  ///< what GET /readyz says
   bool is_durable = false;
   std::uint64_t memory_bytes = 0;  ///< of the entries and their index
   std::uint64_t max_memory_bytes = 0;

@@ -14,6 +14,14 @@ namespace dhtd::redis {
 namespace {
 
 constexpr std::string_view kPortLabel = "redis-cluster-port=";
+/// The host follows the port, because release 0.2.0 reads only the port's digits.
+constexpr std::string_view kHostLabel = " host=";
+
+std::string cluster_host_of(const dht::NodeRecord& node) {
+  const std::size_t label = node.metadata.find(kHostLabel);
+  const bool has_host = node.metadata.starts_with(kPortLabel) && label != std::string::npos;
+  return has_host ? node.metadata.substr(label + kHostLabel.size()) : node.address.host;
+}
 
 /// Returns zero if cluster clients cannot use this node.
 std::uint16_t cluster_port_of(const dht::NodeRecord& node) noexcept {
@@ -32,7 +40,10 @@ bool has_other_owner(const dht::ClusterMap& map, dht::NodeId self) {
 
 }  // namespace
 
-std::string metadata_for(std::uint16_t cluster_port) { return fmt::format("{}{}", kPortLabel, cluster_port); }
+std::string metadata_for(const dht::Address& cluster_address) {
+  const auto& [host, port] = cluster_address;
+  return fmt::format("{}{}{}{}", kPortLabel, port, host.empty() ? "" : kHostLabel, host);
+}
 
 std::string redis_id_of(dht::NodeId id) { return fmt::format("{:016x}{:024}", id.value, 0); }
 
@@ -55,7 +66,7 @@ void SlotMap::assign_slots(dht::NodeId self, std::uint16_t own_port) {
     const std::uint16_t port = is_self ? own_port : cluster_port_of(node);
     if (is_self ? has_left_ : port == 0) continue;
     index_of[node.id] = owners_.size();
-    owners_.push_back({redis_id_of(node.id), node.address.host, port, node.address.port, is_self});
+    owners_.push_back({redis_id_of(node.id), cluster_host_of(node), port, node.address.port, is_self});
   }
   // A client reads an empty host as the host that it is connected to.
   if (owners_.empty()) owners_.push_back({.id = redis_id_of(self), .port = own_port, .is_self = true});

@@ -25,8 +25,9 @@
 
 namespace dhtd::redis {
 
-/// Returns the `NodeOptions::metadata` that tells other members this node's cluster port.
-std::string metadata_for(std::uint16_t cluster_port);
+/// Returns the `NodeOptions::metadata` that tells other members this node's cluster port. An empty host stands for the
+/// node's own address.
+std::string metadata_for(const dht::Address& cluster_address);
 /// Returns a node's id in Redis' form: 40 hexadecimal digits.
 std::string redis_id_of(dht::NodeId id);
 

@@ -100,11 +100,12 @@ std::set<std::string_view> SlotTransaction::keys() const {
   return all;
 }
 
-bool SlotTransaction::is_too_large() const {
+std::string_view SlotTransaction::exceeded_limit() const {
   dht::base::TransactionSize bytes;
   for (const auto& [command, index] : added_)
     bytes.add(command->translation.steps[index]);
-  return bytes.is_too_large() || size() + (is_reading_ ? keys().size() : 0) > dht::kMaxTransactionSteps;
+  if (bytes.is_too_large()) return kTransactionBytesLimit;
+  return size() + (is_reading_ ? keys().size() : 0) > dht::kMaxTransactionSteps ? kStepsLimit : "";
 }
 
 void SlotTransaction::prepare_reads() {

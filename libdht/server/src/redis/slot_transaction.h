@@ -43,8 +43,8 @@ class SlotTransaction {
   /// Adds step number `step` of the command's translation. Add the commands in their order.
   void add(TranslatedCommand& command, std::size_t step);
   std::size_t size() const noexcept { return added_.size() + watched_.size(); }
-  /// True if it is certain before the first send that the table would refuse the steps.
-  bool is_too_large() const;
+  /// The limit for which the table would certainly refuse the first send (see `limit_text`), or an empty text.
+  std::string_view exceeded_limit() const;
 
   /// The steps to send next.
   std::span<const Step> steps();

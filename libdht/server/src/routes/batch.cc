@@ -1,5 +1,7 @@
 #include "routes/batch.h"
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -13,6 +15,7 @@
 #include <dht/partitioner.h>
 
 #include "base/transaction_run.h"
+#include "http/text.h"
 #include "routes/batch_answer.h"
 #include "routes/batch_line.h"
 #include "routes/batch_source.h"
@@ -34,7 +37,23 @@ struct AtomicBatch {
   }
 };
 
-void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, std::string_view body, http::Responder responder) {
+http::HttpFailure transaction_too_large() {
+  return {413, "too_large",
+          "Nothing was changed: an atomic batch reads or writes at most 8 MiB. Send it without 'atomic', or in parts."};
+}
+
+/// True if the body is compressed or UTF-16. Its first bytes count, too, because curl sets no Content-Encoding.
+bool is_encoded(const http::Request& request) noexcept {
+  const auto is_named = [&](std::string_view coding) {
+    return http::list_contains(request.field(http::Field::content_encoding).value_or(""), coding);
+  };
+  const auto begins_with = [&](std::string_view signature) { return request.body.starts_with(signature); };
+  return std::ranges::any_of(std::array{"gzip", "x-gzip", "deflate", "br", "zstd", "compress"}, is_named) ||
+         std::ranges::any_of(std::array{"\x1f\x8b", "\xff\xfe", "\xfe\xff"}, begins_with);
+}
+
+void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits, std::string_view body,
+                      http::Responder responder) {
   auto batch = std::make_unique<AtomicBatch>(AtomicBatch{.lines = {}, .responder = std::move(responder)});
   dht::base::TransactionSize size;
   for (skip_blank_lines(body); !body.empty(); skip_blank_lines(body)) {
@@ -45,30 +64,31 @@ void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, std::string_
                        "in several parts.",
                        dht::kMaxTransactionSteps)});
     }
-    const std::string error = parse_batch_line(take_line(body), batch->lines.emplace_back());
-    if (!error.empty()) {
-      return batch->fail({400, "bad_request", "Nothing was changed: " + error}, batch->lines.size() - 1);
+    if (auto failure = parse_batch_line(take_line(body), limits, batch->lines.emplace_back())) {
+      failure->message.insert(0, "Nothing was changed: ");
+      return batch->fail(*std::move(failure), batch->lines.size() - 1);
     }
     size.add(batch->lines.back().step());
-    if (size.is_too_large()) return batch->responder.fail(describe_table_error(dht::Errc::too_large, admin));
+    if (size.is_too_large()) return batch->responder.fail(transaction_too_large());
   }
   if (batch->lines.empty()) return batch->responder.send({200, http::ContentType::json_lines, 0, {}, {}});
   std::vector<dht::TransactionStep> steps;
   for (const BatchLine& line : batch->lines)
     steps.push_back(line.step());
-  table.transact(steps, {},
-                 [&admin, batch = std::move(batch)](std::error_code error, const dht::TransactionResult& result) {
-                   if (error) {
-                     const auto slot = dht::hash_slot(batch->lines.front().key);
-                     const http::HttpFailure failure = describe_table_error(error, admin, slot);
-                     if (result.failed_step) return batch->fail(failure, *result.failed_step);
-                     return send_failure(batch->responder, failure);
-                   }
-                   std::string answer;
-                   for (std::size_t i = 0; i < result.steps.size(); ++i)
-                     append_batch_answer(answer, batch->lines[i].action, result.steps[i]);
-                   batch->responder.send({200, http::ContentType::json_lines, 0, {}, answer});
-                 });
+  table.transact(
+      steps, {}, [&admin, batch = std::move(batch)](std::error_code error, const dht::TransactionResult& result) {
+        if (error) {
+          const auto slot = dht::hash_slot(batch->lines.front().key);
+          const http::HttpFailure failure =
+              error == dht::Errc::too_large ? transaction_too_large() : describe_table_error(error, admin, slot);
+          if (result.failed_step) return batch->fail(failure, *result.failed_step);
+          return send_failure(batch->responder, failure);
+        }
+        std::string answer;
+        for (std::size_t i = 0; i < result.steps.size(); ++i)
+          append_batch_answer(answer, batch->lines[i].action, result.steps[i]);
+        batch->responder.send({200, http::ContentType::json_lines, 0, {}, answer});
+      });
 }
 
 }  // namespace
@@ -79,7 +99,13 @@ void run_batch(dht::Table& table, const ClusterAdmin& admin, const http::Limits&
   const bool is_atomic = reader.flag("atomic");
   reader.refuse_others();
   if (reader.failure()) return responder.fail(*reader.failure());
-  if (is_atomic) return run_atomic_batch(table, admin, request.body, std::move(responder));
+  if (is_encoded(request)) {
+    return responder.fail(
+        {415, "unsupported_encoding",
+         "No line of the batch was carried out: the body is compressed, or UTF-16. Send plain UTF-8."},
+        "Accept-Encoding: identity\r\n");
+  }
+  if (is_atomic) return run_atomic_batch(table, admin, limits, request.body, std::move(responder));
   send_long_answer(std::move(responder), http::ContentType::json_lines,
                    std::make_unique<BatchSource>(table, admin, limits, request.take_body()));
 }

@@ -191,6 +191,20 @@ class LineReader {
   std::string error_;
 };
 
+/// A byte takes up to six characters if it is escaped, and four thirds of a character in base64.
+bool is_too_long(std::string_view json, const http::Limits& limits) noexcept {
+  constexpr std::size_t kOtherFieldsBytes = 4096;
+  const std::size_t most_bytes = limits.max_key_bytes + limits.max_value_bytes + kOtherFieldsBytes;
+  if (json.size() <= most_bytes) return false;
+  return json.size() > 6 * most_bytes ||
+         json.size() > most_bytes / 3 * 4 + 5 * static_cast<std::size_t>(std::ranges::count(json, '\\'));
+}
+
+http::HttpFailure over_limit(std::string_view what, std::size_t limit_bytes) {
+  return {413, "too_large",
+          fmt::format("the {0} is over the limit of {1} bytes (option --max-{0}-bytes).", what, limit_bytes)};
+}
+
 }  // namespace
 
 dht::TransactionStep BatchLine::step() const noexcept {
@@ -217,14 +231,24 @@ std::string_view take_line(std::string_view& batch) noexcept {
   return line;
 }
 
-std::string parse_batch_line(std::string_view json, BatchLine& line) {
+std::optional<http::HttpFailure> parse_batch_line(std::string_view json, const http::Limits& limits, BatchLine& line) {
+  if (is_too_long(json, limits)) {
+    return http::HttpFailure{413, "too_large",
+                             fmt::format("it has {} bytes, which is too long for a value of at most {} bytes (option "
+                                         "--max-value-bytes). Each object needs a line of its own.",
+                                         json.size(), limits.max_value_bytes)};
+  }
   line.key.clear();
   line.value.clear();
   line.condition = {};
   line.ttl = {};
   LineReader reader(line);
   nlohmann::json::sax_parse(json.begin(), json.end(), &reader);
-  return reader.finish();
+  if (std::string error = reader.finish(); !error.empty())
+    return http::HttpFailure{400, "bad_request", std::move(error)};
+  if (line.key.size() > limits.max_key_bytes) return over_limit("key", limits.max_key_bytes);
+  if (line.value.size() > limits.max_value_bytes) return over_limit("value", limits.max_value_bytes);
+  return std::nullopt;
 }
 
 }  // namespace dhtd

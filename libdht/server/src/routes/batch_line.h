@@ -4,10 +4,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include <dht/transaction.h>
+
+#include "http/failure.h"
+#include "http/limits.h"
 
 namespace dhtd {
 
@@ -28,7 +32,8 @@ struct BatchLine {
 void skip_blank_lines(std::string_view& batch) noexcept;
 /// Removes the first line from a batch, and returns it without its line end.
 std::string_view take_line(std::string_view& batch) noexcept;
-/// Reads a line. Returns an empty text, or a sentence that says what is wrong.
-std::string parse_batch_line(std::string_view json, BatchLine& line);
+/// Reads a line, or returns what is wrong with it. The failure's message is a clause. A line that cannot be within the
+/// limits is refused by its length, because parsing takes several times its memory.
+std::optional<http::HttpFailure> parse_batch_line(std::string_view json, const http::Limits& limits, BatchLine& line);
 
 }  // namespace dhtd

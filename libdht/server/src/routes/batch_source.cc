@@ -43,14 +43,15 @@ bool should_retry_lines_alone(std::error_code error) noexcept {
          error == overloaded;
 }
 
-http::HttpFailure malformed_line(std::string_view sentence) {
-  return {400, "bad_request", fmt::format("The line was not carried out: {}", sentence)};
-}
-
 }  // namespace
 
 BatchSource::BatchSource(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits, std::string body)
-    : table_(table), admin_(admin), body_(std::move(body)), rest_(body_), window_(limits.max_value_bytes) {
+    : table_(table),
+      admin_(admin),
+      limits_(limits),
+      body_(std::move(body)),
+      rest_(body_),
+      window_(limits.max_value_bytes) {
   skip_blank_lines(rest_);
 }
 
@@ -107,10 +108,11 @@ bool BatchSource::read_line(BatchItem& item) {
   reset(item.line.key);
   reset(item.line.value);
   reset(item.answer);
-  const std::string error = parse_batch_line(take_line(rest_), item.line);
+  std::optional<http::HttpFailure> failure = parse_batch_line(take_line(rest_), limits_, item.line);
   skip_blank_lines(rest_);
-  if (error.empty()) return keys_.insert(item.line.key).second;
-  append_batch_answer(item.answer, malformed_line(error));
+  if (!failure) return keys_.insert(item.line.key).second;
+  failure->message.insert(0, "The line was not carried out: ");
+  append_batch_answer(item.answer, *failure);
   return true;
 }
 

@@ -55,6 +55,7 @@ class BatchSource final : public http::BodySource {
 
   dht::Table& table_;
   const ClusterAdmin& admin_;
+  const http::Limits& limits_;
   const std::string body_;
   std::string_view rest_;  ///< the lines that are not carried out yet
 

@@ -81,36 +81,38 @@ void EntryHandler::handle(const http::Request& request, Responder responder) {
     if (parameters.wait) return wait(*key, *parameters.wait, request, context, std::move(responder));
     return get(*key, request, context, std::move(responder));
   }
-  const auto condition = write_precondition(request);
-  if (const auto* failure = std::get_if<http::HttpFailure>(&condition)) return responder.fail(*failure);
-  const auto& precondition = std::get<dht::Precondition>(condition);
-  if (parameters.add) {
-    dht::TransactionStep step = dht::TransactionStep::add(*key, *parameters.add, parameters.ttl);
-    step.condition = precondition;
-    return add(request.account->table(), step, context, std::move(responder));
+  if (request.method != Method::del && request.field(Field::content_range)) {
+    return responder.fail({400, "bad_request",
+                           "Nothing was changed: a value cannot be written in parts. Send it without Content-Range."});
   }
-  const bool is_erase = request.method == Method::del;
-  const auto kind = is_erase ? dht::WriteRequest::Kind::erase : dht::WriteRequest::Kind::put;
-  write(request.account->table(), {kind, *key, is_erase ? std::string_view() : request.body},
-        {.precondition = precondition, .ttl = parameters.ttl}, context, std::move(responder));
+  EntityConditions conditions(request);
+  if (!conditions.is_well_formed()) {
+    return responder.fail({400, "bad_request",
+                           "If-Match and If-None-Match take * or entity tags, in quotes, as an ETag field gave them."});
+  }
+  using Step = dht::TransactionStep;
+  Step step = parameters.add                  ? Step::add(*key, *parameters.add, parameters.ttl)
+              : request.method == Method::del ? Step::erase(*key)
+                                              : Step::put(*key, request.body, {}, parameters.ttl);
+  const std::optional<dht::Precondition> precondition = conditions.as_precondition();
+  dht::Table& table = request.account->table();
+  if (!precondition) return read_then_write(table, step, std::move(conditions), context, std::move(responder));
+  step.condition = *precondition;
+  write(table, step, context, std::move(responder));
 }
 
 void EntryHandler::get(std::string_view key, const http::Request& request, AnswerContext context, Responder responder) {
   dht::Table& table = request.account->table();
-  const auto if_none_match = request.field(Field::if_none_match);
-  if (!if_none_match) {
+  if (!request.field(Field::if_none_match) && !request.field(Field::if_match)) {
     table.get(key, [this, context, responder = std::move(responder)](std::error_code error,
                                                                      std::optional<dht::Entry> entry) mutable {
       send_entry(responder, error, entry, context);
     });
     return;
   }
-  table.get(key, [this, context, responder = std::move(responder), known = std::string(*if_none_match)](
+  table.get(key, [this, context, responder = std::move(responder), conditions = EntityConditions(request)](
                      std::error_code error, std::optional<dht::Entry> entry) mutable {
-    if (!error && entry && is_known_to_reader(known, entry->version)) {
-      return responder.send({304, ContentType::none, entry->version, {}, {}});
-    }
-    send_entry(responder, error, entry, context);
+    send_entry_if(conditions, responder, error, entry, context);
   });
 }
 
@@ -126,12 +128,12 @@ void EntryHandler::wait(std::string_view key, std::chrono::milliseconds time, co
   // A client that has gone must not occupy the table until the time is over.
   const auto operation = std::make_shared<dht::OperationId>(0);
   responder.when_unwanted([&table, operation] { table.cancel(*operation); });
-  const auto answer = [this, context, known = *known](Responder& to, std::error_code error,
-                                                      const std::optional<dht::Entry>& entry) {
+  const auto answer = [this, context, known = *known, conditions = EntityConditions(request)](
+                          Responder& to, std::error_code error, const std::optional<dht::Entry>& entry) {
     // A node that stops cancels the wait. The client then asks another member, and misses no change.
     const bool is_over = error == dht::Errc::unchanged || error == dht::Errc::cancelled;
-    if (is_over) return to.send({304, ContentType::none, known, {}, {}});
-    send_entry(to, error, entry, context);
+    if (is_over) return to.send({304, ContentType::none, known, http::kNoCache, {}});
+    send_entry_if(conditions, to, error, entry, context);
   };
   *operation = table.wait_for_change(
       key, *known, time,
@@ -139,10 +141,30 @@ void EntryHandler::wait(std::string_view key, std::chrono::milliseconds time, co
           std::error_code error, const std::optional<dht::Entry>& entry) mutable { answer(responder, error, entry); });
 }
 
-void EntryHandler::write(dht::Table& table, const dht::WriteRequest& write, const dht::WriteOptions& options,
-                         AnswerContext context, Responder responder) {
+void EntryHandler::read_then_write(dht::Table& table, const dht::TransactionStep& step, EntityConditions conditions,
+                                   AnswerContext context, Responder responder) {
+  const dht::TransactionStep read_version{.key = step.key};
+  table.transact({&read_version, 1}, {},
+                 [this, &table, context, kept = dht::TransactionStep(step), key = std::string(step.key),
+                  value = std::string(step.value), conditions = std::move(conditions),
+                  responder = std::move(responder)](std::error_code error, const dht::TransactionResult& read) mutable {
+                   const auto precondition = error ? std::nullopt : conditions.precondition_at(read.steps[0].version);
+                   if (!precondition)
+                     return send_error(responder, error ? error : dht::Errc::precondition_failed, context);
+                   kept.key = key;
+                   kept.value = value;
+                   kept.condition = *precondition;
+                   write(table, kept, context, std::move(responder));
+                 });
+}
+
+void EntryHandler::write(dht::Table& table, const dht::TransactionStep& step, AnswerContext context,
+                         Responder responder) {
+  if (step.action == dht::TransactionStep::Action::add) return add(table, step, context, std::move(responder));
+  const bool is_put = step.action == dht::TransactionStep::Action::put;
   table.write(
-      write, options,
+      {is_put ? dht::WriteRequest::Kind::put : dht::WriteRequest::Kind::erase, step.key, step.value},
+      {.precondition = step.condition, .ttl = step.ttl},
       [this, context, responder = std::move(responder)](std::error_code error, dht::WriteResult result) mutable {
         if (error) return send_error(responder, error, context);
         const bool is_erase = result.version == 0;
@@ -164,6 +186,17 @@ void EntryHandler::add(dht::Table& table, const dht::TransactionStep& step, Answ
 
 void EntryHandler::send_error(Responder& responder, std::error_code error, AnswerContext context) const {
   send_failure(responder, describe_table_error(error, admin_, context.slot));
+}
+
+/// A 404 ignores the conditions (RFC 9110, 13.2.1).
+void EntryHandler::send_entry_if(const EntityConditions& conditions, Responder& responder, std::error_code error,
+                                 const std::optional<dht::Entry>& entry, AnswerContext context) const {
+  const dht::Version version = entry ? entry->version : 0;
+  if (!error && (entry || !context.is_strict) && !conditions.does_match(version))
+    error = dht::Errc::precondition_failed;
+  if (!error && conditions.is_known(version))
+    return responder.send({304, ContentType::none, version, http::kNoCache, {}});
+  send_entry(responder, error, entry, context);
 }
 
 void EntryHandler::send_entry(Responder& responder, std::error_code error, const std::optional<dht::Entry>& entry,

@@ -20,6 +20,7 @@
 #include "admin/cluster_admin.h"
 #include "http/limits.h"
 #include "http/responder.h"
+#include "routes/etag.h"
 
 namespace dhtd {
 
@@ -47,13 +48,18 @@ class EntryHandler {
   void get(std::string_view key, const http::Request& request, AnswerContext context, http::Responder responder);
   void wait(std::string_view key, std::chrono::milliseconds time, const http::Request& request, AnswerContext context,
             http::Responder responder);
-  void write(dht::Table& table, const dht::WriteRequest& write, const dht::WriteOptions& options, AnswerContext context,
-             http::Responder responder);
+  /// `step` is a put, an erase or an addition.
+  void write(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder responder);
+  void read_then_write(dht::Table& table, const dht::TransactionStep& step, EntityConditions conditions,
+                       AnswerContext context, http::Responder responder);
   void add(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder responder);
 
   void send_error(http::Responder& responder, std::error_code error, AnswerContext context) const;
   void send_entry(http::Responder& responder, std::error_code error, const std::optional<dht::Entry>& entry,
                   AnswerContext context) const;
+
+  void send_entry_if(const EntityConditions& conditions, http::Responder& responder, std::error_code error,
+                     const std::optional<dht::Entry>& entry, AnswerContext context) const;
 
   const ClusterAdmin& admin_;
   const http::Limits& limits_;

@@ -15,7 +15,27 @@ bool is_quoted(std::string_view tag) noexcept {
   return tag.size() >= 2 && tag.front() == '"' && tag.find('"', 1) == tag.size() - 1;
 }
 
-http::HttpFailure malformed(const char* sentence) { return {400, "bad_request", sentence}; }
+/// A list may have empty items (RFC 9110, 5.6.1.2).
+bool is_tag_list(std::string_view list) noexcept {
+  if (list == "*") return true;
+  bool has_tag = list.empty();
+  while (!list.empty()) {
+    const std::string_view tag = http::take_item(list);
+    if (!tag.empty() && !is_quoted(tag)) return false;
+    has_tag |= !tag.empty();
+  }
+  return has_tag;
+}
+
+bool lists_version(std::string_view list, dht::Version version, bool counts_weak_tags) noexcept {
+  if (version == 0) return false;
+  while (!list.empty()) {
+    auto tag = http::take_item(list);
+    if (counts_weak_tags && tag.starts_with("W/")) tag.remove_prefix(2);
+    if (tag == "*" || parse_etag(tag) == version) return true;
+  }
+  return false;
+}
 
 }  // namespace
 
@@ -33,38 +53,33 @@ std::optional<dht::Version> parse_known_version(std::string_view if_none_match) 
   return if_none_match == "\"0\"" ? dht::Version{0} : parse_etag(if_none_match);
 }
 
-bool is_known_to_reader(std::string_view if_none_match, dht::Version version) noexcept {
-  if (version == 0) return false;
-  while (!if_none_match.empty()) {
-    auto tag = http::take_item(if_none_match);
-    if (tag == "*") return true;
-    if (tag.starts_with("W/")) tag.remove_prefix(2);
-    if (parse_etag(tag) == version) return true;
-  }
-  return false;
+bool EntityConditions::does_match(dht::Version version) const noexcept {
+  return if_match.empty() || lists_version(if_match, version, /*counts_weak_tags=*/false);
 }
+
+bool EntityConditions::is_known(dht::Version version) const noexcept {
+  return lists_version(if_none_match, version, /*counts_weak_tags=*/true);
+}
+
+std::optional<dht::Precondition> EntityConditions::as_precondition() const {
+  if (if_match.empty() && if_none_match == "*") return dht::Precondition::absent();
+  if (!if_none_match.empty()) return std::nullopt;
+  if (if_match.empty()) return dht::Precondition{};
+  if (if_match == "*") return dht::Precondition::present();
+  const std::optional<dht::Version> version = parse_etag(if_match);
+  return version ? std::optional(dht::Precondition::matches(*version)) : std::nullopt;
+}
+
+std::optional<dht::Precondition> EntityConditions::precondition_at(dht::Version version) const {
+  if (!does_match(version) || is_known(version)) return std::nullopt;
+  if (if_match.empty()) return dht::Precondition{};
+  return if_match == "*" ? dht::Precondition::present() : dht::Precondition::matches(version);
+}
+
+bool EntityConditions::is_well_formed() const noexcept { return is_tag_list(if_match) && is_tag_list(if_none_match); }
 
 bool has_empty_condition(const http::Request& request) noexcept {
   return request.field(Field::if_match) == "" || request.field(Field::if_none_match) == "";
-}
-
-std::variant<dht::Precondition, http::HttpFailure> write_precondition(const http::Request& request) {
-  const auto if_match = request.field(Field::if_match);
-  const auto if_none_match = request.field(Field::if_none_match);
-  if (if_match && if_none_match) {
-    return malformed("A write takes either If-Match or If-None-Match, not both.");
-  }
-  if (if_none_match) {
-    if (if_none_match == "*") return dht::Precondition::absent();
-    return malformed("If-None-Match of a write can only be *, which means that the key must not exist.");
-  }
-  if (!if_match) return dht::Precondition{};
-  if (if_match == "*") return dht::Precondition::present();
-  if (!is_quoted(*if_match)) {
-    return malformed("If-Match takes * or one entity tag, in quotes, as an ETag field gave it.");
-  }
-  if (const auto version = parse_etag(*if_match)) return dht::Precondition::matches(*version);
-  return http::HttpFailure{412, "precondition_failed", "No entry ever had this entity tag; nothing was changed."};
 }
 
 }  // namespace dhtd

@@ -100,7 +100,7 @@ void HttpRouter::serve(HttpOperation operation, const http::Request& request, ht
     case HttpOperation::export_entries:
       return send_export(parts_.admin, parts_.limits, parts_.wall_clock, request, std::move(responder));
     case HttpOperation::root:
-      return responder.send({});
+      return send_root(request, std::move(responder));
     case HttpOperation::metrics:
       return responder.send({200, http::ContentType::metrics, 0, {}, parts_.metrics_page()});
     case HttpOperation::ui:

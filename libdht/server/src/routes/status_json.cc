@@ -87,6 +87,10 @@ std::string waits_for(const dht::NodeStatus& status, const dht::MemberStatus& me
   return incoming_copies == 0 ? "" : copies(incoming_copies) + " to arrive";
 }
 
+std::string version_of(std::uint64_t release) {
+  return release == 0 ? "" : fmt::format("{}.{}.{}", release / 1'000'000, release / 1000 % 1000, release % 1000);
+}
+
 Json to_json(const dht::MemberStatus& member, const dht::StorageStatistics& statistics, const dht::NodeUsage& usage) {
   return {{"name", member.name},
           {"id", to_string(member.id)},
@@ -100,6 +104,8 @@ Json to_json(const dht::MemberStatus& member, const dht::StorageStatistics& stat
           {"entries", statistics.entries},
           {"bytes", statistics.bytes},
           {"memory_bytes", usage.memory_bytes},
+          {"memory_limit_bytes", usage.memory_limit_bytes},
+          {"version", version_of(usage.release)},
           {"operations_per_s", usage.operations_per_s},
           {"uptime_ms", usage.uptime_ms}};
 }

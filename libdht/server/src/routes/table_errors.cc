@@ -49,8 +49,8 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   }
   if (error == dht::Errc::too_large)
     return {413, "too_large",
-            "The key or the value is over its limit (options --max-key-bytes and --max-value-bytes), or an atomic "
-            "batch reads or writes more than 8 MiB; nothing was changed."};
+            "The key or the value is over its limit (options --max-key-bytes and --max-value-bytes); nothing was "
+            "changed."};
   if (error == dht::Errc::not_an_integer) {
     return {409, "not_an_integer",
             "Nothing was changed: the value is not a decimal integer of 64 bits, so nothing can be added to it. Put an "

@@ -25,6 +25,13 @@ constexpr std::string_view kUiHeaders =
 
 }  // namespace
 
+void send_root(const http::Request& request, http::Responder responder) {
+  // Some libraries accept HTML by default, and some health checks call themselves Mozilla. Only browsers do both.
+  const bool is_browser = request.field(http::Field::accept).value_or("").starts_with("text/html") &&
+                          request.field(http::Field::user_agent).value_or("").starts_with("Mozilla/");
+  responder.send({is_browser ? 302U : 200U, http::ContentType::none, 0, is_browser ? "Location: ui/\r\n" : "", {}});
+}
+
 void send_ui_file(std::string_view path, http::Responder responder) {
   // The location is relative, because a proxy may serve this node below a path.
   if (!path.starts_with(kUiFolder)) return responder.send({302, http::ContentType::none, 0, "Location: ui/\r\n", {}});

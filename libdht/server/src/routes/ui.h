@@ -12,4 +12,7 @@ namespace dhtd {
 /// `path` is "/ui", or begins with "/ui/".
 void send_ui_file(std::string_view path, http::Responder responder);
 
+/// Answers `GET /`. Leads a browser to the page; any other client gets an empty 200.
+void send_root(const http::Request& request, http::Responder responder);
+
 }  // namespace dhtd

@@ -39,7 +39,7 @@ struct ServedCluster {
   }
   dht::testing::Cluster cluster{
       {.node = {.partitions = 16}, .on_new_process = [](const dht::testing::NewProcess& process) {
-         process.options.metadata = redis::metadata_for(static_cast<std::uint16_t>(7000 + process.node));
+         process.options.metadata = redis::metadata_for({.port = static_cast<std::uint16_t>(7000 + process.node)});
          return nullptr;
        }}};
   NodeClusterAdmin admin{cluster.node(1), ""};

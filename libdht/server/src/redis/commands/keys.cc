@@ -2,6 +2,7 @@
 
 #include "base/integer_text.h"
 #include "redis/command_table.h"
+#include "redis/sliced_command.h"
 
 namespace dhtd::redis {
 namespace {
@@ -72,8 +73,13 @@ Translation object_use(const CommandCall& call) {
 constexpr KeyPositions kKeyOfSubcommand{2, 2, 1};
 
 constexpr Command kKeyCommands[] = {
-    {"del", -2, Access::writes, kOnlyKeys, del},
-    {"exists", -2, Access::reads, kOnlyKeys, exists},
+    {.name = "del", .arity = -2, .access = Access::writes, .keys = kOnlyKeys, .translate = del, .run = run_in_slices},
+    {.name = "exists",
+     .arity = -2,
+     .access = Access::reads,
+     .keys = kOnlyKeys,
+     .translate = exists,
+     .run = run_in_slices},
     {"memory", -2},
     {"memory|usage", -3, Access::reads, kKeyOfSubcommand, memory_usage},
     {"object", -2},
@@ -81,9 +87,19 @@ constexpr Command kKeyCommands[] = {
     {"object|freq", 3, Access::reads, kKeyOfSubcommand, object_use},
     {"object|idletime", 3, Access::reads, kKeyOfSubcommand, object_use},
     {"object|refcount", 3, Access::reads, kKeyOfSubcommand, object_refcount},
-    {"touch", -2, Access::reads, kOnlyKeys, touch},
+    {.name = "touch",
+     .arity = -2,
+     .access = Access::reads,
+     .keys = kOnlyKeys,
+     .translate = touch,
+     .run = run_in_slices},
     {"type", 2, Access::reads, kOneKey, type},
-    {"unlink", -2, Access::writes, kOnlyKeys, del},
+    {.name = "unlink",
+     .arity = -2,
+     .access = Access::writes,
+     .keys = kOnlyKeys,
+     .translate = del,
+     .run = run_in_slices},
 };
 
 }  // namespace

@@ -90,6 +90,7 @@ void info(const CommandCall& call, ReplyWriter& out) {
   info.section("Server");
   info.field("redis_version", kRedisVersion);
   info.field("dhtd_version", process.version);
+  info.field("dht_ready", int{process.is_ready});
   info.field("redis_mode", mode_of(call.client.view));
   info.field("arch_bits", sizeof(void*) * 8);
   info.field("process_id", process.process_id);
@@ -105,6 +106,8 @@ void info(const CommandCall& call, ReplyWriter& out) {
   info.field("used_memory", process.memory_bytes);
   info.field("used_memory_human", fmt::format("{:.2f}M", static_cast<double>(process.memory_bytes) / (1 << 20)));
   info.field("used_memory_rss", process.usage.resident_bytes);
+  if (process.memory_bytes != 0)
+    info.field("mem_fragmentation_ratio", fmt::format("{:.2f}", process.usage.resident_ratio(process.memory_bytes)));
   info.field("maxmemory", process.max_memory_bytes);
   info.field("maxmemory_policy", eviction_policy(*service.admin.map()));
   info.section("Persistence");

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "redis/command_table.h"
+#include "redis/sliced_command.h"
 #include "redis/time_to_live.h"
 
 namespace dhtd::redis {
@@ -55,6 +56,7 @@ SetOptions parse_set_options(Arguments words, std::string_view end_flag) {
 Translation get(const CommandCall& call) { return {{Step::read(call.key())}, reply_value}; }
 
 bool run_get(const CommandCall& call, Replier& replier) {
+  check_sizes(call.service.limits, call.key());
   call.table().get(
       call.key(), {kDeadline},
       [replier = std::move(replier)](std::error_code error, const std::optional<dht::Entry>& entry) mutable {
@@ -118,6 +120,7 @@ Translation set(const CommandCall& call) {
 
 bool run_plain_set(const CommandCall& call, Replier& replier) {
   if (call.size() != 3) return false;
+  check_sizes(call.service.limits, call.key(), call[2]);
   call.table().put(call.key(), call[2], {kDeadline},
                    [replier = std::move(replier)](std::error_code error, dht::WriteResult) mutable {
                      if (error) return replier.send_error(error);
@@ -182,7 +185,12 @@ constexpr Command kStringCommands[] = {
     {"getex", -2, Access::writes, kOneKey, getex},
     {"getrange", 4, Access::reads, kOneKey, getrange},
     {"getset", 3, Access::writes, kOneKey, getset},
-    {"mset", -3, Access::writes, kKeysAndValues, mset},
+    {.name = "mset",
+     .arity = -3,
+     .access = Access::writes,
+     .keys = kKeysAndValues,
+     .translate = mset,
+     .run = run_in_slices},
     {"msetnx", -3, Access::writes, kKeysAndValues, msetnx},
     {"psetex", 4, Access::writes, kOneKey, setex<kMilliseconds>},
     {"setex", 4, Access::writes, kOneKey, setex<kSeconds>},

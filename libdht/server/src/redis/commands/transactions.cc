@@ -35,10 +35,10 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
 
   void start() {
     // The first stage checks itself. The others must be checked before the first one writes.
-    const bool is_too_large =
-        prepared_bytes_ > kMostPreparedBytes ||
-        std::any_of(stages_.begin() + 1, stages_.end(), [](Stage& stage) { return stage.job.is_too_large(); });
-    is_too_large ? take({.error = dht::Errc::too_large}) : run_next_stage();
+    std::string_view limit = prepared_bytes_ > kMostPreparedBytes ? "commands without keys reply at most 1 MiB" : "";
+    for (auto stage = stages_.begin() + 1; stage != stages_.end() && limit.empty(); ++stage)
+      limit = stage->job.exceeded_limit();
+    limit.empty() ? run_next_stage() : take({.error = dht::Errc::too_large, .limit = limit});
   }
 
  private:
@@ -80,8 +80,11 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     result_.has_written |= stage.has_written;
     result_.replies += stage.replies;
     result_.error = stage.error;
-    if (!stages_.empty() && result_.replies.size() > context_.service.limits.max_batch_bytes)
+    result_.limit = stage.limit;
+    if (!stages_.empty() && result_.replies.size() > context_.service.limits.max_batch_bytes) {
       result_.error = dht::Errc::too_large;
+      result_.limit = kReplyLimit;
+    }
     if (result_.error) return fail(std::move(result_).to_reply(replier_.admin()));
     stages_.empty() ? replier_.send_raw(result_.replies) : run_next_stage();
   }
@@ -144,12 +147,15 @@ bool watch(const CommandCall& call, Replier& replier) {
   if (client.queued) throw CommandError("ERR WATCH inside MULTI is not allowed");
   OwnedArguments keys(call.arguments.subspan(1));
   if (client.watched.size() + keys.get().size() >= dht::kMaxTransactionSteps) {
-    client.watch_error = error_text(dht::Errc::too_large);
+    client.watch_error = limit_text(kStepsLimit);
     throw CommandError(client.watch_error);
   }
   std::vector<Step> steps;
-  for (const std::string_view key : keys.get())
+  for (const std::string_view key : keys.get()) {
+    if (key.size() > call.service.limits.max_key_bytes)
+      throw CommandError(client.watch_error = limit_text(size_limit("key", call.service.limits.max_key_bytes)));
     steps.push_back(read_without_value(key));
+  }
   call.table().transact(
       steps, {kDeadline},
       listener::on_thread_of(call.host, [&client, keys = std::move(keys), replier = std::move(replier)](

@@ -1,0 +1,28 @@
+// parse_config_file: reads the text of the file of --config.
+//
+// Each line is `name = value`. Letter case does not matter in a name, and `_` stands for `-`. Quotes around the value
+// are removed. A `#` or `;` begins a comment at the beginning of a line, or after a blank behind the value.
+//
+// Thread rule: a pure function.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dhtd {
+
+struct ConfigLine {
+  int number = 0;
+  std::string name{};
+  std::string value{};
+  /// The value as release 0.2.0 read it: the rest of the line, including a comment.
+  std::string rest_of_line{};
+  /// True if no blank follows the comment's sign, as in `name = node #1`. The comment may then be a part of the value.
+  bool has_doubtful_comment = false;
+};
+
+/// Takes the bytes of the file, in any encoding that dht::decode_text knows. Throws std::invalid_argument.
+std::vector<ConfigLine> parse_config_file(std::string_view file);
+
+}  // namespace dhtd

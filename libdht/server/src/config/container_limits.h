@@ -1,0 +1,30 @@
+// ContainerLimits: what the control groups of this process allow it, as Docker, Kubernetes and systemd set them.
+//
+// Thread rule: plain values and functions.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string>
+
+#include <dht/server_options.h>
+
+namespace dhtd {
+
+struct ContainerLimits {
+  std::optional<double> cpus{};
+  std::optional<std::uint64_t> memory_bytes{};
+};
+
+/// Returns the lowest limits of the process's groups and their parents, in cgroup v2 or v1. Reads `proc/self/cgroup`
+/// and `sys/fs/cgroup` below `root`.
+ContainerLimits read_container_limits(const std::filesystem::path& root = "/");
+
+/// One thread for each core that the process may run on, but no more than its quota keeps busy.
+unsigned default_threads(const ContainerLimits& limits);
+
+/// Returns a warning if the node may need more memory than the limit, or an empty text. `options` must be `completed`.
+std::string warning_for_memory_limit(const dht::ServerOptions& options, const ContainerLimits& limits);
+
+}  // namespace dhtd

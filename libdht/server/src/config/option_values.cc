@@ -1,0 +1,109 @@
+#include "config/option_values.h"
+
+#include <charconv>
+#include <chrono>
+#include <cstdint>
+#include <filesystem>
+
+#include <fmt/format.h>
+
+#include <dht/partitioner.h>
+#include <dht/types.h>
+#include <dht/units.h>
+
+#include "http/text.h"
+
+namespace dhtd {
+namespace {
+
+/// A memory limit or a cache below this size was probably meant in another unit.
+constexpr std::uint64_t kLeastLikelyMemoryBytes = std::uint64_t{64} * 1024;
+/// A lease below this many milliseconds was probably meant in seconds.
+constexpr std::uint64_t kLeastLikelyLeaseMs = 61;
+
+/// Returns the number that release 0.2.0 read from a text with a leading zero, if it differs from the decimal one.
+std::optional<std::uint64_t> octal_reading(std::string_view text) noexcept {
+  std::uint64_t octal = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), octal, 8);
+  const bool is_octal = text.starts_with('0') && error == std::errc() && end == text.data() + text.size();
+  return is_octal && octal != dht::parse_count(text) ? std::optional(octal) : std::nullopt;
+}
+
+/// Writes a duration as a number of `unit`. Leaves any other text to the option's own check, which names the range.
+std::string normalize_duration(std::string& text, std::chrono::microseconds unit) {
+  if (const auto time = dht::parse_duration(text, unit))
+    text = fmt::format("{}", static_cast<double>(time->count()) / static_cast<double>(unit.count()));
+  return {};
+}
+
+}  // namespace
+
+std::string OptionValues::normalize(std::string_view option, std::string_view value_name, std::string& text) {
+  if (is_path(value_name)) return normalize_path(option, text);
+  if (value_name == "N" || value_name == "PORT") return normalize_count(option, text);
+  if (value_name == "BYTES") return normalize_size(option, text);
+  if (value_name == "MS") return normalize_lease(text);
+  if (value_name == "SECONDS") return normalize_duration(text, std::chrono::seconds(1));
+  if (value_name == "MICROS") return normalize_duration(text, std::chrono::microseconds(1));
+  if (value_name == "HOST:PORT") {
+    const auto address = text.find('/') == std::string::npos ? std::nullopt : dht::parse_address(text);
+    if (address) text = to_string(*address);
+  } else if (value_name != "NAME" && value_name != "HOST" && value_name != "LIST") {
+    text = http::to_lower(http::trim(text));
+    if (value_name == "LEVEL" && text == "warn") text = "warning";
+  }
+  return {};
+}
+
+std::string OptionValues::normalize_count(std::string_view option, std::string& text) {
+  std::optional<std::uint64_t> count = dht::parse_count(text);
+  if (!count) return {};
+  if (const auto octal = octal_reading(text)) {
+    // No number of partitions is valid in both readings.
+    if (option == "--partitions" && *octal <= dht::kHashSlots &&
+        dht::is_valid_partition_count(static_cast<std::uint32_t>(*octal)))
+      count = octal;
+    warn(fmt::format("{} {} is read as {}. Write the number without a leading zero", option, text, *count));
+  }
+  text = std::to_string(*count);
+  return {};
+}
+
+std::string OptionValues::normalize_size(std::string_view option, std::string& text) {
+  const std::optional<std::uint64_t> bytes = dht::parse_byte_size(text);
+  if (!bytes) return fmt::format("'{}' is not a number of bytes, such as 1000000, 512M or 1.5GB", text);
+  const bool is_memory = option == "--max-memory" || option == "--cache";
+  if (is_memory && dht::parse_count(text) && *bytes != 0 && *bytes < kLeastLikelyMemoryBytes)
+    warn(fmt::format("{0} {1} means {1} bytes. For megabytes write {1}M, and for gigabytes {1}G", option, *bytes));
+  text = std::to_string(*bytes);
+  return {};
+}
+
+std::string OptionValues::normalize_lease(std::string& text) {
+  const std::optional<std::uint64_t> bare = dht::parse_count(text);
+  if (const auto octal = octal_reading(text)) {
+    was_lease_octal_ = true;
+    warn(
+        fmt::format("--lease {} is read as {} ms, but release 0.2.0 read it as {} ms. An existing cluster keeps its "
+                    "lease. Write that lease without a leading zero",
+                    text, *bare, *octal));
+  } else if (bare && *bare < kLeastLikelyLeaseMs) {
+    warn(fmt::format("--lease {0} means {0} milliseconds. For seconds write {0}s", *bare));
+  }
+  return normalize_duration(text, std::chrono::milliseconds(1));
+}
+
+std::string OptionValues::normalize_path(std::string_view option, std::string& text) {
+  if (text != "~" && !text.starts_with("~/")) return {};
+  if (std::error_code unreadable; std::filesystem::exists(text, unreadable)) {
+    warn(fmt::format("{0} {1} is not below the home directory, because ./{1} exists and is used. Write its full path",
+                     option, text));
+    return {};
+  }
+  if (home_.value_or("").empty())
+    return fmt::format("'{}' begins with ~, but HOME is not set. Write the full path", text);
+  text.replace(0, 1, *home_);
+  return {};
+}
+
+}  // namespace dhtd

@@ -1,0 +1,85 @@
+#include "redis/sliced_command.h"
+
+#include <algorithm>
+#include <memory>
+#include <numeric>
+#include <utility>
+
+#include <dht/partitioner.h>
+
+#include "base/integer_text.h"
+
+namespace dhtd::redis {
+namespace {
+
+/// A slice ends at the next hash slot after this many keys, or within a slot that has as many by itself.
+constexpr std::size_t kSliceKeys = 4 * dht::kMaxTransactionSteps;
+
+class SlicedCommand : public std::enable_shared_from_this<SlicedCommand> {
+ public:
+  SlicedCommand(const CommandCall& call, Replier replier)
+      : arguments_(call.arguments), call_(call), replier_(std::move(replier)) {
+    call_.arguments = arguments_.get();
+  }
+
+  /// A counting sort, which keeps the order of the keys in each slot.
+  void sort_by_slot() {
+    const std::size_t stride = call_.command.keys.stride();
+    std::vector<std::uint16_t> slots;
+    for (std::size_t word = 1; word < call_.size(); word += stride)
+      ++slot_ends_[slots.emplace_back(static_cast<std::uint16_t>(dht::hash_slot(call_[word])))];
+    std::exclusive_scan(slot_ends_.begin(), slot_ends_.end(), slot_ends_.begin(), std::size_t{0});
+    words_.resize(slots.size());
+    for (std::size_t key = 0; key < slots.size(); ++key)
+      words_[slot_ends_[slots[key]]++] = static_cast<std::uint32_t>(1 + key * stride);
+    call_.host.post([self = shared_from_this()] { self->run_slice(); });
+  }
+
+ private:
+  void run_slice() {
+    std::vector<std::string_view> slice{call_[0]};
+    for (const std::size_t enough = next_ + kSliceKeys; next_ < std::min(enough, words_.size());) {
+      const std::size_t end = std::min(*std::ranges::upper_bound(slot_ends_, next_), next_ + kSliceKeys);
+      for (; next_ < end; ++next_) {
+        const Arguments words = call_.arguments.subspan(words_[next_], call_.command.keys.stride());
+        slice.insert(slice.end(), words.begin(), words.end());
+      }
+    }
+    CommandCall part = call_;
+    part.arguments = slice;
+    run_key_job(call_.context(), call_.command.translate(part), replier_.version(),
+                [self = shared_from_this()](JobResult result) { self->take(std::move(result)); });
+  }
+
+  void take(JobResult result) {
+    result.has_written = has_written_ = has_written_ || result.has_written;
+    const bool is_count = result.replies.starts_with(':');
+    if (is_count) count_ += dht::base::parse_integer(result.replies.substr(1, result.replies.size() - 3)).value_or(0);
+    if (!result.error && next_ < words_.size()) return run_slice();
+    if (is_count) return replier_.send([this](ReplyWriter& out) { out.integer(count_); });
+    replier_.send_raw(std::move(result).to_reply(replier_.admin()));
+  }
+
+  const OwnedArguments arguments_;
+  CommandCall call_;
+  Replier replier_;
+  std::vector<std::uint32_t> words_;  ///< the indexes of the keys among the arguments, sorted by slot
+  std::vector<std::size_t> slot_ends_ = std::vector<std::size_t>(dht::kHashSlots);  ///< positions in `words_`
+  std::size_t next_ = 0;
+  std::int64_t count_ = 0;
+  bool has_written_ = false;
+};
+
+}  // namespace
+
+bool run_in_slices(const CommandCall& call, Replier& replier) {
+  const std::size_t stride = call.command.keys.stride();
+  if (call.size() <= 2 * kSliceKeys || (call.size() - 1) % stride != 0) return false;
+  // A command is refused as a whole, or not at all.
+  for (std::size_t word = 1; word < call.size(); word += stride)
+    check_sizes(call.service.limits, call[word], stride == 1 ? "" : call[word + 1]);
+  call.host.post([command = std::make_shared<SlicedCommand>(call, std::move(replier))] { command->sort_by_slot(); });
+  return true;
+}
+
+}  // namespace dhtd::redis

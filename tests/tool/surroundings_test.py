@@ -1,0 +1,108 @@
+"""Real nodes with the files, limits and surroundings that users have."""
+import json
+import os
+import re
+import socket
+import subprocess
+import unittest
+import urllib.request
+from pathlib import Path
+from unittest import mock
+
+from harness import HOST, free_port
+from harness.resp import Connection, encode
+from tool_case import BAD_FILE, DHTD, ToolTest, address
+
+
+def peak_bytes(node):
+    return 1024 * int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{node.process.pid}/status").read_text("ascii"))[1])
+
+
+class Surroundings(ToolTest):
+
+    def test_a_file_without_versions_overwrites_only_on_request(self):
+        node = self.node()
+        self.dht(f"HTTP://{address(node)}/", "put", "a", "old", "--ttl", "1h")
+        table = b"key;value;ttl\r\na;new;\r\nb;2;10m\r\n"
+        self.dht(node, "import", "-", stdin=table, says="as CSV. No checksum was checked")
+        self.assertEqual(self.entries(node), {b"a\told", b"b\t2"})
+        self.assertAlmostEqual(self.json(node, "get", "b")["ttl"], 600, delta=60)
+        self.dht(node, "import", "-", "--if", "ALWAYS", stdin=table)
+        self.assertEqual(self.entries(node), {b"a\tnew", b"b\t2"})
+
+    def test_a_rewritten_export_is_checked_and_a_filtered_one_is_no_backup(self):
+        node = self.node()
+        self.dht(node, "put", "ü", "\t\x7f", "--ttl", "100")
+        self.dht(node, "put", "b", "2")
+        lines = [json.dumps(json.loads(line), indent=2).encode() for line in self.dht(node, "export", "-").splitlines()]
+        self.dht(node, "import", "-", "--check", stdin=b"\n".join(lines), says="The export is complete")
+        filtered = b"\n".join(lines[:1] + lines[2:])
+        self.dht(node, "import", "-", "--check", stdin=filtered, code=BAD_FILE, says="not complete")
+        self.dht(node, "import", "-", stdin=filtered, says="as a filtered export")
+
+    def test_no_name_or_key_controls_the_terminal(self):
+        text = "a\u009b31m\u202eb"
+        node = self.node("--zone", text, "--name", text)
+        self.dht(node, "put", text, text)
+        for output in (self.dht(node, "ls", "--values"), self.dht(node, "ls", "--json"), self.dht(node, "status"),
+                       self.dht(node, "where", text), node.log().encode()):
+            self.assertIn(b"31m", output)
+            self.assertNotRegex(output.decode(), "[\u009b\u202e]")
+        self.assertEqual(self.json(node, "ls")["key"], text)
+
+    def test_a_misspelled_variable_gets_a_warning(self):
+        with mock.patch.dict(os.environ, {"DHTD_MAXMEMORY": "1G"}):
+            self.assertIn("Did you mean DHTD_MAX_MEMORY?", self.node().log())
+
+    @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
+    def test_a_stored_zone_and_the_lease_of_the_cluster_win(self):
+        config = self.directory / "config"
+        config.write_text("zone = a # x\n")
+        options = ("--name=n", "--data-dir", str(self.directory / "data"), "--config", str(config))
+        first = self.node(*options, "--zone", "a # x", "--lease", "2048")
+        first.stop()
+        again = self.node(*options, "--lease", "04000", port=first.port)
+        joined = self.node("--lease", "04000", join=again)
+        self.servers.wait_for("both are members", lambda: len(joined.status()["members"]) == 2)
+        self.assertEqual(joined.status()["lease_ms"], 2048)
+        self.assertIn("a # x", [member["zone"] for member in joined.status()["members"]])
+
+    def test_cluster_clients_are_sent_to_the_advertised_address(self):
+        port = free_port()
+        self.node(f"--redis-cluster-port={port}", "--advertise-redis-cluster=outside.example:7001")
+        with Connection(port) as redis:
+            self.assertEqual(redis.call("CLUSTER", "SLOTS")[0][2][:2], [b"outside.example", 7001])
+
+    def test_a_line_far_over_the_limit_is_refused_without_parsing(self):
+        node = self.node()
+        body = b'{"op":"put","key":"a","value":"' + b"v" * (100 << 20) + b'"}\n{"op":"put","key":"b","value":"1"}'
+        answers = subprocess.check_output(["curl", "-s", "--data-binary", "@-", f"{address(node)}/batch"], input=body)
+        self.assertRegex(answers, rb'(?s)"status":413.*--max-value-bytes.*"status":201')
+        if b"__asan_init" not in Path(DHTD).read_bytes():  # the sanitizer keeps freed memory
+            self.assertLess(peak_bytes(node), 300 << 20)
+
+    def test_each_command_of_an_unread_pipeline_over_the_limit_gets_a_reply(self):
+        node = self.node("--max-batch-bytes=1M")
+        commands = 5000
+        with Connection(node.port) as redis:
+            redis.call("SET", "k" * 10_000, "v" * 20_000)
+        with socket.create_connection((HOST, node.port), 60) as pipeline:
+            pipeline.sendall(encode("GET", "k" * 10_000) * commands)
+            replies = [line[:200] for line in pipeline.makefile("rb") if line[:1] in (b"$", b"-")]
+        self.assertEqual(len(replies), commands)
+        self.assertIn(b"--max-batch-bytes", next(reply for reply in replies if reply.startswith(b"-")))
+        self.assertTrue(replies[-1].startswith(b"-ERR"))
+        self.servers.wait_for("the log tells it", lambda: "unread pipeline" in node.log())
+
+    def test_answers_have_a_date_and_only_a_browser_is_led_to_the_page(self):
+        url = f"http://{address(self.node())}/"
+        open_url = urllib.request.build_opener(urllib.request.ProxyHandler({})).open
+        with open_url(urllib.request.Request(url, headers={"Accept": "text/html"})) as answer:
+            self.assertEqual(answer.url, url)
+            self.assertRegex(answer.headers["Date"], r"^\w{3}, \d\d \w{3} \d{4} \d\d:\d\d:\d\d GMT$")
+        with open_url(urllib.request.Request(url, headers={"Accept": "text/html", "User-Agent": "Mozilla/5.0"})) as answer:
+            self.assertEqual(answer.url, url + "ui/")
+
+
+if __name__ == "__main__":
+    unittest.main()
