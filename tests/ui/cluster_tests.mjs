@@ -174,6 +174,19 @@ export function clusterTests() {
     });
   });
 
+  it('shows the limit of memory, the version and the vote, and a single latency', async (test) => {
+    const node = await startNode(test, { 'max-memory': '4M' });
+    await node.write({ key: 'large', value: 'v'.repeat(1 << 20) });
+    await visit(node, async (page) => {
+      await shows(page, '#member-rows tr', /\d\.\d+\.\d+ · voter.*MiB of 4 MiB$/);
+      assert.match(await page.getAttribute('#member-rows td:last-child .gauge', 'style'), /--share: 2\d\./);
+      await (await fetch(`${node.url}/kv/absent`)).text();
+      await eventually(async () => assert.match(await page.getAttribute('#latency .dots', 'd'), /^M/));
+      await shows(page, '#requests .legend', /this node 0$/);
+      await shows(page, '#latency .legend', /^median \d/);
+    });
+  });
+
   it('shows thirty nodes on one screen', async (test) => {
     const names = Array.from({ length: 30 }, (_, index) => `n${index + 1}`);
     const [first] = await startCluster(test, names, { partitions: 128, lease: 3000 });

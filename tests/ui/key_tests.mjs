@@ -65,6 +65,24 @@ export function keyTests() {
     });
   });
 
+  it('folds keys, formats JSON without rounding, and links to a key', async (test) => {
+    const node = await startNode(test);
+    const json = '{"id":12345678901234567890,"tags":[],"a":["x, y"]}';
+    await node.write(...['cart/1', 'cart/2', 'user:a b:1', 'user:a b:2', 'z/1'].map((key) => ({ key, value: json })));
+    await visit(node, async (page) => {
+      await shows(page, '[role=option]', 'cart/|user:|z/1');
+      await page.getByRole('option', { name: 'user:' }).click();
+      await page.getByRole('option', { name: 'user:a b:' }).click();
+      await selectKey(page, 'user:a b:2');
+      await shows(page, '#entry-value', '{\n  "id": 12345678901234567890,\n  "tags": [],\n  "a": [\n    "x, y"\n  ]\n}');
+      await page.reload();
+      await shows(page, '#entry-key', 'user:a b:2');
+      await shows(page, '[aria-selected=true]', 'user:a b:2');
+      await page.getByRole('button', { name: 'Up' }).click();
+      await shows(page, '[role=option]', 'user:a b:');
+    });
+  });
+
   it('works by keyboard alone', async (test) => {
     const node = await startNode(test);
     await node.write(...['k/1', 'k/2', 'k/3', 'other'].map((key) => ({ key, value: `of ${key}` })));

@@ -39,6 +39,15 @@ export function keyBytes(text) {
   return Uint8Array.from(parts.flatMap((part, index) => (index % 2 ? parseInt(part, 16) : [...utf8(part)])));
 }
 
+const LINK_START = '#key=';
+export const keyLink = (key) => LINK_START + percentEncode(key);
+
+/** The inverse of keyLink. Null if the link names no key. */
+export function linkedKey(link) {
+  const encoded = link.startsWith(LINK_START) ? link.slice(LINK_START.length) : '';
+  return encoded ? keyBytes(encoded.replace(/%([0-9a-f]{2})/gi, '\\x$1')) : null;
+}
+
 /** Returns {text, isBinary}. The text of a binary value is hexadecimal. */
 export function valueText(value, isCut) {
   const text = decode(value, isCut);

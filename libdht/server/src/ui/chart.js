@@ -16,20 +16,26 @@ export class Chart {
   #panel;
   #options;
   #curves;
+  #dots;
   #samples = [];
 
-  /** `options` has the `labels` of the curves, the `format` of their values, and the `leastTop` of the scale. */
+  /**
+   * `options` has the `labels` of the curves, the `format` of their values, and the `leastTop` of the scale. If values
+   * are rare (`isSparse`), the legend keeps the last one.
+   */
   constructor(panel, options) {
     this.#panel = panel;
     this.#options = options;
     panel.append(byId('chart').content.cloneNode(true));
     const svg = panel.querySelector('svg');
-    this.#curves = options.labels.map((_, index) => {
-      const curve = document.createElementNS(svg.namespaceURI, 'path');
-      curve.classList.add('curve');
-      curve.style.setProperty('--colour', COLOURS[index]);
-      return svg.appendChild(curve);
+    const addPaths = (kind) => options.labels.map((_, index) => {
+      const path = document.createElementNS(svg.namespaceURI, 'path');
+      path.classList.add(kind);
+      path.style.setProperty('--colour', COLOURS[index]);
+      return svg.appendChild(path);
     });
+    this.#curves = addPaths('curve');
+    this.#dots = addPaths('dots');
   }
 
   /** Adds one value to each curve. Null leaves a gap. */
@@ -38,7 +44,11 @@ export class Chart {
     const isInWindow = (sample) => sample.timeMs >= timeMs - WINDOW_MS && sample.timeMs < timeMs;
     this.#samples = [...this.#samples.filter(isInWindow), { timeMs, values }];
     const top = roundUp(Math.max(leastTop, ...this.#samples.flatMap((sample) => sample.values)));
-    this.#curves.forEach((curve, index) => curve.setAttribute('d', this.#pathOf(index, timeMs, top)));
+    this.#curves.forEach((curve, index) => {
+      const path = this.#pathOf(index, timeMs, top);
+      curve.setAttribute('d', path);
+      this.#dots[index].setAttribute('d', path.match(/M[^LM]*h0(?!L)/g)?.join('') ?? '');
+    });
 
     const marks = [format(top), format(top / 2), '0'];
     fill(this.#panel.querySelector('.scale'), ...marks.map((mark) => element('span', {}, mark)));
@@ -46,7 +56,9 @@ export class Chart {
       const swatch = element('i', { class: 'swatch', '--colour': COLOURS[index] });
       return element('li', {}, swatch, `${labels[index]} `, element('b', {}, value === null ? UNKNOWN : format(value)));
     };
-    fill(this.#panel.querySelector('.legend'), ...values.map(legendItem));
+    const lastKnown = (index) => this.#samples.findLast((sample) => sample.values[index] !== null)?.values[index] ?? null;
+    const newest = values.map((value, index) => (this.#options.isSparse ? lastKnown(index) : value));
+    fill(this.#panel.querySelector('.legend'), ...newest.map(legendItem));
   }
 
   #pathOf(curve, nowMs, top) {

@@ -1,8 +1,9 @@
 // EntryView: follows the entry of one key, and the members that have it.
 import { ABSENT, explain, locateKey, readEntry } from './api.js';
-import { keyText, valueText } from './bytes.js';
-import { byId, fill } from './dom.js';
+import { keyLink, keyText, valueText } from './bytes.js';
+import { byId, element, fill } from './dom.js';
 import { UNKNOWN, formatBytes, formatTimeLeft } from './format.js';
+import { formatJson } from './json_text.js';
 import { memberLabel } from './member_colours.js';
 import { repeat } from './repeat.js';
 
@@ -17,7 +18,7 @@ export class EntryView {
 
   constructor(key) {
     this.#key = key;
-    fill(byId('entry-key'), keyText(key));
+    fill(byId('entry-key'), element('a', { href: keyLink(key), title: 'Link to this key' }, keyText(key)));
     byId('entry-facts').hidden = false;
     clearFacts('partition', 'primary', 'backups');
     this.#showNoEntry('');
@@ -64,14 +65,15 @@ export class EntryView {
   #showEntry({ version, size, value }) {
     const isCut = value.length < size;
     const { text, isBinary } = valueText(value, isCut);
+    const json = isCut ? null : formatJson(text);
     const notices = [];
     if (isBinary) notices.push('Binary value, shown in hexadecimal.');
     if (isCut) notices.push(`Only the first ${formatBytes(value.length)} are shown.`);
     fill(byId('entry-notice'), notices.join(' '));
     showFact('version', version);
-    showFact('size', formatBytes(size));
+    showFact('size', formatBytes(size) + (json ? ', JSON' : ''));
     this.#showTimeLeft();
-    fill(byId('entry-value'), text);
+    fill(byId('entry-value'), json ?? text);
     byId('entry-value').hidden = false;
   }
 

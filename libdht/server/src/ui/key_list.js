@@ -1,8 +1,9 @@
-// KeyList: the keys with a prefix. The visitor selects one by pointer or keyboard.
+// KeyList: the keys with a prefix, folded into folders. The visitor selects one by pointer or keyboard.
 import { explain, listKeys } from './api.js';
 import { keyBytes, keyText } from './bytes.js';
 import { byId, element, fill } from './dom.js';
-import { compareNames, counted, formatClock } from './format.js';
+import { counted, formatClock } from './format.js';
+import { foldKeys, parentOf } from './key_folders.js';
 
 // A listing may read the whole table. So the page repeats a listing by itself only if the table is small.
 const MOST_ENTRIES_TO_RELIST = 1000;
@@ -14,8 +15,9 @@ export class KeyList {
   #box = byId('key-list');
   #onSelect;
   #prefix = keyBytes('');
-  #rows = []; // {key, text}
-  #selectedText = null;
+  #keys = [];
+  #rows = []; // see foldKeys
+  #selected = null; // a row
   #next = null;
   #listing = null; // the AbortController of the listing under way
   #relistAtMs = 0;
@@ -25,18 +27,26 @@ export class KeyList {
     this.#onSelect = onSelect;
     byId('key-form').addEventListener('submit', (event) => {
       event.preventDefault();
-      this.#prefix = keyBytes(byId('prefix').value);
-      this.#show([], null, 'Listing…');
-      this.#list(FIRST_CURSOR);
+      this.#open(keyBytes(byId('prefix').value));
     });
+    byId('parent-folder').addEventListener('click', () => this.#open(parentOf(this.#prefix)));
     byId('prefix').addEventListener('keydown', (event) => {
       if (event.key !== 'ArrowDown' || this.#rows.length === 0) return;
       this.#box.focus();
       this.#moveSelection(event);
     });
     byId('more-keys').addEventListener('click', () => this.#list(this.#next));
-    this.#box.addEventListener('click', (event) => this.#select([...this.#box.children].indexOf(event.target)));
-    this.#box.addEventListener('keydown', (event) => this.#moveSelection(event));
+    this.#box.addEventListener('click', (event) => {
+      const index = [...this.#box.children].indexOf(event.target);
+      if (this.#rows[index]?.count) this.#open(this.#rows[index].key);
+      else this.#select(index);
+    });
+    this.#box.addEventListener('keydown', (event) => {
+      const row = this.#rows[this.#selectedIndex()];
+      if (row?.count && (event.key === 'Enter' || event.key === 'ArrowRight')) this.#open(row.key);
+      else if (event.key === 'ArrowLeft' && this.#prefix.length > 0) this.#open(parentOf(this.#prefix));
+      else this.#moveSelection(event);
+    });
     document.addEventListener('keydown', (event) => {
       if (event.key !== '/' || event.target instanceof HTMLInputElement) return;
       event.preventDefault();
@@ -54,17 +64,31 @@ export class KeyList {
     this.#listing?.abort();
   }
 
+  /** Selects a key, and lists its folder. */
+  reveal(key) {
+    this.#selected = { text: keyText(key), count: 0 };
+    this.#open(parentOf(key));
+    this.#onSelect(key);
+  }
+
+  #open(prefix) {
+    this.#prefix = prefix;
+    byId('prefix').value = keyText(prefix);
+    byId('parent-folder').hidden = prefix.length === 0;
+    this.#show([], null, 'Listing…');
+    this.#list(FIRST_CURSOR);
+  }
+
   async #list(cursor) {
     this.stop();
     const { signal } = (this.#listing = new AbortController());
     const startMs = performance.now();
-    const kept = cursor === FIRST_CURSOR ? [] : this.#rows;
+    const kept = cursor === FIRST_CURSOR ? [] : this.#keys;
     let mayRelist = cursor === FIRST_CURSOR; // A new listing would drop the further pages.
     try {
       const { keys, next } = await listKeys(this.#prefix, cursor, signal);
-      const page = keys.map((key) => ({ key, text: keyText(key) })).sort((a, b) => compareNames(a.text, b.text));
-      const count = counted(kept.length + page.length, 'key');
-      this.#show([...kept, ...page], next, `${count}${next ? ' so far' : ''} · listed at ${formatClock()}`);
+      const count = counted(kept.length + keys.length, 'key');
+      this.#show([...kept, ...keys], next, `${count}${next ? ' so far' : ''} · listed at ${formatClock()}`);
       this.#hasListed = true;
     } catch (error) {
       if (signal.aborted) return;
@@ -77,8 +101,9 @@ export class KeyList {
     this.#relistAtMs = mayRelist ? startMs + Math.max(RELIST_MS, 10 * (performance.now() - startMs)) : Infinity;
   }
 
-  #show(rows, next, message) {
-    this.#rows = rows;
+  #show(keys, next, message) {
+    this.#keys = keys;
+    this.#rows = foldKeys(keys, this.#prefix);
     this.#next = next;
     byId('more-keys').hidden = next === null;
     fill(byId('key-count'), message);
@@ -86,13 +111,14 @@ export class KeyList {
   }
 
   #selectedIndex() {
-    return this.#rows.findIndex(({ text }) => text === this.#selectedText);
+    return this.#rows.findIndex(({ text, count }) => text === this.#selected?.text && !count === !this.#selected.count);
   }
 
   #showRows() {
     const selected = this.#selectedIndex();
-    const option = ({ text }, index) => {
+    const option = ({ text, count }, index) => {
       const attributes = { id: `key-${index}`, role: 'option', 'aria-selected': index === selected };
+      if (count) attributes['data-keys'] = `${count}${this.#next ? '+' : ''} keys`;
       return element('div', attributes, text.slice(0, MOST_SHOWN_CHARACTERS));
     };
     fill(this.#box, ...this.#rows.map(option));
@@ -110,9 +136,9 @@ export class KeyList {
   #select(index) {
     const row = this.#rows[index];
     if (!row) return;
-    this.#selectedText = row.text;
+    this.#selected = row;
     this.#showRows();
     this.#box.children[index].scrollIntoView({ block: 'nearest' });
-    this.#onSelect(row.key);
+    if (!row.count) this.#onSelect(row.key);
   }
 }

@@ -1,5 +1,6 @@
 // Asks the node for its status every second, and passes the answers to the panels.
 import { Refusal, getMetrics, getPartitions, getStatus } from './api.js';
+import { keyLink, linkedKey } from './bytes.js';
 import { byId, fill } from './dom.js';
 import { EntryView } from './entry_view.js';
 import { formatClock } from './format.js';
@@ -21,7 +22,13 @@ let entryView = null;
 const keyList = new KeyList((key) => {
   entryView?.stop();
   entryView = new EntryView(key);
+  history.replaceState(null, '', keyLink(key));
 });
+
+function followLink() {
+  const key = linkedKey(location.hash);
+  if (key && panels.isConnected) keyList.reveal(key);
+}
 
 function showHealth({ tone, text, alert = '' }) {
   byId('health').className = tone;
@@ -47,6 +54,7 @@ async function update() {
   showHealth(healthOf(status));
   fill(byId('notice'), status.possible_loss ?? '');
   fill(byId('node'), 'This node: ', memberLabel(status.name));
+  if (lastAnswer === null) followLink();
   keyList.refresh(clusterTotal(status, 'entries'));
   lastAnswer = new Date();
   panels.hidden = false;
@@ -77,4 +85,5 @@ function showFailure(error) {
 }
 
 offerSignOut();
+addEventListener('hashchange', followLink);
 repeat(polling.signal, () => update().catch(showFailure));

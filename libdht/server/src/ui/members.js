@@ -18,14 +18,17 @@ export function clusterTotal(status, figure) {
 
 const note = (text) => element('span', { class: 'note' }, text ? ` ${text}` : '');
 
-function gauge(value, most, text) {
-  return element('div', { class: 'gauge', '--share': `${(100 * value) / (most || 1)}%` }, text);
+function gauge(value, most, ...content) {
+  return element('div', { class: 'gauge', '--share': `${Math.min((100 * value) / (most || 1), 100)}%` }, ...content);
 }
 
-function row(member, status, most) {
+function row(member, status, mostLoad) {
   const hasFigures = status.has_statistics && member.lease;
   const figure = (classes, content) => element('td', { class: classes }, hasFigures ? content : UNKNOWN);
-  const memory = formatBytes(member.memory_bytes);
+  const limit = member.memory_limit_bytes;
+  const limitNote = element('span', { class: 'optional note' }, limit ? ` of ${formatBytes(limit)}` : '');
+  const memory = [formatBytes(member.memory_bytes), limitNote];
+  const version = `${member.version || UNKNOWN}${status.voters.includes(member.name) ? ' · voter' : ''}`;
   const waiting = member.waits_for && `waits for ${member.waits_for}`;
   const showsZone = status.zones.list.length > 1 && !member.address.startsWith(`${member.zone}:`);
   const zone = showsZone ? ` in ${member.zone}` : '';
@@ -33,13 +36,14 @@ function row(member, status, most) {
   const state = element('span', { class: TONES[stateName] ?? 'warning' }, stateName);
   return element(
     'tr',
-    { '--colour': colourOf(member.name), title: `${member.address} in zone ${member.zone} ${waiting}` },
+    { '--colour': colourOf(member.name), title: `${member.address} in zone ${member.zone}, ${version} ${waiting}` },
     element('th', { scope: 'row' }, memberLabel(member.name), note(member.name === status.leader && 'leader')),
     element('td', {}, state, note(waiting)),
     element('td', { class: 'optional note' }, member.address + zone),
+    element('td', { class: 'optional note version' }, version),
     figure('optional number', formatCount(member.entries)),
-    figure('number', gauge(member.operations_per_s, most.load, `${formatRate(member.operations_per_s)}/s`)),
-    figure('number', gauge(member.memory_bytes, most.memory, memory)),
+    figure('number', gauge(member.operations_per_s, mostLoad, `${formatRate(member.operations_per_s)}/s`)),
+    figure('number', limit ? gauge(member.memory_bytes, limit, ...memory) : memory[0]),
   );
 }
 
@@ -48,10 +52,9 @@ export function showMembers(status) {
   status.members.map(({ name }) => name).toSorted(compareNames).forEach(colourOf);
   const rank = (member) => STATE_ORDER.indexOf(stateOf(member));
   const members = status.members.toSorted((a, b) => rank(a) - rank(b) || compareNames(a.name, b.name));
-  const largest = (figure) => Math.max(...members.map((member) => member[figure]));
-  const most = { load: largest('operations_per_s'), memory: largest('memory_bytes') };
+  const mostLoad = Math.max(...members.map((member) => member.operations_per_s));
   byId('member-rows').parentElement.classList.toggle('tiles', members.length > MOST_MEMBERS_WITHOUT_TILES);
-  fill(byId('member-rows'), ...members.map((member) => row(member, status, most)));
+  fill(byId('member-rows'), ...members.map((member) => row(member, status, mostLoad)));
 
   const totals = Array.from(Map.groupBy(members, stateOf), ([state, all]) => `${all.length} ${state}`);
   if (status.has_statistics) {

@@ -6,7 +6,12 @@ import { clusterTotal } from './members.js';
 import { parseMetrics, trafficBetween } from './metrics.js';
 
 const requests = new Chart(byId('requests'), { labels: ['cluster', 'this node'], format: formatRate, leastTop: 10 });
-const latency = new Chart(byId('latency'), { labels: ['median', '99%'], format: formatLatency, leastTop: 1e-4 });
+const latency = new Chart(byId('latency'), {
+  labels: ['median', '99%'],
+  format: formatLatency,
+  leastTop: 1e-4,
+  isSparse: true,
+});
 let previous = null;
 
 export function showTraffic(status, metrics) {
