@@ -121,6 +121,10 @@ spec:
             - --tls-key=/etc/dhtd/key.pem
             - --tls-authority=/etc/dhtd/authority.pem
           ports: [{name: https, containerPort: 9876}]
+          # dhtd starts a thread for each CPU of the limit. The memory fits the default --cache: see capacity.md.
+          resources:
+            requests: {cpu: "1", memory: 1Gi}
+            limits: {cpu: "2", memory: 1Gi}
           # The probes need neither a token nor TLS.
           readinessProbe:
             httpGet: {path: /readyz, port: https}

@@ -51,6 +51,7 @@ for storage in memory disk; do
   check "rolling restart behind HAProxy, data in $storage" \
     $python tests/deploy/rolling_restart.py "$dhtd" $storage
 done
+check 'proxied_requests.py' $python tests/deploy/proxied_requests.py "$dhtd"
 check 'monitoring.py' $python tests/deploy/monitoring.py "$dhtd"
 check 'zones.py' $python tests/deploy/zones.py "$dhtd"
 exit "$failed"

@@ -1,0 +1,100 @@
+"""Sends every documented request through examples/deploy/haproxy.cfg, and Redis commands through haproxy-redis.cfg.
+
+Usage: proxied_requests.py DHTD
+"""
+import contextlib
+import json
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import tempfile
+
+from harness import free_port, require, wait_for
+from harness.process import launch
+from harness.resp import encode
+from rolling_restart import NODE_PORTS, prepare
+from support import RECIPES, ROOT, Credentials, Login, get
+
+# These paths are for one certain node, so the proxy refuses them.
+DENIED = ("/dht/join", "/dht/leave", "/dht/forget", "/dht/recover", "/dht/safe-to-stop", "/dht/peer")
+
+
+def check_documented_paths(port, login):
+    paths = json.loads((ROOT / "libdht/doc/openapi.json").read_text(encoding="utf-8"))["paths"]
+    for path, methods in paths.items():
+        for method in sorted({"get", "head", "put", "post", "delete"} & set(methods)):
+            get("localhost", port, "/kv/k", "PUT", "1", login)
+            target = path.replace("{key}", "k").replace("{file}", "main.js") + ("?key=k" if "where" in path else "")
+            body = '{"op":"get","key":"k"}' if method in ("put", "post") else None
+            status, answer = get("localhost", port, target, method.upper(), body, login)
+            expected = (403,) if path in DENIED else (200, 201, 204, 302, 426)
+            require(status in expected, f"{method} {target} gets {status}: {answer}")
+    waiting = Login(login.context, login.headers | {"If-None-Match": '"0"'})
+    status, answer = get("localhost", port, "/kv/absent?wait=2", login=waiting)
+    require(status == 304, f"a wait longer than the proxy's usual timeout gets {status}: {answer}")
+
+
+def check_tool(dht, port, credentials):
+    environment = credentials.environment | {"DHT_SERVER": f"https://localhost:{port}",
+                                             "DHT_TLS_AUTHORITY": str(credentials.directory / "authority.pem"),
+                                             "DHT_TOKEN": credentials.environment["APP"]}
+    export = credentials.directory / "export"
+    for command, says in (("put tool value", ""), ("get tool", "value"), ("add sum 2", "2"), ("ls to", "tool"),
+                          ("watch tool --count 1", "value"), ("where tool", "primary"), ("status", "3 members"),
+                          (f"export {export}", ""), ("del tool", ""), (f"import {export}", ""), ("get tool", "value"),
+                          ("plan join", "would move")):
+        output = subprocess.check_output([dht, *command.split()], env=environment, text=True, timeout=60)
+        require(says in output, f"dht {command} prints {output!r}")
+
+
+def ask_redis(port, credentials, *command):
+    with credentials.login(None).context.wrap_socket(socket.create_connection(("localhost", port), 30)) as connection:
+        connection.sendall(encode("AUTH", credentials.environment["APP"]) + encode(*command) + encode("QUIT"))
+        return connection.makefile("rb").read()
+
+
+def check_redis_balancer(dhtd, nodes, credentials, start):
+    """The third server waits for a cluster that never comes, so it answers PING, but serves no key."""
+    port, waiting_port = free_port(), free_port()
+    start([dhtd, "--port", str(waiting_port), "--join", f"localhost:{free_port()}"], "waiting.log")
+    wait_for("the waiting node runs", lambda: get("localhost", waiting_port, "/healthz")[0] == 200)
+    require(b"PONG" in ask_redis(waiting_port, credentials, "PING"), "a node that is not ready does not answer PING")
+    config = (RECIPES / "haproxy-redis.cfg").read_text(encoding="utf-8").replace(":6379", f":{port}")
+    for recipe_port, real_port in zip(NODE_PORTS.values(), (nodes[0].port, nodes[1].port, waiting_port), strict=True):
+        config = config.replace(f":{recipe_port} ", f":{real_port} ")
+    path = credentials.directory / "haproxy-redis.cfg"
+    path.write_text(config, encoding="utf-8")
+    log = start(["haproxy", "-db", "-f", path], "haproxy-redis.log")
+    wait_for("HAProxy drops the waiting node", lambda: "redis/c is DOWN" in log.read_text(encoding="utf-8"))
+    for _ in range(6):
+        require(b"value" in ask_redis(port, credentials, "GET", "tool"), "a GET through the balancer fails")
+
+
+def run(dhtd, directory, stack):
+    credentials = Credentials("haproxy.cfg", dhtd, directory)
+
+    def start(command, log_name):
+        stack.callback(stack.enter_context(launch(command, directory / log_name, credentials.environment)).kill)
+        return directory / log_name
+
+    nodes, port, config = prepare(dhtd, credentials, False, directory)
+    config.write_text(config.read_text(encoding="utf-8").replace("timeout server 10s", "timeout server 1500ms"),
+                      encoding="utf-8")
+    for node in nodes:
+        start([*node.command, "--expect", "3"], node.log_path.name)
+    for node in nodes:
+        node.wait_until("safe to stop", "/dht/safe-to-stop")
+    start(["haproxy", "-db", "-f", config], "haproxy.log")
+    login = credentials.login("ADMIN")
+    wait_for("HAProxy answers", lambda: get("localhost", port, "/readyz", login=login)[0] == 200)
+    check_documented_paths(port, login)
+    check_tool(pathlib.Path(dhtd).parents[1] / "dht/dht", port, credentials)
+    check_redis_balancer(dhtd, nodes, credentials, start)
+
+
+if __name__ == "__main__":
+    os.environ["no_proxy"] = "*"
+    with tempfile.TemporaryDirectory() as work, contextlib.ExitStack() as processes:
+        run(sys.argv[1], pathlib.Path(work), processes)
