@@ -134,6 +134,22 @@ TEST_CASE("a client that waits for each answer is never refused, reads what it w
   }
 }
 
+TEST_CASE("new keys of any hash tag find room in a cache that one idle tag has filled") {
+  for (const char* tag : {"{b}", "{c}", "{d}", "{e}", "{f}"}) {
+    Cache cache({kEvictionLimit, kEvictionLimit, kEvictionLimit});
+    put_all(cache, "{a}", 600);
+    cache.cluster.run_for(3s);
+    std::vector<std::string> newest;
+    for (int i = 0; i < 400; ++i) {
+      REQUIRE_FALSE(cache.put(tag + std::to_string(i)));
+      REQUIRE(cache.has(tag + std::to_string(i)));
+      if (i >= 350) newest.push_back(tag + std::to_string(i));
+      cache.cluster.run_for(50ms);
+    }
+    CHECK(cache.count_present(newest) == newest.size());
+  }
+}
+
 TEST_CASE("keys that are only rewritten stay") {
   Cache cache({kEvictionLimit, kEvictionLimit, kEvictionLimit});
   const std::vector<std::string> rewritten = put_all(cache, "used", 100);

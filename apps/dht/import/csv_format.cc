@@ -10,6 +10,7 @@
 #include <dht/units.h>
 
 #include "import/entry_format.h"
+#include "output.h"
 
 namespace dht_tool {
 namespace {
@@ -105,7 +106,9 @@ bool is_title_row(const CsvRow& row) { return find_column(row, "key") && find_co
 
 class CsvFormat final : public EntryFormat {
  public:
-  CsvFormat(EntrySink& sink, char separator) : sink_(sink), rows_(separator) { sink.report.format = "CSV"; }
+  CsvFormat(EntrySink& sink, char separator) : sink_(sink), separator_(separator), rows_(separator) {
+    sink.report.format = "CSV";
+  }
 
   void feed(std::string_view text) override { rows_.feed(text, std::bind_front(&CsvFormat::take, this)); }
   void finish() override {
@@ -118,21 +121,27 @@ class CsvFormat final : public EntryFormat {
     if (std::ranges::all_of(row, [](const std::string& field) { return plain_name(field).empty(); })) return;
     if (titles_.empty()) return take_before_entries(std::move(row));
     const std::uint64_t line = rows_.line();
+    if (row == titles_) return void(sink_.report.notices.insert("A repeated title row is not imported."));
     if (row.size() != titles_.size()) {
-      refuse_file("line {} has {} fields, but the title row has {}. Put a field with the separator in quotes", line,
-                  row.size(), titles_.size());
+      refuse_file("line {} has {}, but the title row has {}{}", line, counted(row.size(), "field", "fields"),
+                  titles_.size(), row.size() > titles_.size() ? ". Put a field with the separator in quotes" : "");
     }
     if (!dht::is_utf8(row[key_]) || !dht::is_utf8(row[value_]))
       refuse_file("line {} is not UTF-8. Save the file so", line);
     for (std::size_t column = 0; column < row.size(); ++column) {
       if (column == key_ || column == value_ || column == ttl_ || row[column].empty()) continue;
-      if (plain_name(titles_[column]).empty()) refuse_file("line {} has a field in a column without a title", line);
-      sink_.ignore(titles_[column]);
+      // pandas writes its index without a title. Any later such field may be the rest of a value.
+      if (column > 0 && plain_name(titles_[column]).empty())
+        refuse_file("line {} has a field in a column without a title. Give the column one, or remove it", line);
+      sink_.ignore(titles_[column].empty() ? "the first column" : titles_[column]);
     }
     JsonLine entry{.key = std::move(row[key_]), .value = std::move(row[value_])};
     if (ttl_ && !plain_name(row[*ttl_]).empty()) {
       const auto ttl = dht::parse_duration(row[*ttl_], std::chrono::seconds(1));
       if (!ttl) refuse_file("the ttl in line {} is no time such as 60, 1.5 or 2h", line);
+      // Where semicolons separate the fields, a point may separate thousands.
+      if (separator_ == ';' && row[*ttl_].size() > 4 && row[*ttl_].rfind('.') == row[*ttl_].size() - 4)
+        refuse_file("the point in the ttl of line {} may separate thousands. Write whole seconds, or 1500ms", line);
       entry.ttl_s = std::chrono::duration<double>(*ttl).count();
     }
     sink_.add(std::move(entry), line);
@@ -154,6 +163,7 @@ class CsvFormat final : public EntryFormat {
   }
 
   EntrySink& sink_;
+  const char separator_;
   CsvSplitter rows_;
   CsvRow titles_;
   std::size_t key_ = 0;

@@ -24,7 +24,7 @@ constexpr ForeignFormat kForeignFormats[] = {
     {0, "\x1f\x8b", "it is compressed with gzip. Unpack it: gunzip -c FILE | dht import -"},
     {0, "\x28\xb5\x2f\xfd", "it is compressed with zstd. Unpack it: zstd -dc FILE | dht import -"},
     {1, "7zXZ\0"sv, "it is compressed with xz. Unpack it: xz -dc FILE | dht import -"},
-    {4, "1AY&SY", "it is compressed with bzip2. Unpack it: bzip2 -dc FILE | dht import -"},
+    {0, "BZh91AY&SY", "it is compressed with bzip2. Unpack it: bzip2 -dc FILE | dht import -"},
     {0, "PK\3\4", "it is a ZIP archive or a spreadsheet. Unpack it, or save the sheet as CSV in UTF-8"},
     {257, "ustar", "it is a tar archive. Unpack it"},
     {0, "REDIS0",
@@ -62,10 +62,13 @@ void EntryFile::take_text(std::string_view text, bool is_last) {
   const std::string_view beginning = std::string_view(beginning_).substr(0, kBeginningBytes);
   const std::size_t first = beginning.find_first_not_of(" \t\r\n");
   if (first == std::string_view::npos && beginning.size() < kBeginningBytes) refuse_file("it is empty");
-  for (const auto& [offset, signature, advice] : kForeignFormats) {
-    if (offset < beginning.size() && beginning.substr(offset).starts_with(signature)) refuse_file("{}", advice);
-  }
   const bool is_json = first == std::string_view::npos || beginning[first] == '{' || beginning[first] == '[';
+  // Text may have a signature by chance, but no zero byte.
+  const bool is_binary = beginning.find('\0') != std::string_view::npos;
+  for (const auto& [offset, signature, advice] : kForeignFormats) {
+    if ((offset == 0 || is_binary) && offset < beginning.size() && beginning.substr(offset).starts_with(signature))
+      refuse_file("{}", advice);
+  }
   format_ = is_json ? make_json_format(sink_, needs_checksum_) : make_csv_format(sink_, beginning);
   format_->feed(std::exchange(beginning_, {}));
 }

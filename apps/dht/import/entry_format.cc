@@ -12,7 +12,7 @@ namespace dht_tool {
 void EntrySink::add(JsonLine entry, std::uint64_t line) {
   if (entry.key.empty()) refuse_file("line {} has an empty key", line);
   const auto shown_key = [&entry] { return printable(entry.key.substr(0, 100)); };
-  if (!entry.value) refuse_file("line {} has no value for the key '{}'", line, shown_key());
+  if (!entry.value) refuse_file("line {} has no value for the key '{}', or null", line, shown_key());
   if (entry.ttl_s && !entry.end_ms && entry.version == 0 && *entry.ttl_s <= 0)
     refuse_file("line {} has a ttl that is not above 0. Leave it out for an entry that does not expire", line);
   if (entry.version == 0) {

@@ -56,7 +56,7 @@ class JsonFormat final : public EntryFormat {
     }
     JsonObject object;
     if (const simdjson::error_code error = parser_.parse(text.data(), text.size()).get(object))
-      refuse_file("line {} is damaged ({})", line(), simdjson::error_message(error));
+      refuse_file("line {} cannot be parsed as JSON ({})", line(), simdjson::error_message(error));
     const bool is_first = std::exchange(is_first_, false);
     if (is_entry(object)) return export_ ? take_exported(object, text) : take_entry(object, text, is_first);
     if (is_first && find_field(object, "dht_export"))
@@ -72,8 +72,11 @@ class JsonFormat final : public EntryFormat {
     if (find_field(object, "error") && find_field(object, "message") && object.size() <= 3)
       refuse_file("the node could not finish it ({}). See 'dht status'",
                   simdjson::minify(*find_field(object, "message")));
-    if (find_field(object, "count") && find_field(object, "crc32c")) {
+    std::uint64_t count = 0;
+    if (find_field(object, "crc32c") && (export_ || object["count"].get(count) == simdjson::SUCCESS)) {
       if (export_) export_->take_trailer(object);
+      if (!export_) sink_.report.format = "an export without its first line";
+      if (!export_ && sink_.report.entries < count) sink_.report.is_filtered = true;
       return true;
     }
     const auto next = export_ || object.size() != 1 ? std::nullopt : find_field(object, "next");
@@ -93,22 +96,32 @@ class JsonFormat final : public EntryFormat {
 
   void take_entry(JsonObject object, std::string_view text, bool is_first) {
     if (is_first) {
-      is_consul_ = objects_.has_array() && find_field(object, "flags");
-      sink_.report.format = is_consul_ ? "an export of Consul" : objects_.has_array() ? "a JSON array" : "JSON lines";
+      is_etcd_ = find_field(object, "mod_revision").has_value();
+      is_consul_ = find_field(object, "flags") && find_field(object, "flags")->is_uint64();
+      sink_.report.format = is_etcd_               ? "the entries of etcd"
+                            : is_consul_           ? "an export of Consul"
+                            : objects_.has_array() ? "a JSON array"
+                                                   : "JSON lines";
+      if (is_consul_ && !objects_.has_array()) {
+        refuse_file(
+            "line {} has 'flags', so its value may be Consul's base64. Import Consul's whole array, or remove "
+            "'flags' if the values are plain",
+            line());
+      }
     }
     const std::vector<std::string_view> literals = literal_values_of(text);
     JsonLine entry;
     std::size_t index = 0;
     for (const auto [name, value] : object)
       take_field(plain_name(name), text_of(value, literals.at(index++)), entry);
-    if (is_consul_ && !entry.value) entry.value.emplace();
-    if (!entry.value) {
+    if ((is_consul_ || is_etcd_) && !entry.value) entry.value.emplace();
+    if (!entry.value && !find_field(object, "value")) {
       refuse_file(
           "line {} has a field 'key', but no value. A listing needs ?values, and an object with an entry named "
           "'key' must be written as lines {{\"key\":...,\"value\":...}}",
           line());
     }
-    if (entry.end_ms && !entry.ttl_s) refuse_file("line {} has end_ms, but no ttl", line());
+    if (entry.end_ms && !entry.ttl_s) refuse_file("line {} has end_ms, but no ttl. Keep both, or remove both", line());
     sink_.add(std::move(entry), line());
   }
 
@@ -117,7 +130,7 @@ class JsonFormat final : public EntryFormat {
     if (!text || (name == "op" && text == "put") || (name == "flags" && text == "0")) return;
     if (name == "op" || name == "if_version" || name == "if_absent")
       refuse_file("line {} is a request, and not an entry. Send such lines to POST /batch", line());
-    const bool is_base64 = name.ends_with("64") || (is_consul_ && name == "value");
+    const bool is_base64 = name.ends_with("64") || is_etcd_ || (is_consul_ && name == "value");
     if (name == "key" || name == "key64") {
       if (!entry.key.empty()) refuse_file("line {} has two keys", line());
       entry.key = is_base64 ? decoded(*text) : *std::move(text);
@@ -179,6 +192,7 @@ class JsonFormat final : public EntryFormat {
   std::optional<ExportChecker> export_;
   bool is_first_ = true;
   bool is_consul_ = false;
+  bool is_etcd_ = false;
   bool has_ended_ = false;  ///< an object with all entries was read
 };
 

@@ -208,6 +208,7 @@ std::optional<StorageScanResult> ReadMarkingPartition::scan_unread(ScanCursor fr
   Function<bool(const Record&)> collect = [&](const Record& record) {
     if (!record.take_read_mark())
       chunk.entries.push_back({std::string(record.key()), version_of(record), index().position_of(record)});
+    // A count that is still above zero shows repeated use.
     if (record.is_marked_read() && record.bytes() <= MovedRecords::kLargestMovedBytes) lasting.push_back(&record);
     bytes += record.bytes();
     return bytes < max_bytes;

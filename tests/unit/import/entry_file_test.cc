@@ -69,6 +69,10 @@ TEST_CASE("every format gives its entries however it is saved") {
        R"({"header":{"cluster_id":14841639068965178418},"kvs":[{"key":"YQ==","value":"MS4xMA=="},)"
        R"({"key":"Yg==","value":"eAkieQ=="}],"count":2})"
        "\n"},
+      {"the entries of etcd",
+       R"([{"key":"YQ==","mod_revision":2,"value":"MS4xMA=="},{"key":"Yg==","value":"eAkieQ=="}])"
+       "\n"},
+      {"CSV", ",key,value\n0,a,1.10\n,key,value\n1,b,x\t\"y\n"},
       {"CSV", "key,value\na,1.10\nb,\"x\t\"\"y\"\n"},
       {"CSV", "sep=;\nValue;Note;KEY\n1.10;;a\n;;\nx\t\"y;n;b\n"},
       {"CSV", "Prices, as of May\n\"key\", \"value\"\na , 1.10\nb, \"x\t\"\"y\" \n"},
@@ -97,6 +101,8 @@ TEST_CASE("a file that could be misread is refused with the cause") {
       {"key,value\na,\xe4\n", "not UTF-8"},
       {"key,value\na,1\na,2\n", "line 3 has the key 'a' a second time"},
       {"key,value,ttl\na,1,0\n", "not above 0"},
+      {"key;value;ttl\na;1;3.600\n", "thousands"},
+      {R"({"key":"a","flags":0,"value":"YWJj"})", "Consul"},
       {R"({"key":"a"})", "no value"},
       {R"({"a":null})", "no value"},
       {R"({"op":"delete","key":"a"})", "/batch"},
@@ -110,11 +116,17 @@ TEST_CASE("a file that could be misread is refused with the cause") {
     CHECK_MESSAGE(read(file.first).error.find(file.second) != std::string::npos, read(file.first).error, file.second);
 }
 
+TEST_CASE("a value that has the signature of an archive is read") {
+  for (std::size_t before = 230; before < 260; ++before)
+    CHECK(read("key,value\na," + std::string(before, 'x') + "mustard").error == "");
+}
+
 TEST_CASE("a part of an export is read, but never counts as checked") {
   const Outcome filtered = read(join({kHeader, kSecond, trailer()}));
   CHECK(filtered.error == "");
   CHECK(filtered.report.is_filtered);
   CHECK_FALSE(filtered.report.is_verified);
+  CHECK(read(join({kSecond, trailer()})).report.is_filtered);
   const Outcome cut = read(join({kHeader, kFirst, kSecond.substr(0, 20)}), 7, /*needs_checksum=*/false);
   CHECK(cut.error == "");
   CHECK((cut.entries == Entries{{"a", "1.10"}}));

@@ -212,6 +212,21 @@ TEST_CASE("a node that begins to evict reports that early, and the newest view t
   CHECK(memory.parts_of_members().empty());
 }
 
+TEST_CASE("a full backup that evicts gets puts only while its primary keeps up") {
+  StorageDouble storage;
+  MemoryLimit memory(0, kLargestValue, storage);
+  memory.set_when_full(WhenFull::evict);
+  MembershipView view;
+  view.members = {{.node = NodeId{2}, .alive = true, .is_full = true, .eviction_ppm = 100'000}};
+  memory.set_view(view);
+  const NodeId backups[] = {NodeId{2}};
+  CHECK_FALSE(memory.is_one_full(backups));
+  memory.add_backlog(1 << 30);
+  CHECK(memory.is_one_full(backups));
+  memory.set_view({});
+  CHECK(memory.backlog_bytes() == 0);
+}
+
 TEST_CASE("an operator is told once that a node evicts, and once that it has refused puts nevertheless") {
   StorageDouble storage;
   MemoryLimit memory(kLimit, kLargestValue, storage);

@@ -13,6 +13,7 @@ namespace {
 /// index.
 constexpr std::uint64_t kEntryOverhead = 48;
 constexpr double kMillion = 1e6;
+constexpr std::uint64_t kMostBacklogWithoutLimit = 8 * 1024 * 1024;
 constexpr std::uint64_t kLargestEvictionStep = 8 * 1024;
 
 }  // namespace
@@ -40,12 +41,16 @@ std::uint64_t MemoryLimit::eviction_step_bytes() const noexcept {
   return max_bytes_ == 0 ? kLargestEvictionStep : std::min(kLargestEvictionStep, (max_bytes_ - for_clients_) / 16);
 }
 
+bool MemoryLimit::is_eviction_behind() const noexcept {
+  const std::uint64_t most_bytes = max_bytes_ == 0 ? kMostBacklogWithoutLimit : (max_bytes_ - for_clients_) / 2;
+  return backlog_bytes() > static_cast<std::int64_t>(most_bytes);
+}
+
 bool MemoryLimit::fits_here(std::uint64_t added_bytes) noexcept {
   if (storage_.is_full()) return false;
   if (max_bytes_ == 0) return true;
   if (storage_.memory_bytes() + added_bytes <= limit_for_puts()) return true;
-  const bool is_eviction_behind = backlog_bytes() > static_cast<std::int64_t>((max_bytes_ - for_clients_) / 2);
-  if (is_cache() && !is_eviction_behind && added_bytes <= for_clients_) return true;
+  if (is_cache() && !is_eviction_behind() && added_bytes <= for_clients_) return true;
   has_refused_.store(true, std::memory_order_relaxed);
   return false;
 }
@@ -53,6 +58,8 @@ bool MemoryLimit::fits_here(std::uint64_t added_bytes) noexcept {
 bool MemoryLimit::is_one_full(std::span<const NodeId> nodes) const {
   std::lock_guard lock(mutex_);
   return std::any_of(nodes.begin(), nodes.end(), [this](NodeId node) {
+    // A put does not make an evicting member grow, as long as this node frees as much.
+    if (!is_eviction_behind() && std::ranges::count(evicting_members_, node, &MemberPart::node) != 0) return false;
     return std::find(full_members_.begin(), full_members_.end(), node) != full_members_.end();
   });
 }
@@ -61,10 +68,10 @@ void MemoryLimit::set_view(const MembershipView& view) {
   std::vector<NodeId> full;
   std::vector<MemberPart> evicting;
   for (const MemberView& member : view.members) {
-    // A put does not make an evicting member grow, because the primary frees as much.
-    if (member.is_full && member.alive && member.eviction_ppm == 0) full.push_back(member.node);
+    if (member.is_full && member.alive) full.push_back(member.node);
     if (member.eviction_ppm != 0 && member.alive) evicting.push_back({member.node, member.eviction_ppm / kMillion});
   }
+  if (evicting.empty() && part_to_free() == 0) backlog_bytes_ = 0;
   const bool has_full = !full.empty();
   std::lock_guard lock(mutex_);
   evicting_members_ = std::move(evicting);

@@ -103,6 +103,7 @@ class MemoryLimit {
  private:
   /// Above these bytes puts are refused.
   std::uint64_t limit_for_puts() const noexcept { return when_full_ == WhenFull::evict ? max_bytes_ : for_clients_; }
+  bool is_eviction_behind() const noexcept;
   bool is_full() const noexcept {
     return storage_.is_full() || (max_bytes_ != 0 && storage_.memory_bytes() > limit_for_puts());
   }

@@ -2,9 +2,13 @@
 // is the primary. There is no quota of bytes to free per partition, because a partition may have only entries that are
 // in use.
 //
-// While a member evicts, each write that makes it grow frees as many bytes, before its answer. So the member's memory
-// stays level at any rate of writes, and however old its last report is. What the member has in excess is freed
+// While a member evicts, each write that makes it grow frees as many bytes. It does so before its answer, unless
+// another thread is evicting. So the member's memory stays level, however old its last report is.
+// What the member has in excess is freed
 // slowly, by the same fraction at each primary.
+//
+// A node that holds mostly backups would evict its newest entries while old ones stay at other primaries. So it lets
+// its own partitions grow into its reserve. Its excess then makes those primaries evict.
 //
 // Thread rule: call `evict` on the strand. The other methods may be called from any thread.
 #pragma once
@@ -47,15 +51,24 @@ class Evictor {
   /// The largest `part_to_free` of the members that have the partition. Zero unless this node is its primary.
   double part_of(PartitionId partition, const EvictingMembers& members) const;
   void make_room();
+  void measure_shares(Instant now);
+  /// The bytes that the hand must free now.
+  std::int64_t wanted_bytes(const ClusterMap& map);
   /// Moves the hand until nothing more must be freed, or a limit is reached. Does nothing if another call is at it.
-  void move_hand(const EvictingMembers& members, double most_checked_bytes, Duration longest);
+  /// `written_bytes` is zero unless the call makes room for writes.
+  void move_hand(const EvictingMembers& members, std::uint64_t written_bytes, Duration longest);
 
   PartitionTable& table_;
   const SessionParts& parts_;
   std::atomic<std::uint64_t> new_bytes_ = 0;  ///< noted since the last `make_room`
-  std::atomic<bool> is_moving_ = false;       ///< no mutex, because the handlers of an eviction may write
-  PartitionId hand_ = 0;                      ///< belongs to the call that has set `is_moving_`
-  std::optional<Instant> last_eviction_;      ///< the last call of `evict`, while members have an excess
+  std::atomic<PartitionId> last_written_ = 0;
+  std::atomic<std::int64_t> primary_bytes_ = 0;  ///< of the entries of which this node is the primary
+  std::atomic<bool> is_moving_ = false;          ///< no mutex, because the handlers of an eviction may write
+  // The next three belong to the call that has set `is_moving_`.
+  PartitionId hand_ = 0;
+  std::int64_t backup_bytes_ = 0;
+  std::optional<Instant> measured_at_;
+  std::optional<Instant> last_eviction_;  ///< the last call of `evict`, while members have an excess
 };
 
 }  // namespace dht::node
