@@ -31,6 +31,7 @@ TEST_CASE_FIXTURE(OneEntry, "If-Match on a read compares strong tags, before If-
 
 TEST_CASE_FIXTURE(OneEntry, "a write takes lists of tags") {
   CHECK(status("PUT /kv/k", "If-None-Match: \"x\", W/" + tag, "2") == "412");
+  CHECK(status("PUT /kv/k", "If-None-Match: \"*\"", "2") == "400");
   CHECK(status("PUT /kv/k", "If-Match: \"x\", \"7\"", "2") == "412");
   CHECK(status("PUT /kv/k", "If-Match: \"x\",, " + tag, "5") == "200");
   CHECK(status("DELETE /kv/k", "If-Match: \"x\", " + tag) == "412");

@@ -48,7 +48,7 @@ TEST_CASE_FIXTURE(Home, "a file of options means the same however it is saved") 
                                                 "idle-timeout = 1h\nlog-level = WARN\nsync = None\n")) {
     const dht::ParsedCommandLine parsed = read(file);
     REQUIRE_MESSAGE(parsed.options, parsed.err);
-    CHECK(parsed.warnings.empty());
+    CHECK(parsed.warnings.size() == 1);  // nodes of 0.2.0 would be in another zone
     CHECK(parsed.log_level == dht::LogLevel::warning);
     const dht::ServerOptions& options = *parsed.options;
     CHECK(options.data_dir == (directory.path() / "x").string());
@@ -74,6 +74,9 @@ TEST_CASE_FIXTURE(Home, "a doubtful value keeps working, with a warning") {
   CHECK(read("lease = 0500").options->lease == 500ms);
   CHECK(read("lease = 0500").options->adopts_cluster_lease);
   CHECK(warns("lease = 0500", "320 ms"));
+  CHECK(warns("data-dir = $HOME/x", "no variable is replaced"));
+  CHECK_FALSE(read("data-dir = # none").options);
+  CHECK(read("tls-cert = x").err.find("'tls-certificate'") != std::string::npos);
   CHECK(warns("lease = 30", "30s"));
   CHECK(warns("max-memory = 512", "512M"));
   CHECK(warns("port = 1\nport = 2", "earlier line is ignored"));
@@ -138,7 +141,7 @@ TEST_CASE_FIXTURE(Home, "the lowest limits of the control groups count") {
   CHECK(default_threads(limits) == 1);
   CHECK(warning_for_memory_limit(completed({}), limits).find("--max-memory to at most") != std::string::npos);
   CHECK_FALSE(warning_for_memory_limit(completed({.max_memory_bytes = 1 << 30}), limits).empty());
-  CHECK(warning_for_memory_limit(completed({.max_memory_bytes = 512 << 20}), limits).empty());
+  CHECK(warning_for_memory_limit(completed({.max_memory_bytes = 400 << 20}), limits).empty());
   CHECK(warning_for_memory_limit(completed({.data_dir = "d"}), limits).empty());
   CHECK(warning_for_memory_limit(completed({.data_dir = "d", .cache_bytes = 1 << 30}), limits).find("--cache") !=
         std::string::npos);

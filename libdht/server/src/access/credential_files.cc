@@ -59,15 +59,15 @@ void CredentialFiles::apply_secrets(const std::vector<std::string>& texts) {
   const auto [lines, secrets, has_two_readings] = access::parse_secret_file(texts.front());
   if (lines == 0 || lines > 2)
     throw std::invalid_argument(
-        "the file must have one or two lines with a secret, which does not begin with #. dhtd make-secret writes such "
-        "a "
-        "line");
+        "the file must have one or two lines with a secret that does not begin with #. "
+        "dhtd make-secret writes such a line");
   secret_ ? secret_->set(secrets[0], secrets[1])
           : void(secret_ = std::make_shared<dht::HmacSecret>(secrets[0], secrets[1]));
   if (!has_two_readings) return;
   log_(dht::LogLevel::warning,
        "the file of the cluster secret has a byte order mark, UTF-16 or a comment, which release 0.2.0 took for a part "
-       "of the secret. Both readings are accepted. When no node runs 0.2.0, save the file as plain text without "
+       "of the secret. Nodes with the same file connect in any case. When no node runs 0.2.0, save the file as plain "
+       "text without "
        "comments");
 }
 

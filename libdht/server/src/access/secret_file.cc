@@ -47,8 +47,9 @@ bool are_usable(const SecretLines& secrets) {
 SecretFile parse_secret_file(std::string_view file) {
   const SecretLines literal = literal_secrets(file);
   SecretLines secrets = decoded_secrets(file);
+  SecretFile parsed{.has_two_readings = are_usable(literal) && literal != secrets};
   if (!are_usable(secrets) && are_usable(literal)) secrets = literal;
-  SecretFile parsed{.lines = secrets.size(), .has_two_readings = are_usable(literal) && literal != secrets};
+  parsed.lines = secrets.size();
   // A proof has room for two secrets. One secret in common is enough.
   if (parsed.has_two_readings && std::ranges::find_first_of(secrets, literal) == secrets.end()) {
     secrets.resize(1);

@@ -22,6 +22,7 @@ std::string without_quotes(std::string_view text) {
 
 /// Returns where the comment behind a value begins, or the size of `text`.
 std::size_t find_comment(std::string_view text) noexcept {
+  if (text.starts_with("# ") || text.starts_with("; ")) return 0;
   const std::size_t closing_quote = begins_with_quote(text) ? text.find(text.front(), 1) : std::string_view::npos;
   for (std::size_t at = closing_quote == std::string_view::npos ? 1 : closing_quote; at < text.size(); ++at) {
     if ((text[at] == '#' || text[at] == ';') && (text[at - 1] == ' ' || text[at - 1] == '\t')) return at;

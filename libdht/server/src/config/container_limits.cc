@@ -22,7 +22,8 @@ constexpr std::uint64_t kNoMemoryLimit = std::uint64_t{1} << 62;
 // The memory that a node needs besides requests in flight. libdht/doc/capacity.md states the same numbers.
 constexpr std::uint64_t kProcessBytes = 64 * kMebibyte;
 constexpr std::uint64_t kWriteBufferBytes = 100 * kMebibyte;
-constexpr double kFragmentation = 1.5;
+constexpr double kMemoryPerCacheByte = 1.5;
+constexpr double kMemoryPerEntryByte = 2;
 
 /// Returns word number `index` of a file as a number; nullopt for "max", "-1" or a missing file.
 std::optional<std::uint64_t> number_in(const std::filesystem::path& path, int index = 0) {
@@ -79,7 +80,8 @@ std::string warning_for_memory_limit(const dht::ServerOptions& options, const Co
   const bool is_durable = !options.data_dir.empty();
   const std::uint64_t fixed = kProcessBytes + options.max_request_memory_bytes + (is_durable ? kWriteBufferBytes : 0);
   const std::uint64_t left = *limits.memory_bytes - std::min(*limits.memory_bytes, fixed);
-  const auto fitting = static_cast<std::uint64_t>(static_cast<double>(left) / kFragmentation);
+  const auto fitting =
+      static_cast<std::uint64_t>(static_cast<double>(left) / (is_durable ? kMemoryPerCacheByte : kMemoryPerEntryByte));
   const std::uint64_t given = is_durable ? options.cache_bytes : options.max_memory_bytes;
   if ((is_durable || given != 0) && given <= fitting) return {};
   const std::string_view option = is_durable ? "--cache" : "--max-memory";

@@ -81,7 +81,7 @@ std::size_t edit_distance(std::string_view from, std::string_view to) {
   return row.back();
 }
 
-/// Returns the option whose name differs from `name` only by case, separators and a typing error; or null.
+/// Returns the option whose name differs from `name` only by case, separators, a typing error or a word; or null.
 const CLI::Option* find_similar(CLI::App& options, std::string_view name) {
   const auto letters_of = [](std::string_view text) {
     std::string letters = http::to_lower(text);
@@ -92,7 +92,11 @@ const CLI::Option* find_similar(CLI::App& options, std::string_view name) {
   const CLI::Option* similar = nullptr;
   std::size_t least = typed.size() < 8 ? 2 : 3;
   for (const CLI::Option* option : options.get_options(takes_value)) {
-    const std::size_t distance = edit_distance(typed, letters_of(option->get_lnames().front()));
+    const std::string letters = letters_of(option->get_lnames().front());
+    const bool differs_by_word = (typed.size() >= 4 && letters.find(typed) != std::string::npos) ||
+                                 (letters.size() >= 6 && typed.starts_with(letters));
+    if (differs_by_word && similar == nullptr) similar = option;
+    const std::size_t distance = edit_distance(typed, letters);
     if (distance < std::exchange(least, std::min(least, distance))) similar = option;
   }
   return similar;
@@ -109,11 +113,18 @@ std::string value_in(const ConfigLine& line, std::string_view value_name, const 
   if (line.value == line.rest_of_line) return line.value;
   std::error_code unreadable;
   const bool is_existing_path = is_path(value_name) && std::filesystem::exists(line.rest_of_line, unreadable);
-  const bool is_whole = is_existing_path || (value_name == "NAME" && line.has_doubtful_comment);
-  if (is_whole || line.name == "name") {
-    values.warn(fmt::format("{}: {} is '{}'{}. Put the value in quotes, and a comment on a line of its own", place,
-                            line.name, is_whole ? line.rest_of_line : line.value,
-                            is_existing_path ? ", because this path exists" : ""));
+  const bool is_name = value_name == "NAME";
+  const bool is_whole = is_existing_path || (is_name && (line.has_doubtful_comment || line.value.empty()));
+  if (is_whole) {
+    values.warn(
+        fmt::format("{}: the comment is taken for a part of {}, '{}'{}. To end this warning, put the value in "
+                    "quotes",
+                    place, line.name, line.rest_of_line, is_existing_path ? ", because this path exists" : ""));
+  } else if (is_name) {
+    values.warn(
+        fmt::format("{}: {} is '{}', but release 0.2.0 reads '{}'. To end this warning, move the comment to a "
+                    "line of its own",
+                    place, line.name, line.value, line.rest_of_line));
   }
   return is_whole ? line.rest_of_line : line.value;
 }

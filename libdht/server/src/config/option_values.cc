@@ -1,5 +1,6 @@
 #include "config/option_values.h"
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <cstdint>
@@ -21,6 +22,9 @@ constexpr std::uint64_t kLeastLikelyMemoryBytes = std::uint64_t{64} * 1024;
 /// A lease below this many milliseconds was probably meant in seconds.
 constexpr std::uint64_t kLeastLikelyLeaseMs = 61;
 
+/// A shell would replace or remove these.
+constexpr std::string_view kSignsOfOtherSyntax[] = {"$", "\"", "'", "“"};
+
 /// Returns the number that release 0.2.0 read from a text with a leading zero, if it differs from the decimal one.
 std::optional<std::uint64_t> octal_reading(std::string_view text) noexcept {
   std::uint64_t octal = 0;
@@ -39,6 +43,10 @@ std::string normalize_duration(std::string& text, std::chrono::microseconds unit
 }  // namespace
 
 std::string OptionValues::normalize(std::string_view option, std::string_view value_name, std::string& text) {
+  const auto is_at_start = [&text](std::string_view sign) { return text.starts_with(sign); };
+  if ((value_name == "DIR" || value_name == "NAME") && std::ranges::any_of(kSignsOfOtherSyntax, is_at_start))
+    warn(
+        fmt::format("{} is {}, exactly as it is written: no variable is replaced, and no quote removed", option, text));
   if (is_path(value_name)) return normalize_path(option, text);
   if (value_name == "N" || value_name == "PORT") return normalize_count(option, text);
   if (value_name == "BYTES") return normalize_size(option, text);

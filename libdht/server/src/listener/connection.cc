@@ -362,6 +362,14 @@ void Connection::close_hoarder() {
   give_up();
 }
 
+/// Tries a write, because a socket reports that it is writable only when a third of its buffer is free.
+bool Connection::has_client_read() {
+  std::error_code error;
+  const std::size_t bytes = stream_.write_some(session_->output(), error);
+  if (bytes != 0) session_->output_written(bytes);
+  return bytes != 0;
+}
+
 void Connection::sweep() {
   if (close_if_abusive()) return;
   // A connection that takes no input does not see the end of its input.
@@ -377,12 +385,13 @@ void Connection::sweep() {
     if (timeouts.sweep_period() * ++linger_sweeps_ >= timeouts.linger) close();
     return;
   }
+  if (session_->is_refusing() && is_idle()) return finish();
   const auto phase = session_->phase();
   const bool is_exhausted = patience_.exhausted(phase, session_->progress(), timeouts);
   if (phase != Phase::idle || patience_.had_progress()) worker_.note_active(*this);
   const bool is_stuck = phase == Phase::writing && !session_->wants_input() &&
                         (is_exhausted || patience_.lasted(timeouts.backlog, timeouts));
-  if (is_stuck && session_->refuse_backlog()) return advance();
+  if (is_stuck && (has_client_read() || session_->refuse_backlog())) return advance();
   if (!is_exhausted || (phase == Phase::idle && session_->may_stay_idle())) return;
   if (phase == Phase::head || phase == Phase::body) {
     worker_.access().audit().count_refusal(access::RefusalReason::too_slow);

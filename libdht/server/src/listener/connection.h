@@ -113,6 +113,7 @@ class Connection final : public SessionHost {
   void advance();
   void write_and_continue();
   bool close_if_abusive();
+  bool has_client_read();
   bool flush();
   void await_writable();
   void hand_over();

@@ -95,6 +95,8 @@ class ProtocolSession {
   /// The client reads no answers, and its waiting requests take too much memory. Answers these and all later requests
   /// with an error, so that the client can finish sending. Returns false if there are no such requests.
   virtual bool refuse_backlog() { return false; }
+  /// True after `refuse_backlog`. The connection ends when it is idle, because the client has then sent all requests.
+  virtual bool is_refusing() const noexcept { return false; }
   /// The server will stop soon.
   virtual void announce_end() noexcept {}
   /// The server stops: end once the requests that have arrived are answered.

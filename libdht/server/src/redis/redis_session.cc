@@ -71,7 +71,7 @@ RedisSession::RedisSession(RedisProtocol& protocol, RedisService& service, View 
       client_{.view = view, .id = ++service.connections} {}
 
 std::size_t RedisSession::take(std::string_view bytes) {
-  if (is_closing_ || !admit()) return bytes.size();
+  if (is_closing_ || (refusal_ && refusal_->is_input_malformed) || !admit()) return bytes.size();
   reader_.append(bytes);
   if (!reader_.has_command()) {
     parse();
@@ -107,47 +107,45 @@ std::size_t RedisSession::held_bytes() const noexcept {
 bool RedisSession::wants_input() const noexcept {
   if (is_closing_ || has_input_ended_) return false;
   if (!reader_.has_command()) return true;
-  return !refused_commands_ && replies_.is_output_full() && reader_.waiting_bytes() < service_.limits.max_batch_bytes &&
+  return !refusal_ && replies_.is_output_full() && reader_.waiting_bytes() < service_.limits.max_batch_bytes &&
          memory_.is_fair(held_bytes());
 }
 
 bool RedisSession::refuse_backlog() {
-  if (refused_commands_ || is_closing_ || !reader_.has_command() || !replies_.is_output_full()) return false;
+  if (refusal_ || is_closing_ || has_input_ended_ || !reader_.has_command() || !replies_.is_output_full()) return false;
   const bool is_at_own_limit = reader_.waiting_bytes() >= service_.limits.max_batch_bytes;
   const std::string cause = is_at_own_limit ? "an unread pipeline is over the limit of " +
                                                   std::to_string(service_.limits.max_batch_bytes) +
                                                   " bytes (option --max-batch-bytes)"
                                             : "there is no memory for an unread pipeline (option --max-request-memory)";
   host_.log_refusal(cause);
-  backlog_error_ = error_reply("ERR this command and all later ones were not carried out: " + cause +
-                               ". Connect again, and read the replies after fewer commands.");
-  refused_commands_ = 0;
+  refusal_ = Refusal{error_reply("ERR this command and all later ones were not carried out: " + cause +
+                                 ". Connect again, and read the replies after fewer commands.")};
   return true;
 }
 
 /// Every command gets a reply, because libraries show an error only after they have read all replies of a pipeline.
 void RedisSession::continue_refusing() {
-  for (std::uint64_t dropped = 0; dropped < 16 * kCommandsInARow; ++dropped, ++begun_commands_, ++*refused_commands_) {
+  for (std::uint64_t dropped = 0;; ++dropped, ++begun_commands_, ++refusal_->missing_replies) {
     if (!reader_.has_command()) parse();
-    if (!reader_.has_command()) break;
+    if (!reader_.has_command() || dropped == 16 * kCommandsInARow) break;
     reader_.pop();
   }
-  if (!reader_.has_command()) parse();
-  if (reader_.has_command()) host_.resume_later();
-  for (; *refused_commands_ > 0 && replies_.has_room(); --*refused_commands_)
-    reply_with(std::exchange(backlog_error_, "-ERR not carried out: pipeline too long\r\n"), nullptr);
-  waits_for_room_ = *refused_commands_ > 0;
-  replies_.continue_long_reply();
-  if (!reader_.has_command() &&
-      (!waits_for_room_ || !reader_.failure().empty() ||
-       reader_.incomplete_bytes() > listener::kSmallRequestBytes + service_.limits.max_value_bytes)) {
-    is_closing_ = true;
+  if (reader_.has_command()) {
+    host_.resume_later();
+  } else if (!reader_.failure().empty()) {
+    refusal_->is_input_malformed = true;
     reader_.clear();
   }
+  for (; refusal_->missing_replies > 0 && replies_.has_room(); --refusal_->missing_replies)
+    reply_with(std::exchange(refusal_->next_reply, "-ERR not carried out: pipeline too long\r\n"), nullptr);
+  replies_.continue_long_reply();
+  waits_for_room_ = refusal_->missing_replies > 0;
+  is_closing_ = !waits_for_room_ && !reader_.has_command() && (has_input_ended_ || refusal_->is_input_malformed);
 }
 
 void RedisSession::resume() {
-  if (refused_commands_ && !is_closing_) return continue_refusing();
+  if (refusal_ && !is_closing_) return continue_refusing();
   std::uint64_t begun = 0;
   while (!is_closing_ && read_commands()) {
     waits_for_room_ = !replies_.has_room();

@@ -69,6 +69,7 @@ class RedisSession final : public listener::ProtocolSession {
   void end_of_input() override { has_input_ended_ = true; }
   void time_out() override { close_with_error("ERR Protocol error: the rest of the command did not arrive in time"); }
   bool refuse_backlog() override;
+  bool is_refusing() const noexcept override { return refusal_.has_value(); }
   void finish() override { has_input_ended_ = true; }
   void stop_taking_requests() override { is_closing_ = true; }
   void on_closed() override { replies_.break_off(); }
@@ -81,6 +82,13 @@ class RedisSession final : public listener::ProtocolSession {
   bool may_stay_idle() const noexcept override { return true; }
 
  private:
+  /// The state after `refuse_backlog`.
+  struct Refusal {
+    std::string next_reply{};
+    std::uint64_t missing_replies = 0;
+    bool is_input_malformed = false;  ///< further input is discarded
+  };
+
   void parse();
   bool read_commands();
   void continue_refusing();
@@ -105,9 +113,8 @@ class RedisSession final : public listener::ProtocolSession {
   Redirector redirector_;
   SlotBatch slot_batch_;  ///< empty outside of `resume`
   std::uint64_t begun_commands_ = 0;
-  std::optional<std::uint64_t> refused_commands_;  ///< after `refuse_backlog`: those that have no reply yet
-  std::string backlog_error_;                      ///< the next of these replies
-  unsigned unauthenticated_commands_ = 0;          ///< in a row
+  std::optional<Refusal> refusal_;
+  unsigned unauthenticated_commands_ = 0;  ///< in a row
   bool is_client_ = false;
   bool uses_slot_batches_ = false;
   bool waits_for_room_ = false;   ///< a command waits because of the limits of ReplyQueue

@@ -8,6 +8,7 @@
 #include <dht/partitioner.h>
 
 #include "base/integer_text.h"
+#include "base/transaction_run.h"
 
 namespace dhtd::redis {
 namespace {
@@ -32,16 +33,35 @@ class SlicedCommand : public std::enable_shared_from_this<SlicedCommand> {
     words_.resize(slots.size());
     for (std::size_t key = 0; key < slots.size(); ++key)
       words_[slot_ends_[slots[key]]++] = static_cast<std::uint32_t>(1 + key * stride);
-    call_.host.post([self = shared_from_this()] { self->run_slice(); });
+    call_.host.post([self = shared_from_this()] { self->check_and_run(); });
   }
 
  private:
+  /// No slice may run if the table would refuse a later one.
+  void check_and_run() {
+    for (std::size_t first = 0, end = 0; first < words_.size(); first = end) {
+      end = std::min(*std::ranges::upper_bound(slot_ends_, first), first + dht::kMaxTransactionSteps);
+      dht::base::TransactionSize size;
+      for (std::size_t key = first; key < end; ++key) {
+        const Arguments words = words_of(key);
+        size.add(Step::put(words.front(), words.size() > 1 ? words.back() : ""));
+      }
+      if (size.is_too_large()) return take({.error = dht::Errc::too_large});
+    }
+    run_slice();
+  }
+
+  /// A key, and its value if it has one.
+  Arguments words_of(std::size_t key) const {
+    return call_.arguments.subspan(words_[key], call_.command.keys.stride());
+  }
+
   void run_slice() {
     std::vector<std::string_view> slice{call_[0]};
     for (const std::size_t enough = next_ + kSliceKeys; next_ < std::min(enough, words_.size());) {
       const std::size_t end = std::min(*std::ranges::upper_bound(slot_ends_, next_), next_ + kSliceKeys);
       for (; next_ < end; ++next_) {
-        const Arguments words = call_.arguments.subspan(words_[next_], call_.command.keys.stride());
+        const Arguments words = words_of(next_);
         slice.insert(slice.end(), words.begin(), words.end());
       }
     }

@@ -234,7 +234,7 @@ std::string_view take_line(std::string_view& batch) noexcept {
 std::optional<http::HttpFailure> parse_batch_line(std::string_view json, const http::Limits& limits, BatchLine& line) {
   if (is_too_long(json, limits)) {
     return http::HttpFailure{413, "too_large",
-                             fmt::format("it has {} bytes, which is too long for a value of at most {} bytes (option "
+                             fmt::format("it has {} bytes, but a value has at most {} bytes (option "
                                          "--max-value-bytes). Each object needs a line of its own.",
                                          json.size(), limits.max_value_bytes)};
   }

@@ -25,6 +25,8 @@ using http::Responder;
 
 constexpr std::string_view kStrictPrefix = "/kv/";
 constexpr std::chrono::milliseconds kLongestWait = std::chrono::hours(1);
+constexpr const char* kMalformedCondition =
+    "If-Match and If-None-Match take * without quotes, or entity tags in quotes, as an ETag field gave them.";
 
 struct EntryParameters {
   dht::Ttl ttl{};
@@ -78,6 +80,8 @@ void EntryHandler::handle(const http::Request& request, Responder responder) {
     if (failure) return responder.fail(*failure);
   }
   if (http::is_read(request.method)) {
+    if (request.field(Field::if_match) && !EntityConditions(request).is_well_formed())
+      return responder.fail({400, "bad_request", kMalformedCondition});
     if (parameters.wait) return wait(*key, *parameters.wait, request, context, std::move(responder));
     return get(*key, request, context, std::move(responder));
   }
@@ -86,10 +90,7 @@ void EntryHandler::handle(const http::Request& request, Responder responder) {
                            "Nothing was changed: a value cannot be written in parts. Send it without Content-Range."});
   }
   EntityConditions conditions(request);
-  if (!conditions.is_well_formed()) {
-    return responder.fail({400, "bad_request",
-                           "If-Match and If-None-Match take * or entity tags, in quotes, as an ETag field gave them."});
-  }
+  if (!conditions.is_well_formed()) return responder.fail({400, "bad_request", kMalformedCondition});
   using Step = dht::TransactionStep;
   Step step = parameters.add                  ? Step::add(*key, *parameters.add, parameters.ttl)
               : request.method == Method::del ? Step::erase(*key)

@@ -18,6 +18,7 @@ bool is_quoted(std::string_view tag) noexcept {
 /// A list may have empty items (RFC 9110, 5.6.1.2).
 bool is_tag_list(std::string_view list) noexcept {
   if (list == "*") return true;
+  if (list == "\"*\"") return false;  // a client that means * must not overwrite a lock
   bool has_tag = list.empty();
   while (!list.empty()) {
     const std::string_view tag = http::take_item(list);

@@ -25,8 +25,8 @@ Translation for_each_key(const CommandCall& call, Step step) {
 Translation del(const CommandCall& call) { return for_each_key(call, Step::erase({})); }
 Translation exists(const CommandCall& call) { return for_each_key(call, read_without_value({})); }
 
-/// Only a read of its value protects an entry from eviction. The condition makes the primary read the value without
-/// sending it.
+/// A read of only its version does not protect an entry from eviction. The condition makes the primary read the value
+/// without sending it.
 Translation touch(const CommandCall& call) {
   return for_each_key(call, skip_unless(dht::Precondition::equals(""), read_without_value({})));
 }
