@@ -97,9 +97,10 @@ TEST_CASE("in a target the key ends at the question mark, a plus sign is not a b
   CHECK(node.http().get("/db/a%2bb+c?other").body == "x");
 }
 
-TEST_CASE("a target in absolute form is accepted") {
+TEST_CASE("a target in absolute form is accepted if its host is known") {
   TestNode node({.name = "a"});
-  CHECK(node.http().put("http://somewhere.example:80/db/key", "x").status == 200);
+  CHECK(node.http().put("http://somewhere.example:80/db/key", "x").status == 403);
+  CHECK(node.http().put("http://localhost:80/db/key", "x").status == 200);
   CHECK(node.get("key") == "x");
 }
 

@@ -125,10 +125,10 @@ class Export(ToolTest):
         self.dht(small, "import", "-", stdin=export, code=REFUSED, says="'large'")
         self.assertEqual(self.entries(small), {b"small\t1"})
 
-    def test_changed_line_ends_are_named(self):
+    def test_changed_line_ends_do_not_matter(self):
         export = make_export({"key": "k", "value": "v"})
-        self.dht(self.b, "import", "-", stdin=export.replace(b"\n", b"\r\n"), code=BAD_FILE, says="CR LF")
-        self.dht(self.b, "import", "-", stdin=export[:-1], code=BAD_FILE, says="in its last line")
+        self.dht(self.b, "import", "-", stdin=export.replace(b"\n", b"\r\n"), says="Imported 1 of 1")
+        self.dht(self.b, "import", "-", "--check", stdin=export[:-1], says="complete")
 
     def test_an_import_adapts_to_eviction_and_to_small_batches(self):
         self.fill(self.a, 6000, value_bytes=1000)

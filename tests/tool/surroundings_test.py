@@ -11,7 +11,7 @@ from unittest import mock
 
 from harness import HOST, free_port
 from harness.resp import Connection, encode
-from tool_case import BAD_FILE, DHTD, ToolTest, address
+from tool_case import BAD_FILE, DHTD, NODE_OPTIONS, ToolTest, address
 
 
 def peak_bytes(node):
@@ -42,7 +42,8 @@ class Surroundings(ToolTest):
 
     def test_no_name_or_key_controls_the_terminal(self):
         text = "a\u009b31m\u202eb"
-        node = self.node("--zone", text, "--name", text)
+        node = self.servers.launch_node(text, free_port(), *NODE_OPTIONS, "--zone", text)
+        self.servers.wait_for("the node is ready", node.is_ready)
         self.dht(node, "put", text, text)
         for output in (self.dht(node, "ls", "--values"), self.dht(node, "ls", "--json"), self.dht(node, "status"),
                        self.dht(node, "where", text), node.log().encode()):
@@ -58,7 +59,7 @@ class Surroundings(ToolTest):
     def test_a_stored_zone_and_the_lease_of_the_cluster_win(self):
         config = self.directory / "config"
         config.write_text("zone = a # x\n")
-        options = ("--name=n", "--data-dir", str(self.directory / "data"), "--config", str(config))
+        options = ("--data-dir", str(self.directory / "data"), "--config", str(config))
         first = self.node(*options, "--zone", "a # x", "--lease", "2048")
         first.stop()
         again = self.node(*options, "--lease", "04000", port=first.port)
@@ -68,9 +69,8 @@ class Surroundings(ToolTest):
         self.assertIn("a # x", [member["zone"] for member in joined.status()["members"]])
 
     def test_cluster_clients_are_sent_to_the_advertised_address(self):
-        port = free_port()
-        self.node(f"--redis-cluster-port={port}", "--advertise-redis-cluster=outside.example:7001")
-        with Connection(port) as redis:
+        node = self.node("--advertise-redis-cluster=outside.example:7001")
+        with Connection(node.cluster_port) as redis:
             self.assertEqual(redis.call("CLUSTER", "SLOTS")[0][2][:2], [b"outside.example", 7001])
 
     def test_a_line_far_over_the_limit_is_refused_without_parsing(self):
