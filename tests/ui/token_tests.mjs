@@ -41,11 +41,11 @@ export function tokenTests() {
       await shows(page, '#entry-value', 'bread');
       await listPrefix(page, 'sal');
       await shows(page, '#key-count', 'The token does not allow this prefix.');
-      assert.equal(page.url(), `${node.url}/ui/`);
+      assert.equal(page.url(), `${node.url}/ui/#key=shop%2Ftoday`);
 
       writeFileSync(tokens, withoutShop);
       await shows(page, '#health', 'Signed out');
-      assert.doesNotMatch(await page.content(), /bread|shop\/today|salary/);
+      assert.doesNotMatch(page.url() + await page.content(), /bread|today|salary/);
       assert.equal(await page.evaluate(() => sessionStorage.length + localStorage.length), 0);
     });
   });

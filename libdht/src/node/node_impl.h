@@ -124,7 +124,6 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void run_housekeeping();
   /// Evicts entries, and schedules its next run until no member must evict. On the strand.
   void evict();
-  void evict_after(Duration wait);
   void found_kept(StatusHandler done);
   /// Called when the storage has failed. Stops serving, as after a crash. Reports `sentence`, which names the cause.
   void on_storage_failed(const std::string& sentence);
@@ -165,8 +164,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::atomic<bool> has_stepped_aside_ = false;
   std::atomic<bool> is_excluded_ = false;
   std::atomic<bool> housekeeping_sleeps_ = false;  ///< `run_housekeeping` runs after 1 s, or earlier if it is woken
-  std::atomic<bool> is_evicting_ = false;          ///< `evict` will run when its timer ends, or earlier
-  std::atomic<bool> is_evicting_now_ = false;      ///< `evict` will run within `kUrgentEvictionInterval`
+  std::atomic<bool> is_evicting_ = false;          ///< `evict` will run
   std::atomic<Instant> leader_heard_{Instant{Duration::min()}};
   const Instant started_ = parts_.scheduler->now();
   Duration disk_allowance_{0};  ///< on the strand

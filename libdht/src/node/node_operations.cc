@@ -21,8 +21,6 @@ constexpr Duration kSweepInterval = std::chrono::milliseconds(100);
 constexpr Duration kShortestPause = std::chrono::milliseconds(1);
 /// The time between two runs of `evict`, while members must evict.
 constexpr Duration kEvictionInterval = std::chrono::milliseconds(10);
-/// The same while half of the reserve is in use. Each run looks at all partitions, so a shorter time costs too much.
-constexpr Duration kUrgentEvictionInterval = std::chrono::milliseconds(1);
 /// How long `run_housekeeping` sleeps if there is no work. New work wakes it.
 constexpr Duration kIdleInterval = std::chrono::seconds(1);
 
@@ -120,21 +118,13 @@ void Node::Impl::on_view(const MembershipView& view) {
 }
 
 void Node::Impl::wake_eviction() {
-  const bool is_urgent = memory_.urgent_bytes() != 0;
-  std::atomic<bool>& will_run = is_urgent ? is_evicting_now_ : is_evicting_;
-  if (will_run || will_run.exchange(true)) return;
-  is_evicting_ = true;
-  strand_.post([this, is_urgent] { evict_after(is_urgent ? kUrgentEvictionInterval : kEvictionInterval); });
-}
-
-void Node::Impl::evict_after(Duration wait) {
-  eviction_timer_ = strand_.call_later(wait, [this] { evict(); });
+  if (is_evicting_ || is_evicting_.exchange(true)) return;
+  strand_.post([this] { evict(); });
 }
 
 void Node::Impl::evict() {
-  is_evicting_now_ = false;
   is_evicting_ = current()->evictor().evict(strand_.now());
-  if (is_evicting_) evict_after(kEvictionInterval);
+  if (is_evicting_) eviction_timer_ = strand_.call_later(kEvictionInterval, [this] { evict(); });
 }
 
 }  // namespace dht

@@ -67,6 +67,7 @@ function showDenial(refusal) {
   keyList.stop();
   entryView?.stop();
   panels.remove();
+  if (lastAnswer) history.replaceState(null, '', location.pathname);
   fill(byId('node'));
   fill(byId('notice'));
   if (refusal.status === 403) return showHealth({ tone: 'bad', text: 'Not allowed', alert: refusal.message });

@@ -73,6 +73,8 @@ class MemoryLimit {
   /// The bytes that the Evictor has yet to free. Negative if it has freed too many.
   std::int64_t backlog_bytes() const noexcept { return backlog_bytes_; }
   void add_backlog(std::int64_t bytes) noexcept { backlog_bytes_ += bytes; }
+  /// True if the backlog is so large that puts over the limit are refused.
+  bool is_eviction_behind() const noexcept;
   /// Writes that add fewer bytes need not evict yet.
   std::uint64_t eviction_step_bytes() const noexcept;
   struct MemberPart {
@@ -103,7 +105,6 @@ class MemoryLimit {
  private:
   /// Above these bytes puts are refused.
   std::uint64_t limit_for_puts() const noexcept { return when_full_ == WhenFull::evict ? max_bytes_ : for_clients_; }
-  bool is_eviction_behind() const noexcept;
   bool is_full() const noexcept {
     return storage_.is_full() || (max_bytes_ != 0 && storage_.memory_bytes() > limit_for_puts());
   }

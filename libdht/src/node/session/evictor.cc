@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <limits>
+#include <cmath>
 #include <memory>
 
 namespace dht::node {
@@ -15,10 +15,13 @@ constexpr Duration kLongestEviction = std::chrono::milliseconds(5);
 /// A write checks at most this many times its own bytes. So the hand passes all entries several times before the writes
 /// have filled the reserve, which is enough even if all entries were in use.
 constexpr double kCheckedPerWrittenByte = 64;
+/// The hand's speed for an excess is limited, so that a primary whose entries are all in use keeps them.
+constexpr double kCheckedPerExcessByte = 8;
+constexpr double kLeastTurnsPerLease = 0.25;
 /// A member of release 0.2.0 reports a multiple of its excess, which must not empty the cache.
 constexpr double kLargestPartPerLease = 0.5;
-/// A node whose own partitions have less than this part of an even share of its entries evicts only if it is urgent.
-constexpr double kLeastShare = 0.8;
+/// A node whose own partitions have less than this part of an even share of its limit evicts only if it is urgent.
+constexpr double kLeastShare = 0.3;
 /// A node's own partitions may always take its limit divided by this, which fits into its reserve.
 constexpr std::uint64_t kKeptDivisor = 16;
 constexpr Duration kMeasureInterval = std::chrono::milliseconds(10);
@@ -51,7 +54,9 @@ void Evictor::note_write(PartitionId partition, std::uint64_t bytes) {
 void Evictor::make_room() {
   // Several small writes share one erase, which is replicated.
   if (new_bytes_ < parts_.memory.eviction_step_bytes() || is_moving_) return;
-  move_hand(evicting_members(), new_bytes_.exchange(0), table_.lease() / 10);
+  HandTask task{.written_bytes = new_bytes_.exchange(0)};
+  task.may_check_bytes = kCheckedPerWrittenByte * static_cast<double>(task.written_bytes);
+  move_hand(evicting_members(), task, table_.lease() / 10);
 }
 
 bool Evictor::evict(Instant now) {
@@ -65,6 +70,7 @@ bool Evictor::evict(Instant now) {
   const Duration elapsed = std::min(now - last_eviction_.value_or(now), table_.lease() / 2);
   last_eviction_ = now;
   double excess_bytes = 0;
+  double check_bytes = 0;
   for (PartitionId partition = 0; partition < table_.size(); ++partition) {
     const double part = part_of(partition, members);
     if (!has_excess(part)) continue;
@@ -72,72 +78,80 @@ bool Evictor::evict(Instant now) {
       return slot.replica ? MemoryLimit::bytes_of_entries(slot.replica->statistics()) : 0;
     });
     excess_bytes += static_cast<double>(bytes) * std::min(part, kLargestPartPerLease);
+    check_bytes += static_cast<double>(bytes) * std::max(kCheckedPerExcessByte * part, kLeastTurnsPerLease);
   }
-  // Add nothing while the hand is behind: the next call measures the excess again.
-  if (parts_.memory.backlog_bytes() < kCheckedTogether)
-    parts_.memory.add_backlog(1 + static_cast<std::int64_t>(excess_bytes * (1.0 * elapsed / table_.lease())));
-  move_hand(members, 0, kLongestEviction);
+  // Do not carry a rest over: the next call measures the excess again.
+  const double leases = 1.0 * elapsed / table_.lease();
+  excess_.to_free_bytes = std::min(*excess_.to_free_bytes, 0.0) + excess_bytes * leases;
+  excess_.may_check_bytes = std::min(excess_.may_check_bytes, 0.0) + check_bytes * leases;
+  move_hand(members, excess_, kLongestEviction);
   return true;
 }
 
-void Evictor::measure_shares(Instant now) {
+void Evictor::measure_share(Instant now) {
   if (measured_at_ && now - *measured_at_ < kMeasureInterval) return;
   measured_at_ = now;
-  StorageStatistics as_primary;
-  StorageStatistics as_backup;
-  table_.for_each_slot([&](PartitionId, const PartitionSlot& slot) {
-    if (slot.replica) (slot.has_role(Replica::Role::primary) ? as_primary : as_backup) += slot.replica->statistics();
-  });
-  primary_bytes_ = static_cast<std::int64_t>(MemoryLimit::bytes_of_entries(as_primary));
-  backup_bytes_ = static_cast<std::int64_t>(MemoryLimit::bytes_of_entries(as_backup));
+  primary_bytes_ = static_cast<std::int64_t>(MemoryLimit::bytes_of_entries(table_.statistics()));
 }
 
-std::int64_t Evictor::wanted_bytes(const ClusterMap& map) {
+bool Evictor::has_small_share(const ClusterMap& map) const noexcept {
+  const double even_share = static_cast<double>(parts_.memory.max_bytes()) / map.settings.replicas;
+  return static_cast<double>(primary_bytes_) < kLeastShare * even_share && !parts_.memory.has_full_members();
+}
+
+std::int64_t Evictor::due_bytes(const ClusterMap& map) {
   MemoryLimit& memory = parts_.memory;
-  const std::int64_t own = primary_bytes_;
   const auto urgent = static_cast<std::int64_t>(memory.urgent_bytes());
-  const double even_share = static_cast<double>(own + backup_bytes_) / map.settings.replicas;
-  if (backup_bytes_ == 0 || static_cast<double>(own) >= kLeastShare * even_share)
-    return std::max(memory.backlog_bytes(), urgent);
+  if (!has_small_share(map)) return std::max(memory.backlog_bytes(), urgent);
   memory.add_backlog(-memory.backlog_bytes());
-  return std::min(urgent, own - static_cast<std::int64_t>(memory.max_bytes() / kKeptDivisor));
+  return std::min(urgent, primary_bytes_ - static_cast<std::int64_t>(memory.max_bytes() / kKeptDivisor));
 }
 
-void Evictor::move_hand(const EvictingMembers& members, std::uint64_t written_bytes, Duration longest) {
+Evictor::Step Evictor::check_partition(std::int64_t most_bytes, std::uint64_t least_bytes, Instant now) {
+  Step step;
+  table_.step(hand_, [&](PartitionSlot& slot, ReplicaActions& effects) {
+    if (!table_.serves(slot, now) || slot.replica->waits_for_storage()) return;
+    const auto bytes = [&slot] {
+      return static_cast<std::int64_t>(MemoryLimit::bytes_of_entries(slot.replica->statistics()));
+    };
+    const std::int64_t before = bytes();
+    if (before <= static_cast<std::int64_t>(least_bytes)) return;
+    step.eviction = slot.replica->evict(static_cast<std::size_t>(most_bytes), effects);
+    // A storage that answers later has not erased anything yet, so assume that half of the entries go.
+    step.freed_bytes = slot.replica->waits_for_storage() ? (std::min(most_bytes, before) + 1) / 2 : before - bytes();
+  });
+  return step;
+}
+
+void Evictor::move_hand(const EvictingMembers& members, HandTask& task, Duration longest) {
   if (is_moving_.exchange(true)) return;
   const std::unique_ptr<std::atomic<bool>, decltype([](std::atomic<bool>* flag) { *flag = false; })> moving(
       &is_moving_);
   MemoryLimit& memory = parts_.memory;
   const Instant began = parts_.scheduler.now();
-  measure_shares(began);
-  double most_checked_bytes = written_bytes == 0 ? std::numeric_limits<double>::infinity()
-                                                 : kCheckedPerWrittenByte * static_cast<double>(written_bytes);
-  for (PartitionId passed = 0; passed <= table_.size() * PartitionStorage::kMostPassesWithoutUse;) {
-    const std::int64_t wanted = wanted_bytes(*members.map);
-    if (wanted <= 0 || most_checked_bytes <= 0) return;
-    Replica::Eviction step{.ends_pass = true};
+  measure_share(began);
+  if (task.to_free_bytes && has_small_share(*members.map)) return;
+  for (PartitionId passed = 0; passed < table_.size() * PartitionStorage::kMostPassesWithoutUse;) {
+    const std::int64_t wanted =
+        task.to_free_bytes ? static_cast<std::int64_t>(std::ceil(*task.to_free_bytes)) : due_bytes(*members.map);
+    // A second turn could evict the entry that was just written. Only a write that would else be refused needs it.
+    const bool may_turn = passed < table_.size() ||
+                          (task.written_bytes != 0 && memory.is_eviction_behind() && memory.urgent_bytes() != 0);
+    if (wanted <= 0 || task.may_check_bytes <= 0 || !may_turn) return;
+    Step step;
     if (part_of(hand_, members) > 0) {
       const Instant now = parts_.scheduler.now();
       if (now - began > longest) return;
-      std::int64_t freed = 0;
-      table_.step(hand_, [&](PartitionSlot& slot, ReplicaActions& effects) {
-        if (!table_.serves(slot, now) || slot.replica->waits_for_storage()) return;
-        const std::uint64_t before = MemoryLimit::bytes_of_entries(slot.replica->statistics());
-        // The hand may make several turns in a small cache, and a write must not evict its own entry.
-        if (before <= (hand_ == last_written_ ? written_bytes : 0)) return;
-        const std::int64_t most = std::min(wanted, kCheckedTogether);
-        step = slot.replica->evict(static_cast<std::size_t>(most), effects);
-        // A storage that answers later has not erased anything yet, so assume that half of the entries go.
-        freed = slot.replica->waits_for_storage()
-                    ? (std::min(most, static_cast<std::int64_t>(before)) + 1) / 2
-                    : static_cast<std::int64_t>(before - MemoryLimit::bytes_of_entries(slot.replica->statistics()));
-      });
-      most_checked_bytes -= step.checked_bytes;
-      primary_bytes_ -= freed;
-      // An entry may be larger than the backlog. The rest counts for later writes, unless the eviction was urgent.
-      if (memory.backlog_bytes() > 0) memory.add_backlog(-freed);
+      step = check_partition(std::min(wanted, kCheckedTogether), hand_ == last_written_ ? task.written_bytes : 0, now);
     }
-    if (!step.ends_pass) continue;
+    task.may_check_bytes -= step.eviction.checked_bytes;
+    primary_bytes_ -= step.freed_bytes;
+    if (task.to_free_bytes) {
+      *task.to_free_bytes -= static_cast<double>(step.freed_bytes);
+    } else if (memory.backlog_bytes() > 0) {  // an urgent eviction does not count for later writes
+      memory.add_backlog(-step.freed_bytes);
+    }
+    if (!step.eviction.ends_pass) continue;
     hand_ = (hand_ + 1) % table_.size();
     ++passed;
   }

@@ -7,8 +7,8 @@
 // What the member has in excess is freed
 // slowly, by the same fraction at each primary.
 //
-// A node that holds mostly backups would evict its newest entries while old ones stay at other primaries. So it lets
-// its own partitions grow into its reserve. Its excess then makes those primaries evict.
+// A primary with few entries would evict its newest ones while idle ones stay at other primaries. So it first lets its
+// partitions grow into the members' reserves. The excess then makes those primaries evict.
 //
 // Thread rule: call `evict` on the strand. The other methods may be called from any thread.
 #pragma once
@@ -47,16 +47,30 @@ class Evictor {
     std::vector<MemoryLimit::MemberPart> others;
   };
 
+  /// `move_hand` lowers the two amounts. They become negative if an entry was larger than the rest.
+  struct HandTask {
+    double may_check_bytes = 0;
+    std::optional<double> to_free_bytes{};  ///< none: free the `due_bytes`
+    std::uint64_t written_bytes = 0;        ///< of the writes for which the hand makes room
+  };
+
+  struct Step {
+    Replica::Eviction eviction{.ends_pass = true};
+    std::int64_t freed_bytes = 0;
+  };
+
   EvictingMembers evicting_members() const;
   /// The largest `part_to_free` of the members that have the partition. Zero unless this node is its primary.
   double part_of(PartitionId partition, const EvictingMembers& members) const;
   void make_room();
-  void measure_shares(Instant now);
-  /// The bytes that the hand must free now.
-  std::int64_t wanted_bytes(const ClusterMap& map);
+  void measure_share(Instant now);
+  bool has_small_share(const ClusterMap& map) const noexcept;
+  /// The bytes that the hand must free for writes, or because the reserve runs out.
+  std::int64_t due_bytes(const ClusterMap& map);
+  /// Checks about `most_bytes` in the partition at the hand, if this has more than `least_bytes`.
+  Step check_partition(std::int64_t most_bytes, std::uint64_t least_bytes, Instant now);
   /// Moves the hand until nothing more must be freed, or a limit is reached. Does nothing if another call is at it.
-  /// `written_bytes` is zero unless the call makes room for writes.
-  void move_hand(const EvictingMembers& members, std::uint64_t written_bytes, Duration longest);
+  void move_hand(const EvictingMembers& members, HandTask& task, Duration longest);
 
   PartitionTable& table_;
   const SessionParts& parts_;
@@ -64,10 +78,11 @@ class Evictor {
   std::atomic<PartitionId> last_written_ = 0;
   std::atomic<std::int64_t> primary_bytes_ = 0;  ///< of the entries of which this node is the primary
   std::atomic<bool> is_moving_ = false;          ///< no mutex, because the handlers of an eviction may write
-  // The next three belong to the call that has set `is_moving_`.
+  // The next two belong to the call that has set `is_moving_`.
   PartitionId hand_ = 0;
-  std::int64_t backup_bytes_ = 0;
   std::optional<Instant> measured_at_;
+  // The next two belong to the strand.
+  HandTask excess_{.to_free_bytes = 0};
   std::optional<Instant> last_eviction_;  ///< the last call of `evict`, while members have an excess
 };
 
