@@ -100,7 +100,8 @@ class Surroundings(ToolTest):
         with open_url(urllib.request.Request(url, headers={"Accept": "text/html"})) as answer:
             self.assertEqual(answer.url, url)
             self.assertRegex(answer.headers["Date"], r"^\w{3}, \d\d \w{3} \d{4} \d\d:\d\d:\d\d GMT$")
-        with open_url(urllib.request.Request(url, headers={"Accept": "text/html", "User-Agent": "Mozilla/5.0"})) as answer:
+        browser = {"Accept": "text/html", "User-Agent": "Mozilla/5.0"}
+        with open_url(urllib.request.Request(url, headers=browser)) as answer:
             self.assertEqual(answer.url, url + "ui/")
 
 
