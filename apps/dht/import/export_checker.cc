@@ -20,6 +20,20 @@ void append_as_exported(std::string& out, simdjson::dom::element value) {
   if (out.ends_with('.')) out.pop_back();
 }
 
+/// True if an object has only strings, and its text has neither escapes nor blanks between them. Most entries do.
+bool is_plain(simdjson::dom::object object, std::string_view text) noexcept {
+  std::size_t bytes = 1;
+  for (const auto [name, value] : object) {
+    if (!value.is_string()) return false;
+    bytes += name.size() + value.get_string_length().value_unsafe() + sizeof R"("":"")";
+  }
+  return bytes == text.size();
+}
+
+std::uint32_t with_line(std::uint32_t checksum, std::string_view text) noexcept {
+  return dht::extend_export_checksum(dht::extend_export_checksum(checksum, text), "\n");
+}
+
 }  // namespace
 
 ExportChecker::ExportChecker(FileReport& report, bool needs_checksum, simdjson::dom::object header,
@@ -36,18 +50,21 @@ ExportChecker::ExportChecker(FileReport& report, bool needs_checksum, simdjson::
   add_entry(header, text);
 }
 
-void ExportChecker::add_text(std::string_view text) {
-  checksum_ = dht::extend_export_checksum(dht::extend_export_checksum(checksum_, text), "\n");
-}
+void ExportChecker::add_text(std::string_view text) { checksum_ = with_line(checksum_, text); }
 
 void ExportChecker::add_entry(simdjson::dom::object entry, std::string_view text) {
+  const bool were_equal = checksum_ == rewritten_checksum_;
   add_text(text);
+  if (is_plain(entry, text)) {
+    rewritten_checksum_ = were_equal ? checksum_ : with_line(rewritten_checksum_, text);
+    return;
+  }
   rewritten_ = "{";
   for (const auto [name, value] : entry) {
     dht::append_text(rewritten_.append(rewritten_.size() > 1 ? "," : ""), name);
     append_as_exported(rewritten_.append(":"), value);
   }
-  rewritten_checksum_ = dht::extend_export_checksum(rewritten_checksum_, rewritten_.append("}\n"));
+  rewritten_checksum_ = with_line(rewritten_checksum_, rewritten_.append("}"));
 }
 
 void ExportChecker::take_trailer(simdjson::dom::object trailer) {

@@ -97,14 +97,14 @@ class JsonFormat final : public EntryFormat {
   void take_entry(JsonObject object, std::string_view text, bool is_first) {
     if (is_first) {
       is_etcd_ = find_field(object, "mod_revision").has_value();
-      is_consul_ = find_field(object, "flags") && find_field(object, "flags")->is_uint64();
+      is_consul_ = find_field(object, "flags").has_value();
       sink_.report.format = is_etcd_               ? "the entries of etcd"
                             : is_consul_           ? "an export of Consul"
                             : objects_.has_array() ? "a JSON array"
                                                    : "JSON lines";
-      if (is_consul_ && !objects_.has_array()) {
+      if (is_consul_ && (!objects_.has_array() || !find_field(object, "flags")->is_uint64())) {
         refuse_file(
-            "line {} has 'flags', so its value may be Consul's base64. Import Consul's whole array, or remove "
+            "line {} has 'flags', so its value may be Consul's base64. Import Consul's own array, or remove "
             "'flags' if the values are plain",
             line());
       }

@@ -38,6 +38,11 @@ void JsonSplitter::take_between_objects(char c) {
 
 std::size_t JsonSplitter::scan_object(std::string_view text) {
   for (std::size_t at = 0; at < text.size(); ++at) {
+    // Most bytes are plain text in a string, so this loop must be short.
+    if (is_in_string_ && !is_escaped_) {
+      while (at + 1 < text.size() && text[at] != '"' && text[at] != '\\' && text[at] != '\n')
+        ++at;
+    }
     const char c = text[at];
     if (c == '\n' && is_in_string_) refuse_file("line {} is damaged: it ends within a string", line_);
     if (is_in_string_) {

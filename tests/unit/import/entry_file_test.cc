@@ -103,6 +103,7 @@ TEST_CASE("a file that could be misread is refused with the cause") {
       {"key,value,ttl\na,1,0\n", "not above 0"},
       {"key;value;ttl\na;1;3.600\n", "thousands"},
       {R"({"key":"a","flags":0,"value":"YWJj"})", "Consul"},
+      {R"([{"key":"a","flags":["x"],"value":"true"}])", "Consul"},
       {R"({"key":"a"})", "no value"},
       {R"({"a":null})", "no value"},
       {R"({"op":"delete","key":"a"})", "/batch"},

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "redis/command_table.h"
+#include "redis/error_texts.h"
 #include "redis/sliced_command.h"
 #include "redis/time_to_live.h"
 
@@ -145,9 +146,10 @@ Translation mset(const CommandCall& call) {
 }
 
 Translation msetnx(const CommandCall& call) {
-  std::vector<Step> puts = mset(call).steps;
+  if (call.size() % 2 == 0) throw wrong_number_of_arguments(call.command.name);
   if (slots_of(call.command, call.arguments).is_several()) throw CommandError(kCrossSlot);
-  return all_or_none(Precondition::absent(), std::move(puts), 1);
+  if (call.size() / 2 > dht::kMaxTransactionSteps) throw CommandError(limit_text(kStepsLimit));
+  return all_or_none(Precondition::absent(), mset(call).steps, 1);
 }
 
 // Writing parts of values.
