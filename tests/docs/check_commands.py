@@ -2,7 +2,7 @@
 
 Usage: check_commands.py PAGE BUILD [QUICKSTART_LOG]
 
-Versions and measured numbers may differ, and progress lines are ignored. A line `...` stands for omitted lines. The
+Versions, dates and measured numbers may differ, and progress lines are ignored. `...` stands for omitted lines. The
 page's nodes get free ports. With QUICKSTART_LOG the page begins with the quickstart, which has run already: its nodes
 still run, and the log has its output.
 """
@@ -32,7 +32,7 @@ def steps_of(text):
 
 def normal(output):
     lines = (" ".join(line.split()) for line in output.strip().splitlines() if not PROGRESS.match(line))
-    return re.sub(r"\d{12,}|\d+\.\d+|\d+ B\b", "N", "\n".join(lines))
+    return re.sub(r"\d{12,}|\d+\.\d+|\d+ B\b|Date: .* GMT", "N", "\n".join(lines))
 
 
 def matches(shown, output):

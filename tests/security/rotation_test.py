@@ -99,17 +99,19 @@ class RotationTest(NodeTest):
         check_refused("the key does not belong to the certificate, which must be the first of its chain")
         self.certificate.overwrite_with(self.new(Certificate, self.authority, days=-1))
         check_refused("the certificate, or one of its chain, has expired")
-        self.certificate.overwrite_with(self.new(Certificate, self.authority, days=9))
-        self.wait_for("the metric is cleared", lambda: node.metric("dhtd_credentials_refused") == 0)
-        leaf = self.certificate.path.read_text()
-        replace_file(self.certificate.path, leaf + self.new(Certificate, self.authority, days=-1).path.read_text())
-        self.wait_for_log(node, "has expired. The former contents stay in use", times=2)
-        replace_file(self.certificate.path, leaf + self.new(Certificate, self.authority, days=1).path.read_text())
-        self.wait_for("the metric has the earliest expiry of the chain",
-                      lambda: node.metric("dhtd_certificate_expiry_timestamp_seconds") < time.time() + 2 * 86400)
         self.certificate.overwrite_with(new)
         self.wait_for("the metric is cleared", lambda: node.metric("dhtd_credentials_refused") == 0)
         self.assertEqual(node.presented_certificate(), new.der())
+
+    def test_the_dates_of_the_whole_chain_count(self):
+        self.certificate.overwrite_with(self.new(Certificate, self.authority, days=9))
+        node = self.start(self.certificate, **self.as_admin)
+        leaf = self.certificate.path.read_text()
+        replace_file(self.certificate.path, leaf + self.new(Certificate, self.authority, days=-1).path.read_text())
+        self.wait_for_log(node, "has expired. The former contents stay in use")
+        replace_file(self.certificate.path, leaf + self.new(Certificate, self.authority, days=1).path.read_text())
+        self.wait_for("the metric has the earliest expiry of the chain",
+                      lambda: node.metric("dhtd_certificate_expiry_timestamp_seconds") < time.time() + 2 * 86400)
 
     def test_lost_tokens_and_empty_secret_do_not_open_the_node(self):
         secret = self.new(Secret)
