@@ -24,6 +24,8 @@ constexpr double kLargestPartPerLease = 0.5;
 constexpr double kLeastShare = 0.3;
 /// A node's own partitions may always take its limit divided by this, which fits into its reserve.
 constexpr std::uint64_t kKeptDivisor = 16;
+/// Some milliseconds. The wait is bounded, because a handler in the other thread may wait for this one.
+constexpr int kMostYields = 10'000;
 constexpr Duration kMeasureInterval = std::chrono::milliseconds(10);
 
 }  // namespace
@@ -53,7 +55,13 @@ void Evictor::note_write(PartitionId partition, std::uint64_t bytes) {
 
 void Evictor::make_room() {
   // Several small writes share one erase, which is replicated.
-  if (new_bytes_ < parts_.memory.eviction_step_bytes() || is_moving_) return;
+  if (new_bytes_ < parts_.memory.eviction_step_bytes()) return;
+  // Slow down a thread whose writes outrun the thread that evicts.
+  for (int yields = 0; yields < kMostYields && parts_.memory.urgent_bytes() != 0; ++yields) {
+    if (const std::thread::id mover = mover_; mover == std::thread::id() || mover == std::this_thread::get_id()) break;
+    std::this_thread::yield();
+  }
+  if (mover_.load() != std::thread::id()) return;
   HandTask task{.written_bytes = new_bytes_.exchange(0)};
   task.may_check_bytes = kCheckedPerWrittenByte * static_cast<double>(task.written_bytes);
   move_hand(evicting_members(), task, table_.lease() / 10);
@@ -124,9 +132,9 @@ Evictor::Step Evictor::check_partition(std::int64_t most_bytes, std::uint64_t le
 }
 
 void Evictor::move_hand(const EvictingMembers& members, HandTask& task, Duration longest) {
-  if (is_moving_.exchange(true)) return;
-  const std::unique_ptr<std::atomic<bool>, decltype([](std::atomic<bool>* flag) { *flag = false; })> moving(
-      &is_moving_);
+  if (std::thread::id nobody; !mover_.compare_exchange_strong(nobody, std::this_thread::get_id())) return;
+  const auto release = [](std::atomic<std::thread::id>* mover) { *mover = std::thread::id(); };
+  const std::unique_ptr<std::atomic<std::thread::id>, decltype(release)> moving(&mover_, release);
   MemoryLimit& memory = parts_.memory;
   const Instant began = parts_.scheduler.now();
   measure_share(began);

@@ -16,6 +16,7 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
+#include <thread>
 #include <vector>
 
 #include "node/session/partition_table.h"
@@ -77,8 +78,9 @@ class Evictor {
   std::atomic<std::uint64_t> new_bytes_ = 0;  ///< noted since the last `make_room`
   std::atomic<PartitionId> last_written_ = 0;
   std::atomic<std::int64_t> primary_bytes_ = 0;  ///< of the entries of which this node is the primary
-  std::atomic<bool> is_moving_ = false;          ///< no mutex, because the handlers of an eviction may write
-  // The next two belong to the call that has set `is_moving_`.
+  /// The thread that moves the hand. No mutex, because the handlers of an eviction may write.
+  std::atomic<std::thread::id> mover_{};
+  // The next two belong to `mover_`.
   PartitionId hand_ = 0;
   std::optional<Instant> measured_at_;
   // The next two belong to the strand.
