@@ -2,8 +2,7 @@
 // allocator.
 //
 // By default jemalloc returns unused memory to the system only inside malloc and free. So an idle node would keep the
-// memory of deleted entries. A background thread returns this memory within a second (`dirty_decay_ms`). With
-// the default of ten seconds, a busy cache whose values change in size would keep a multiple of its entries.
+// memory of deleted entries. A background thread returns this memory within seconds.
 //
 // By default jemalloc does not cut a block out of an unused range that is more than 64 times as large. When many
 // connections end together, their buffers merge into such a range, and the next connections would take new memory
@@ -13,6 +12,8 @@
 // a new block is a page fault: 16384 faults for a value of 64 MiB. These faults take longer than copying the value, on
 // some virtual machines ten times as long, and the event loop waits for them. With huge pages there are only 32 faults.
 
+#include "jemalloc.h"
+
 #include <cstddef>
 #include <string>
 
@@ -20,7 +21,7 @@
 #include <sys/mman.h>
 
 extern "C" const char* malloc_conf;  // jemalloc looks for a variable with this name
-const char* malloc_conf = "background_thread:true,lg_extent_max_active_fit:63,dirty_decay_ms:1000";
+const char* malloc_conf = "background_thread:true,lg_extent_max_active_fit:63";
 
 namespace {
 
@@ -58,3 +59,10 @@ bool use_huge_pages() {
 [[maybe_unused]] const bool uses_huge_pages = use_huge_pages();
 
 }  // namespace
+
+void dhtd::return_memory_soon() {
+  ssize_t decay_ms = 100;
+  // For the arenas of later threads, and for that of the main thread. After an error the default stays.
+  for (const char* name : {"arenas.dirty_decay_ms", "arena.0.dirty_decay_ms"})
+    static_cast<void>(mallctl(name, nullptr, nullptr, &decay_ms, sizeof decay_ms));
+}

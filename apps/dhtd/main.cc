@@ -18,6 +18,7 @@
 #include <dht/rocksdb.h>
 #endif
 
+#include "jemalloc.h"
 #include "log.h"
 #include "man_page.h"
 #include "signals.h"
@@ -133,6 +134,9 @@ int main(int argc, char** argv) {
 #endif
   dhtd::ignore_signals();
   raise_descriptor_limit();
+#ifdef DHTD_WITH_JEMALLOC
+  if (parsed.options->max_memory_bytes != 0) dhtd::return_memory_soon();
+#endif
   try {
     return run(parsed);
   } catch (const std::exception& error) {  // the log itself has failed

@@ -10,7 +10,7 @@ dhtd_log_dep = declare_dependency(
 jemalloc_dep = dependency('jemalloc', required: get_option('jemalloc').disable_auto_if(get_option('b_sanitize') != 'none'))
 
 dhtd_exe = executable('dhtd', files('main.cc', 'signals.cc', jemalloc_dep.found() ? ['jemalloc.cc'] : []),
-  cpp_args: dht_rocksdb_dep.found() ? ['-DDHTD_WITH_ROCKSDB'] : [],
+  cpp_args: [dht_rocksdb_dep.found() ? ['-DDHTD_WITH_ROCKSDB'] : [], jemalloc_dep.found() ? ['-DDHTD_WITH_JEMALLOC'] : []],
   dependencies: [dht_server_dep, dht_rocksdb_dep, dhtd_log_dep, man_page_dep, jemalloc_dep],
   override_options: in_units, install: true, install_rpath: program_rpath)
 
