@@ -277,6 +277,13 @@ TEST_CASE("small random histories are judged as by a checker that tries every or
   CHECK(bad > 2000);
 }
 
+TEST_CASE("a history that is too long for the caller's stack is judged, too") {
+  History history;
+  for (int i = 1; i <= 40'000; ++i)
+    history.push_back(get_nothing({2 * i, 2 * i + 1}));
+  CHECK(check_linearizability(history).verdict == Verdict::linearizable);
+}
+
 TEST_CASE("histories of hundreds of operations by several clients, with some unknown ones, are judged quickly") {
   std::mt19937_64 random(5);
   for (int round = 0; round < 20; ++round) {
