@@ -108,6 +108,11 @@ struct PartitionRecord {
   bool is_held_by(NodeId node) const noexcept { return primary == node || has_backup(node); }
 };
 
+/// The version of the protocol between nodes that every release speaks.
+inline constexpr std::uint16_t kBaseProtocol = 2;
+/// The version that watches and consistent exports need.
+inline constexpr std::uint16_t kWatchProtocol = 3;
+
 struct ClusterMap {
   ClusterId cluster{};
   /// The earlier ids of the cluster, the oldest first. Each forced recovery gives the cluster a new id.
@@ -122,6 +127,8 @@ struct ClusterMap {
   std::vector<NodeId> next_voters{};
   SharedList<NodeRecord> nodes{};  ///< in ascending order of their ids
   SharedList<PartitionRecord> partitions{};
+  /// The oldest protocol version that a member may speak. It only grows: see `Node::raise_protocol`.
+  std::uint16_t least_protocol = kBaseProtocol;
 
   bool operator==(const ClusterMap&) const = default;
 

@@ -301,6 +301,10 @@ class Membership {
   virtual void forget(std::string names, StatusHandler handler) = 0;
   virtual void recover(StatusHandler handler) = 0;
   virtual void fetch_statistics(StatisticsHandler handler) { handler({}, std::make_shared<ClusterStatistics>()); }
+  virtual void raise_protocol(StatusHandler handler) {
+    handler({std::make_error_code(std::errc::operation_not_supported),
+             "this membership cannot raise the protocol version: its maps must have a least_protocol of 3"});
+  }
 
   // Events of the control lane, as in TransportReceiver.
 

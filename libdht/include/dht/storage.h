@@ -262,6 +262,9 @@ class Storage {
   /// sentence that says what is wrong. If the storage has failed already, it calls the handler immediately. When
   /// `on_failure` returns, the former handler is not running and is never called again.
   virtual void on_failure(Function<void(std::string)> /*handler*/) {}
+  /// Called before the node stores a map whose `least_protocol` is above kBaseProtocol. A storage with a format number
+  /// raises it, so that an older release refuses the data. After an error the node calls it again for the next map.
+  virtual std::error_code raise_format() { return {}; }
 };
 
 /// Makes a storage that keeps everything in memory. Every call completes inline. If memory runs out, a call changes

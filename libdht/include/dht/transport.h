@@ -130,6 +130,9 @@ class Transport {
   virtual void start(const LocalIdentity& identity, TransportReceiver& receiver) = 0;
   /// Sets the identity for connections that are opened or accepted from now on. Existing connections stay open.
   virtual void set_identity(const LocalIdentity& identity) = 0;
+  /// From now on no frame may reach a peer that speaks only older versions of the protocol: its connections are refused
+  /// or closed. A transport without versions keeps the default. May be called before `start`.
+  virtual void set_least_protocol(std::uint16_t /*version*/) {}
 
   /// Queues a copy of `frame` for `peer`, and opens a connection if there is none. A long frame does not delay other
   /// lanes. The result names the connection on which the frame is queued. If this connection breaks, `on_broken` gets

@@ -73,12 +73,12 @@ void check_format(const std::string& directory) {
                                                "was changed. Restore the file, or name another directory.",
                                                directory));
   }
-  if (*format == kFormat) return;
+  if (*format == kFormat || *format == kRaisedFormat) return;
   throw OpenError(
       Errc::incompatible,
-      fmt::format("The data in {} has format {}, and this version reads format {}. Nothing was changed. Use "
+      fmt::format("The data in {} has format {}, and this version reads format {} and {}. Nothing was changed. Use "
                   "the version that wrote the data, or name another directory.",
-                  directory, *format, kFormat));
+                  directory, *format, kFormat, kRaisedFormat));
 }
 
 /// Throws OpenError if there is data but no file CURRENT, because RocksDB would create a new database over the data.
@@ -96,9 +96,9 @@ DirectoryState state_of(const std::string& directory, const std::vector<std::str
                   directory));
 }
 
-void write_format(const std::string& directory) {
+void write_format(const std::string& directory, std::uint32_t format) {
   const std::string made = (fs::path(directory) / kNewFormatFile).string();
-  const std::string line = fmt::format("{}{}\n", kFormatWord, kFormat);
+  const std::string line = fmt::format("{}{}\n", kFormatWord, format);
   const FileHandle file(::open(made.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
   if (!file || ::write(file.number(), line.data(), line.size()) != static_cast<ssize_t>(line.size()) ||
       ::fsync(file.number()) != 0 || ::rename(made.c_str(), (fs::path(directory) / kFormatFile).c_str()) != 0) {
@@ -129,6 +129,10 @@ void sync_directory(const std::string& directory) {
   if (!handle || ::fsync(handle.number()) != 0) throw cannot_use(directory, errno);
 }
 
+void raise_format_of(const std::string& directory) {
+  if (read_format(directory) != kRaisedFormat) write_format(directory, kRaisedFormat);
+}
+
 DirectoryState prepare_directory(const std::string& directory) {
   if (directory.empty()) throw OpenError(system_code(ENOENT), "No directory was named for the data. Name one.");
   std::error_code error;
@@ -148,7 +152,7 @@ DirectoryState prepare_directory(const std::string& directory) {
                                 directory));
   }
   sync_parents(directory);
-  write_format(directory);
+  write_format(directory, kFormat);
   return DirectoryState::founded;
 }
 

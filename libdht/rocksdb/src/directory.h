@@ -16,6 +16,9 @@ enum class DirectoryState : unsigned char {
 /// directory, and does not change it.
 DirectoryState prepare_directory(const std::string& directory);
 
+/// Gives a prepared directory the format kRaisedFormat. Throws OpenError.
+void raise_format_of(const std::string& directory);
+
 /// Makes new files in the directory survive a crash of the machine. Throws OpenError.
 void sync_directory(const std::string& directory);
 

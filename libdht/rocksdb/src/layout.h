@@ -24,6 +24,8 @@ namespace dht::rocks {
 /// Raise this number with every layout change, and add a tested migration: every later release must open format 4 and
 /// each format after it.
 inline constexpr std::uint32_t kFormat = 4;
+/// The same layout, in a cluster that has raised its protocol version. Release 0.2.0 refuses such a directory.
+inline constexpr std::uint32_t kRaisedFormat = 5;
 
 inline constexpr char kEntryKeys = 'e';
 inline constexpr char kExpiryKeys = 'x';

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "directory.h"
+#include "open_error.h"
 
 namespace dht::rocks {
 namespace {
@@ -64,7 +66,8 @@ class RocksdbStorage::Partition final : public PartitionStorage {
 };
 
 RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuning)
-    : cache_limit_bytes_(options.cache_bytes),
+    : directory_(options.directory),
+      cache_limit_bytes_(options.cache_bytes),
       database_(options, tuning),
       batches_(database_, tuning.write_buffer_bytes / kBatchesInWriteBuffer),
       closed_(database_.read_partitions()),
@@ -129,6 +132,15 @@ void RocksdbStorage::divide_cache() {
   entry_caches_.limit_bytes = for_entries;
   const std::uint64_t taken = std::clamp(entry_caches_.used.bytes(), for_entries, cache_limit_bytes_ / 2);
   database_.resize_block_cache(cache_limit_bytes_ - taken);
+}
+
+std::error_code RocksdbStorage::raise_format() {
+  try {
+    raise_format_of(directory_);
+  } catch (const OpenError& error) {
+    return error.code();
+  }
+  return {};
 }
 
 void RocksdbStorage::on_failure(Function<void(std::string)> handler) {

@@ -39,6 +39,7 @@ class RocksdbStorage final : public Storage {
   bool is_full() const noexcept override { return database_.reserve().is_full(); }
   std::uint64_t cache_bytes() const noexcept override { return cache_bytes_; }
   void on_failure(Function<void(std::string)> handler) override;
+  std::error_code raise_format() override;
 
   /// Writes the open batch, and returns the database.
   rocksdb::DB& rocks() noexcept {
@@ -56,6 +57,7 @@ class RocksdbStorage final : public Storage {
   void close(StoredPartitionId name, DurablePartition::Closed closed);
 
   // The order matters: each member uses the members above it.
+  const std::string directory_;
   EntryCacheBudget entry_caches_;
   const std::uint64_t cache_limit_bytes_;
   std::atomic<std::uint64_t> cache_bytes_ = 0;  ///< set by `watcher_`, because asking RocksDB takes a lock

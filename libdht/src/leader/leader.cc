@@ -117,6 +117,8 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
 
 void Leader::take_report(const wire::Call& call, TrackedMember& member) {
   const NodeRecord& listed = *map_->find(call.node.id);
+  member.protocol = call.protocol;
+  member.keeps_protocol = call.keeps_protocol;
   // Ignore a joining node's report: it is about the node's own cluster.
   if (is_member(&listed)) {
     if (member.acknowledge(call.revision)) note_news();
@@ -150,6 +152,15 @@ void Leader::on_forget(Ticket ticket, const wire::Call& call, Instant now, Leade
   const LeaderContext at = begin_call(CallKind::forget, ticket, call.node.id, now, effects);
   forgets_.ask(call.node.id, call.name, call.wall_ms, at);
   advance(now, effects);
+}
+
+wire::Answer Leader::on_wanted_protocol(std::uint16_t version, Instant now, LeaderActions& effects) {
+  advance_clock(now);
+  if (!holds_lease(now)) return no_majority();
+  wire::Answer answer = protocol_.ask(version, context(now, effects));
+  if (answer.try_later) note_news();
+  advance(now, effects);
+  return answer;
 }
 
 void Leader::on_lease(Instant until, Instant now, LeaderActions& effects) {
@@ -388,6 +399,7 @@ void Leader::propose(const LeaderContext& at) {
 
 void Leader::change_all(const LeaderContext& at, MapChange& change) {
   if (resigned_) return change.finish_voter_change();
+  protocol_.raise(at, change);
   forgets_.judge(at);
   joins_.remove_failed(at, change);
   joins_.activate(change);

@@ -32,6 +32,7 @@
 #include "leader/leave_requests.h"
 #include "leader/member_tracker.h"
 #include "leader/move_driver.h"
+#include "leader/protocol_gate.h"
 #include "leader/waiting_calls.h"
 #include "lease/lease_table.h"
 #include "wire/control.h"
@@ -62,6 +63,8 @@ class Leader {
   void on_goodbye(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects);
   /// Handles an operator's request to forget members that are down. The calling node passes it on.
   void on_forget(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects);
+  /// Handles a request to raise the least protocol version. The caller repeats it while the answer says "try later".
+  wire::Answer on_wanted_protocol(std::uint16_t version, Instant now, LeaderActions& effects);
 
   /// While closed, the leader refuses joins with `try_later`, because this node itself joins another cluster or leaves.
   void set_closed(bool closed);
@@ -151,6 +154,7 @@ class Leader {
   JoinRequests joins_;
   LeaveRequests leaves_;
   ForgetRequests forgets_;
+  ProtocolGate protocol_;
   MoveDriver moves_;
 };
 

@@ -36,6 +36,8 @@ struct TrackedMember {
   NodeReport report{};
   std::optional<Revision> reported_at{};  ///< revision of the node's map at its last report; nullopt before the first
   std::optional<NodeRecord> moved_to{};   ///< the name and address that the node reports, if they differ from the map
+  std::uint16_t protocol = 0;             ///< the newest version that the node speaks; zero before its first heartbeat
+  bool keeps_protocol = false;
 
   // Which map the node has.
   Revision acknowledged = 0;

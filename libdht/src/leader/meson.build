@@ -16,6 +16,7 @@ dht_leader_sources = files(
   'member_addresses.cc',
   'member_tracker.cc',
   'move_driver.cc',
+  'protocol_gate.cc',
   'slow_disks.cc',
   'target_layout.cc',
   'step_aside.cc',

@@ -115,6 +115,12 @@ void MapChange::rename(NodeId id, std::string name, Address address, std::string
 
 void MapChange::set_zone(NodeId id, std::string zone) { member(id).zone = std::move(zone); }
 
+void MapChange::raise_protocol(std::uint16_t version) {
+  DHT_ASSERT(version > map_.least_protocol);
+  map_.least_protocol = version;
+  changed_ = true;
+}
+
 void MapChange::add_learner(PartitionId partition, NodeId node, bool has_old_copy) {
   PartitionRecord& record = partition_record(partition);
   DHT_ASSERT(state_of(node) == NodeState::active);

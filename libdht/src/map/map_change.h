@@ -49,6 +49,8 @@ class MapChange {
   /// Sets a node's name, address and metadata. Another member may have the same name only if it is down.
   void rename(NodeId id, std::string name, Address address, std::string metadata);
   void set_zone(NodeId id, std::string zone);
+  /// Every node of the map must speak `version`, which must be above the present `least_protocol`.
+  void raise_protocol(std::uint16_t version);
 
   // Roles.
 

@@ -20,6 +20,7 @@ TaggedWriter write_head(const ClusterMap& map) {
   w.put_enum(map_tag::when_full, map.settings.when_full);
   for (const ClusterId id : map.former)
     w.put_id(map_tag::former, id);
+  if (map.least_protocol != kBaseProtocol) w.put_u64(map_tag::least_protocol, map.least_protocol);
   return w;
 }
 
@@ -63,6 +64,9 @@ void read_head_field(TaggedReader& r, ClusterMap& map) {
       break;
     case map_tag::former:
       map.former.push_back(r.id<ClusterId>());
+      break;
+    case map_tag::least_protocol:
+      map.least_protocol = r.u16();
       break;
   }
 }

@@ -30,6 +30,7 @@ enum : std::uint32_t {
   scan_seed,
   when_full,
   removed_node,
+  least_protocol,
 };
 }
 

@@ -279,6 +279,7 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   }
   member_.note_address(call.node.id, call.node.address);
   if (auto refused = member_.expand_map(call)) return answer(*std::move(refused));
+  if (call.map) member_.exclude_older_peers(*call.map);
   switch (call.kind) {
     case push_map:
       return answer(on_push(call));

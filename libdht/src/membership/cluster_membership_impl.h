@@ -118,6 +118,9 @@ class ClusterMembership final : public Membership {
   void recover(StatusHandler handler) override {
     request({.kind = Request::Kind::recover, .handler = std::move(handler)});
   }
+  void raise_protocol(StatusHandler handler) override {
+    request({.kind = Request::Kind::raise_protocol, .handler = std::move(handler)});
+  }
 
   void fetch_statistics(StatisticsHandler handler) override {
     if (!may_serve(member_.scheduler().now())) return handler(Errc::unreachable, nullptr);
@@ -158,7 +161,7 @@ class ClusterMembership final : public Membership {
 
   /// A user's request that has not begun yet.
   struct Request {
-    enum class Kind { join, leave, leave_for_good, step_aside, forget, recover };
+    enum class Kind { join, leave, leave_for_good, step_aside, forget, recover, raise_protocol };
     Kind kind = Kind::join;
     std::vector<NamedAddress> peers{};
     JoinGoal goal = JoinGoal::one_peer;
@@ -181,6 +184,7 @@ class ClusterMembership final : public Membership {
   void begin_forget(Request request);
   void forget_next();
   void begin_recovery(Request request);
+  void begin_raising_protocol(Request request);
   bool may_call_roll() const;
   /// Recovers the cluster from `base`, then removes the members in `ended`.
   void recover_without(const ClusterMap& base, std::vector<NodeId> ended);
@@ -237,6 +241,7 @@ class ClusterMembership final : public Membership {
   std::vector<StatusHandler> leave_handlers_;
   std::vector<StatusHandler> aside_handlers_;
   std::vector<StatusHandler> recovery_handlers_;
+  std::vector<StatusHandler> protocol_handlers_;
   std::deque<Forget> forgets_;  ///< only the first is sent to the leader; the others wait
   std::string logged_failure_;
   std::unique_ptr<Scheduler::Timer> tick_timer_;

@@ -92,6 +92,12 @@ void LeaderDriver::close_for_good() {
 
 void LeaderDriver::on_call(wire::Call call, Answerer answer) {
   if (!leader_) return answer(not_leading());
+  if (call.wanted_protocol != 0) {
+    LeaderActions effects;
+    wire::Answer given = leader_->on_wanted_protocol(call.wanted_protocol, member_.scheduler().now(), effects);
+    carry_out(std::move(effects));
+    return answer(std::move(given));
+  }
   if (call.kind == wire::CallKind::statistics) {
     return answer({.statistics = std::make_shared<ClusterStatistics>(leader_->statistics(member_.scheduler().now()))});
   }

@@ -11,6 +11,7 @@
 #include "leader/refusal.h"
 #include "lease/rules.h"
 #include "membership/map_log_lines.h"
+#include "wire/handshake.h"
 
 namespace dht::cluster {
 namespace {
@@ -47,7 +48,9 @@ LocalMember::LocalMember(MemberOptions options, Scheduler& scheduler, Transport&
                                   (options_.past ? options_.past->time_ahead_of_wall : std::chrono::milliseconds(0))),
       map_(options_.past ? options_.past->map : founded(options_, scheduler)),
       history_(map_) {
-  if (options_.past) store_.keep(*options_.past);
+  if (!options_.past) return;
+  store_.keep(*options_.past);
+  set_least_protocol(least_protocol_of(*options_.past));
 }
 
 LocalMember::~LocalMember() = default;
@@ -84,6 +87,7 @@ bool LocalMember::adopt(const ClusterMapPtr& map) {
   }
   if (map->leader_term != before->leader_term) clock_.on_new_leader(scheduler_.now());
   if (map->leader == id()) clock_.begin_leading(scheduler_.now());
+  exclude_older_peers(*map);
   history_.add(map);
   // A leader that has changed an address has heard from that node later than this node.
   std::erase_if(moved_, [&](const auto& item) {
@@ -143,6 +147,7 @@ void LocalMember::become(const ClusterMapPtr& map) {
   const Instant now = scheduler_.now();
   if (target_ && target_clock_ && target_->is_or_was(map->cluster)) clock_.continue_from(*target_clock_, now);
   if (map->leader == id()) clock_.begin_leading(now);
+  set_least_protocol(map->least_protocol);
   history_.add(map);
   heard_.clear();
   note_leader_heard(map->cluster);
@@ -203,6 +208,8 @@ wire::Call LocalMember::make_call(wire::CallKind kind) const {
                .metadata = options_.metadata,
                .zone = options_.zone};
   call.wall_ms = scheduler_.wall_ms();
+  call.protocol = wire::kProtocolVersion;
+  call.keeps_protocol = options_.keeps_protocol;
   return call;
 }
 

@@ -51,6 +51,7 @@ struct MemberOptions {
   agreement::FoundingVoterState founding{};
   /// The lease of a cluster that this node founds, if `requested` has none.
   std::optional<std::chrono::milliseconds> default_lease{};
+  bool keeps_protocol = false;  ///< see NodeOptions::keep_protocol
 };
 
 /// In a cluster of up to this size, each node greets all other nodes and stores their counts of claims. In a larger
@@ -95,6 +96,11 @@ class LocalMember {
   void expect_removal(bool expected) noexcept { expects_removal_ = expected; }
   /// Moves this node into the cluster of `map`. The caller must tell the client.
   void become(const ClusterMapPtr& map);
+
+  /// Call it before `map` may be sent to another node, because a node of an older protocol version must not get it.
+  void exclude_older_peers(const ClusterMap& map) {
+    if (map.least_protocol > least_protocol_) set_least_protocol(map.least_protocol);
+  }
 
   /// The newest known map of the cluster that this node is joining, or null.
   const ClusterMapPtr& target() const noexcept { return target_; }
@@ -164,6 +170,7 @@ class LocalMember {
   MapHistory& history_for(const Peer& peer) {
     return target_ && peer.cluster == target_->cluster ? *target_history_ : history_;
   }
+  void set_least_protocol(std::uint16_t version) { transport_.set_least_protocol(least_protocol_ = version); }
   void ask(std::shared_ptr<RetriedCall> question);
   ClusterMapPtr newest_of(const ClusterMapPtr& known) const;
   void on_word(std::shared_ptr<RetriedCall> question, std::error_code error, wire::Answer answer);
@@ -180,6 +187,7 @@ class LocalMember {
   Function<void()> on_adopted_;
   Function<void()> on_forgotten_;
   bool expects_removal_ = false;
+  std::uint16_t least_protocol_ = kBaseProtocol;
   ClusterMapPtr target_;
   lease::ClusterClock clock_;
   std::optional<lease::ClusterClock> target_clock_;  ///< set when the leader of `target_` has told its time

@@ -54,6 +54,12 @@ std::vector<MapLogLine> describe_changes(const ClusterMap& before, const Cluster
   }
   if (after.leader != before.leader)
     events.push_back({.line = fmt::format("{} leads the cluster", after.find(after.leader)->name)});
+  if (after.least_protocol != before.least_protocol) {
+    events.push_back(
+        {.line = fmt::format("the cluster uses protocol version {} from now on, for watches and consistent "
+                             "exports: no member can go back to release 0.2.0",
+                             after.least_protocol)});
+  }
   if (after.partitions == before.partitions) return events;
   const bool was_moving = std::ranges::any_of(before.partitions, has_learners);
   const bool is_moving = std::ranges::any_of(after.partitions, has_learners);

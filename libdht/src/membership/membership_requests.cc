@@ -8,6 +8,7 @@
 
 #include <dht/error.h>
 
+#include "leader/protocol_gate.h"
 #include "map/node_roles.h"
 #include "membership/cluster_membership_impl.h"
 #include "membership/membership_parts.h"
@@ -55,7 +56,7 @@ void ClusterMembership::end_requests(const Status& status) {
     takes_requests_ = false;
     requests.swap(requests_);
   }
-  for (auto* handlers : {&join_handlers_, &leave_handlers_, &aside_handlers_, &recovery_handlers_})
+  for (auto* handlers : {&join_handlers_, &leave_handlers_, &aside_handlers_, &recovery_handlers_, &protocol_handlers_})
     finish(*handlers, status);
   for (Forget& forget : std::exchange(forgets_, {}))
     finish(forget.handlers, status);
@@ -91,6 +92,8 @@ void ClusterMembership::begin(Request request) {
       return begin_forget(std::move(request));
     case Request::Kind::recover:
       return begin_recovery(std::move(request));
+    case Request::Kind::raise_protocol:
+      return begin_raising_protocol(std::move(request));
   }
 }
 
@@ -238,6 +241,22 @@ void ClusterMembership::end_recovery(const Status& status) {
   possible_loss_.update(false);
   finish(recovery_handlers_, status);
   begin_requests();
+}
+
+void ClusterMembership::begin_raising_protocol(Request request) {
+  if (search_.is_seeking()) return request.handler({Errc::no_cluster, "this node has no cluster yet"});
+  protocol_handlers_.push_back(std::move(request.handler));
+  if (protocol_handlers_.size() > 1) return;
+  wire::Call call = member_.make_call(wire::CallKind::statistics);
+  call.wanted_protocol = kWatchProtocol;
+  member_.ask_leader(member_.map(), std::move(call), 2 * member_.lease(), [this](const wire::Answer& answer) {
+    if (answer.map && !stopped_) member_.adopt(answer.map);
+    const ClusterMapPtr map = member_.map();
+    if (map->least_protocol >= kWatchProtocol) return finish(protocol_handlers_, {});
+    // Only a leader of release 0.2.0 answers without raising the version or refusing.
+    const wire::Answer refused = answer.error ? answer : refusal_by_old_leader(map->find(map->leader)->name);
+    finish(protocol_handlers_, {refused.error.value_or(Errc::incompatible), refused.message});
+  });
 }
 
 bool ClusterMembership::may_call_roll() const {

@@ -142,20 +142,26 @@ std::optional<StoredMembership> recall(Storage& storage) {
 }
 
 MembershipStore::MembershipStore(Storage* storage, Scheduler& strand)
-    : record_(storage, kNodeRecord, strand, [this] { return encode(all_); }) {}
+    : storage_(storage), record_(storage, kNodeRecord, strand, [this] { return encode(all_); }) {}
+
+/// If the format cannot be raised, the map is stored anyway: the other members still refuse an older release.
+void MembershipStore::note_change() {
+  if (!is_format_raised_ && least_protocol_of(all_) > kBaseProtocol) is_format_raised_ = !storage_->raise_format();
+  record_.note_change();
+}
 
 void MembershipStore::keep(StoredMembership all) {
   DHT_ASSERT(all.id && all.map && all.voter.cluster == all.map->cluster);
   if (!is_durable()) return;
   if (all_.map) all.time_ahead_of_wall = all_.time_ahead_of_wall;
   all_ = std::move(all);
-  record_.note_change();
+  note_change();
 }
 
 void MembershipStore::keep_map(const ClusterMapPtr& map) {
   if (!all_.map || map->cluster != all_.map->cluster || map->revision <= all_.map->revision) return;
   all_.map = map;
-  record_.note_change();
+  note_change();
 }
 
 void MembershipStore::keep_time(std::chrono::milliseconds ahead_of_wall) {
@@ -163,19 +169,19 @@ void MembershipStore::keep_time(std::chrono::milliseconds ahead_of_wall) {
   const auto difference = ahead_of_wall - all_.time_ahead_of_wall;
   if (!all_.map || std::chrono::abs(difference) <= kNotWorthAWrite) return;
   all_.time_ahead_of_wall = ahead_of_wall;
-  record_.note_change();
+  note_change();
 }
 
 void MembershipStore::keep_founding(const agreement::FoundingVoterState& founding) {
   if (!all_.founding || all_.founding == founding) return;  // a node that has a cluster stores no late votes
   all_.founding = founding;
-  record_.note_change();
+  note_change();
 }
 
 void MembershipStore::keep_voter(const agreement::AcceptorState& voter) {
   if (!all_.map || voter.cluster != all_.map->cluster || is_same(voter, all_.voter)) return;
   all_.voter = voter;
-  record_.note_change();
+  note_change();
 }
 
 }  // namespace dht::cluster

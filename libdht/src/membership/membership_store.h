@@ -5,6 +5,7 @@
 // Thread rule: the membership's strand. The strand outlives the store, and runs no task of a destroyed store.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <string>
@@ -36,6 +37,11 @@ struct StoredMembership {
   std::chrono::milliseconds time_ahead_of_wall{0};
 };
 
+/// The highest `least_protocol` of the stored maps, of which one may not be chosen yet.
+inline std::uint16_t least_protocol_of(const StoredMembership& stored) noexcept {
+  return std::max(stored.map->least_protocol, stored.voter.map ? stored.voter.map->least_protocol : kBaseProtocol);
+}
+
 /// Decodes the bytes of a `kNodeRecord`. Returns nullopt if they are malformed.
 std::optional<StoredMembership> decode_remembered(std::string_view bytes);
 
@@ -62,6 +68,10 @@ class MembershipStore {
   void stop() { record_.stop(); }
 
  private:
+  void note_change();
+
+  Storage* const storage_;
+  bool is_format_raised_ = false;
   StoredMembership all_;
   DurableRecord record_;
 };

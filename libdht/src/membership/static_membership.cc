@@ -20,6 +20,7 @@ ClusterMap even_map(ClusterId cluster, const ClusterSettings& settings, std::vec
   const NodeRecord& first = nodes.front();
   ClusterMap map = found_cluster(cluster, settings, first.id, first.name, first.address);
   map.nodes = std::move(nodes);
+  map.least_protocol = kWatchProtocol;  // no leader could raise it later
   // Assign partitions in turn: the nodes' shares differ by one at most.
   for (PartitionId partition = 0; partition < settings.partitions; ++partition) {
     map.partitions.edit(partition).primary = map.nodes[partition % map.nodes.size()].id;

@@ -70,6 +70,7 @@ void VoterDriver::begin(const ClusterMap& map) {
 
 void VoterDriver::ask(const ClusterMap& map, NodeId voter, wire::Call call, AnswerHandler handler) {
   call.node = member_.make_call(call.kind).node;
+  if (call.map) member_.exclude_older_peers(*call.map);
   const Peer peer = voter == member_.id() ? Peer{.node = voter} : member_.peer_of(map, voter);
   if (call.kind != CallKind::prepare || !call.voter->election) return send(peer, std::move(call), std::move(handler));
   ask_patiently(peer, std::move(call), kRetriesPerLease, std::move(handler));

@@ -136,7 +136,8 @@ wire::HandshakeResult AcceptedConnection::access_verdict(const wire::Hello& hell
 
 void AcceptedConnection::answer(const wire::Hello& hello, std::string_view payload) {
   wire::HelloReply reply{.verdict = access_verdict(hello)};
-  if (!wire::denies_access(reply.verdict)) reply = wire::answer(hello, context().identity());
+  if (!wire::denies_access(reply.verdict))
+    reply = wire::answer(hello, context().identity(), context().least_protocol());
   nonce_ = reply.nonce = random_nonce();
   const std::string encoded = wire::encode(reply);
   write_first({wire::kHelloReplyType, encoded}, hello.lane);
@@ -146,6 +147,7 @@ void AcceptedConnection::answer(const wire::Hello& hello, std::string_view paylo
                               to_string(hello.wanted_cluster), to_string(hello.wanted_node)),
                   refusal_level(reply.verdict));
   }
+  set_version(reply.version);
   info_.node = hello.opener.node;
   info_.cluster = hello.wanted_cluster;
   info_.lane = hello.lane;

@@ -127,7 +127,8 @@ void OpenedConnection::shake_hands() {
   phase_ = Phase::greeting;
   if (tries_tls_) set_tls(security().tls->connect(context().certificate_hosts(target_.peer.address)));
   write_first(kPeerRequest);
-  const wire::Hello hello{.opener = context().identity(),
+  const wire::Hello hello{.min_version = context().least_protocol(),
+                          .opener = context().identity(),
                           .wanted_cluster = target_.peer.cluster,
                           .wanted_node = target_.peer.node,
                           .lane = target_.lane,
@@ -171,7 +172,8 @@ void OpenedConnection::take_hello_reply() {
                std::min(failure_level(), refusal_level(reply->verdict)),
                fmt::format("refused the connection: {}", wire::to_string(reply->verdict)));
   }
-  if (reply->version < wire::kMinProtocolVersion || reply->version > wire::kProtocolVersion) {
+  set_version(reply->version);
+  if (is_outdated() || reply->version > wire::kProtocolVersion) {
     return fail(Errc::incompatible,
                 fmt::format("chose version {} of the protocol, which this node does not support", reply->version));
   }

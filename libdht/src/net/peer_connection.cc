@@ -30,6 +30,7 @@ PeerConnection::PeerConnection(std::shared_ptr<TransportContext> context, asio::
       queue_(context_->options().max_queue_bytes) {}
 
 PeerConnection::Queued PeerConnection::enqueue(Frame frame, Lane lane) {
+  if (is_outdated()) close_after_flush();
   if (frame.rest != nullptr || frame.payload.size() > wire::kMaxWholePayload) return enqueue_long(frame, lane);
   const wire::FrameHeader header = wire::encode_frame_header(frame, lane);
   std::lock_guard lock(mutex_);

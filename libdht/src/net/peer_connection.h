@@ -84,6 +84,9 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
 
   /// From now on all bytes go through `tls`, unless it is null.
   void set_tls(std::unique_ptr<TlsSession> tls) noexcept { tls_ = std::move(tls); }
+  void set_version(std::uint16_t version) noexcept { version_ = version; }
+  /// True if the handshake has chosen a version that the cluster does not allow any more.
+  bool is_outdated() const noexcept { return version_ < context_->least_protocol(); }
   bool has_tls() const noexcept { return tls_ != nullptr; }
   bool has_peer_spoken_tls() const noexcept { return has_peer_spoken_tls_; }
   /// Appends the plaintext to `input()`. Returns false after it has called `tls_failed`.
@@ -161,6 +164,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   std::vector<std::string> writing_;
   bool ended_ = false;
   std::atomic<bool> closing_ = false;
+  std::atomic<std::uint16_t> version_ = wire::kProtocolVersion;
 
   std::mutex mutex_;  // guards the members below
   SendQueue queue_;

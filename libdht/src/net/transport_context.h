@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include "base/log_budget.h"
 #include "net/name_resolver.h"
 #include "net/receiver_gate.h"
+#include "wire/handshake.h"
 
 namespace dht::net {
 
@@ -35,6 +37,8 @@ class TransportContext {
     std::lock_guard lock(mutex_);
     identity_ = identity;
   }
+  std::uint16_t least_protocol() const noexcept { return least_protocol_; }
+  void set_least_protocol(std::uint16_t version) noexcept { least_protocol_ = version; }
   void log(LogLevel level, std::string_view line) const {
     if (options_.log) options_.log(level, line);
   }
@@ -64,6 +68,7 @@ class TransportContext {
   ReceiverGate gate_;
   NameResolver resolver_;
   base::LogBudget log_budget_;
+  std::atomic<std::uint16_t> least_protocol_ = wire::kMinProtocolVersion;
   mutable std::mutex mutex_;
   LocalIdentity identity_;
   std::map<Address, std::vector<Address>> resolved_;

@@ -40,6 +40,9 @@ enum : std::uint32_t {
   wants_no_map,
   conditions_version,
   padding,
+  protocol,
+  keeps_protocol,
+  wanted_protocol,
 };
 }
 namespace answer_tag {
@@ -175,6 +178,15 @@ bool read(TaggedReader r, Call& call) {
         break;
       case call_tag::padding:
         call.is_padded = !r.bytes().empty();
+        break;
+      case call_tag::protocol:
+        call.protocol = r.u16();
+        break;
+      case call_tag::keeps_protocol:
+        call.keeps_protocol = r.boolean();
+        break;
+      case call_tag::wanted_protocol:
+        call.wanted_protocol = r.u16();
         break;
     }
   }
@@ -318,6 +330,9 @@ std::string encode(const Call& call) {
   if (call.wants_no_map) w.put_bool(call_tag::wants_no_map, true);
   if (call.conditions_version != 0) w.put_u64(call_tag::conditions_version, call.conditions_version);
   if (call.is_padded) w.put_bytes(call_tag::padding, std::string(kPaddingBytes, '\0'));
+  if (call.protocol != kBaseProtocol) w.put_u64(call_tag::protocol, call.protocol);
+  if (call.keeps_protocol) w.put_bool(call_tag::keeps_protocol, true);
+  if (call.wanted_protocol != 0) w.put_u64(call_tag::wanted_protocol, call.wanted_protocol);
   return std::move(w).take();
 }
 

@@ -66,7 +66,9 @@ enum class CallKind : std::uint8_t {
   /// all that they can.
   step_aside,
   goodbye,  ///< the caller has given its lease back and stops. The answer comes when the map marks the caller as down
-  statistics,  ///< Answer: statistics
+  /// Answer: statistics. With `wanted_protocol` it asks to raise the map's least protocol version instead. Answer: map.
+  /// That request has no kind of its own, because a leader of release 0.2.0 would close the connection.
+  statistics,
 };
 inline constexpr CallKind kLastCallKind = CallKind::statistics;
 
@@ -92,9 +94,12 @@ struct Call {
   std::optional<MapUpdate> map_update{};
   /// The digest of the caller's map. A map in the answer may be sent as differences from this map.
   std::uint64_t known_digest = 0;
-  bool wants_no_map = false;             ///< for `hello`: the caller only checks who answers
-  std::uint64_t conditions_version = 0;  ///< of the caller's copy of the leader's ConditionList
-  bool is_padded = false;                ///< for `hello`: the call and its answer carry `kPaddingBytes` more
+  bool wants_no_map = false;               ///< for `hello`: the caller only checks who answers
+  std::uint64_t conditions_version = 0;    ///< of the caller's copy of the leader's ConditionList
+  bool is_padded = false;                  ///< for `hello`: the call and its answer carry `kPaddingBytes` more
+  std::uint16_t protocol = kBaseProtocol;  ///< the newest version that the caller speaks
+  bool keeps_protocol = false;             ///< see `NodeOptions::keep_protocol`
+  std::uint16_t wanted_protocol = 0;
 };
 
 struct Answer {

@@ -12,7 +12,7 @@ std::string_view to_string(HandshakeResult verdict) noexcept {
     case HandshakeResult::accepted:
       return "accepted";
     case HandshakeResult::wrong_version:
-      return "the two nodes use different versions of the protocol";
+      return "the two nodes use different versions of the protocol. Upgrade the older node";
     case HandshakeResult::wrong_cluster:
       return "the node at this address is not a member of that cluster";
     case HandshakeResult::wrong_node:
@@ -97,10 +97,10 @@ std::optional<HelloReply> decode_hello_reply(std::string_view payload) {
   return reply;
 }
 
-HelloReply answer(const Hello& hello, const LocalIdentity& self) {
+HelloReply answer(const Hello& hello, const LocalIdentity& self, std::uint16_t least_version) {
   HelloReply reply{.node = self.node, .cluster = self.cluster};
   const std::uint16_t newest = std::min(hello.version, kProtocolVersion);
-  if (newest < hello.min_version || newest < kMinProtocolVersion) {
+  if (newest < hello.min_version || newest < least_version) {
     reply.verdict = HandshakeResult::wrong_version;
   } else if (hello.wanted_node && hello.wanted_node != self.node) {
     reply.verdict = HandshakeResult::wrong_node;

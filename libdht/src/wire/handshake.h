@@ -22,7 +22,7 @@
 namespace dht::wire {
 
 /// The newest version of the wire format. A node also speaks the version before it, if that was released.
-inline constexpr std::uint16_t kProtocolVersion = 2;
+inline constexpr std::uint16_t kProtocolVersion = 3;
 inline constexpr std::uint16_t kMinProtocolVersion = 2;
 
 inline constexpr std::uint16_t kHelloType = kFirstTransportType + 1;
@@ -81,8 +81,9 @@ std::optional<Hello> decode_hello(std::string_view payload);
 std::optional<HelloReply> decode_hello_reply(std::string_view payload);
 std::optional<std::uint64_t> decode_confirm(std::string_view payload);
 
-/// Returns the answer of the acceptor `self` to `hello`. The answer names the newest version that both sides know.
-HelloReply answer(const Hello& hello, const LocalIdentity& self);
+/// Returns the answer of the acceptor `self` to `hello`. The answer names the newest version that both sides know,
+/// which must be at least `least_version`.
+HelloReply answer(const Hello& hello, const LocalIdentity& self, std::uint16_t least_version = kMinProtocolVersion);
 
 enum class Side : std::uint8_t { opener, acceptor };
 

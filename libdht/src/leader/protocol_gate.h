@@ -1,0 +1,30 @@
+// ProtocolGate: decides when the map's least protocol version is raised. That ends the option of going back to an older
+// release, so the leader does it only on request, and only while every node of the map is known to be ready for it.
+//
+// Thread rule: that of the Leader.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "leader/leader_context.h"
+#include "map/map_change.h"
+#include "wire/control.h"
+
+namespace dht::cluster {
+
+class ProtocolGate {
+ public:
+  /// The answer has the map once its version is high enough. Until then it says "try later", or names the obstacles.
+  wire::Answer ask(std::uint16_t version, const LeaderContext& context);
+  /// Raises the version, if that was requested and is still possible.
+  void raise(const LeaderContext& context, MapChange& change);
+
+ private:
+  std::uint16_t wanted_ = 0;
+};
+
+/// For a leader that does not know the request.
+wire::Answer refusal_by_old_leader(std::string_view name);
+
+}  // namespace dht::cluster
