@@ -41,6 +41,7 @@
 #include <dht/security.h>
 #include <dht/table.h>
 #include <dht/transport.h>
+#include <dht/watch.h>
 
 namespace dht {
 
@@ -262,6 +263,18 @@ auto async_list(Table& table, TableCursor from, const ListOptions& options, Toke
 template <typename Token>
 auto async_list(Table& table, TableCursor from, Token&& token) {
   return async_list(table, from, ListOptions{}, std::forward<Token>(token));
+}
+
+/// Calls `Watch::next`. The handler's signature: void(std::error_code, WatchEvent). The watch must live until then.
+template <typename Token>
+auto async_next(Watch& watch, Token&& token) {
+  return asio::async_initiate<Token, void(std::error_code, WatchEvent)>(
+      [&watch](auto handler) {
+        auto slot = asio::get_associated_cancellation_slot(handler);
+        if (slot.is_connected()) slot.assign([&watch](asio::cancellation_type) { watch.cancel(); });
+        detail::start_operation(std::move(handler), [&](WatchHandler done) { watch.next(std::move(done)); });
+      },
+      token);
 }
 
 /// Calls `Node::join`. The handler's signature: void(std::error_code). Cannot be cancelled: a join always ends by

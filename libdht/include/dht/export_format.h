@@ -26,4 +26,8 @@ std::optional<std::string> decode_base64(std::string_view text);
 /// Continues the checksum of an export (CRC32C). `checksum` is that of the earlier bytes, or zero if there are none.
 std::uint32_t extend_export_checksum(std::uint32_t checksum, std::string_view bytes) noexcept;
 
+/// Append the first and the last line of an export. `checksum` covers all lines before the last.
+void append_export_header(std::string& out, std::string_view cluster, std::int64_t time_ms, std::string_view prefix);
+void append_export_footer(std::string& out, std::uint64_t count, std::uint32_t checksum);
+
 }  // namespace dht

@@ -126,6 +126,11 @@ struct NodeOptions {
   std::string former_zone{};
   /// True: `lease` counts only if this node founds a cluster. Any other cluster's lease is accepted.
   bool adopts_cluster_lease = false;
+  /// True: while this node is a member, the cluster does not raise its protocol version. See `Node::raise_protocol`.
+  bool keep_protocol = false;
+  /// The memory for the recent changes of watched prefixes, from which a watch resumes. The buffers for this node's own
+  /// watchers take another quarter of it. If `max_memory_bytes` is set, this limit is at most a tenth of it.
+  std::uint64_t watch_history_bytes = kDefaultWatchHistoryBytes;
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the
@@ -253,6 +258,14 @@ class Node final : public Table {
   /// even if they return later. Errors: conflict (this node or another member holds a lease, which proves that a
   /// majority is alive; or a join or leave is under way), stopped.
   void recover(StatusHandler handler);
+  /// Makes the cluster use the protocol version that watches need. From then on no member can go back to release 0.2.0.
+  /// The first watch does this by itself. Errors: incompatible (the message names the members that are older, are down,
+  /// or have `NodeOptions::keep_protocol`), not_applied (there is no leader), no_cluster, stopped.
+  void raise_protocol(StatusHandler handler);
+  /// Finds the stamps at which all partitions stood at one instant, for a consistent export: the table then had exactly
+  /// the changes up to these stamps (`WatchEvent::position`). The operations of all members wait meanwhile, for 100 ms
+  /// at most. Errors: not_applied (try again after a pause), incompatible (no watch has begun yet), stopped.
+  void find_cut(CutHandler handler);
   /// Blocking forms of `join` and `leave`. If they fail, they throw std::system_error with the message. Inside a
   /// handler they fail with would_deadlock.
   void join(std::string_view peers);
@@ -297,6 +310,7 @@ class Node final : public Table {
   OperationId do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                           TransactionHandler handler) override;
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override;
+  OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override;
   void do_cancel(OperationId operation) override;
   void do_expect(std::span<const std::string_view> keys) override;
   std::string do_explain(std::error_code error) const override;

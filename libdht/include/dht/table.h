@@ -30,6 +30,7 @@
 #include <utility>
 #include <vector>
 
+#include <dht/changes.h>
 #include <dht/entry.h>
 #include <dht/error.h>
 #include <dht/function.h>
@@ -189,6 +190,10 @@ class Table {
   OperationId list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
     return do_list(from, options, std::move(handler));
   }
+  /// Gives `handler` the next changes of the entries with a prefix. Watch and Mirror call this: use them instead.
+  OperationId read_changes(const ChangeQuery& query, ChangePageHandler handler) {
+    return do_read_changes(query, std::move(handler));
+  }
   /// A hint: the next operations use these keys, in this order. A table in memory can then load all their entries into
   /// the processor's caches in parallel. This helps if there are at least two keys.
   void expect(std::span<const std::string_view> keys) { do_expect(keys); }
@@ -303,8 +308,13 @@ class Table {
   virtual bool runs_on_this_thread() const noexcept { return false; }
   /// True if this thread may wait in a blocking call: it is not inside a handler, and `runs_on_this_thread` is false.
   bool may_block() const noexcept;
+  /// A table that wraps another one should pass this on. The default fails with std::errc::operation_not_supported.
+  virtual OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler);
 
  private:
+  friend class Mirror;  // their blocking calls wait as those of the table do
+  friend class Watch;
+
   template <typename Result, typename Start>
   Result await_answer(std::error_code& error, Start start);
 };

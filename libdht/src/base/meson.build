@@ -1,5 +1,6 @@
 dht_base_sources = files(
   'assert.cc',
+  'change_names.cc',
   'closable_scheduler.cc',
   'crc32c.cc',
   'error.cc',

@@ -83,6 +83,14 @@ void throw_table_error(const Table& table, std::error_code error, std::string_vi
 
 bool Table::may_block() const noexcept { return !base::HandlerScope::is_inside() && !runs_on_this_thread(); }
 
+OperationId Table::do_read_changes(const ChangeQuery& /*query*/, ChangePageHandler handler) {
+  base::HandlerScope::give([handler = std::move(handler)]() mutable {
+    handler(std::make_error_code(std::errc::operation_not_supported),
+            {.refusal = "This table has no watches: its class must override do_read_changes."});
+  });
+  return 0;
+}
+
 // Operations that consist of others.
 
 void Table::multi_get(std::span<const std::string_view> keys, const ReadOptions& options, MultiGetHandler handler) {

@@ -191,6 +191,12 @@ OperationId Client::do_list(TableCursor from, const ListOptions& options, TableP
   return impl_->submit(client::make_listing(from, options, std::move(handler)));
 }
 
+OperationId Client::do_read_changes(const ChangeQuery& query, ChangePageHandler handler) {
+  if (query.prefix.size() > kMaxKeyBytes || query.token.size() > kMaxKeyBytes)
+    return refuse(Errc::invalid_argument, std::move(handler));
+  return impl_->submit(client::make_change_request(query, std::move(handler)));
+}
+
 void Client::do_cancel(OperationId operation) { impl_->cancel(operation); }
 
 std::string Client::do_explain(std::error_code error) const { return impl_->explain(error); }

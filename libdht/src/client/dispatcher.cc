@@ -59,7 +59,7 @@ bool has_ceased_to_serve(const wire::ReplyHeader& header) {
 
 /// True if the server has ended a waiting read before its time, because of one of its limits.
 bool must_wait_on(const Request& request, const wire::ReplyHeader& header, Instant now) {
-  return request.waits_for_change && now < request.deadline &&
+  return request.type == MessageType::get && request.waits_for_change && now < request.deadline &&
          (header.error_code() == Errc::unchanged || header.error_code() == Errc::overloaded);
 }
 
@@ -124,7 +124,7 @@ void Dispatcher::recall(Position at, Instant now) {
 void Dispatcher::cancel(OperationId id, Instant now) {
   const auto at = requests_.find(id);
   if (at == requests_.end()) return;
-  if (!at->second.waits_for_change) recall(at, now);
+  if (!at->second.waits_for_change || at->second.type == MessageType::changes) recall(at, now);
   end(at, at->second.given_up(Errc::cancelled));
 }
 

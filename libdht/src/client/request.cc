@@ -7,6 +7,7 @@
 #include "base/transaction_run.h"
 #include "wire/client.h"
 #include "wire/transaction.h"
+#include "wire/watch.h"
 
 namespace dht::client {
 namespace {
@@ -60,6 +61,18 @@ bool pass_reply(TransactionHandler& handler, Frame frame, std::string_view reque
   if (!reply || !fits_steps(*reply, request)) return false;
   handler(reply->header.error_code(), std::move(reply->result));
   return true;
+}
+
+bool pass_reply(ChangePageHandler& handler, Frame frame, std::string_view /*request*/) {
+  const auto reply =
+      MessageType{frame.type} == MessageType::changes_reply ? wire::decode_body_reply(frame.payload) : std::nullopt;
+  auto page = reply ? wire::decode_change_page(reply->body) : std::nullopt;
+  if (page) handler(reply->header.error_code(), *std::move(page));
+  return page.has_value();
+}
+
+void pass_error(ChangePageHandler& handler, std::error_code error) {
+  handler(error, {.refusal = error == Errc::incompatible ? "The server has no watches. Upgrade all members." : ""});
 }
 
 void pass_error(Request::ReadyHandler& handler, std::error_code error) { handler(error); }
@@ -127,6 +140,16 @@ Request make_listing(TableCursor from, const ListOptions& options, TablePageHand
   return {.type = MessageType::list,
           .payload = with_empty_header(wire::encode(listing)),
           .time = options.deadline,
+          .handler = std::move(handler)};
+}
+
+/// The prefix selects the server, so that the watchers of a prefix share that server's polls.
+Request make_change_request(const ChangeQuery& query, ChangePageHandler handler) {
+  return {.type = MessageType::changes,
+          .payload = with_empty_header(wire::encode(query)),
+          .key = std::string(query.prefix),
+          .time = std::max(query.deadline, query.wait),
+          .waits_for_change = true,
           .handler = std::move(handler)};
 }
 

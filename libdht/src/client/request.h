@@ -31,7 +31,8 @@ struct Request {
   std::chrono::milliseconds time{0};
   bool may_write = false;
   bool waits_for_change = false;
-  std::variant<ReadyHandler, GetHandler, WriteHandler, TransactionHandler, TablePageHandler> handler{};
+  std::variant<ReadyHandler, GetHandler, WriteHandler, TransactionHandler, TablePageHandler, ChangePageHandler>
+      handler{};
 
   // The dispatcher sets these members.
   Instant deadline{};
@@ -57,5 +58,6 @@ Request make_write(const WriteRequest& write, const WriteOptions& options, Write
 Request make_transaction(std::span<const TransactionStep> steps, const TransactionOptions& options,
                          TransactionHandler handler);
 Request make_listing(TableCursor from, const ListOptions& options, TablePageHandler handler);
+Request make_change_request(const ChangeQuery& query, ChangePageHandler handler);
 
 }  // namespace dht::client

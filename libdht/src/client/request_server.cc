@@ -6,6 +6,7 @@
 
 #include "base/transaction_run.h"
 #include "wire/transaction.h"
+#include "wire/watch.h"
 
 namespace dht::client {
 namespace {
@@ -20,6 +21,8 @@ constexpr std::size_t kMostWokenBytes = std::size_t{8} << 20;
 
 std::size_t value_bytes(const std::optional<Entry>& entry) { return entry ? entry->value.size() : 0; }
 std::size_t value_bytes(const auto& /*other_result*/) { return 0; }
+
+bool waits_for_change(RequestKind kind) { return kind == RequestKind::wait || kind == RequestKind::watch; }
 
 Frame frame_of(MessageType type, std::string_view payload) { return {static_cast<std::uint16_t>(type), payload}; }
 
@@ -128,6 +131,19 @@ bool RequestServer::begin(Frame frame, const wire::RequestHeader& header) {
             [&](auto done) { return table.list(list->from, options, std::move(done)); });
       return true;
     }
+    case MessageType::changes: {
+      auto query = wire::decode_change_query(frame.payload.substr(wire::kRequestHeaderBytes));
+      if (!query) return false;
+      query->deadline = std::min(deadline, wire::kLongestClientWait);
+      query->wait = std::min(query->wait, query->deadline);
+      if (!host_.admit_waiting_read()) {
+        refuse(header.request, Errc::overloaded);
+        return true;
+      }
+      start(header.request, read, RequestKind::watch,
+            [&](auto done) { return table.read_changes(*query, std::move(done)); });
+      return true;
+    }
     default:
       refuse(header.request, Errc::incompatible);  // a request of a later release
       return true;
@@ -156,7 +172,7 @@ void RequestServer::start(std::uint64_t request, OpenRequest open, RequestKind k
   });
   if (std::exchange(starting_, nullptr) == nullptr) return;
   request_bytes_ += open.bytes;
-  if (kind == RequestKind::wait) ++waiting_reads_;
+  if (waits_for_change(kind)) ++waiting_reads_;
   open_.emplace(request, open);
 }
 
@@ -171,7 +187,7 @@ void RequestServer::answer_later(std::uint64_t request, std::error_code error, R
 
 void RequestServer::forget(std::map<std::uint64_t, OpenRequest>::iterator at) {
   request_bytes_ -= at->second.bytes;
-  if (at->second.admission.kind == RequestKind::wait) --waiting_reads_;
+  if (waits_for_change(at->second.admission.kind)) --waiting_reads_;
   open_.erase(at);
 }
 
@@ -182,7 +198,7 @@ void RequestServer::cancel(std::uint64_t request) {
 
 void RequestServer::stop() {
   for (const auto& [request, open] : open_) {
-    if (open.admission.kind == RequestKind::wait) cancel(request);
+    if (waits_for_change(open.admission.kind)) cancel(request);
   }
   is_stopped_ = true;
   say_goodbye_if_done();
@@ -263,6 +279,14 @@ void RequestServer::reply(std::uint64_t request, const OpenRequest& open, std::e
 void RequestServer::reply(std::uint64_t request, const OpenRequest& open, std::error_code error, TablePage page) {
   const wire::ListReply message{reply_header(request, error), {std::move(page.entries), page.next, page.count}};
   append_reply(request, open, error, frame_of(MessageType::list_reply, wire::encode_briefly(message)));
+}
+
+void RequestServer::reply(std::uint64_t request, const OpenRequest& open, std::error_code error,
+                          const ChangePage& page) {
+  const std::string body = wire::encode(page);
+  append_reply(
+      request, open, error,
+      frame_of(MessageType::changes_reply, wire::encode_briefly(wire::BodyReply{reply_header(request, error), body})));
 }
 
 }  // namespace dht::client

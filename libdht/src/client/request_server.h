@@ -28,7 +28,7 @@
 
 namespace dht::client {
 
-enum class RequestKind : std::uint8_t { get, wait, put, erase, transact, list };
+enum class RequestKind : std::uint8_t { get, wait, put, erase, transact, list, watch };
 
 /// The node and the connection of a RequestServer. The host owns the server.
 class RequestHost {
@@ -111,6 +111,7 @@ class RequestServer {
   void reply(std::uint64_t request, const OpenRequest& open, std::error_code error, const WriteResult& result);
   void reply(std::uint64_t request, const OpenRequest& open, std::error_code error, TransactionResult result);
   void reply(std::uint64_t request, const OpenRequest& open, std::error_code error, TablePage page);
+  void reply(std::uint64_t request, const OpenRequest& open, std::error_code error, const ChangePage& page);
   void append_reply(std::uint64_t request, const OpenRequest& open, std::error_code error, Frame frame,
                     bool is_absent = false);
 

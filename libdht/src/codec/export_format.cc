@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <iterator>
 
+#include <fmt/format.h>
+
 #include <dht/export_format.h>
 
 #include "base/crc32c.h"
@@ -129,6 +131,16 @@ std::optional<std::string> decode_base64(std::string_view text) {
 
 std::uint32_t extend_export_checksum(std::uint32_t checksum, std::string_view bytes) noexcept {
   return base::extend_crc32c(checksum, bytes);
+}
+
+void append_export_header(std::string& out, std::string_view cluster, std::int64_t time_ms, std::string_view prefix) {
+  append_text_field(out.append(R"({"dht_export":1,)"), "cluster", cluster);
+  append_bytes_field(out.append(fmt::format(R"(,"time_ms":{},)", time_ms)), "prefix", prefix);
+  out.append("}\n");
+}
+
+void append_export_footer(std::string& out, std::uint64_t count, std::uint32_t checksum) {
+  out.append(fmt::format("{{\"count\":{},\"crc32c\":\"{:08x}\"}}\n", count, checksum));
 }
 
 }  // namespace dht

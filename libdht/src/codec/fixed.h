@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <vector>
 
 #include "base/assert.h"
 
@@ -147,6 +148,16 @@ std::string_view encode_fixed_briefly(Write write) {
   write(out);
   DHT_ASSERT(out.left() == 0);
   return {memory.get(), size};
+}
+
+/// Reads the number of elements, and then each element with `get`, which must take at least one byte. Reserves nothing,
+/// so a wrong number costs no memory.
+template <typename Get>
+auto read_list(FixedReader& in, Get get) {
+  std::vector<decltype(get(in))> list;
+  for (auto left = in.get<std::uint32_t>(); left > 0 && in.ok(); --left)
+    list.push_back(get(in));
+  return list;
 }
 
 /// Returns `message`, or nullopt if the bytes of `in` were not exactly one valid message.

@@ -18,9 +18,11 @@ dht_node_sources = files(
   'session/forwarder.cc',
   'session/founding_copy.cc',
   'session/join_source.cc',
+  'session/journal_sweep.cc',
   'session/map_follower.cc',
   'session/operation_table.cc',
   'session/partition_dropper.cc',
+  'session/partition_hold.cc',
   'session/partition_table.cc',
   'session/peer_server.cc',
   'session/primary.cc',
@@ -28,6 +30,10 @@ dht_node_sources = files(
   'session/request_router.cc',
   'session/retained_copies.cc',
   'session/session.cc',
+  'watch/cut_finder.cc',
+  'watch/page_reader.cc',
+  'watch/prefix_reader.cc',
+  'watch/watch_service.cc',
 )
 release_number = 0
 foreach part : meson.project_version().split('.')

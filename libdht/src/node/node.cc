@@ -34,6 +34,8 @@ void Node::forget(std::string_view name, StatusHandler handler) {
   impl_->forget(std::string(name), std::move(handler));
 }
 void Node::recover(StatusHandler handler) { impl_->recover(std::move(handler)); }
+void Node::raise_protocol(StatusHandler handler) { impl_->raise_protocol(std::move(handler)); }
+void Node::find_cut(CutHandler handler) { impl_->find_cut(std::move(handler)); }
 
 namespace {
 
@@ -118,6 +120,10 @@ OperationId Node::do_transact(std::span<const TransactionStep> steps, const Tran
 
 OperationId Node::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
   return impl_->list(from, options, std::move(handler));
+}
+
+OperationId Node::do_read_changes(const ChangeQuery& query, ChangePageHandler handler) {
+  return impl_->read_changes(query, std::move(handler));
 }
 
 void Node::do_cancel(OperationId operation) { impl_->cancel(operation); }

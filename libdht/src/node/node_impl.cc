@@ -97,8 +97,8 @@ void Node::Impl::stop() {
 
 Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
   const node::SessionParts parts{
-      id_,          *this,       strand_, *parts_.transport, *parts_.storage, drops_,      *parts_.partitioner,
-      *membership_, operations_, memory_, *request_memory_,  metrics_,        options_.log};
+      id_,          *this,       strand_, *parts_.transport, *parts_.storage, drops_,       *parts_.partitioner,
+      *membership_, operations_, memory_, *request_memory_,  metrics_,        options_.log, journal_bytes()};
   return std::make_shared<node::ClusterSession>(parts, std::move(map));
 }
 
@@ -159,6 +159,11 @@ void Node::Impl::forget(std::string name, StatusHandler handler) {
 }
 
 void Node::Impl::recover(StatusHandler handler) { membership_->recover(std::move(handler)); }
+
+void Node::Impl::raise_protocol(StatusHandler handler) {
+  if (map()->least_protocol >= kWatchProtocol) return handler({});
+  membership_->raise_protocol(std::move(handler));
+}
 
 void Node::Impl::on_map(ClusterMapPtr map) {
   const SessionPtr session = current();

@@ -27,6 +27,8 @@
 #include "node/session/operation_table.h"
 #include "node/session/partition_dropper.h"
 #include "node/session/session.h"
+#include "node/watch/cut_finder.h"
+#include "node/watch/watch_service.h"
 
 namespace dht {
 
@@ -47,6 +49,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   OperationId transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                        TransactionHandler handler);
   OperationId list(TableCursor from, const ListOptions& options, TablePageHandler handler);
+  OperationId read_changes(const ChangeQuery& query, ChangePageHandler handler);
+  void find_cut(CutHandler handler) { node::find_cut(watch_parts_, std::move(handler)); }
   void cancel(OperationId id);
   void expect(std::span<const std::string_view> keys) { current()->table().expect(keys); }
   bool runs_on_this_thread() const noexcept { return strand_.runs_on_this_thread(); }
@@ -57,6 +61,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void step_aside(StatusHandler handler);
   void forget(std::string name, StatusHandler handler);
   void recover(StatusHandler handler);
+  void raise_protocol(StatusHandler handler);
   NodeStatus status() const;
   void fetch_statistics(StatisticsHandler handler) { membership_->fetch_statistics(std::move(handler)); }
   ClusterMapPtr map() const { return current()->map(); }
@@ -105,6 +110,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void wake_housekeeping() override;
   void wake_eviction() override;
   void wake_copies() override { copies_.wake(); }
+  void hold(ClusterId cluster, const wire::HoldRequest& request, node::BodyHandler handler) override;
 
   SessionPtr current() const;
   /// Makes `next` the current session, and returns the former one. Call this under `sessions_mutex_`.
@@ -112,6 +118,10 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   /// Returns the session in `cluster` or, if there is none, the current session.
   SessionPtr session_in(ClusterId cluster) const;
   SessionPtr make_session(ClusterMapPtr map);
+  std::uint64_t journal_bytes() const noexcept {
+    return std::min(options_.watch_history_bytes,
+                    options_.max_memory_bytes == 0 ? UINT64_MAX : options_.max_memory_bytes / 10);
+  }
   Instant deadline_after(std::chrono::milliseconds time) const { return strand_.now() + std::min(time, kLongestTime); }
   std::error_code check_node() const;
   std::error_code check_request(std::string_view key) const;
@@ -145,6 +155,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   node::CopyThrottle copies_;
   std::unique_ptr<Membership> own_membership_;
   Membership* const membership_;
+  const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
+  node::WatchService watches_{watch_parts_, journal_bytes() / 4};
 
   mutable std::mutex sessions_mutex_;
   SessionPtr session_;

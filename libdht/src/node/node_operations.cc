@@ -51,6 +51,21 @@ OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& o
   return current()->requests().write(request, options, handler, error);
 }
 
+OperationId Node::Impl::read_changes(const ChangeQuery& query, ChangePageHandler handler) {
+  Status refusal{check_node(), {}};
+  if (!refusal && query.prefix.size() > options_.max_key_bytes)
+    refusal = {Errc::invalid_argument, "The prefix is longer than the largest key."};
+  return watches_.read(query, std::move(handler), std::move(refusal));
+}
+
+void Node::Impl::hold(ClusterId cluster, const wire::HoldRequest& request, node::BodyHandler handler) {
+  strand_.post([this, cluster, request, handler = std::move(handler)]() mutable {
+    const SessionPtr session = current();
+    session->cluster() == cluster ? session->hold().handle(request, std::move(handler))
+                                  : handler(Errc::not_applied, {});
+  });
+}
+
 void Node::Impl::cancel(OperationId id) {
   const base::HandlerScope scope;
   if (auto operation = operations_.take(id)) operation->fail(operation->given_up(Errc::cancelled));
@@ -70,6 +85,7 @@ void Node::Impl::run_housekeeping() {
     former_->retry();
     if (!needs_former_ && !operations_.has_in(former_->cluster())) forget_former();
   }
+  session->journals().run(now);
   Duration until_expiry = kSweepInterval;
   if (now >= next_expiry_run_) {
     until_expiry = session->expiry().run(now);

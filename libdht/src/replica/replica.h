@@ -61,6 +61,7 @@
 #include <dht/table.h>
 
 #include "base/hybrid_clock.h"
+#include "replica/journal.h"
 #include "replica/operation_queue.h"
 #include "replica/pending_writes.h"
 #include "replica/replica_actions.h"
@@ -90,6 +91,7 @@ struct ReplicaOptions {
   Duration grace = std::chrono::seconds(2);
   /// An entry that expired this long ago is *overdue*: no grace protects it.
   std::chrono::milliseconds overdue_after = std::chrono::seconds(5);
+  JournalBudget* journal_budget = nullptr;  ///< null means no limit
 };
 
 /// The upper bound of the cluster time. Expiries and remaining times count from it, so that no entry expires early.
@@ -106,6 +108,8 @@ struct ReadRequest {
   std::optional<Version> changed_from{};  ///< see ReadOptions::changed_from
   std::uint64_t until_ms = 0;             ///< the read may wait for a change until this time of the steady clock
 };
+
+using PollHandler = Function<void(std::error_code, wire::PollAnswer)>;
 
 class Replica {
  public:
@@ -146,8 +150,8 @@ class Replica {
   // These methods give the replica its role in the cluster map. `record` is the map's record of the partition.
 
   /// Makes this replica the primary in a new term. It sends the backups the changes that they lack, then serves. It
-  /// keeps its entries and its clock.
-  void serve(const PartitionRecord& record, ReplicaActions& effects);
+  /// keeps its entries and its clock. Its stamps begin at `time`.
+  void serve(const PartitionRecord& record, ReplicaActions& effects, const JournalTime& time = {});
   /// Makes a restarted primary a stopped primary. It never serves in the same term again, because it may have sent
   /// changes that its disk has lost.
   void restart_stopped(const PartitionRecord& record, ReplicaActions& effects);
@@ -210,6 +214,16 @@ class Replica {
   /// `ReplicaActions::written_keys`. A joining node must copy these keys again.
   void note_written_keys(bool note) noexcept { notes_written_keys_ = note; }
 
+  // Watches (replica_watching.cc).
+
+  /// Answers when all changes that the answer covers are committed. A feed that the poll opens gets `new_feed_id`. Call
+  /// it only while `is_serving()`.
+  void poll(const wire::PollRequest& request, Revision revision, const ClusterTime& time, std::uint64_t new_feed_id,
+            PollHandler handler, ReplicaActions& effects);
+  /// Answers the polls that have waited long enough, and closes idle feeds. Call it regularly while `is_serving()`.
+  void end_polls(const JournalTime& time, ReplicaActions& effects);
+  Journal& journal() noexcept { return journal_; }
+
   // Expiry.
 
   /// Entries that exist now do not expire for `ReplicaOptions::grace`, because their clients could not renew them
@@ -221,7 +235,8 @@ class Replica {
   /// true if more entries may have expired.
   bool end_expired(const OperationTime& time, std::size_t most, ReplicaActions& effects);
   bool has_waiting_reads() const noexcept { return !waiting_reads_.empty(); }
-  /// Fails all reads that wait for a change with Errc::not_applied, so that the present primary is asked again.
+  /// Fails all reads and polls that wait for a change with Errc::not_applied, so that the present primary is asked
+  /// again.
   void send_readers_back(ReplicaActions& effects);
   /// Before this cluster time `end_expired` has nothing to do.
   std::uint64_t next_expiry_ms(const ClusterTime& time) const noexcept;
@@ -299,6 +314,19 @@ class Replica {
   struct MarkJob;
   struct MergeJob;
   struct DropJob;
+  /// A poll that owns its prefix.
+  struct Poll {
+    std::string prefix;
+    wire::PollRequest fields;
+    Instant until;
+    PollHandler handler;
+
+    wire::PollRequest request() const noexcept {
+      wire::PollRequest request = fields;
+      request.prefix = prefix;
+      return request;
+    }
+  };
 
   // Operations on one key (replica_operations.cc, replica_copies.cc). `start_...` runs when the operation may use the
   // storage.
@@ -365,11 +393,24 @@ class Replica {
   void go_on_dropping(DropJob job, ReplicaActions& effects);
   void answer_when_committed(DoneHandler handler, ReplicaActions& effects);
 
+  // Polls (replica_watching.cc).
+  void announce_feeds(Poll poll, ReplicaActions& effects);
+  void list_for(Poll poll, const ClusterTime& time, ReplicaActions& effects);
+  void finish_listing(Poll poll, StorageScanResult scanned, const ClusterTime& time, ReplicaActions& effects);
+  void answer_poll(Poll poll, wire::PollAnswer answer, ReplicaActions& effects);
+  static void refuse_poll(Poll poll, ReplicaActions& effects);
+  template <typename IsDue>
+  void wake_polls(IsDue is_due, ReplicaActions& effects);
+  /// Records the last change, and answers the polls that wait for it.
+  wire::JournalMark record_change(const wire::Changes& changes, ChangeCause cause, ReplicaActions& effects);
+
   // Storing changes and the state (replica_durability.cc).
   /// Stores `changes`, gives them the next number of the history, and sends them to the followers. After an error
-  /// nothing was done. Nullopt means that the storage completes later: await it, then call `end_change`.
+  /// nothing was done. Nullopt means that the storage completes later: await it, then call `end_change`. Watchers
+  /// do not see a change without a `cause`.
   std::optional<StorageWriteResult> make_change(std::span<const StorageChange> changes,
-                                                std::vector<wire::LastMergedBatch> merges, ReplicaActions& effects);
+                                                std::optional<ChangeCause> cause, ReplicaActions& effects,
+                                                std::vector<wire::LastMergedBatch> merges = {});
   void end_change(const UnsyncedChanges::Ticket& ticket, const StorageWriteResult& written, ReplicaActions& effects);
   void await_stored(const UnsyncedChanges::Ticket& ticket);
   void on_stored(const UnsyncedChanges::Ticket& ticket, const StorageWriteResult& synced, ReplicaActions& effects);
@@ -390,7 +431,7 @@ class Replica {
   bool is_counting() const noexcept;
   /// Gives `changes` the next number of the history and sends them to every follower. `is_stored`: this node's storage
   /// has the changes, and has synced them if it is durable. Otherwise the result is their ticket in `stored_`.
-  UnsyncedChanges::Ticket number_and_send(std::span<const StorageChange> changes,
+  UnsyncedChanges::Ticket number_and_send(std::span<const StorageChange> changes, std::optional<ChangeCause> cause,
                                           std::vector<wire::LastMergedBatch> merges, bool is_stored,
                                           ReplicaActions& effects);
   void commit_what_is_acknowledged(ReplicaActions& effects);
@@ -406,6 +447,7 @@ class Replica {
   void read_chunk(NodeId learner, const wire::StreamId& id, ReplicaActions& effects);
   void place_chunk(StreamSender& stream, const std::optional<wire::ScanRange>& difference,
                    const StorageScanResult& scanned, ReplicaActions& effects);
+  void send_copied(StreamSender& stream, ReplicaActions& effects);
   void end_copy(StreamSender& stream, ReplicaActions& effects);
 
   // Bringing a learner's old copy up to date (replica_comparing.cc, replica_sending.cc, replica_activation.cc).
@@ -468,6 +510,8 @@ class Replica {
   };
   std::map<NodeId, MergeProgress> merges_;
 
+  Journal journal_{options_.journal_budget, options_.scan_seed};
+
   // At the primary.
   OperationQueue turns_;
   PendingWrites pending_;  ///< empty if no follower is counted and the storage has all changes
@@ -475,6 +519,7 @@ class Replica {
   std::vector<StreamSender> streams_;  ///< at most one per node
   Seq committed_ = 0;
   WaitingReads waiting_reads_;
+  std::vector<Poll> waiting_polls_;
   ScanCursor next_to_evict_ = 0;  ///< where `evict` goes on
   bool notes_written_keys_ = false;
   std::uint64_t now_ms_ = 0;                    ///< `upper_bound_ms` at the last write or merge

@@ -13,8 +13,9 @@ constexpr int kMorePatience = 2;
 
 }  // namespace
 
-void Replica::serve(const PartitionRecord& record, ReplicaActions& effects) {
+void Replica::serve(const PartitionRecord& record, ReplicaActions& effects, const JournalTime& time) {
   DHT_ASSERT(record.primary_term > stream_.term);
+  journal_.advance(time);
   role_ = Role::primary;
   epoch_ = record.epoch;
   stream_ = {.partition = partition_, .term = record.primary_term};
@@ -31,6 +32,7 @@ void Replica::activate(ReplicaActions& effects) {
   const PartitionRecord record = *std::exchange(to_activate_, std::nullopt);
   followed_.end_following();
   history_.begin_term(record.primary_term);
+  journal_.begin_term(record.floor);
   is_complete_ = true;
   patched_from_.reset();
   clock_.raise_floor(record.floor);
@@ -68,11 +70,11 @@ void Replica::bring_level(StreamSender& stream, const ReplicaPosition& position,
 /// Sends the follower the changes after number `after`.
 void Replica::send_missing(StreamSender& stream, Seq after, ReplicaActions& effects) {
   stream.resume_after(after);
-  send(stream, {.seq = after, .starts = history_.starts()}, effects);
+  send(stream, {.seq = after, .starts = history_.starts(), .journal = journal_.state(0)}, effects);
   for (std::size_t i = 0; i < history_.kept().size(); ++i) {
     const ReplicationLog::LoggedChange& logged = history_.kept()[i];
     if (logged.seq <= after) continue;
-    wire::StreamPiece piece{.seq = logged.seq, .merges = logged.merges, .changes = logged.changes};
+    wire::StreamPiece piece{.seq = logged.seq, .merges = logged.merges, .changes = logged.changes, .mark = logged.mark};
     send(stream, std::move(piece), effects);
   }
 }

@@ -37,7 +37,7 @@ void Replica::apply_mark(MarkJob job, const StorageReadResult& read, ReplicaActi
   if (read.error || !read.entry || read.entry->version != job.version) return;
   StorageChange change = put_of(job.key, *read.entry);
   change.copy_of = job.cluster;
-  if (make_change({&change, 1}, {}, effects)) return;
+  if (make_change({&change, 1}, std::nullopt, effects)) return;
   turns_.occupy(job.key);
   storage_.await<StorageWriteResult>(
       [this, key = std::move(job.key), ticket = stored_.last()](StorageWriteResult written, ReplicaActions& later) {
@@ -96,7 +96,7 @@ void Replica::erase_copies(DropJob job, const StorageScanResult& scanned, Replic
     job.keys.push_back(entry.key);
     note_written(entry.key, entry.entry.version, effects);
   }
-  const auto written = job.keys.empty() ? StorageWriteResult{} : make_change(job.changes(), {}, effects);
+  const auto written = job.keys.empty() ? StorageWriteResult{} : make_change(job.changes(), ChangeCause::join, effects);
   if (written && written->error) {
     effects.done.push_back({std::move(job.handler), Errc::not_applied});
     return;

@@ -8,19 +8,19 @@
 namespace dht::replica {
 
 std::optional<StorageWriteResult> Replica::make_change(std::span<const StorageChange> changes,
-                                                       std::vector<wire::LastMergedBatch> merges,
-                                                       ReplicaActions& effects) {
+                                                       std::optional<ChangeCause> cause, ReplicaActions& effects,
+                                                       std::vector<wire::LastMergedBatch> merges) {
   const bool is_nothing = changes.empty() && !is_durable_;
   const auto written = is_nothing ? StorageWriteResult{} : storage_.apply(changes, state_after(merges));
   if (written && written->error) return written;
   for (const StorageChange& change : changes)
     effects.is_due_earlier |= change.expires_at_ms != 0;
   if (!written || !is_durable_) {
-    number_and_send(changes, std::move(merges), written.has_value(), effects);
+    number_and_send(changes, cause, std::move(merges), written.has_value(), effects);
     return written;
   }
   const auto synced = storage_.sync(SyncPurpose::answer);
-  const auto ticket = number_and_send(changes, std::move(merges), synced && !synced->error, effects);
+  const auto ticket = number_and_send(changes, cause, std::move(merges), synced && !synced->error, effects);
   if (!synced) {
     await_stored(ticket);
   } else if (synced->error) {

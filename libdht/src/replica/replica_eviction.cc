@@ -41,7 +41,7 @@ void Replica::erase_unread(const StorageScanResult& scanned, ReplicaActions& eff
   if (erases.empty()) return;
   effects.evicted += erases.size();
   clock_.next();  // a later put must be newer than the erases
-  if (make_change(erases, {}, effects)) return;
+  if (make_change(erases, ChangeCause::eviction, effects)) return;
   turns_.occupy(kWholePartition);
   storage_.await<StorageWriteResult>(
       [this, ticket = stored_.last()](const StorageWriteResult& written, ReplicaActions& later) {

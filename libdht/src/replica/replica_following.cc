@@ -225,6 +225,8 @@ void Replica::note_applied(wire::StreamPiece piece) {
     is_complete_ = false;
     merges_.clear();
   }
+  if (piece.start == wire::PieceKind::copied) journal_.clear();
+  if (piece.journal || !piece.starts.empty()) journal_.follow(piece.journal);
   for (const wire::LastMergedBatch& mark : piece.merges)
     note_merge(mark);
   if (piece.start == wire::PieceKind::copy || piece.start == wire::PieceKind::compare) {
@@ -234,7 +236,8 @@ void Replica::note_applied(wire::StreamPiece piece) {
   }
   if (piece.seq == history_.seq() + 1) {
     history_.extend(piece.seq, piece.changes);
-    history_.keep({piece.seq, std::move(piece.merges), std::move(piece.changes)});
+    if (piece.mark) journal_.add({piece.mark, piece.changes});
+    history_.keep({piece.seq, std::move(piece.merges), std::move(piece.changes), piece.mark});
   }
   history_.forget(piece.committed);
 }

@@ -84,7 +84,7 @@ void Replica::apply_merge(MergeJob job, ReplicaActions& effects) {
   }
   const wire::LastMergedBatch mark{batch.joiner, batch.number, batch.by};
   now_ms_ = upper_bound_ms(job.time.cluster);
-  const auto written = make_change(changes, {mark}, effects);
+  const auto written = make_change(changes, ChangeCause::join, effects, {mark});
   if (written && written->error) {
     effects.done.push_back({std::move(job.handler), Errc::not_applied});
     return;

@@ -174,7 +174,7 @@ std::optional<WriteOutcome> Replica::apply_write(WriteJob& job, const StorageRea
   job.version = clock_.next(job.time.wall_ms);
   const StorageChange change = job.change();
   note_written(job.key(), job.existed ? read.entry->version : 0, effects);
-  const auto written = make_change({&change, 1}, {}, effects);
+  const auto written = make_change({&change, 1}, ChangeCause::client, effects);
   if (written && written->error) return WriteOutcome{Errc::not_applied, {}};
   if (!may_answer()) return WriteOutcome{Errc::outcome_unknown, {}};
   const WriteOutcome outcome{{}, {change.version, job.existed}};

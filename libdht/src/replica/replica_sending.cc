@@ -13,6 +13,7 @@ bool Replica::is_counting() const noexcept {
 }
 
 UnsyncedChanges::Ticket Replica::number_and_send(std::span<const StorageChange> changes,
+                                                 std::optional<ChangeCause> cause,
                                                  std::vector<wire::LastMergedBatch> merges, bool is_stored,
                                                  ReplicaActions& effects) {
   history_.extend(history_.seq() + 1, changes);
@@ -21,14 +22,18 @@ UnsyncedChanges::Ticket Replica::number_and_send(std::span<const StorageChange> 
   if (is_stored && ticket.seq != 0) stored_.end(ticket);
   if (is_counting() || !stored_.is_idle()) pending_.add(history_.seq(), changes);
   if (!waiting_reads_.empty()) wake_readers(changes, effects);
-  if (streams_.empty()) return ticket;
+  const std::optional<wire::JournalState> feeds =
+      journal_.has_unsent_feeds() ? journal_.take_unsent_feeds() : std::nullopt;
+  const bool is_recorded = journal_.has_feeds() && cause && journal_.covers(changes);
+  if (streams_.empty() && !is_recorded) return ticket;
   const wire::Changes shared(changes);
+  const wire::JournalMark mark = is_recorded ? record_change(shared, *cause, effects) : wire::JournalMark{};
   for (StreamSender& stream : streams_) {
     if (stream.is_absent()) lose(stream, effects);
     if (!stream.is_flowing()) continue;  // the follower gets the change when its stream begins again
-    send(stream, {.seq = history_.seq(), .merges = merges, .changes = shared}, effects);
+    send(stream, {.seq = history_.seq(), .merges = merges, .changes = shared, .mark = mark, .journal = feeds}, effects);
   }
-  if (is_counting()) history_.keep({history_.seq(), std::move(merges), shared});
+  if (is_counting()) history_.keep({history_.seq(), std::move(merges), shared, mark});
   return ticket;
 }
 
@@ -192,17 +197,23 @@ void Replica::place_chunk(StreamSender& stream, const std::optional<wire::ScanRa
   for (const ScannedEntry& scanned_entry : scanned.chunk.entries)
     changes.push_back(put_of(scanned_entry.key, scanned_entry.entry));
   if (!changes.empty()) send_chunk(stream, {.seq = history_.seq(), .changes = wire::Changes(changes)}, effects);
-  if (scanned.chunk.next == kScanEnd) {
-    send(stream, {.start = wire::PieceKind::copied, .seq = history_.seq()}, effects);
-  }
+  if (scanned.chunk.next == kScanEnd) send_copied(stream, effects);
   stream.end_chunk(scanned.chunk.next);
   if (stream.is_level()) effects.learner_is_level = true;
   feed(stream, effects);
 }
 
+/// The learner also gets the end of the journal, so that watches go on if it becomes the primary.
+void Replica::send_copied(StreamSender& stream, ReplicaActions& effects) {
+  constexpr std::size_t kCopiedJournalBytes = std::size_t{256} * 1024;
+  send(stream,
+       {.start = wire::PieceKind::copied, .seq = history_.seq(), .journal = journal_.state(kCopiedJournalBytes)},
+       effects);
+}
+
 /// Ends the copy after everything that the learner lacked is sent.
 void Replica::end_copy(StreamSender& stream, ReplicaActions& effects) {
-  send(stream, {.start = wire::PieceKind::copied, .seq = history_.seq()}, effects);
+  send_copied(stream, effects);
   stream.end_copy();
 }
 

@@ -73,7 +73,7 @@ std::optional<TransactionOutcome> Replica::end_entries(TransactionJob& job, Tran
   if (erases.empty()) return run_steps(job, handler, effects);
   effects.expired += erases.size();
   clock_.next();  // a later put must be newer than the erases
-  const auto written = make_change(erases, {}, effects);
+  const auto written = make_change(erases, ChangeCause::expiry, effects);
   if (written && written->error) return TransactionOutcome{.error = Errc::not_applied};
   if (written) return run_steps(job, handler, effects);
   turns_.occupy(job.scope());
@@ -98,7 +98,7 @@ std::optional<TransactionOutcome> Replica::run_steps(TransactionJob& job, Transa
   const std::span<const StorageChange> changes = error ? std::span<const StorageChange>() : job.run.changes();
   if (changes.empty()) return answer_unchanged(job, std::move(outcome), handler);
   now_ms_ = upper_bound_ms(job.time.cluster);
-  const auto written = make_change(changes, {}, effects);
+  const auto written = make_change(changes, ChangeCause::client, effects);
   if (written && written->error) return TransactionOutcome{.error = Errc::not_applied};
   for (const base::TransactionRun::KeyState& state : job.run.keys()) {
     if (state.is_changed) note_written(state.key, state.version_before, effects);
@@ -222,7 +222,7 @@ void Replica::erase_expired(StorageScanResult& scanned, const ClusterTime& time,
   if (may_answer()) {
     effects.expired += erases.size();
     clock_.next();  // a later put must be newer than the erases
-    const auto written = make_change(erases, {}, effects);
+    const auto written = make_change(erases, ChangeCause::expiry, effects);
     if (written) {
       scanned.error = written->error;
     } else {
@@ -274,6 +274,8 @@ void Replica::wake_readers(std::span<const StorageChange> changes, ReplicaAction
 }
 
 void Replica::send_readers_back(ReplicaActions& effects) {
+  for (Poll& poll : std::exchange(waiting_polls_, {}))
+    refuse_poll(std::move(poll), effects);
   for (const std::string& key : waiting_reads_.keys(SIZE_MAX)) {
     for (WaitingReads::WaitingRead& read : waiting_reads_.take(key))
       effects.reads.push_back({std::move(read.handler), {.error = Errc::not_applied}});

@@ -32,6 +32,7 @@ class ReplicationLog {
     Seq seq = 0;
     std::vector<wire::LastMergedBatch> merges{};
     wire::Changes changes{};
+    wire::JournalMark mark{};
   };
 
   explicit ReplicationLog(ChangeIndex index = ChangeIndex()) noexcept : index_(std::move(index)) {}

@@ -7,11 +7,13 @@ dht_wire_sources = files(
   'fragment.cc',
   'frame.cc',
   'handshake.cc',
+  'journal.cc',
   'map_update.cc',
   'report.cc',
   'requested_settings.cc',
   'stream.cc',
   'transaction.cc',
+  'watch.cc',
 )
 dht_wire_lib = static_library('dht_wire', dht_wire_sources,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

@@ -20,6 +20,10 @@ enum class MessageType : std::uint16_t {
   list = 9,
   transact_reply = 10,
   list_reply = 11,
+  // the same, from protocol version 3 on
+  poll = 12,
+  hold = 13,
+  body_reply = 14,
   // replication lane
   stream_piece = 16,
   stream_ack = 17,
@@ -31,6 +35,8 @@ enum class MessageType : std::uint16_t {
   routes_reply = 49,
   cancel = 50,
   goodbye = 51,
+  changes = 52,
+  changes_reply = 53,
 };
 
 }  // namespace dht::wire

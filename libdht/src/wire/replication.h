@@ -14,6 +14,7 @@
 #include <dht/types.h>
 
 #include "wire/changes.h"
+#include "wire/journal.h"
 
 namespace dht::wire {
 
@@ -85,6 +86,9 @@ struct StreamPiece {
   std::vector<LastMergedBatch> merges{};   ///< the merge marks that this piece changes; all of them if a copy begins
   Changes changes{};
   std::vector<RangeDigest> ranges{};  ///< for `digests`: adjacent ranges; for `replace`: one range, without a digest
+  JournalMark mark{};                 ///< set if the journal records the changes
+  /// The feeds, if they have changed. In a piece with `starts`, and in `copied`, nullopt means that there is no feed.
+  std::optional<JournalState> journal{};
 
   bool operator==(const StreamPiece&) const = default;
 };

@@ -14,19 +14,8 @@ namespace {
 constexpr std::uint8_t kHasPosition = 1;
 constexpr std::uint8_t kHasCopy = 2;
 
-/// Reads the number of elements, and then each element with `get`. Fails if too few bytes are left for them.
-template <typename Element, typename Get>
-std::vector<Element> get_list(FixedReader& in, Get get) {
-  const auto count = in.get<std::uint32_t>();
-  std::vector<Element> list;
-  if (count > in.left() / sizeof(Element)) {
-    in.fail();
-    return list;
-  }
-  for (std::uint32_t i = 0; i < count; ++i)
-    list.push_back(get(in));
-  return list;
-}
+/// In the byte of a piece's kind: the journal's part comes before the changes.
+constexpr std::uint8_t kHasJournalPart = 0x80;
 
 template <typename Out>
 void put(Out& out, const StreamId& stream) {
@@ -57,7 +46,7 @@ void put(Out& out, const std::vector<TermHistoryEntry>& starts) {
 /// Reads the terms of a history. Fails if they are not in ascending order.
 std::vector<TermHistoryEntry> get_starts(FixedReader& in) {
   TermHistoryEntry before;
-  return get_list<TermHistoryEntry>(in, [&before](FixedReader& from) {
+  return read_list(in, [&before](FixedReader& from) {
     TermHistoryEntry start;
     start.term = from.get<std::uint64_t>();
     start.first = from.get<std::uint64_t>();
@@ -113,12 +102,15 @@ template <typename Out>
 void put_front(Out& out, const StreamPiece& message) {
   put(out, message.stream);
   out.put(message.index);
-  out.put(message.start);
+  const bool has_journal_part = message.mark || message.journal;
+  out.put(
+      static_cast<std::uint8_t>(static_cast<std::uint8_t>(message.start) | (has_journal_part ? kHasJournalPart : 0)));
   out.put(message.seq);
   out.put(message.committed);
   out.put(message.last_version);
   put(out, message.starts);
   put(out, message.merges);
+  if (has_journal_part) out.put_bytes(encode(message.mark, message.journal));
 }
 
 template <typename Out>
@@ -174,10 +166,11 @@ bool ends_with_changes(const StreamPiece& message) noexcept { return !has_ranges
 void peek_stream_piece(FixedReader& in, PartitionId& partition, std::string_view& key) noexcept {
   partition = get_stream(in).partition;
   in.skip(sizeof(std::uint64_t));  // index
-  in.skip(sizeof(PieceKind));
+  const auto kind = in.get<std::uint8_t>();
   in.skip(3 * sizeof(std::uint64_t));                  // seq, committed, last_version
   in.skip(in.get<std::uint32_t>() * std::size_t{16});  // starts
   in.skip(in.get<std::uint32_t>() * std::size_t{24});  // merges
+  if ((kind & kHasJournalPart) != 0) in.get_bytes();
   if (get_change_count(in) != 0) key = get_change(in).key;
 }
 
@@ -188,14 +181,17 @@ std::optional<StreamPiece> decode_stream_piece(std::string_view bytes) {
   StreamPiece message;
   message.stream = get_stream(in);
   message.index = in.get<std::uint64_t>();
-  message.start = in.get_enum(PieceKind::replace);
+  const auto kind = in.get<std::uint8_t>();
+  message.start = static_cast<PieceKind>(kind & ~kHasJournalPart);
+  if (message.start > PieceKind::replace) in.fail();
   message.seq = in.get<std::uint64_t>();
   message.committed = in.get<std::uint64_t>();
   message.last_version = in.get<std::uint64_t>();
   message.starts = get_starts(in);
-  message.merges = get_list<LastMergedBatch>(in, get_mark);
+  message.merges = read_list(in, get_mark);
+  if ((kind & kHasJournalPart) != 0 && !decode_journal_part(in.get_bytes(), message.mark, message.journal)) in.fail();
   message.changes = Changes::read(in);
-  if (has_ranges(message.start)) message.ranges = get_list<RangeDigest>(in, get_digest);
+  if (has_ranges(message.start)) message.ranges = read_list(in, get_digest);
   return checked(std::move(message), in);
 }
 
@@ -212,7 +208,7 @@ std::optional<StreamAck> decode_stream_ack(std::string_view bytes) {
   if (kind != 0) message.position = position;
   message.has_copy = kind == kHasCopy;
   if (in.ok() && in.left() > 0) {
-    message.differing = get_list<ScanRange>(in, get_range);
+    message.differing = read_list(in, get_range);
   }
   return checked(std::move(message), in);
 }

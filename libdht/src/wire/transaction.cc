@@ -151,6 +151,19 @@ std::optional<BodyMessage> decode_body_message(std::string_view bytes) {
   return message;
 }
 
+std::string_view encode_briefly(const BodyReply& message) {
+  return encode_fixed_briefly([&message](auto& out) {
+    put(out, message.header);
+    out.put_raw(message.body);
+  });
+}
+
+std::optional<BodyReply> decode_body_reply(std::string_view bytes) {
+  FixedReader in(bytes);
+  const ReplyHeader header = get_reply_header(in);
+  return in.ok() ? std::optional(BodyReply{header, in.rest()}) : std::nullopt;
+}
+
 std::string_view encode_briefly(const TransactReply& message) {
   return encode_fixed_briefly([&message](auto& out) {
     put(out, message.header);

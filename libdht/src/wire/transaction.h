@@ -43,6 +43,14 @@ struct BodyMessage {
 std::string_view encode_briefly(const BodyMessage& message);
 std::optional<BodyMessage> decode_body_message(std::string_view bytes);
 
+/// The reply to a poll or a hold: `body` has the encoded answer (wire/journal.h), or nothing after an error.
+struct BodyReply {
+  ReplyHeader header{};
+  std::string_view body{};
+};
+std::string_view encode_briefly(const BodyReply& message);
+std::optional<BodyReply> decode_body_reply(std::string_view bytes);
+
 struct TransactReply {
   ReplyHeader header{};
   TransactionResult result{};

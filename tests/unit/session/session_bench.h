@@ -93,6 +93,7 @@ struct SessionBench final : node::SessionHost {
   void wake_housekeeping() override {}
   void wake_eviction() override {}
   void wake_copies() override {}
+  void hold(ClusterId /*cluster*/, const wire::HoldRequest& /*request*/, node::BodyHandler /*handler*/) override {}
 
   std::string key_in(PartitionId partition) {
     std::string key = "k";

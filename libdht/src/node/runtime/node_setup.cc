@@ -161,7 +161,8 @@ cluster::MemberOptions member_options(const NodeOptions& options, NodeId id, con
           .join = parse_join_list(options.join),
           .expect = options.expect,
           .founding = past && past->founding ? *past->founding : agreement::FoundingVoterState{},
-          .default_lease = options.lease};
+          .default_lease = options.lease,
+          .keeps_protocol = options.keep_protocol};
 }
 
 }  // namespace dht::node

@@ -21,6 +21,12 @@ std::uint32_t milliseconds_left(Instant now, Instant deadline) {
   return static_cast<std::uint32_t>(std::clamp<std::int64_t>(left, 1, 3'600'000));
 }
 
+/// Some kinds of operations get the same reply as another kind.
+Operation::Kind kind_of_reply(Operation::Kind kind) {
+  if (kind == Operation::Kind::drop_copies) return Operation::Kind::merge;
+  return kind == Operation::Kind::hold ? Operation::Kind::poll : kind;
+}
+
 /// Encodes the operation as a request and passes it to `send`.
 template <typename Send>
 SendResult send_encoded(Operation& operation, const wire::RequestHeader& header, Send send) {
@@ -43,6 +49,11 @@ SendResult send_encoded(Operation& operation, const wire::RequestHeader& header,
       return send(wire::MessageType::list, wire::encode_briefly(wire::BodyMessage{header, operation.body}));
     case Operation::Kind::merge:
       return send(wire::MessageType::merge, wire::encode(wire::MergeMessage{header, *operation.batch}));
+    case Operation::Kind::poll:
+      return send(wire::MessageType::poll, wire::encode_briefly(wire::BodyMessage{header, operation.body}));
+    case Operation::Kind::hold:
+      return send(wire::MessageType::hold, wire::encode_briefly(wire::BodyMessage{header, operation.body}));
+    case Operation::Kind::watch:
     case Operation::Kind::drop_copies:
       break;
   }
@@ -169,6 +180,11 @@ OperationId Forwarder::on_reply(const Peer& peer, Frame frame) {
         operation.on_list(reply->header.error_code(), std::move(reply->page));
       });
     }
+  } else if (type == wire::MessageType::body_reply) {
+    if (const auto reply = wire::decode_body_reply(frame.payload)) {
+      return end_sent(reply->header, Operation::Kind::poll,
+                      [&](Operation& operation) { operation.on_body(reply->header.error_code(), reply->body); });
+    }
   } else if (type == wire::MessageType::done_reply) {
     if (const auto reply = wire::decode_done_reply(frame.payload)) {
       return end_sent(reply->header, Operation::Kind::merge,
@@ -185,15 +201,13 @@ OperationId Forwarder::end_sent(const wire::ReplyHeader& header, Operation::Kind
   const bool is_certain = header.code == wire::ReplyHeader::Code::failed && header.error_code() == Errc::not_applied;
   const auto is_to_be_tried_again = [is_certain](const Operation& operation) {
     using enum Operation::Kind;
-    return is_certain &&
-           (operation.kind == get || operation.kind == list || (operation.kind == transact && operation.only_reads));
+    return is_certain && (operation.kind == get || operation.kind == list || operation.kind == poll ||
+                          (operation.kind == transact && operation.only_reads));
   };
   bool is_put_off = false;
   const OperationPtr ended = parts_.operations.take(header.request, [&](const Operation& operation) {
     // Ignore a reply of another kind: the operation has no handler for it.
-    const bool without_result = kind == Operation::Kind::merge;
-    const bool fits = operation.state == Operation::State::sent &&
-                      (operation.kind == kind || (without_result && operation.kind == Operation::Kind::drop_copies));
+    const bool fits = operation.state == Operation::State::sent && kind_of_reply(operation.kind) == kind;
     if (fits) answering_[operation.connection % answering_.size()] = operation.connection;
     is_put_off = fits && is_to_be_tried_again(operation);
     return fits && !is_put_off;
@@ -258,7 +272,8 @@ void Forwarder::note_changed_members(const ClusterMap& before, const ClusterMap&
 
 void Forwarder::release_reads(const ClusterMap& map) {
   const auto is_lost = [&](const Operation& waiting) {
-    return waiting.in_cluster == map.cluster && map.partitions[table_.partition_of(waiting)].primary != waiting.sent_to;
+    return waiting.kind != Operation::Kind::hold && waiting.in_cluster == map.cluster &&
+           map.partitions[table_.partition_of(waiting)].primary != waiting.sent_to;
   };
   for (const OperationId id : parts_.operations.park_repeatable(is_lost))
     retries_.add(id);

@@ -195,7 +195,7 @@ std::unique_ptr<Replica> MapFollower::lead(PartitionId partition, PartitionSlot&
   }
   const bool is_behind = slot.replica->primary_term() < record.primary_term;
   if (is_behind) {
-    slot.replica->serve(record, effects);
+    slot.replica->serve(record, effects, table_.journal_time(map.revision, parts_.scheduler.now()));
   } else if (slot.replica->role() != Replica::Role::primary) {
     slot.replica->restart_stopped(record, effects);
   } else {

@@ -35,8 +35,12 @@ using base::kLongestTime;
 /// arrives before the operation ends without one.
 inline constexpr std::chrono::milliseconds kWaitMargin{250};
 
+/// Gets an encoded answer (wire/journal.h).
+using BodyHandler = Function<void(std::error_code, std::string_view)>;
+
 struct Operation : DeadlineWheel::Link {
-  enum class Kind { get, write, transact, list, merge, drop_copies };
+  /// A hold goes to one certain node. A watch is a call of `Table::read_changes`, and stays on this node.
+  enum class Kind { get, write, transact, list, merge, drop_copies, poll, hold, watch };
   /// A parked write was certainly not carried out. In the other states, a write may have been carried out.
   enum class State { parked, in_replica, sent };
 
@@ -53,9 +57,9 @@ struct Operation : DeadlineWheel::Link {
   WriteRequest::Kind write_kind{};                    ///< write
   Precondition precondition{};                        ///< write
   Ttl ttl{};                                          ///< write
-  std::string body{};                                 ///< transact, list: the encoded request (wire/transaction.h)
+  std::string body{};                                 ///< transact, list, poll, hold: the encoded request
   bool only_reads = false;                            ///< transact
-  PartitionId partition = 0;                          ///< list, merge, drop_copies; for the others the router sets it
+  PartitionId partition = 0;                          ///< for an operation with a key the router sets it
   std::optional<wire::MergeBatch> batch{};            ///< merge
   ClusterId cluster{};                                ///< drop_copies
 
@@ -70,7 +74,8 @@ struct Operation : DeadlineWheel::Link {
   WriteHandler on_write{};
   TransactionHandler on_transact{};
   Function<void(std::error_code, wire::PartitionPage)> on_list{};
-  replica::DoneHandler on_done{};
+  replica::DoneHandler on_done{};  ///< merge, drop_copies; watch: only for errors
+  BodyHandler on_body{};           ///< poll, hold
 
   WriteRequest write_request() const { return {write_kind, key, shared_value ? *shared_value : value}; }
   /// Makes the value shared, because the transport may need it after the end of the operation.
@@ -82,6 +87,8 @@ struct Operation : DeadlineWheel::Link {
   /// True if the operation may be sent again even if it may have been carried out. A read changes nothing; a batch or
   /// `drop_copies` takes effect once.
   bool is_repeatable() const { return kind != Kind::write && (kind != Kind::transact || only_reads); }
+  /// Polls and watches wait most of the time, and have limits of their own.
+  bool is_background() const { return kind == Kind::poll || kind == Kind::watch; }
 
   /// The error for an operation that ends without a result: outcome_unknown if it may have written, else `certain`.
   std::error_code given_up(Errc certain) const {
@@ -106,7 +113,12 @@ struct Operation : DeadlineWheel::Link {
         break;
       case Kind::merge:
       case Kind::drop_copies:
+      case Kind::watch:
         on_done(error);
+        break;
+      case Kind::poll:
+      case Kind::hold:
+        on_body(error, {});
         break;
     }
   }

@@ -12,7 +12,8 @@ Operation& OperationTable::insert(OperationPtr& operation) {
   DHT_ASSERT(place == nullptr);
   place = operation.release();
   deadlines_.add(*place);
-  size_.store(operations_.size(), std::memory_order_relaxed);
+  if (place->is_background()) ++background_;
+  size_.store(operations_.size() - background_, std::memory_order_relaxed);
   return *place;
 }
 
@@ -20,7 +21,8 @@ OperationPtr OperationTable::remove(Operation& operation) {
   deadlines_.remove(operation);
   const bool was_there = operations_.erase(operation.id);
   DHT_ASSERT(was_there);
-  size_.store(operations_.size(), std::memory_order_relaxed);
+  if (operation.is_background()) --background_;
+  size_.store(operations_.size() - background_, std::memory_order_relaxed);
   return OperationPtr(&operation);
 }
 
@@ -113,7 +115,8 @@ void OperationTable::add_nodes_awaited_since(Instant time, std::set<NodeId>& nod
   if (size() == 0) return;
   std::lock_guard lock(mutex_);
   operations_.for_each([&](OperationId, const Operation* operation) {
-    if (operation->state == Operation::State::sent && !operation->changed_from && operation->sent_at <= time)
+    const bool may_wait = operation->changed_from || operation->is_background();
+    if (operation->state == Operation::State::sent && !may_wait && operation->sent_at <= time)
       nodes.insert(operation->sent_to);
   });
 }

@@ -82,6 +82,7 @@ class OperationTable {
   bool has_in_replica() const;
   /// True if the table has an operation of this cluster.
   bool has_in(ClusterId cluster) const;
+  /// Does not count operations for which `is_background` is true.
   std::size_t size() const noexcept { return size_.load(std::memory_order_relaxed); }
 
  private:
@@ -98,7 +99,8 @@ class OperationTable {
   mutable std::mutex mutex_;
   base::IdMap<Operation*, kMostKept> operations_;  ///< owned by this table
   DeadlineWheel deadlines_;                        ///< the deadlines of `operations_`
-  std::atomic<std::size_t> size_ = 0;              ///< the size of `operations_`; read without the lock
+  std::atomic<std::size_t> size_ = 0;              ///< read without the lock
+  std::size_t background_ = 0;
   bool closed_ = false;
   std::atomic<OperationId> last_id_ = 0;
 };

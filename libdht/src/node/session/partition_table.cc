@@ -73,6 +73,7 @@ void PartitionTable::rerun_parked(PartitionId partition) {
 }
 
 bool PartitionTable::serves(const PartitionSlot& slot, Instant now) const {
+  if (is_held_) return false;
   return slot.replica && slot.replica->is_serving() && !is_paused_ && parts_.membership.may_serve(now);
 }
 
@@ -113,6 +114,7 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   replica::ReplicaOptions options;
   options.indexed_keys = std::min(kIndexedKeys / size_, kMostIndexedKeysOfPartition);
   options.chunk_bytes = chunk_bytes();
+  options.journal_budget = &journal_budget_;
   options.scan_seed = map()->settings.scan_seed;
   options.grace = 2 * std::chrono::milliseconds(map()->settings.lease_ms);
   options.overdue_after = 5 * std::chrono::milliseconds(map()->settings.lease_ms);  // failover 3, renewal 2
@@ -159,6 +161,10 @@ void PartitionTable::pause() {
 
 void PartitionTable::resume() {
   is_paused_ = false;
+  rerun_all_parked();
+}
+
+void PartitionTable::rerun_all_parked() {
   for (PartitionId partition = 0; partition < size_; ++partition)
     rerun_parked(partition);
 }

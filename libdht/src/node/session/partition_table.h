@@ -134,6 +134,11 @@ class PartitionTable final : public replica::ReplicaRunner {
   replica::OperationTime operation_time(Instant now) const {
     return {parts_.scheduler.wall_ms(), parts_.membership.cluster_time(now)};
   }
+  /// `revision` is that of the slot whose lock the caller holds.
+  replica::JournalTime journal_time(Revision revision, Instant now) const {
+    return {revision, parts_.membership.cluster_time(now).now_ms, now};
+  }
+  const replica::JournalBudget& journal_budget() const noexcept { return journal_budget_; }
 
   /// See Table::expect.
   void expect(std::span<const std::string_view> keys) noexcept;
@@ -158,7 +163,10 @@ class PartitionTable final : public replica::ReplicaRunner {
   /// From now on, all requests are parked.
   void pause();
   void resume();
+  void rerun_all_parked();
   bool is_paused() const noexcept { return is_paused_; }
+  /// While the table is held, it parks the requests for this node's own partitions, and forwards the others.
+  void set_held(bool is_held) noexcept { is_held_ = is_held; }
   /// After this call no newer map comes, so nothing may be parked.
   void detach() noexcept { is_detached_ = true; }
   bool is_detached() const noexcept { return is_detached_; }
@@ -180,8 +188,10 @@ class PartitionTable final : public replica::ReplicaRunner {
   std::atomic<ClusterId> cluster_;
   const ClusterId id_;
   const PartitionId size_;
+  replica::JournalBudget journal_budget_{parts_.max_journal_bytes, parts_.max_journal_bytes / 2 / size_};
   const std::unique_ptr<LockedSlot[]> slots_;
   std::atomic<bool> is_paused_ = false;
+  std::atomic<bool> is_held_ = false;
   std::atomic<bool> is_detached_ = false;
   std::atomic<bool> is_retired_ = false;
   std::atomic<bool> notes_written_keys_ = false;

@@ -6,6 +6,7 @@
 
 #include <dht/error.h>
 
+#include "wire/client.h"
 #include "wire/message_type.h"
 
 namespace dht::node {
@@ -57,6 +58,9 @@ std::uint16_t reply_type(std::uint16_t type) {
       return type_number(MessageType::transact_reply);
     case MessageType::list:
       return type_number(MessageType::list_reply);
+    case MessageType::poll:
+    case MessageType::hold:
+      return type_number(MessageType::body_reply);
     default:
       return type_number(MessageType::done_reply);
   }
@@ -64,7 +68,9 @@ std::uint16_t reply_type(std::uint16_t type) {
 
 bool is_request(std::uint16_t type) {
   const bool is_from_client = type == type_number(MessageType::transact) || type == type_number(MessageType::list);
-  return is_from_client || (type >= type_number(MessageType::get) && type <= type_number(MessageType::drop_copies));
+  const bool is_for_watches = type == type_number(MessageType::poll) || type == type_number(MessageType::hold);
+  return is_from_client || is_for_watches ||
+         (type >= type_number(MessageType::get) && type <= type_number(MessageType::drop_copies));
 }
 
 /// See Transport::has_room_for_reply. A small reply is not much larger than a refusal.
@@ -136,6 +142,15 @@ PageHandler list_replier(Transport* transport, LinkId link, std::uint64_t reques
   };
 }
 
+BodyHandler body_replier(Transport* transport, LinkId link, std::uint64_t request) {
+  return [transport, link, request](std::error_code error, std::string_view body) {
+    if (must_refuse_reply(*transport, link, body.size())) error = Errc::overloaded;
+    const std::string_view payload =
+        wire::encode_briefly(wire::BodyReply{reply_header(request, error), error ? std::string_view() : body});
+    static_cast<void>(transport->reply(link, {type_number(MessageType::body_reply), payload}));
+  };
+}
+
 replica::DoneHandler done_replier(Transport* transport, LinkId link, std::uint64_t request) {
   return [transport, link, request](std::error_code error) {
     const std::string payload = wire::encode(wire::DoneReply{reply_header(request, error)});
@@ -149,7 +164,10 @@ void PeerServer::on_request(const LinkInfo& from, Frame frame) {
   const auto header = wire::decode_request_header(frame.payload);
   if (!is_request(frame.type) || !header || header->partition >= table_.size())
     return parts_.close_malformed(from, "request");
-  serve(from, frame.type, frame.payload, *header);
+  if (frame.type != type_number(MessageType::hold)) return serve(from, frame.type, frame.payload, *header);
+  const auto request = wire::decode_hold_request(frame.payload.substr(wire::kRequestHeaderBytes));
+  if (!request) return parts_.close_malformed(from, "request");
+  parts_.host.hold(from.cluster, *request, body_replier(&parts_.transport, from.link, header->request));
 }
 
 void PeerServer::refuse(const LinkInfo& from, Frame frame) {
@@ -189,7 +207,9 @@ void PeerServer::serve(const LinkInfo& from, std::uint16_t type, std::string_vie
 bool PeerServer::park(PartitionSlot& slot, const LinkInfo& from, std::uint16_t type, std::string_view payload,
                       std::uint32_t deadline_ms, RequestMemory::Reservation memory) {
   // Limit only clients' requests. A joining node sends few batches, and a refused batch would end the join.
-  const bool is_limited = type != type_number(MessageType::merge) && type != type_number(MessageType::drop_copies);
+  // Their sender limits polls.
+  const bool is_limited = type != type_number(MessageType::merge) && type != type_number(MessageType::drop_copies) &&
+                          type != type_number(MessageType::poll);
   if (is_limited && !memory) memory = parts_.request_memory.take(payload.size());
   if (is_limited && !memory) return false;
   const std::chrono::milliseconds left{deadline_ms};
@@ -242,6 +262,15 @@ bool PeerServer::run(Primary& primary, LinkId link, std::uint16_t type, std::str
       const auto request = message ? wire::decode_list_request(message->body) : std::nullopt;
       if (!request) return false;
       primary.list(*request, list_replier(transport, link, message->header.request));
+      return true;
+    }
+    case MessageType::poll: {
+      const auto request = wire::decode_poll_request(payload.substr(wire::kRequestHeaderBytes));
+      if (!request) return false;
+      primary.poll(*request, [reply = body_replier(transport, link, wire::decode_request_header(payload)->request)](
+                                 std::error_code error, const wire::PollAnswer& answer) mutable {
+        reply(error, wire::encode(answer));
+      });
       return true;
     }
     case MessageType::merge: {

@@ -41,6 +41,11 @@ class Primary {
 
   // These call their handlers after the unlock.
   void list(const wire::ListRequest& request, PageHandler handler);
+  void poll(const wire::PollRequest& request, replica::PollHandler handler) {
+    const std::uint64_t new_feed_id = request.feed == 0 ? table_.parts().scheduler.random() | 1U : 0;
+    slot_.replica->poll(request, slot_.revision, table_.parts().membership.cluster_time(now_), new_feed_id,
+                        std::move(handler), effects_);
+  }
   void merge(wire::MergeBatch batch, replica::DoneHandler handler) {
     slot_.replica->merge(std::move(batch), table_.operation_time(now_), std::move(handler), effects_);
   }

@@ -163,7 +163,8 @@ bool RequestRouter::reserve_memory(Operation& operation) {
 }
 
 void RequestRouter::begin(OperationPtr operation, NodeId primary) {
-  if (!reserve_memory(*operation)) return operation->fail(Errc::overloaded);
+  const bool is_background = operation->is_background();
+  if (!is_background && !reserve_memory(*operation)) return operation->fail(Errc::overloaded);
   const OperationId id = operation->id;
   operation->in_cluster = table_.cluster();
   operation->partition = table_.partition_of(*operation);
@@ -171,7 +172,7 @@ void RequestRouter::begin(OperationPtr operation, NodeId primary) {
   if (!(way ? forwarder_.add_and_send(*way, operation) : parts_.operations.add(operation)))
     return operation->fail(Errc::stopped);
   if (!way) route(id);
-  parts_.host.wake_housekeeping();
+  if (!is_background) parts_.host.wake_housekeeping();
 }
 
 void RequestRouter::begin_later(OperationPtr operation, std::error_code error) {
@@ -190,15 +191,19 @@ void RequestRouter::begin_later(OperationPtr operation, std::error_code error) {
 void RequestRouter::route(OperationId id) {
   PartitionId partition = 0;
   bool is_of_other_table = false;
+  bool is_hold = false;
   const bool under_way = parts_.operations.visit(id, [&](Operation& operation) {
     // A listing names partitions and positions of one cluster, so it cannot go on in another one.
-    is_of_other_table = operation.kind == Operation::Kind::list && !table_.map()->is_or_was(operation.in_cluster);
+    // Nor can a poll. A hold must not go to another node.
+    const bool names_partition = operation.kind == Operation::Kind::list || operation.kind == Operation::Kind::poll;
+    is_of_other_table = names_partition && !table_.map()->is_or_was(operation.in_cluster);
+    is_hold = operation.kind == Operation::Kind::hold;
     if (is_of_other_table) return;
     operation.in_cluster = table_.cluster();
     partition = operation.partition = table_.partition_of(operation);
   });
   if (!under_way) return;
-  if (is_of_other_table) {
+  if (is_of_other_table || is_hold) {
     if (const auto lost = parts_.operations.take(id)) lost->fail(Errc::not_applied);
     return;
   }
@@ -252,6 +257,17 @@ void RequestRouter::run(Operation& operation, Primary& primary) {
       return primary.merge(*operation.batch, on_done);
     case Operation::Kind::drop_copies:
       return primary.drop_copies(operation.cluster, on_done);
+    case Operation::Kind::poll: {
+      const auto request = wire::decode_poll_request(operation.body);
+      DHT_ASSERT(request);
+      return primary.poll(*request, [this, id](std::error_code error, const wire::PollAnswer& answer) {
+        if (error == Errc::not_applied) return retries_.add(id);
+        if (auto ended = parts_.operations.take(id)) ended->on_body(error, wire::encode(answer));
+      });
+    }
+    case Operation::Kind::hold:
+    case Operation::Kind::watch:
+      break;
   }
 }
 

@@ -17,11 +17,8 @@ class RetryList {
   void add(OperationId id) {
     const auto park = [](Operation& operation) { operation.state = Operation::State::parked; };
     if (!table_.parts().operations.visit(id, park)) return;
-    {
-      const base::Lock lock(mutex_);
-      if (!table_.is_retired()) return ids_.push_back(id);
-    }
-    table_.parts().host.route_in_current_session(id);
+    // A poll does not keep the housekeeping awake.
+    keep(id) ? table_.parts().host.wake_housekeeping() : table_.parts().host.route_in_current_session(id);
   }
   std::vector<OperationId> take() {
     const base::Lock lock(mutex_);
@@ -33,6 +30,13 @@ class RetryList {
   }
 
  private:
+  bool keep(OperationId id) {
+    const base::Lock lock(mutex_);
+    if (table_.is_retired()) return false;
+    ids_.push_back(id);
+    return true;
+  }
+
   const PartitionTable& table_;
   mutable base::Mutex mutex_;
   std::vector<OperationId> ids_ DHT_GUARDED_BY(mutex_);

@@ -58,6 +58,7 @@ void ClusterSession::before_unlock(PartitionSlot& slot, ReplicaActions& effects)
 void ClusterSession::after_unlock(ReplicaActions& effects) {
   add_to_metrics(effects);
   evictor_.keep_up();
+  if (table_.journal_budget().is_tight()) parts_.host.wake_housekeeping();
   for (auto& read : effects.reads)
     read.answer();
   for (auto& write : effects.writes)
@@ -189,6 +190,7 @@ void ClusterSession::drain(Function<void()> done) {
 }
 
 void ClusterSession::detach() {
+  hold_.end();
   table_.detach();
   // This session gets no newer map, which would route parked operations. So put this node's operations on the retry
   // list. Refuse the peers' parked requests: the peers then look for the primary on another node.
@@ -207,6 +209,7 @@ void ClusterSession::detach() {
 
 void ClusterSession::retire() {
   table_.retire();
+  hold_.end();
   std::vector<OperationId> waiting = retries_.take();
   std::vector<std::pair<PartitionId, std::unique_ptr<Replica>>> dropped;
   for (PartitionId partition = 0; partition < table_.size(); ++partition) {

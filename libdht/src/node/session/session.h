@@ -12,7 +12,9 @@
 #include "node/session/evictor.h"
 #include "node/session/expiry_sweep.h"
 #include "node/session/join_source.h"
+#include "node/session/journal_sweep.h"
 #include "node/session/map_follower.h"
+#include "node/session/partition_hold.h"
 #include "node/session/peer_server.h"
 #include "node/session/request_router.h"
 
@@ -34,6 +36,8 @@ class ClusterSession final : private EffectRunner {
   ReplicationStreams& streams() noexcept { return streams_; }
   CopySender& copies() noexcept { return copies_; }
   ExpirySweep& expiry() noexcept { return expiry_; }
+  JournalSweep& journals() noexcept { return journals_; }
+  PartitionHold& hold() noexcept { return hold_; }
   Evictor& evictor() noexcept { return evictor_; }
   RetainedCopies& retained() noexcept { return retained_; }
   MapFollower& follower() noexcept { return follower_; }
@@ -81,6 +85,8 @@ class ClusterSession final : private EffectRunner {
   ReplicationStreams streams_{table_, origins_};
   CopySender copies_{table_, streams_};
   ExpirySweep expiry_{table_};
+  JournalSweep journals_{table_};
+  PartitionHold hold_{table_, expiry_};
   Evictor evictor_{table_};
   RetainedCopies retained_{table_};
   MapFollower follower_{table_, forwarder_, copies_, retained_};

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include <dht/defaults.h>
 #include <dht/log.h>
 #include <dht/membership.h>
 #include <dht/metrics.h>
@@ -31,6 +32,8 @@ class SessionHost {
   virtual void wake_eviction() = 0;
   /// Makes the node call `CopySender::give_chunk` soon.
   virtual void wake_copies() = 0;
+  /// Makes the node call `PartitionHold::handle` on the strand, if it is still in `cluster`.
+  virtual void hold(ClusterId cluster, const wire::HoldRequest& request, BodyHandler handler) = 0;
 
  protected:
   ~SessionHost() = default;
@@ -50,6 +53,7 @@ struct SessionParts {
   RequestMemory& request_memory;
   NodeMetrics& metrics;
   const LogSink& log_sink;
+  std::uint64_t max_journal_bytes = kDefaultWatchHistoryBytes;
 
   void log(LogLevel level, std::string_view line) const {
     if (log_sink) log_sink(level, line);

@@ -1,0 +1,99 @@
+// The changes of a table: the events of a Watch (dht/watch.h), and the pages of `Table::read_changes` that they come
+// in. Only a table that wraps another one needs the pages.
+//
+// Thread rule: plain values.
+#pragma once
+
+#include <chrono>
+#include <compare>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <vector>
+
+#include <dht/entry.h>
+#include <dht/function.h>
+#include <dht/types.h>
+
+namespace dht {
+
+enum class ChangeCause : std::uint8_t {
+  client,
+  expiry,
+  eviction,
+  join,     ///< a joining node has brought or removed the entry
+  listing,  ///< no change: the entry was present when the watch listed it
+};
+std::string_view to_string(ChangeCause cause) noexcept;
+
+/// Orders the changes of one partition, also across failovers. The changes of one transaction share a stamp.
+struct ChangeStamp {
+  Revision revision = 0;
+  std::uint64_t tick = 0;
+
+  auto operator<=>(const ChangeStamp&) const = default;
+};
+
+struct PartitionStamp {
+  PartitionId partition = 0;
+  ChangeStamp stamp{};
+
+  bool operator==(const PartitionStamp&) const = default;
+};
+
+/// Gets a stamp for each partition: see `Node::find_cut`.
+using CutHandler = Function<void(std::error_code, std::vector<ChangeStamp>)>;
+
+struct WatchEvent {
+  enum class Kind : std::uint8_t {
+    put,
+    erase,
+    synced,    ///< all present entries are delivered or, after a resume, all missed changes
+    progress,  ///< nothing has happened; comes every few seconds, with a newer token
+    reset,     ///< changes are lost: forget all entries. The present ones follow, and then `synced`
+  };
+
+  Kind kind = Kind::put;
+  std::string key{};  ///< for put and erase, as is `cause`
+  Entry entry{};      ///< for put
+  ChangeCause cause = ChangeCause::client;
+  /// For `synced` and `progress`: resumes a watch after this event. Empty while the entries are being listed.
+  std::string token{};
+  PartitionStamp position{};  ///< the stamp is zero for a listed entry
+
+  bool operator==(const WatchEvent&) const = default;
+};
+std::string_view to_string(WatchEvent::Kind kind) noexcept;
+
+/// The views need to be valid only during the call.
+struct ChangeQuery {
+  std::string_view prefix{};
+  std::string_view cursor{};  ///< of the page before; empty for the first page
+  std::string_view token{};   ///< for the first page: where to resume. If it is empty, the entries are listed
+  bool with_values = true;
+  /// True: `ChangePage::is_synced` is false until all changes that were acknowledged before this call are delivered.
+  bool catches_up = false;
+  bool may_raise_protocol = true;            ///< see `Node::raise_protocol`
+  std::chrono::milliseconds wait{0};         ///< how long to wait if there is no change
+  std::chrono::milliseconds deadline{5000};  ///< in addition to `wait`
+};
+
+struct ChangePage {
+  /// Puts and erases. A transaction is never split. The page may repeat changes: those whose stamp is not above that of
+  /// an earlier page's event or `reached` of the same partition.
+  std::vector<WatchEvent> events{};
+  std::vector<PartitionStamp> reached{};
+  std::string cursor{};  ///< valid on any node
+  std::string token{};   ///< empty until all entries are listed
+  bool is_synced = false;
+  bool is_gone = false;  ///< the changes after the cursor or token are not known any more; the page has nothing else
+  /// With a token: the pages so far have every change that was acknowledged more than this long ago.
+  std::chrono::milliseconds age{0};
+  std::string refusal{};  ///< with an error: its cause for people, or empty
+
+  bool operator==(const ChangePage&) const = default;
+};
+using ChangePageHandler = Function<void(std::error_code, ChangePage)>;
+
+}  // namespace dht

@@ -1,0 +1,50 @@
+// PartitionHold: stops all partitions of which this node is the primary for a moment, for a consistent export. If every
+// node confirms a hold that began before any node was released, there was an instant at which all partitions stood
+// still.
+//
+// Thread rule: the strand.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "node/session/expiry_sweep.h"
+#include "node/session/partition_table.h"
+
+namespace dht::node {
+
+/// A hold ends by itself after this time, so that no client waits for more than 100 ms.
+inline constexpr std::chrono::milliseconds kLongestHold{90};
+
+class PartitionHold {
+ public:
+  PartitionHold(PartitionTable& table, ExpirySweep& expiry) : table_(table), expiry_(expiry) {}
+
+  /// A hold is answered when no partition can change any more. A release is answered with the stamps of the partitions
+  /// that have stood still since then.
+  void handle(const wire::HoldRequest& request, BodyHandler handler);
+  /// Ends the hold, if there is one.
+  void end();
+
+ private:
+  struct Standstill {
+    PartitionId partition = 0;
+    Epoch term = 0;
+    ReplicaPosition position{};
+  };
+
+  void answer_when_still();
+  std::vector<PartitionStamp> confirm();
+
+  PartitionTable& table_;
+  ExpirySweep& expiry_;
+  std::uint64_t id_ = 0;
+  BodyHandler waiting_;
+  std::vector<Standstill> still_;
+  std::unique_ptr<Scheduler::Timer> end_timer_;  ///< set during a hold
+  std::unique_ptr<Scheduler::Timer> look_timer_;
+};
+
+}  // namespace dht::node

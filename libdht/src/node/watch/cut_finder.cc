@@ -1,0 +1,100 @@
+#include "node/watch/cut_finder.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace dht::node {
+namespace {
+
+/// By then the nodes have ended their holds anyway.
+constexpr Duration kHoldDeadline = 2 * kLongestHold;
+
+class CutFinder final : public std::enable_shared_from_this<CutFinder> {
+ public:
+  CutFinder(const WatchParts& parts, OperationId call, std::shared_ptr<CutHandler> handler)
+      : parts_(parts), call_(call), handler_(std::move(handler)) {}
+
+  void start() {
+    map_ = parts_.current_session()->map();
+    if (map_->least_protocol < kWatchProtocol) return finish(Errc::incompatible);
+    for (const PartitionRecord& record : map_->partitions) {
+      // Holding the other nodes would delay their clients in vain.
+      if (map_->find(record.primary)->state == NodeState::down) return finish(Errc::not_applied);
+      nodes_.insert(record.primary);
+    }
+    ask_all(false, &CutFinder::on_held);
+  }
+
+ private:
+  void ask_all(bool releases, void (CutFinder::*on_answer)(std::error_code, std::string_view)) {
+    const auto session = parts_.current_session();
+    const wire::HoldRequest request{id_, releases};
+    for (const NodeId node : nodes_) {
+      BodyHandler handler =
+          parts_.on_strand([self = shared_from_this(), on_answer](std::error_code error, std::string_view body) {
+            (self.get()->*on_answer)(error, body);
+          });
+      if (session->cluster() != map_->cluster) {
+        handler(Errc::not_applied, {});
+      } else if (node == parts_.self) {
+        session->hold().handle(request, std::move(handler));
+      } else {
+        OperationPtr operation = make_operation(Operation::Kind::hold, parts_.operations.next_id(), map_->cluster,
+                                                parts_.strand.now() + kHoldDeadline);
+        operation->body = wire::encode(request);
+        operation->on_body = std::move(handler);
+        session->requests().begin(std::move(operation), node);
+      }
+    }
+  }
+
+  /// After a failure the other nodes are released at once.
+  void on_held(std::error_code error, std::string_view /*body*/) {
+    if (has_failed_) return;
+    has_failed_ = static_cast<bool>(error);
+    if (has_failed_ || ++held_ == nodes_.size()) ask_all(true, &CutFinder::on_released);
+  }
+
+  void on_released(std::error_code error, std::string_view body) {
+    if (const auto stamps = error ? std::nullopt : wire::decode_stamps(body))
+      confirmed_.insert(confirmed_.end(), stamps->begin(), stamps->end());
+    if (++released_ < nodes_.size()) return;
+    std::ranges::sort(confirmed_, {}, &PartitionStamp::partition);
+    std::vector<ChangeStamp> cut;
+    for (const PartitionStamp& confirmed : confirmed_) {
+      if (confirmed.partition != cut.size()) return finish(Errc::not_applied);
+      cut.push_back(confirmed.stamp);
+    }
+    has_failed_ || cut.size() != map_->partitions.size() ? finish(Errc::not_applied) : finish({}, std::move(cut));
+  }
+
+  void finish(std::error_code error, std::vector<ChangeStamp> cut = {}) {
+    if (parts_.operations.take(call_)) (*handler_)(error, std::move(cut));
+  }
+
+  const WatchParts& parts_;
+  const OperationId call_;
+  const std::shared_ptr<CutHandler> handler_;
+  const std::uint64_t id_ = parts_.strand.random();
+  ClusterMapPtr map_;
+  std::set<NodeId> nodes_;
+  std::size_t held_ = 0;
+  std::size_t released_ = 0;
+  bool has_failed_ = false;
+  std::vector<PartitionStamp> confirmed_;
+};
+
+}  // namespace
+
+void find_cut(const WatchParts& parts, CutHandler handler) {
+  auto shared = std::make_shared<CutHandler>(std::move(handler));
+  const OperationId call = parts.begin_call(parts.operations.next_id(), parts.strand.now() + 4 * kHoldDeadline,
+                                            [shared](std::error_code error) { (*shared)(error, {}); });
+  if (call == 0) return;
+  parts.strand.post([&parts, call, shared] { std::make_shared<CutFinder>(parts, call, shared)->start(); });
+}
+
+}  // namespace dht::node

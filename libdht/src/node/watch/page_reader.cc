@@ -1,0 +1,144 @@
+#include "node/watch/page_reader.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/transaction_run.h"
+
+namespace dht::node {
+namespace {
+
+constexpr std::size_t kChangePageBytes = std::size_t{128} * 1024;
+constexpr std::uint32_t kStepBytes = 64 * 1024;
+/// A page ends after so many polls, so that the followed partitions are not left waiting.
+constexpr unsigned kMostPollsOfPage = 128;
+constexpr std::chrono::milliseconds kUnknownAge{UINT32_MAX};
+
+}  // namespace
+
+PageReader::PageReader(const ChangeQuery& query, std::optional<wire::WatchCursor> cursor)
+    : prefix_(query.prefix),
+      with_values_(query.with_values),
+      is_new_(!cursor),
+      cursor_(cursor.value_or(wire::WatchCursor{})),
+      wants_refresh_(query.catches_up && cursor) {
+  if (query.catches_up) cursor_.is_synced = false;
+}
+
+PageReader::Need PageReader::advance(PrefixReader& reader, std::uint64_t now_ms) {
+  // Attaching anew repeats changes, which must not be in one page.
+  if (has_advanced() && !is_attached_to(reader)) return Need::nothing;
+  if (page_.is_gone || !attach(reader)) {
+    page_.is_gone = true;
+    return Need::nothing;
+  }
+  if (wants_refresh_) {
+    if (awaited_refresh_ == 0) awaited_refresh_ = reader.refresh();
+    if (reader.refreshes() < awaited_refresh_) return Need::refresh;
+    wants_refresh_ = false;
+    cursor_.synced_at_item = reader.end();
+  }
+  // Only before the polls: later the buffer may have changes that a poll has brought into this page, too.
+  if (polls_ == 0) take_buffered(reader, now_ms);
+  const bool is_whole = cursor_.followed == partitions_;
+  if (!cursor_.is_synced && is_whole && cursor_.next_item >= cursor_.synced_at_item) {
+    cursor_.is_synced = true;
+    return Need::nothing;
+  }
+  if (bytes_ >= kChangePageBytes || polls_ >= kMostPollsOfPage) return Need::nothing;
+  if (!is_whole) return Need::poll;
+  return has_advanced() ? Need::nothing : Need::changes;
+}
+
+bool PageReader::is_attached_to(const PrefixReader& reader) const noexcept {
+  return cursor_.reader == reader.id() && reader.begin() <= cursor_.next_item && cursor_.next_item <= reader.end();
+}
+
+bool PageReader::attach(PrefixReader& reader) {
+  first_partition_ = reader.range().first_partition;
+  partitions_ = reader.range().partitions;
+  if (std::exchange(is_new_, false))
+    cursor_ = {.lineage = reader.lineage(), .reader = reader.id(), .next_item = reader.end()};
+  if (cursor_.lineage != reader.lineage()) return false;
+  cursor_.listed = std::min(cursor_.listed, partitions_);
+  cursor_.followed = std::min(cursor_.followed, cursor_.listed);
+  if (is_attached_to(reader)) return true;
+  const bool is_buffered = reader.reaches_back_to(cursor_.low_water);
+  cursor_.reader = reader.id();
+  cursor_.next_item = is_buffered ? reader.begin() : reader.end();
+  cursor_.followed = is_buffered ? cursor_.listed : 0;
+  cursor_.catch_up_after = cursor_.low_water;
+  cursor_.synced_at_item = 0;
+  // Asking each partition makes the watch current, but the buffer may lag.
+  wants_refresh_ = is_buffered && !cursor_.is_synced;
+  awaited_refresh_ = 0;
+  return true;
+}
+
+void PageReader::take_buffered(PrefixReader& reader, std::uint64_t now_ms) {
+  for (; cursor_.next_item < reader.end() && bytes_ < kChangePageBytes; ++cursor_.next_item) {
+    const PrefixReader::Item& item = reader.item(cursor_.next_item);
+    if (item.partition < cursor_.followed && item.record.mark.stamp > cursor_.low_water)
+      add(first_partition_ + item.partition, item.record, now_ms);
+  }
+  confirmed_at_.reset();
+  if (cursor_.followed < cursor_.listed) return;
+  const PrefixReader::Progress progress = reader.progress_at(cursor_.next_item);
+  cursor_.low_water = std::max(cursor_.low_water, progress.low_water);
+  confirmed_at_ = progress.confirmed_at;
+}
+
+wire::PollRequest PageReader::request(const PrefixReader& reader) const noexcept {
+  return {.prefix = prefix_,
+          .feed = reader.feed_of(cursor_.followed),
+          .after = is_listing() ? cursor_.list_after : cursor_.catch_up_after,
+          .position = is_listing() ? cursor_.list_position : kScanEnd,
+          .page_bytes = kStepBytes,
+          .with_values = with_values_};
+}
+
+void PageReader::take(const wire::PollAnswer& answer, std::uint64_t now_ms) {
+  ++polls_;
+  page_.is_gone = answer.status == wire::PollAnswer::Status::gone;
+  if (page_.is_gone) return;
+  for (const wire::JournalRecord& record : answer.records)
+    add(partition(), record, now_ms);
+  page_.reached.push_back({partition(), answer.cursor});
+  const bool is_done = answer.status == wire::PollAnswer::Status::complete && answer.position == kScanEnd;
+  if (is_listing()) {
+    cursor_.list_position = is_done ? 0 : answer.position;
+    cursor_.list_after = answer.cursor;
+    if (is_done) ++cursor_.listed;
+  } else {
+    cursor_.catch_up_after = is_done ? cursor_.low_water : answer.cursor;
+  }
+  if (is_done) ++cursor_.followed;
+}
+
+void PageReader::add(PartitionId partition, const wire::JournalRecord& record, std::uint64_t now_ms) {
+  for (const StorageChange& change : record.changes) {
+    WatchEvent& event = page_.events.emplace_back(WatchEvent{.kind = WatchEvent::Kind::erase,
+                                                             .key = std::string(change.key),
+                                                             .cause = record.mark.cause,
+                                                             .position = {partition, record.mark.stamp}});
+    if (change.kind == StorageChange::Kind::put) {
+      event.kind = WatchEvent::Kind::put;
+      event.entry = {.value = with_values_ ? Value(change.value) : Value(),
+                     .version = change.version,
+                     .ttl = base::ttl_at(now_ms, change.expires_at_ms)};
+    }
+    bytes_ += sizeof event + event.key.size() + event.entry.value.size();
+  }
+}
+
+ChangePage PageReader::finish(Instant now) {
+  if (page_.is_gone) return {.is_gone = true};
+  page_.cursor = wire::encode(cursor_);
+  if (cursor_.listed == partitions_) page_.token = wire::token_of(cursor_, prefix_);
+  page_.is_synced = cursor_.is_synced;
+  page_.age = confirmed_at_ ? std::chrono::ceil<std::chrono::milliseconds>(now - *confirmed_at_) : kUnknownAge;
+  return std::move(page_);
+}
+
+}  // namespace dht::node

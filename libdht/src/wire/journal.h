@@ -1,0 +1,122 @@
+// What nodes send each other for watches, from protocol version 3 on: the journal's parts of a stream piece, polls for
+// changes, and the holds of a consistent export (libdht/doc/internals/watches.md).
+//
+// Thread rule: plain values. Views in decoded messages borrow the bytes that were decoded.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <dht/changes.h>
+#include <dht/storage.h>
+
+#include "codec/fixed.h"
+#include "wire/changes.h"
+
+namespace dht::wire {
+
+/// The stamp is zero for a change that is not recorded.
+struct JournalMark {
+  ChangeStamp stamp{};
+  ChangeCause cause = ChangeCause::client;
+
+  explicit operator bool() const noexcept { return stamp.tick != 0; }
+  bool operator==(const JournalMark&) const = default;
+};
+
+struct JournalRecord {
+  JournalMark mark{};
+  Changes changes{};
+
+  bool operator==(const JournalRecord&) const = default;
+};
+
+/// A prefix whose changes a partition records.
+struct Feed {
+  std::string prefix{};
+  std::uint64_t id = 0;   ///< random, and not zero; a feed that is opened again has another id
+  ChangeStamp opened{};   ///< records up to this stamp belong only to other feeds
+  ChangeStamp horizon{};  ///< the journal has all of the feed's changes above this stamp
+
+  bool operator==(const Feed&) const = default;
+};
+
+struct JournalState {
+  Version floor = 0;  ///< the partition's floor when the feeds were opened
+  std::vector<Feed> feeds{};
+  std::vector<JournalRecord> records{};  ///< only at the end of a copy
+
+  bool operator==(const JournalState&) const = default;
+};
+
+/// The journal's part of a stream piece.
+std::string encode(const JournalMark& mark, const std::optional<JournalState>& state);
+/// Returns false if the bytes are malformed.
+bool decode_journal_part(std::string_view bytes, JournalMark& mark, std::optional<JournalState>& state);
+
+/// Asks a primary for the changes of a prefix.
+struct PollRequest {
+  std::string_view prefix{};
+  /// Zero opens the feed unless it is open, and only asks for its id and the present stamp.
+  std::uint64_t feed = 0;
+  ChangeStamp after{};
+  /// Below `kScanEnd`: asks for the changes of the keys before this position, and for the entries from there on.
+  ScanCursor position = kScanEnd;
+  std::uint32_t page_bytes = 0;
+  std::uint32_t wait_ms = 0;  ///< how long to wait if there is no change
+  bool with_values = true;    ///< for the entries; changes always have their values
+
+  bool operator==(const PollRequest&) const = default;
+};
+std::string encode(const PollRequest& request);
+std::optional<PollRequest> decode_poll_request(std::string_view bytes);
+
+struct PollAnswer {
+  enum class Status : std::uint8_t { complete, has_more, gone, too_many_feeds };
+
+  Status status = Status::complete;
+  std::uint64_t feed = 0;
+  ChangeStamp cursor{};            ///< `after` of the next poll
+  ScanCursor position = kScanEnd;  ///< `position` of the next poll
+  /// Only with keys of the prefix. Listed entries are in a last record, which has no stamp.
+  std::vector<JournalRecord> records{};
+
+  bool operator==(const PollAnswer&) const = default;
+};
+std::string encode(const PollAnswer& answer);
+std::optional<PollAnswer> decode_poll_answer(std::string_view bytes);
+
+/// Asks a node to park the operations of all its partitions, or to release them.
+struct HoldRequest {
+  std::uint64_t id = 0;  ///< random; the release repeats it
+  bool releases = false;
+
+  bool operator==(const HoldRequest&) const = default;
+};
+std::string encode(const HoldRequest& request);
+std::optional<HoldRequest> decode_hold_request(std::string_view bytes);
+/// The answer to a release.
+std::string encode(const std::vector<PartitionStamp>& stamps);
+std::optional<std::vector<PartitionStamp>> decode_stamps(std::string_view bytes);
+
+// For other files that encode stamps.
+
+template <typename Out>
+void put(Out& out, const ChangeStamp& stamp) {
+  out.put(stamp.revision);
+  out.put(stamp.tick);
+}
+ChangeStamp get_stamp(FixedReader& in) noexcept;
+
+template <typename Out>
+void put(Out& out, const PartitionStamp& position) {
+  out.put(position.partition);
+  put(out, position.stamp);
+}
+/// Fails if no cluster has such a partition.
+PartitionStamp get_partition_stamp(FixedReader& in) noexcept;
+
+}  // namespace dht::wire

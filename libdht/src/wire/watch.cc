@@ -1,0 +1,190 @@
+#include "wire/watch.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <utility>
+
+#include "base/crc32c.h"
+#include "codec/fixed.h"
+#include "wire/journal.h"
+
+namespace dht::wire {
+namespace {
+
+constexpr std::string_view kTokenDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+constexpr std::size_t kDigitsOfWord = 11;
+constexpr std::size_t kDigitsOfChecksum = 6;
+constexpr std::size_t kTokenBytes = 3 * kDigitsOfWord + kDigitsOfChecksum;
+constexpr unsigned kBitsOfDigit = 6;
+
+void append_digits(std::string& out, std::uint64_t number, std::size_t digits) {
+  while (digits-- > 0)
+    out += kTokenDigits[(number >> (digits * kBitsOfDigit)) % kTokenDigits.size()];
+}
+
+std::uint64_t number_in(std::string_view digits) {
+  std::uint64_t number = 0;
+  for (const char digit : digits)
+    number = number << kBitsOfDigit | kTokenDigits.find(digit);
+  return number;
+}
+
+std::string token_of_words(const std::array<std::uint64_t, 3>& words) {
+  std::string token;
+  for (const std::uint64_t word : words)
+    append_digits(token, word, kDigitsOfWord);
+  append_digits(token, base::crc32c(token), kDigitsOfChecksum);
+  return token;
+}
+
+/// Only chooses the error message: the feeds of another prefix have another lineage, too.
+std::uint64_t prefix_bits(std::string_view prefix) { return std::uint64_t{base::crc32c(prefix)} << 48; }
+
+Status read_token(std::string_view token, std::string_view prefix, WatchCursor& cursor) {
+  const auto refuse = [](const std::string& cause) {
+    return Status{Errc::invalid_argument, "The watch has not begun: " + cause +
+                                              ". Pass the whole token of a 'synced' or 'progress' event, or "
+                                              "no token to begin with the present entries."};
+  };
+  if (token.size() != kTokenBytes)
+    return refuse("the token has " + std::to_string(token.size()) + " characters, not " + std::to_string(kTokenBytes));
+  std::array<std::uint64_t, 3> words{};
+  for (std::size_t i = 0; i < words.size(); ++i)
+    words[i] = number_in(token.substr(i * kDigitsOfWord, kDigitsOfWord));
+  if (token_of_words(words) != token) return refuse("the token is damaged");
+  if ((words[0] & ~kLineageMask) != prefix_bits(prefix)) return refuse("the token belongs to another prefix");
+  cursor = {.lineage = words[0] & kLineageMask, .low_water = {words[1], words[2]}, .listed = kAllListed};
+  return {};
+}
+
+std::optional<WatchCursor> decode_cursor(std::string_view bytes) {
+  FixedReader in(bytes);
+  WatchCursor cursor;
+  cursor.lineage = in.get<std::uint64_t>();
+  cursor.low_water = get_stamp(in);
+  cursor.listed = in.get<PartitionId>();
+  cursor.list_position = in.get<ScanCursor>();
+  cursor.list_after = get_stamp(in);
+  cursor.reader = in.get<std::uint64_t>();
+  cursor.next_item = in.get<std::uint64_t>();
+  cursor.followed = in.get<PartitionId>();
+  cursor.catch_up_after = get_stamp(in);
+  cursor.synced_at_item = in.get<std::uint64_t>();
+  cursor.is_synced = in.get<std::uint8_t>() != 0;
+  if (cursor.followed > cursor.listed) in.fail();
+  return checked(cursor, in);
+}
+
+constexpr std::uint64_t kNoTtl = UINT64_MAX;
+
+std::uint32_t to_wire_ms(std::chrono::milliseconds time) {
+  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(time.count(), 0, UINT32_MAX));
+}
+
+WatchEvent get_event(FixedReader& in) {
+  WatchEvent event{.kind = in.get_enum(WatchEvent::Kind::erase)};
+  event.cause = in.get_enum(ChangeCause::listing);
+  event.position = get_partition_stamp(in);
+  event.entry.version = in.get<Version>();
+  if (const auto ttl_ms = in.get<std::uint64_t>(); ttl_ms != kNoTtl)
+    event.entry.ttl = std::chrono::milliseconds(static_cast<std::int64_t>(ttl_ms));
+  event.key = in.get_bytes();
+  event.entry.value = Value(in.get_bytes());
+  return event;
+}
+
+}  // namespace
+
+std::string encode(const WatchCursor& cursor) {
+  return encode_fixed([&](auto& out) {
+    out.put(cursor.lineage);
+    put(out, cursor.low_water);
+    out.put(cursor.listed);
+    out.put(cursor.list_position);
+    put(out, cursor.list_after);
+    out.put(cursor.reader);
+    out.put(cursor.next_item);
+    out.put(cursor.followed);
+    put(out, cursor.catch_up_after);
+    out.put(cursor.synced_at_item);
+    out.put(static_cast<std::uint8_t>(cursor.is_synced));
+  });
+}
+
+std::string token_of(const WatchCursor& cursor, std::string_view prefix) {
+  return token_of_words({cursor.lineage | prefix_bits(prefix), cursor.low_water.revision, cursor.low_water.tick});
+}
+
+Status read_position(const ChangeQuery& query, std::optional<WatchCursor>& cursor) {
+  cursor.reset();
+  if (query.cursor.empty())
+    return query.token.empty() ? Status{} : read_token(query.token, query.prefix, cursor.emplace());
+  cursor = decode_cursor(query.cursor);
+  return cursor ? Status{} : Status{Errc::invalid_argument, "The cursor is not that of an earlier page."};
+}
+
+std::string encode(const ChangeQuery& query) {
+  return encode_fixed([&](auto& out) {
+    out.put(static_cast<std::uint8_t>(query.with_values));
+    out.put(static_cast<std::uint8_t>(query.catches_up));
+    out.put(static_cast<std::uint8_t>(query.may_raise_protocol));
+    out.put(to_wire_ms(query.wait));
+    out.put_bytes(query.prefix);
+    out.put_bytes(query.cursor);
+    out.put_bytes(query.token);
+  });
+}
+
+std::optional<ChangeQuery> decode_change_query(std::string_view bytes) {
+  FixedReader in(bytes);
+  ChangeQuery query;
+  query.with_values = in.get<std::uint8_t>() != 0;
+  query.catches_up = in.get<std::uint8_t>() != 0;
+  query.may_raise_protocol = in.get<std::uint8_t>() != 0;
+  query.wait = std::chrono::milliseconds(in.get<std::uint32_t>());
+  query.prefix = in.get_bytes();
+  query.cursor = in.get_bytes();
+  query.token = in.get_bytes();
+  return checked(query, in);
+}
+
+std::string encode(const ChangePage& page) {
+  return encode_fixed([&](auto& out) {
+    out.put(static_cast<std::uint8_t>(page.is_synced));
+    out.put(static_cast<std::uint8_t>(page.is_gone));
+    out.put(to_wire_ms(page.age));
+    out.put_bytes(page.cursor);
+    out.put_bytes(page.token);
+    out.put_bytes(page.refusal);
+    out.put(static_cast<std::uint32_t>(page.reached.size()));
+    for (const PartitionStamp& position : page.reached)
+      put(out, position);
+    out.put(static_cast<std::uint32_t>(page.events.size()));
+    for (const WatchEvent& event : page.events) {
+      out.put(event.kind);
+      out.put(event.cause);
+      put(out, event.position);
+      out.put(event.entry.version);
+      out.put(event.entry.ttl ? static_cast<std::uint64_t>(event.entry.ttl->count()) : kNoTtl);
+      out.put_bytes(event.key);
+      out.put_bytes(event.entry.value.view());
+    }
+  });
+}
+
+std::optional<ChangePage> decode_change_page(std::string_view bytes) {
+  FixedReader in(bytes);
+  ChangePage page;
+  page.is_synced = in.get<std::uint8_t>() != 0;
+  page.is_gone = in.get<std::uint8_t>() != 0;
+  page.age = std::chrono::milliseconds(in.get<std::uint32_t>());
+  page.cursor = in.get_bytes();
+  page.token = in.get_bytes();
+  page.refusal = in.get_bytes();
+  page.reached = read_list(in, get_partition_stamp);
+  page.events = read_list(in, get_event);
+  return checked(std::move(page), in);
+}
+
+}  // namespace dht::wire

@@ -1,0 +1,59 @@
+// The bytes that a watcher gets: its token, its cursor, and the messages of `Table::read_changes` for a dht::Client
+// (libdht/doc/internals/watches.md).
+//
+// Thread rule: plain values and pure functions. Views in decoded messages borrow the bytes that were decoded.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <dht/changes.h>
+#include <dht/error.h>
+#include <dht/storage.h>
+
+namespace dht::wire {
+
+/// Only these bits of a lineage count.
+inline constexpr std::uint64_t kLineageMask = (std::uint64_t{1} << 48) - 1;
+
+/// Where a watch stands. Partitions are counted from the first one that the prefix can be in.
+struct WatchCursor {
+  /// The sum of the ids of the prefix's feeds. It changes if any partition has stopped recording for a while.
+  std::uint64_t lineage = 0;
+  ChangeStamp low_water{};  ///< all changes of the listed partitions up to this stamp are delivered
+
+  PartitionId listed = 0;  ///< so many partitions are listed
+  ScanCursor list_position = 0;
+  ChangeStamp list_after{};
+
+  // The next fields are valid only with the PrefixReader of this id.
+  std::uint64_t reader = 0;
+  std::uint64_t next_item = 0;
+  PartitionId followed = 0;  ///< the changes of so many partitions come from the reader; at most `listed`
+  ChangeStamp catch_up_after{};
+  std::uint64_t synced_at_item = 0;
+
+  bool is_synced = false;
+
+  bool operator==(const WatchCursor&) const = default;
+};
+std::string encode(const WatchCursor& cursor);
+/// Has `lineage` and `low_water` of the cursor, in 39 characters that need no quoting in a URL or a shell.
+std::string token_of(const WatchCursor& cursor, std::string_view prefix);
+
+/// The `listed` of a cursor that comes from a token.
+inline constexpr PartitionId kAllListed = UINT32_MAX;
+/// Sets `cursor` to that of the query or of its token, or to nullopt if the query has neither. Fails with
+/// Errc::invalid_argument.
+Status read_position(const ChangeQuery& query, std::optional<WatchCursor>& cursor);
+
+/// The body of the request `changes`. The deadline is in the header.
+std::string encode(const ChangeQuery& query);
+std::optional<ChangeQuery> decode_change_query(std::string_view bytes);
+/// The body of the reply.
+std::string encode(const ChangePage& page);
+std::optional<ChangePage> decode_change_page(std::string_view bytes);
+
+}  // namespace dht::wire
