@@ -222,11 +222,21 @@ void ToolParser::add_entry_commands() {
   option("--limit", call_.limit, "N", "Stop after N entries");
   json("Print a line of JSON for each entry");
 
-  command("watch", run_watch, "Print the value of an entry, and again after each change",
-          "An absent entry is an empty line. Of several quick changes only the last may be printed.");
-  key();
+  command("watch", run_watch, "Print an entry, or the entries with a prefix, and then each change",
+          "With KEY, a line is the value. An absent entry is an empty line, and of several quick changes only the last "
+          "may\n"
+          "be printed. With --prefix no change is left out, and a line is one of these, with tabs between its parts:\n"
+          "  put KEY VALUE\n"
+          "  erase KEY CAUSE\n"
+          "  synced TOKEN    all present entries are printed\n"
+          "  reset           changes are lost, and all entries follow again");
+  option("KEY", call_.key, "", "The key of the entry")->check(check_not_empty);
+  option("--prefix", call_.watched_prefix, "TEXT", "Watch all keys that begin with this text")->excludes("KEY");
+  option("--from", call_.from, "TOKEN", "Resume an earlier watch, and do not print the present entries")
+      ->check(check_not_empty)
+      ->needs("--prefix");
   option("--count", call_.count, "N", "Stop after N lines (default: never)")->check(up_to(1'000'000'000));
-  json("Print lines of JSON; an absent entry has the version \"0\"");
+  json("Print lines of JSON: those of GET /watch, or the entry, which has the\nversion \"0\" if it is absent");
 
   command("where", run_where, "Show which members hold a key");
   key();
@@ -254,6 +264,10 @@ void ToolParser::add_cluster_commands() {
   command("forget", run_forget, "Force-remove members that will never return",
           "Entries that have no other copy are lost. The command returns when the missing copies are restored.");
   option("NAME", call_.names, "", "The members")->required()->check(check_not_empty);
+
+  command("raise-protocol", run_raise_protocol, "Prepare the cluster for watches and consistent exports",
+          "From then on no member can go back to release 0.2.0. The first watch with a token that may write does the "
+          "same.");
 
   command("stop-next", run_stop_next, "Wait until a member may be stopped, and print its name",
           "The member is the one that has run longest. The command stops nothing. To restart all members:\n"
@@ -291,11 +305,12 @@ void ToolParser::add_plan_commands() {
 }
 
 void ToolParser::add_file_commands() {
-  command(
-      "export", run_export, "Write all entries to a file",
-      "An export is not a snapshot: each entry is read at its own moment. Only a complete export replaces the file.");
+  command("export", run_export, "Write all entries to a file",
+          "Without --consistent each entry is read at its own moment. Only a complete export replaces the file.");
   option("FILE", call_.file, "", "The file, or - for the standard output")->required()->check(check_not_empty);
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
+  flag("--consistent", call_.is_consistent,
+       "Write the entries as they are at one instant. Needs the role operate,\nand room for the entries in $TMPDIR");
   flag("--force", call_.force, "Also replace an export of another cluster");
 
   command(

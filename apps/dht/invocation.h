@@ -40,6 +40,8 @@ struct Invocation {
   std::optional<std::string> value;
   std::string prefix;
   bool with_values = false;
+  std::optional<std::string> watched_prefix;
+  std::string from;
   // The node checks the next three numbers, so that the tool has no second set of rules.
   std::string amount = "1";
   std::optional<std::string> ttl;
@@ -59,6 +61,7 @@ struct Invocation {
 
   std::string file;
   ImportRule rule = ImportRule::newer;
+  bool is_consistent = false;
   bool only_check = false;
   bool restart_ttl = false;
   bool no_checksum = false;

@@ -32,6 +32,12 @@ bool read_field(simdjson::dom::key_value_pair field, JsonLine& line) {
   if (field.key == "ttl") return field.value.get(line.ttl_s.emplace()) == simdjson::SUCCESS;
   if (field.key == "end_ms") return field.value.get(line.end_ms.emplace()) == simdjson::SUCCESS;
   if (field.key == "status") return field.value.get(line.status) == simdjson::SUCCESS;
+  // A file to import may have fields of these names with another meaning.
+  std::string* const text = field.key == "event"   ? &line.event
+                            : field.key == "cause" ? &line.cause
+                            : field.key == "token" ? &line.token
+                                                   : nullptr;
+  if (text != nullptr && field.value.is_string()) *text = field.value.get_string().value_unsafe();
   return true;
 }
 

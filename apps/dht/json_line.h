@@ -19,6 +19,10 @@ struct JsonLine {
   std::optional<double> ttl_s{};
   std::optional<double> end_ms{};  ///< since 1970
   std::int64_t status = 0;
+  // The next fields are those of GET /watch.
+  std::string event{};
+  std::string cause{};
+  std::string token{};
 };
 
 /// Returns nullopt if a known field is malformed.

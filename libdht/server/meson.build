@@ -82,9 +82,11 @@ server_http_sources = files(
   'src/routes/readiness.cc',
   'src/routes/routes.cc',
   'src/routes/seconds.cc',
+  'src/routes/snapshot.cc',
   'src/routes/status_json.cc',
   'src/routes/table_errors.cc',
   'src/routes/ui.cc',
+  'src/routes/watch.cc',
   'src/routes/web_pages.cc',
 ) + [server_ui_source]
 server_redis_sources = files(

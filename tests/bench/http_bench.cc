@@ -49,6 +49,8 @@ class OneEntryTable final : public dht::Table {
 /// Required by the router. These benchmarks never call it.
 class NoAdmin final : public ClusterAdmin {
  public:
+  void raise_protocol(dht::StatusHandler /*handler*/) override {}
+  void find_cut(dht::CutHandler /*handler*/) override {}
   void join(std::string_view, dht::JoinGoal, dht::StatusHandler handler) override { handler({dht::Errc::stopped, {}}); }
   void leave(dht::StatusHandler handler) override { handler({}); }
   void leave_for_good(dht::StatusHandler handler) override { handler({}); }

@@ -61,7 +61,7 @@ ALLOWED = {
     "metrics": {"base", "contracts", "facade", "admin", "access"},
     "listener": {"base", "contracts", "asio", "access", "metrics"},
     "http": {"base", "contracts", "access", "listener"},
-    "routes": {"base", "contracts", "facade", "wire", "server", "admin", "access", "metrics", "listener", "http"},
+    "routes": {"base", "contracts", "facade", "wire", "client", "server", "admin", "access", "metrics", "listener", "http"},
     "redis": {"base", "contracts", "facade", "admin", "metrics", "listener"},
     "native": {"base", "contracts", "facade", "wire", "client", "admin", "metrics", "listener"},
     "config": {"contracts", "facade", "server", "access", "http"},

@@ -17,6 +17,9 @@ void run_add(const Invocation& call);
 void run_ls(const Invocation& call);
 void run_watch(const Invocation& call);
 
+// watch_prefix.cc
+void run_watch_prefix(const Invocation& call);
+
 // status.cc
 void run_status(const Invocation& call);
 void run_where(const Invocation& call);
@@ -26,6 +29,7 @@ void run_stop_next(const Invocation& call);
 void run_join(const Invocation& call);
 void run_leave(const Invocation& call);
 void run_forget(const Invocation& call);
+void run_raise_protocol(const Invocation& call);
 
 // plan.cc
 void run_plan_join(const Invocation& call);

@@ -165,6 +165,8 @@ void run_ls(const Invocation& call) {
 }
 
 void run_watch(const Invocation& call) {
+  if (call.watched_prefix) return run_watch_prefix(call);
+  if (call.key.empty()) throw CommandError(ExitCode::bad_usage, "KEY or --prefix is required. See 'dht watch --help'.");
   HttpClient client(call.server);
   const std::string cluster = fetch_cluster_id(client);
   NodeAnswer last;

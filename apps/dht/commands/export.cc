@@ -12,6 +12,7 @@
 #include "import/export_checker.h"
 #include "output.h"
 #include "progress_bar.h"
+#include "snapshot_spool.h"
 #include "stopwatch.h"
 
 namespace dht_tool {
@@ -44,6 +45,16 @@ void protect_old_export(const std::string& path, const ClusterStatus& status) {
                   path, status.name()));
 }
 
+void download_snapshot(HttpClient& client, const Invocation& call, std::function<void(std::string_view)> take) try {
+  client.send({.method = "POST",
+               .target = "/dht/snapshot?prefix=" + percent_encode(call.prefix),
+               .take_body = std::move(take)});
+} catch (const CommandError& error) {
+  // The request changes no entry.
+  if (error.code() == ExitCode::outcome_unknown) throw CommandError(ExitCode::unavailable, error.what());
+  throw;
+}
+
 /// Returns the number of members.
 std::size_t download(const Invocation& call, EntryFile& reader, ReplacingFile& file) {
   HttpClient client(call.server);
@@ -56,7 +67,16 @@ std::size_t download(const Invocation& call, EntryFile& reader, ReplacingFile& f
     file.write(piece);
     bar.show(reader.report().entries, expected);
   };
-  client.send({.target = "/dht/export?prefix=" + percent_encode(call.prefix), .take_body = take});
+  if (call.is_consistent) {
+    SnapshotSpool spool;
+    download_snapshot(client, call, [&](std::string_view piece) {
+      spool.feed(piece);
+      bar.show(spool.listed(), expected);
+    });
+    spool.write_export(take);
+  } else {
+    client.send({.target = "/dht/export?prefix=" + percent_encode(call.prefix), .take_body = take});
+  }
   check_answer([&] { reader.finish(); });
   if (!reader.report().is_verified) throw CommandError(ExitCode::unavailable, "The answer is no complete export.");
   return status.members().size();

@@ -121,4 +121,9 @@ void run_forget(const Invocation& call) {
   wait_for_copies(call);
 }
 
+void run_raise_protocol(const Invocation& call) {
+  const NodeAnswer answer = HttpClient(call.server).send({.method = "POST", .target = "/dht/raise-protocol"});
+  if (!call.quiet) write_standard_output(answer.body);
+}
+
 }  // namespace dht_tool

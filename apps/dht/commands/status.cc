@@ -110,6 +110,9 @@ void run_status(const Invocation& call) {
   print_members(status);
   print_symptoms(status);
   print_copies_in_memory(status);
+  if (const int protocol = status.json().value("protocol", 2); protocol > 2)
+    print_line(
+        fmt::format("\nThe cluster uses protocol version {}: no member can go back to release 0.2.0.", protocol));
   if (!fault.empty()) print_risks(status);
   if (!status.has_majority()) return;  // the advice would be about an old map
   for (const Json& advice : status.json().at("zones").at("advice"))

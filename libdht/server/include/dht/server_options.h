@@ -80,6 +80,8 @@ struct ServerOptions {
   bool adopts_cluster_lease = false;
 
   std::string advertise_redis_cluster{};  ///< a flag; empty: the advertised host, and `redis_cluster_port`
+  bool keep_protocol = false;             ///< a flag, as is the next setting
+  std::uint64_t watch_history_bytes = kDefaultWatchHistoryBytes;
 };
 
 enum class LogFormat : std::uint8_t { text, json };

@@ -2,6 +2,7 @@
 
 #include <mutex>
 #include <unordered_map>
+#include <unordered_set>
 
 namespace dhtd::access {
 
@@ -16,6 +17,9 @@ void AccessControl::set_tokens(const std::vector<Token>& tokens) {
     valid_.push_back(known != nullptr && known->token() == token ? known
                                                                  : &accounts_.emplace_back(table_, audit_, token));
   }
+  const std::unordered_set<const Account*> valid(valid_.begin(), valid_.end());
+  for (Account& account : accounts_)
+    account.set_revoked(!valid.contains(&account));
   ++revision_;
 }
 

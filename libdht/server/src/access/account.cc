@@ -67,4 +67,11 @@ dht::OperationId Account::do_list(dht::TableCursor from, const dht::ListOptions&
   return authorize(Role::read, narrowed.prefix) ? table_.list(from, narrowed, std::move(handler)) : deny(handler);
 }
 
+dht::OperationId Account::do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) {
+  dht::ChangeQuery narrowed = query;
+  if (token_.prefix.starts_with(query.prefix)) narrowed.prefix = token_.prefix;
+  narrowed.may_raise_protocol = query.may_raise_protocol && has_role(Role::write);
+  return authorize(Role::read, narrowed.prefix) ? table_.read_changes(narrowed, std::move(handler)) : deny(handler);
+}
+
 }  // namespace dhtd::access

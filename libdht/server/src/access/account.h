@@ -1,9 +1,10 @@
 // Account: what a client may do, and the table as this client may use it. Routes and commands get their table only from
 // here, so none of them can forget to check the role or the prefix.
 //
-// Thread rule: immutable; the table is used as any dht::Table.
+// Thread rule: may be used from any thread; the table is used as any dht::Table.
 #pragma once
 
+#include <atomic>
 #include <span>
 #include <string>
 #include <string_view>
@@ -26,8 +27,11 @@ class Account final : private dht::Table {
   bool is_authenticated() const noexcept { return token_.role != Role::nobody; }
   bool has_role(Role role) const noexcept { return token_.role >= role; }
   bool may_use(std::string_view key) const noexcept { return key.starts_with(token_.prefix); }
+  /// True while the token is removed, or has other rights. An answer that does not end by itself must check this.
+  bool is_revoked() const noexcept { return is_revoked_; }
+  void set_revoked(bool is_revoked) noexcept { is_revoked_ = is_revoked; }
 
-  /// An operation that is not allowed fails with Errc::access_denied. A listing has only the allowed keys.
+  /// An operation that is not allowed fails with Errc::access_denied. A listing or watch has only the allowed keys.
   dht::Table& table() noexcept { return has_role(Role::write) && token_.prefix.empty() ? table_ : *this; }
 
   /// Why a request is refused if `has_role` is false.
@@ -45,6 +49,7 @@ class Account final : private dht::Table {
                                dht::TransactionHandler handler) override;
   dht::OperationId do_list(dht::TableCursor from, const dht::ListOptions& options,
                            dht::TablePageHandler handler) override;
+  dht::OperationId do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) override;
   void do_cancel(dht::OperationId operation) override { table_.cancel(operation); }
   void do_expect(std::span<const std::string_view> keys) override { table_.expect(keys); }
 
@@ -54,6 +59,7 @@ class Account final : private dht::Table {
   AuditLog& audit_;
   const Token token_;
   const RefusalReason reason_;
+  std::atomic<bool> is_revoked_ = false;
 };
 
 }  // namespace dhtd::access

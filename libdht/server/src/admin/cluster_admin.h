@@ -27,6 +27,8 @@ class ClusterAdmin {
   virtual void forget(std::string_view name, dht::StatusHandler handler) = 0;
   virtual void recover(dht::StatusHandler handler) = 0;
   virtual void fetch_statistics(dht::StatisticsHandler handler) = 0;
+  virtual void raise_protocol(dht::StatusHandler handler) = 0;
+  virtual void find_cut(dht::CutHandler handler) = 0;
   virtual dht::NodeId id() const = 0;
   virtual dht::NodeStatus status() const = 0;
   /// Not in dht::Node: a status that may be a moment old. Error messages use it, because many requests fail at once.

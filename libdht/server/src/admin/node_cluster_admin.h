@@ -29,6 +29,8 @@ class NodeClusterAdmin final : public ClusterAdmin {
   void forget(std::string_view name, dht::StatusHandler handler) override { node_.forget(name, std::move(handler)); }
   void recover(dht::StatusHandler handler) override { node_.recover(std::move(handler)); }
   void fetch_statistics(dht::StatisticsHandler handler) override { node_.fetch_statistics(std::move(handler)); }
+  void raise_protocol(dht::StatusHandler handler) override { node_.raise_protocol(std::move(handler)); }
+  void find_cut(dht::CutHandler handler) override { node_.find_cut(std::move(handler)); }
   dht::NodeId id() const override { return node_.id(); }
   dht::NodeStatus status() const override { return node_.status(); }
   std::shared_ptr<const dht::NodeStatus> recent_status() const override {

@@ -274,6 +274,9 @@ void CommandLineParser::add_identity() {
       "(default: {}, or the setting of the joined cluster)",
       dht::ClusterSettings().lease_ms)
       ->check(check_lease);
+  app_.add_flag("--keep-protocol", options_.keep_protocol,
+                "Keep the option of going back to release 0.2.0: while this node is a\nmember, refuse the first watch "
+                "or consistent export of the cluster");
   add("--threads", options_.threads, "N",
       "Threads that serve requests (default: one for each core that the CPU\n"
       "affinity and the quota of the control group allow)")
@@ -368,6 +371,10 @@ void CommandLineParser::add_limits() {
       ->check([](const std::string& text) {
         return dht::parse_count(text) < kLeastRequestMemoryBytes ? "it must be at least 1M" : "";
       });
+  add("--watch-history", options_.watch_history_bytes, "BYTES",
+      "Memory for the recent changes of watched prefixes, from which watches\n"
+      "resume (default: {}M; at most a tenth of --max-memory)",
+      options_.watch_history_bytes >> 20);
   add("--when-full", when_full_, "WHAT",
       "What members do at --max-memory, fixed at bootstrap. refuse: refuse puts\n"
       "(507). evict: evict entries not used recently, also locks; not with\n"

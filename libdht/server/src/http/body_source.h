@@ -32,6 +32,10 @@ class BodySource {
   /// Calls the handler once, with the next piece. If the node is destroyed first, the handler is destroyed and not
   /// called.
   virtual void next(BodyPieceHandler handler) = 0;
+  /// True if the client, and not the node, decides how long the answer takes.
+  virtual bool is_endless() const noexcept { return false; }
+  /// Called on the connection's thread when the connection ends. An endless source must then fail soon.
+  virtual void cancel() {}
 };
 
 }  // namespace dhtd::http

@@ -31,13 +31,14 @@ enum class Field : std::uint8_t {
   host,
   if_match,
   if_none_match,
+  last_event_id,
   origin,
   sec_fetch_site,
   transfer_encoding,
   upgrade,
   user_agent,
 };
-inline constexpr std::size_t kFields = 14;
+inline constexpr std::size_t kFields = 15;
 
 struct Request {
   Method method = Method::get;

@@ -23,6 +23,7 @@ constexpr KnownHeaderField kKnownFields[] = {
     {"expect", Field::expect, true},
     {"if-match", Field::if_match, true},
     {"if-none-match", Field::if_none_match, true},
+    {"last-event-id", Field::last_event_id, false},
     {"origin", Field::origin, false},
     {"sec-fetch-site", Field::sec_fetch_site, false},
     {"transfer-encoding", Field::transfer_encoding, true},

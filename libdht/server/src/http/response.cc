@@ -79,6 +79,9 @@ std::string_view type_lines(ContentType type) noexcept {
       return "Content-Type: application/json\r\n";
     case ContentType::metrics:
       return "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n";
+    case ContentType::event_stream:
+      // Without the second field nginx would collect the events.
+      return "Content-Type: text/event-stream\r\nX-Accel-Buffering: no\r\n";
     case ContentType::json_lines:
       return "Content-Type: application/x-ndjson\r\nX-Content-Type-Options: nosniff\r\n";
   }

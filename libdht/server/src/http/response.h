@@ -14,7 +14,7 @@
 
 namespace dhtd::http {
 
-enum class ContentType : std::uint8_t { none, bytes, text, json, json_lines, metrics };
+enum class ContentType : std::uint8_t { none, bytes, text, json, json_lines, metrics, event_stream };
 
 struct Response {
   unsigned status = 200;

@@ -139,14 +139,17 @@ void HttpSession::end_waiting_requests() {
   std::vector<dht::Function<void()>> actions;  // an action may answer its request, which changes `waiting_`
   for (PendingAnswer& waiting : waiting_) {
     if (waiting.unwanted) actions.push_back(std::exchange(waiting.unwanted, nullptr));
+    if (waiting.source) waiting.source->cancel();
   }
+  if (source_ && !stopped_) source_->cancel();
   for (dht::Function<void()>& action : actions)
     action();
 }
 
 bool HttpSession::has_waiting_request() const noexcept {
-  return std::ranges::any_of(waiting_,
-                             [](const PendingAnswer& waiting) { return static_cast<bool>(waiting.unwanted); });
+  return (source_ && source_->is_endless()) || std::ranges::any_of(waiting_, [](const PendingAnswer& waiting) {
+           return static_cast<bool>(waiting.unwanted);
+         });
 }
 
 void HttpSession::stop_taking_requests() {

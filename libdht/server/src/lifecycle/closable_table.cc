@@ -70,4 +70,9 @@ dht::OperationId ClosableTable::do_list(dht::TableCursor from, const dht::ListOp
                  [&](dht::TablePageHandler done) { return table_.list(from, options, std::move(done)); });
 }
 
+dht::OperationId ClosableTable::do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) {
+  return forward(std::move(handler), kReadOwnCopy,
+                 [&](dht::ChangePageHandler done) { return table_.read_changes(query, std::move(done)); });
+}
+
 }  // namespace dhtd

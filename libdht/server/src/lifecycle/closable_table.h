@@ -45,6 +45,7 @@ class ClosableTable final : public dht::Table {
                                dht::TransactionHandler handler) override;
   dht::OperationId do_list(dht::TableCursor from, const dht::ListOptions& options,
                            dht::TablePageHandler handler) override;
+  dht::OperationId do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) override;
   std::string do_explain(std::error_code error) const override { return table_.explain(error); }
   void do_cancel(dht::OperationId operation) override { table_.cancel(operation); }
   void do_expect(std::span<const std::string_view> keys) override {

@@ -358,6 +358,8 @@ dht::NodeOptions Service::node_options() {
   node.max_requests_in_flight = std::max<std::size_t>(1'000'000, 4 * options_.max_connections);
   node.return_patience = options_.return_patience;
   node.move_bytes_per_s = options_.move_bytes_per_s;
+  node.keep_protocol = options_.keep_protocol;
+  node.watch_history_bytes = options_.watch_history_bytes;
   // The node's last warning is about NodeOptions, and the stop sequence has said more exactly what is left behind.
   node.log = [this](dht::LogLevel level, std::string_view line) {
     if (!is_ending_) log_(level, line);

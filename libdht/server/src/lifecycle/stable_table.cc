@@ -48,6 +48,11 @@ dht::OperationId StableTable::do_list(dht::TableCursor from, const dht::ListOpti
                  [&](Table& table, auto done) { return table.list(from, options, std::move(done)); });
 }
 
+dht::OperationId StableTable::do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) {
+  return forward(std::move(handler),
+                 [&](Table& table, auto done) { return table.read_changes(query, std::move(done)); });
+}
+
 void StableTable::do_cancel(dht::OperationId operation) {
   const auto table = gate_.enter();
   if (table && operation - generation_ < kOneGeneration) table->cancel(operation - generation_);

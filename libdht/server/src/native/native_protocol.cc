@@ -17,8 +17,8 @@ using dht::client::RequestKind;
 using listener::Phase;
 
 constexpr auto kOperationLabels = std::to_array<metrics::OperationLabel>(
-    {{"get"}, {"wait", false}, {"put"}, {"delete"}, {"transact"}, {"list", false}});
-static_assert(kOperationLabels.size() == static_cast<std::size_t>(RequestKind::list) + 1);
+    {{"get"}, {"wait", false}, {"put"}, {"delete"}, {"transact"}, {"list", false}, {"watch", false}});
+static_assert(kOperationLabels.size() == static_cast<std::size_t>(RequestKind::watch) + 1);
 
 constexpr std::size_t kFramesTogether = 32;
 /// The client polls for further ones.

@@ -43,6 +43,9 @@ const char* const kRecovered =
     "This node decides alone now. The other members that run follow it within seconds, with their copies: see GET "
     "/dht/status. When all of them are ready, remove the members that are lost for good: POST "
     "/dht/forget?name=NAME,NAME.";
+const char* const kRaised =
+    "The cluster uses protocol version 3: it has watches and consistent exports, and no member can go back to release "
+    "0.2.0.";
 
 http::HttpFailure describe_forget_error(const dht::Status& status) {
   if (status.code == dht::Errc::invalid_argument) return {404, "no_such_member", status.message};
@@ -88,6 +91,9 @@ void ClusterHandler::handle(HttpOperation operation, const http::Request& reques
       return forget(request, std::move(responder));
     case HttpOperation::recover:
       return recover(request, std::move(responder));
+    case HttpOperation::raise_protocol:
+      return admin_.raise_protocol(
+          audited("raise-protocol", request, answer_with(std::move(responder), kRaised, describe_cluster_error)));
     default:
       DHT_ASSERT(operation == HttpOperation::peer);
       return take_peer(request, std::move(responder));

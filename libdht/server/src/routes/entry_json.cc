@@ -26,4 +26,10 @@ void append_entry_fields(std::string& out, const dht::ListedEntry& listed, bool 
   dht::append_bytes_field(out, "value", listed.entry.value.view());
 }
 
+void append_exported_fields(std::string& out, const dht::ListedEntry& listed, std::int64_t now_ms) {
+  append_entry_fields(out, listed, /*with_value=*/true);
+  if (listed.entry.ttl) fmt::format_to(std::back_inserter(out), ",\"end_ms\":{}", now_ms + listed.entry.ttl->count());
+  out.append("}\n");
+}
+
 }  // namespace dhtd

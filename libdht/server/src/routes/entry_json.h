@@ -19,4 +19,7 @@ void append_version_fields(std::string& out, dht::Version version, std::optional
 /// Appends the key, the fields of `append_version_fields`, and the value if `with_value` is set.
 void append_entry_fields(std::string& out, const dht::ListedEntry& listed, bool with_value);
 
+/// Appends the fields of an entry in an export, and ends the line. `now_ms` counts from 1970.
+void append_exported_fields(std::string& out, const dht::ListedEntry& listed, std::int64_t now_ms);
+
 }  // namespace dhtd

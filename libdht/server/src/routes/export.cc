@@ -1,12 +1,9 @@
 #include "routes/export.h"
 
 #include <cstdint>
-#include <iterator>
 #include <memory>
 #include <string>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include <dht/export_format.h>
 
@@ -44,29 +41,14 @@ class ExportSource final : public http::BodySource {
     }
     const std::int64_t now_ms = clock_().time_since_epoch() / std::chrono::milliseconds(1);
     http::BodyPiece piece{.last = page.next == 0};
-    if (from_ == 0) append_header(piece.bytes, now_ms);
+    if (from_ == 0) dht::append_export_header(piece.bytes, to_string(cluster_), now_ms, prefix_);
     for (const dht::ListedEntry& listed : page.entries)
-      append_entry(piece.bytes, listed, now_ms);
+      append_exported_fields(piece.bytes.append("{"), listed, now_ms);
     from_ = page.next;
     count_ += page.entries.size();
     checksum_ = dht::extend_export_checksum(checksum_, piece.bytes);
-    if (piece.last)
-      fmt::format_to(std::back_inserter(piece.bytes), "{{\"count\":{},\"crc32c\":\"{:08x}\"}}\n", count_, checksum_);
+    if (piece.last) dht::append_export_footer(piece.bytes, count_, checksum_);
     return piece;
-  }
-
-  void append_header(std::string& out, std::int64_t now_ms) const {
-    fmt::format_to(std::back_inserter(out), R"({{"dht_export":1,"cluster":"{}","time_ms":{},)", to_string(cluster_),
-                   now_ms);
-    dht::append_bytes_field(out, "prefix", prefix_);
-    out.append("}\n");
-  }
-
-  static void append_entry(std::string& out, const dht::ListedEntry& listed, std::int64_t now_ms) {
-    out.push_back('{');
-    append_entry_fields(out, listed, /*with_value=*/true);
-    if (listed.entry.ttl) fmt::format_to(std::back_inserter(out), ",\"end_ms\":{}", now_ms + listed.entry.ttl->count());
-    out.append("}\n");
   }
 
   dht::Table& table_;
@@ -81,14 +63,19 @@ class ExportSource final : public http::BodySource {
 
 }  // namespace
 
+std::string read_exported_prefix(ParameterReader& reader, const http::Limits& limits, const http::Request& request) {
+  const std::string prefix = read_prefix(reader, limits);
+  reader.refuse_others();
+  // If the token limits the keys, the header must say so.
+  const std::string& allowed = request.account->token().prefix;
+  return allowed.starts_with(prefix) ? allowed : prefix;
+}
+
 void send_export(const ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
                  const http::Request& request, http::Responder responder) {
   ParameterReader reader(request.query);
-  std::string prefix = read_prefix(reader, limits);
-  reader.refuse_others();
+  std::string prefix = read_exported_prefix(reader, limits, request);
   if (reader.failure()) return responder.fail(*reader.failure());
-  // If the token limits the keys, the header must say so.
-  if (const std::string& allowed = request.account->token().prefix; allowed.starts_with(prefix)) prefix = allowed;
   send_long_answer(std::move(responder), http::ContentType::json_lines,
                    std::make_unique<ExportSource>(request.account->table(), admin, clock, std::move(prefix)));
 }

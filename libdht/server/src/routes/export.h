@@ -10,6 +10,7 @@
 #include "admin/cluster_admin.h"
 #include "http/limits.h"
 #include "http/responder.h"
+#include "routes/parameter_reader.h"
 
 namespace dhtd {
 
@@ -19,5 +20,8 @@ using WallClock = std::function<std::chrono::system_clock::time_point()>;
 /// `admin` and `clock` must outlive the answer.
 void send_export(const ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
                  const http::Request& request, http::Responder responder);
+
+/// Reads the only parameter of an export, and narrows it to the token's prefix.
+std::string read_exported_prefix(ParameterReader& reader, const http::Limits& limits, const http::Request& request);
 
 }  // namespace dhtd

@@ -11,8 +11,10 @@
 #include "routes/health.h"
 #include "routes/key_listing.h"
 #include "routes/long_answer.h"
+#include "routes/snapshot.h"
 #include "routes/table_errors.h"
 #include "routes/ui.h"
+#include "routes/watch.h"
 #include "routes/web_pages.h"
 
 namespace dhtd {
@@ -99,6 +101,11 @@ void HttpRouter::serve(HttpOperation operation, const http::Request& request, ht
       return run_batch(table, parts_.admin, parts_.limits, request, std::move(responder));
     case HttpOperation::export_entries:
       return send_export(parts_.admin, parts_.limits, parts_.wall_clock, request, std::move(responder));
+    case HttpOperation::snapshot:
+      parts_.audit.log_change("consistent export requested by " + request.client_name());
+      return send_snapshot(parts_.admin, parts_.limits, parts_.wall_clock, request, std::move(responder));
+    case HttpOperation::watch:
+      return send_watch(parts_.admin, parts_.limits, request, std::move(responder));
     case HttpOperation::root:
       return send_root(request, std::move(responder));
     case HttpOperation::metrics:

@@ -23,6 +23,7 @@ constexpr Route kRoutes[] = {
     {"/kv", HttpOperation::list, Role::read, kGet},
     // A batch may have only reads. The account's table refuses each line that writes.
     {"/batch", HttpOperation::batch, Role::read, kPost},
+    {"/watch", HttpOperation::watch, Role::read, kGet},
     {"/", HttpOperation::root, Role::nobody, kGetForAnyHost},
     {"/healthz", HttpOperation::healthz, Role::nobody, kGetForAnyHost},
     {"/readyz", HttpOperation::readyz, Role::nobody, kGetForAnyHost},
@@ -34,11 +35,14 @@ constexpr Route kRoutes[] = {
     {"/dht/partitions", HttpOperation::partitions, Role::read, kGet},
     {"/dht/where", HttpOperation::where, Role::read, kGet},
     {"/dht/export", HttpOperation::export_entries, Role::read, kGet},
+    // It delays the clients of all members, so a web page must not be able to ask for it.
+    {"/dht/snapshot", HttpOperation::snapshot, Role::operate, kPost},
     {"/dht/safe-to-stop", HttpOperation::safe_to_stop, Role::read, kGet},
     {"/dht/join", HttpOperation::join, Role::operate, {.changes = PathMethods::set_of(Method::post, Method::put)}},
     {"/dht/leave", HttpOperation::leave, Role::operate, {.changes = PathMethods::set_of(Method::get, Method::post)}},
     {"/dht/forget", HttpOperation::forget, Role::operate, kPost},
     {"/dht/recover", HttpOperation::recover, Role::operate, kPost},
+    {"/dht/raise-protocol", HttpOperation::raise_protocol, Role::operate, kPost},
     // The transport checks the cluster secret. Nodes send no real host name, and no browser can ask for this upgrade.
     {dht::kPeerPath, HttpOperation::peer, Role::nobody, {.reads = PathMethods::set_of(Method::get), .any_host = true}},
     {dht::wire::kClientPath,
@@ -61,6 +65,8 @@ constexpr metrics::OperationLabel kLabels[] = {{"other"},
                                                {"list_own", kUntimed},
                                                {"batch", kUntimed},
                                                {"export", kUntimed},
+                                               {"snapshot", kUntimed},
+                                               {"watch", kUntimed},
                                                {"client", kUntimed},
                                                {"root"},
                                                {"healthz"},
@@ -76,6 +82,7 @@ constexpr metrics::OperationLabel kLabels[] = {{"other"},
                                                {"leave", kUntimed},
                                                {"forget", kUntimed},
                                                {"recover", kUntimed},
+                                               {"raise_protocol", kUntimed},
                                                {"peer", kUntimed}};
 static_assert(std::size(kLabels) == static_cast<std::size_t>(HttpOperation::peer) + 1);
 

@@ -25,6 +25,8 @@ enum class HttpOperation : std::uint8_t {
   list_own,
   batch,
   export_entries,
+  snapshot,
+  watch,
   client,
   root,
   healthz,
@@ -40,6 +42,7 @@ enum class HttpOperation : std::uint8_t {
   leave,
   forget,
   recover,
+  raise_protocol,
   peer
 };
 

@@ -143,6 +143,7 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
       json["voters"].push_back(name_of(map, voter));
     json["replicas"] = map.settings.replicas;
     json["lease_ms"] = map.settings.lease_ms;
+    json["protocol"] = map.least_protocol;
   }
   json["ready"] = status.ready;
   if (status.search) json["search"] = to_json(*status.search);

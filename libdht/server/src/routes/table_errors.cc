@@ -75,6 +75,17 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   return describe_table_error(error, admin);
 }
 
+http::HttpFailure describe_watch_error(const dht::Status& status, const ClusterAdmin& admin) {
+  if (status.message.empty()) return describe_table_error(status.code, admin);
+  // A node without a lease knows a better cause than a partition that does not answer.
+  if (status.code == dht::Errc::not_applied && !admin.is_ready()) return describe_table_error(status.code, admin);
+  return describe_cluster_error(status);
+}
+
+http::HttpFailure token_revoked() {
+  return {401, "unauthorized", "The answer ends here, because the token was revoked or has other rights now."};
+}
+
 http::HttpFailure no_such_key() { return {404, "no_such_key", "There is no entry with this key."}; }
 
 http::HttpFailure describe_cluster_error(const dht::Status& status) {

@@ -22,6 +22,10 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
 http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin, std::uint32_t slot);
 
 http::HttpFailure no_such_key();
+/// Ends a long answer.
+http::HttpFailure token_revoked();
+/// For an error of `Table::read_changes`, with the page's refusal as the message.
+http::HttpFailure describe_watch_error(const dht::Status& status, const ClusterAdmin& admin);
 
 /// Returns the answer for a failed join, leave, forget or recover. The message comes from the node.
 http::HttpFailure describe_cluster_error(const dht::Status& status);

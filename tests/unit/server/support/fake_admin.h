@@ -42,6 +42,10 @@ class FakeAdmin final : public ClusterAdmin {
   void fetch_statistics(dht::StatisticsHandler handler) override {
     handler(statistics ? std::error_code() : dht::Errc::unreachable, statistics);
   }
+  void raise_protocol(dht::StatusHandler handler) override { handler(protocol_status); }
+  dht::Status protocol_status{};
+  /// The cut is after all changes of a FakeTable.
+  void find_cut(dht::CutHandler handler) override { handler({}, {{.revision = 1}}); }
   dht::NodeId id() const override { return node_status.id; }
   dht::NodeStatus status() const override { return node_status; }
   dht::ClusterMapPtr map() const override { return node_status.map; }

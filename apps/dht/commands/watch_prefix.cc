@@ -1,0 +1,104 @@
+// The command `watch --prefix`. After a failure it resumes with its last token, so it survives a restart of its node.
+#include <cstdint>
+#include <exception>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include <fmt/format.h>
+
+#include <dht/text.h>
+
+#include "cluster_status.h"
+#include "commands/commands.h"
+#include "file.h"
+#include "http_client.h"
+#include "json_line.h"
+#include "line_splitter.h"
+#include "output.h"
+#include "stopwatch.h"
+
+namespace dht_tool {
+namespace {
+
+class PrefixWatch {
+ public:
+  explicit PrefixWatch(const Invocation& call) : call_(call), client_(call.server), from_(call.from) {}
+
+  void run() {
+    for (;;) {
+      try {
+        follow();
+      } catch (const CountReached&) {
+        return;
+      } catch (const CommandError& error) {
+        // A first request that fails has probably gone to the wrong address.
+        const double timeout_s = call_.server.timeout_s.value_or(kDefaultTimeoutS);
+        if (!since_event_ || !error.is_temporary() || since_event_->seconds() >= timeout_s) throw;
+      }
+      std::this_thread::sleep_for(kPollInterval);
+    }
+  }
+
+ private:
+  struct CountReached : std::exception {};
+
+  void follow() {
+    LineSplitter lines;
+    const auto take_body = [&](std::string_view piece) {
+      std::string text;
+      try {
+        lines.feed(piece, [&](std::string_view line) { take(line, text); });
+      } catch (...) {
+        write_standard_output(text);
+        throw;
+      }
+      write_standard_output(text);
+    };
+    client_.send({.target = fmt::format("/watch?prefix={}&values&from={}", percent_encode(*call_.watched_prefix),
+                                        percent_encode(from_)),
+                  .wait_s = kSecondsBetweenEvents,
+                  .take_body = take_body});
+    throw to_command_error(200, "");
+  }
+
+  void take(std::string_view line, std::string& text) {
+    const JsonLine event = parser_.parse(line).value_or(JsonLine{});
+    if (event.event.empty()) throw to_command_error(200, "");
+    if (event.event == "error")
+      throw to_command_error(parse_json(line).value("error", "") == "unauthorized" ? 401 : 503, line);
+    since_event_.emplace();
+    // With this word in place of a token, the node sends a reset before it lists the entries again.
+    if (event.event == "reset" || from_.empty()) from_ = "listing";
+    if (!event.token.empty()) from_ = event.token;
+    const bool is_progress = event.event == "progress";
+    if (call_.json) {
+      text += dht::escape_controls_as_json(line);
+    } else if (!is_progress) {
+      text += to_text(event);
+    }
+    if (!is_progress && ++lines_ == call_.count) throw CountReached();
+  }
+
+  static std::string to_text(const JsonLine& event) {
+    if (event.key.empty())
+      return printable(event.event) + (event.token.empty() ? "" : "\t" + printable(event.token)) + "\n";
+    return fmt::format("{}\t{}\t{}\n", printable(event.event), printable(event.key),
+                       printable(event.value.value_or(event.cause)));
+  }
+
+  static constexpr double kSecondsBetweenEvents = 5;
+
+  const Invocation& call_;
+  HttpClient client_;
+  JsonLineParser parser_;
+  std::string from_;
+  std::optional<Stopwatch> since_event_;
+  std::uint64_t lines_ = 0;
+};
+
+}  // namespace
+
+void run_watch_prefix(const Invocation& call) { PrefixWatch(call).run(); }
+
+}  // namespace dht_tool

@@ -1,0 +1,89 @@
+#include "routes/snapshot.h"
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <dht/export_format.h>
+
+#include "client/snapshot_reader.h"
+#include "routes/entry_json.h"
+#include "routes/long_answer.h"
+#include "routes/table_errors.h"
+
+namespace dhtd {
+namespace {
+
+/// Keeps the connection alive while no key has the prefix.
+constexpr std::chrono::milliseconds kSnapshotProgressInterval{2000};
+
+class SnapshotSource final : public http::BodySource {
+ public:
+  SnapshotSource(access::Account& account, ClusterAdmin& admin, const WallClock& clock, const std::string& prefix)
+      : account_(account),
+        admin_(admin),
+        clock_(clock),
+        prefix_(prefix),
+        reader_(account.table(), prefix, [&admin](dht::CutHandler handler) { admin.find_cut(std::move(handler)); }) {}
+
+  void next(http::BodyPieceHandler handler) override {
+    reader_.next(
+        [this, handler = std::move(handler)](const dht::Status& status, dht::client::SnapshotPage page) mutable {
+          handler(status ? end_with(describe_watch_error(status, admin_))
+                         : take(std::move(page)));  // may destroy this object
+        });
+  }
+
+ private:
+  static http::BodyPiece end_with(const http::HttpFailure& failure) {
+    return {.bytes = http::to_json(failure), .failure = failure};
+  }
+
+  http::BodyPiece take(dht::client::SnapshotPage page) {
+    if (account_.is_revoked()) return end_with(token_revoked());
+    const std::int64_t now_ms = clock_().time_since_epoch() / std::chrono::milliseconds(1);
+    http::BodyPiece piece{.last = page.is_last};
+    std::string& out = piece.bytes;
+    for (dht::WatchEvent& event : page.events) {
+      out += event.cause == dht::ChangeCause::listing ? "{" : fmt::format(R"({{"event":"{}",)", to_string(event.kind));
+      if (event.kind == dht::WatchEvent::Kind::put) {
+        append_exported_fields(out, {std::move(event.key), std::move(event.entry)}, now_ms);
+      } else {
+        dht::append_bytes_field(out, "key", event.key);
+        out += "}\n";
+      }
+    }
+    if (page.is_last) {
+      out += fmt::format(R"({{"event":"cut","cluster":"{}","time_ms":{},)", to_string(admin_.map()->cluster), now_ms);
+      dht::append_bytes_field(out, "prefix", prefix_);
+      out += "}\n";
+    } else if (until_progress_.is_spent()) {
+      out += "{\"event\":\"progress\"}\n";
+      until_progress_ = {nullptr, kSnapshotProgressInterval};
+    }
+    return piece;
+  }
+
+  access::Account& account_;
+  const ClusterAdmin& admin_;
+  const WallClock& clock_;
+  const std::string prefix_;
+  dht::client::SnapshotReader reader_;
+  dht::base::TimeBudget until_progress_{nullptr, kSnapshotProgressInterval};
+};
+
+}  // namespace
+
+void send_snapshot(ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
+                   const http::Request& request, http::Responder responder) {
+  ParameterReader reader(request.query);
+  const std::string prefix = read_exported_prefix(reader, limits, request);
+  if (reader.failure()) return responder.fail(*reader.failure());
+  send_long_answer(std::move(responder), http::ContentType::json_lines,
+                   std::make_unique<SnapshotSource>(*request.account, admin, clock, prefix));
+}
+
+}  // namespace dhtd
