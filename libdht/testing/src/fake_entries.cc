@@ -1,8 +1,11 @@
 #include "fake_entries.h"
 
+#include <algorithm>
 #include <iterator>
 
 #include <dht/error.h>
+
+#include "wire/watch.h"
 
 namespace dht::testing {
 
@@ -29,8 +32,11 @@ std::error_code FakeEntries::transact(base::TransactionRun& transaction) {
     if (const StoredEntry* stored = find(transaction.keys()[i].key)) transaction.set_entry(i, *stored);
   }
   if (const std::error_code error = transaction.run(now_ms_, [this] { return ++last_version_; })) return error;
-  for (const StorageChange& change : transaction.changes())
+  ++last_stamp_.tick;
+  for (const StorageChange& change : transaction.changes()) {
+    record(change, ChangeCause::client);
     apply(change);
+  }
   return {};
 }
 
@@ -57,10 +63,64 @@ TablePage FakeEntries::list(TableCursor from, const ListOptions& options) const 
   return page;
 }
 
+std::error_code FakeEntries::read_changes(const ChangeQuery& query, ChangePage& page) {
+  std::optional<wire::WatchCursor> cursor;
+  if (Status refusal = wire::read_position(query, cursor)) {
+    page.refusal = std::move(refusal.message);
+    return refusal.code;
+  }
+  is_watched_ = true;
+  page.is_gone =
+      cursor && (cursor->lineage != lineage_ || cursor->low_water < horizon_ || cursor->low_water > last_stamp_);
+  if (page.is_gone) return {};
+  const auto add = [&](const StorageChange& change, ChangeCause cause, ChangeStamp stamp) {
+    if (!change.key.starts_with(query.prefix)) return;
+    const bool is_put = change.kind == StorageChange::Kind::put;
+    WatchEvent& event =
+        page.events.emplace_back(WatchEvent{.kind = is_put ? WatchEvent::Kind::put : WatchEvent::Kind::erase,
+                                            .key = std::string(change.key),
+                                            .cause = cause,
+                                            .position = {0, stamp}});
+    if (is_put) event.entry = entry_at(now_ms_, entry_of(change));
+    if (!query.with_values) event.entry.value = Value();
+  };
+  if (cursor) {
+    for (auto at = std::ranges::upper_bound(journal_, cursor->low_water, {}, &Recorded::stamp); at != journal_.end();
+         ++at)
+      add(wire::view_of(at->change), at->cause, at->stamp);
+  } else {
+    for (const auto& [place, stored] : entries_)
+      add(put_of(place.key, stored), ChangeCause::listing, {});
+  }
+  const wire::WatchCursor next{.lineage = lineage_, .low_water = last_stamp_, .is_synced = true};
+  page.cursor = wire::encode(next);
+  page.token = wire::token_of(next, query.prefix);
+  page.is_synced = true;
+  const bool is_news = !page.events.empty() || !cursor || !cursor->is_synced || query.catches_up;
+  return is_news ? std::error_code() : Errc::unchanged;
+}
+
+void FakeEntries::forget_changes() {
+  ++lineage_;
+  journal_.clear();
+}
+
+void FakeEntries::record(const StorageChange& change, ChangeCause cause) {
+  constexpr std::size_t kMostRecorded = 100'000;
+  if (!is_watched_) return;
+  journal_.push_back({last_stamp_, cause, wire::owned(change)});
+  if (journal_.size() <= kMostRecorded) return;
+  horizon_ = journal_.front().stamp;
+  journal_.pop_front();
+}
+
 void FakeEntries::set_time(std::uint64_t now_ms) {
   now_ms_ = now_ms;
-  for (; next_end_ms() <= now_ms; ends_.erase(ends_.begin()))
+  for (; next_end_ms() <= now_ms; ends_.erase(ends_.begin())) {
+    ++last_stamp_.tick;
+    record({.kind = StorageChange::Kind::erase, .key = ends_.begin()->second.key}, ChangeCause::expiry);
     entries_.erase(ends_.begin()->second);
+  }
 }
 
 std::uint64_t FakeEntries::next_end_ms() const noexcept {

@@ -6,6 +6,7 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -19,6 +20,7 @@
 #include <dht/testing/manual_scheduler.h>
 
 #include "base/transaction_run.h"
+#include "wire/changes.h"
 
 namespace dht::testing {
 
@@ -30,6 +32,10 @@ class FakeEntries {
   /// Carries out the transaction, and stores its changes if it succeeds.
   std::error_code transact(base::TransactionRun& transaction);
   TablePage list(TableCursor from, const ListOptions& options) const;
+  /// Returns Errc::unchanged, and still a valid page, if the page has nothing new.
+  std::error_code read_changes(const ChangeQuery& query, ChangePage& page);
+  /// Makes all cursors and tokens of watches outdated.
+  void forget_changes();
 
   /// Sets the clock, and removes the entries that have ended. Call this before each operation.
   void set_time(std::uint64_t now_ms);
@@ -50,12 +56,25 @@ class FakeEntries {
   /// Returns nullptr if the key does not exist.
   const StoredEntry* find(std::string_view key) const;
   void apply(const StorageChange& change);
+  /// `last_stamp_` must be that of the change.
+  void record(const StorageChange& change, ChangeCause cause);
 
   std::uint64_t now_ms_ = 0;
   std::map<Place, StoredEntry> entries_;
   std::set<std::pair<std::uint64_t, Place>> ends_;  ///< the entries that end, by the time of their end
   /// As high as the versions of real nodes, which begin with the milliseconds since 1970.
   Version last_version_ = ManualScheduler::kStartOfWallClock << 16;
+
+  struct Recorded {
+    ChangeStamp stamp{};
+    ChangeCause cause{};
+    wire::Change change{};
+  };
+  bool is_watched_ = false;
+  std::uint64_t lineage_ = 1;
+  ChangeStamp last_stamp_{};
+  ChangeStamp horizon_{};
+  std::deque<Recorded> journal_;
 };
 
 }  // namespace dht::testing

@@ -83,6 +83,13 @@ void FakeOperations::add_failure(OrderedFailure failure) {
   failures_.push_back(failure);
 }
 
+void FakeOperations::forget_changes() {
+  locked([&] {
+    entries_.forget_changes();
+    attempt_waiting_reads();
+  });
+}
+
 std::size_t FakeOperations::size() {
   const std::lock_guard lock(mutex_);
   read_clock();

@@ -52,6 +52,7 @@ class FakeOperations final : public std::enable_shared_from_this<FakeOperations>
   /// Only without a scheduler.
   void advance_time(std::chrono::milliseconds time);
   void add_failure(OrderedFailure failure);
+  void forget_changes();
   /// The number of entries.
   std::size_t size();
 

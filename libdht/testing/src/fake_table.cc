@@ -10,6 +10,7 @@
 #include "base/transaction_run.h"
 #include "fake_entries.h"
 #include "fake_operations.h"
+#include "owned_query.h"
 #include "time/stepped_clock.h"
 
 namespace dht::testing {
@@ -50,6 +51,7 @@ void FakeTable::advance_time(std::chrono::milliseconds time) {
 
 void FakeTable::fail_next(std::error_code error) { operations_->add_failure({error, false}); }
 void FakeTable::apply_and_fail_next(std::error_code error) { operations_->add_failure({error, true}); }
+void FakeTable::forget_changes() { operations_->forget_changes(); }
 std::size_t FakeTable::size() const { return operations_->size(); }
 
 /// Begins an operation. `work` carries it out: it sets the result and returns an error. After Errc::unchanged it is
@@ -111,6 +113,15 @@ OperationId FakeTable::do_list(TableCursor from, const ListOptions& options, Tab
                  result = entries.list(from, owned);
                  return std::error_code();
                });
+}
+
+OperationId FakeTable::do_read_changes(const ChangeQuery& query, ChangePageHandler handler) {
+  ChangePageHandler ends_empty = [handler = std::move(handler)](std::error_code error, ChangePage page) mutable {
+    handler(error == Errc::unchanged ? std::error_code() : error, std::move(page));
+  };
+  return begin(std::move(ends_empty), query.wait, [owned = OwnedQuery(query)](FakeEntries& entries, ChangePage& page) {
+    return entries.read_changes(owned.get(), page);
+  });
 }
 
 void FakeTable::do_cancel(OperationId operation) { operations_->give_up(operation, Errc::cancelled); }

@@ -31,6 +31,9 @@ class Cluster::ClientProcess final : public Table {
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override {
     return client_.list(from, options, std::move(handler));
   }
+  OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override {
+    return client_.read_changes(query, std::move(handler));
+  }
   void do_cancel(OperationId operation) override { client_.cancel(operation); }
   std::string do_explain(std::error_code error) const override { return client_.explain(error); }
   Scheduler* do_time_source() override { return &scheduler_; }

@@ -5,6 +5,7 @@
 #include <dht/error.h>
 #include <dht/testing/cluster.h>
 
+#include "../owned_query.h"
 #include "base/assert.h"
 #include "cluster_process.h"
 
@@ -78,6 +79,14 @@ class Cluster::Member final : public Table {
       ListOptions owned = options;
       owned.prefix = prefix;
       node->list(from, owned, std::move(handler));
+    });
+    return 0;
+  }
+  OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override {
+    if (is_running() && !process_->is_paused()) return process_->node().read_changes(query, std::move(handler));
+    call([owned = OwnedQuery(query), handler = std::move(handler)](Node* node) mutable {
+      if (node == nullptr) return handler(Errc::stopped, {});
+      node->read_changes(owned.get(), std::move(handler));
     });
     return 0;
   }

@@ -35,6 +35,7 @@ class Losses {
   void follow(const ClusterMapPtr& map, const std::set<std::string>& keys, const std::set<std::string>& arriving);
   /// True if the partition of `key` may have lost entries since the start.
   bool has_lost(std::string_view key) const;
+  bool has_lost_any() const noexcept { return !lost_.empty(); }
 
  private:
   /// The time of the first command to give up a node, and all nodes' entries at the last command.

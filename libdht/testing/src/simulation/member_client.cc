@@ -68,8 +68,8 @@ void MemberClient::suspect(std::string_view property, const std::string& key, st
 
 void MemberClient::judge() {
   for (const Suspicion& suspicion : suspicions_) {
-    if (!is_spoiled_ && !losses_.has_lost(suspicion.key))
-      recorder_.findings().add(suspicion.property, suspicion.reason);
+    const bool has_lost = suspicion.key.empty() ? losses_.has_lost_any() : losses_.has_lost(suspicion.key);
+    if (!is_spoiled_ && !has_lost) recorder_.findings().add(suspicion.property, suspicion.reason);
   }
 }
 

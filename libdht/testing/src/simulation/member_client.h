@@ -53,7 +53,7 @@ class MemberClient {
   /// Returns true if the home cluster has carried out the operation. Otherwise `error` may leave that open.
   bool end(const Call& call, std::error_code error);
   /// Something is wrong with the entry of `key`, unless an operator has made the cluster lose entries. This is known
-  /// only later, when the map that says so is seen.
+  /// only later, when the map that says so is seen. An empty `key` stands for all keys.
   void suspect(std::string_view property, const std::string& key, std::string reason);
 
   OperationRecorder& recorder_;

@@ -8,6 +8,7 @@
 #include "expiry_client.h"
 #include "listing_client.h"
 #include "lock_client.h"
+#include "watch_client.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -15,6 +16,7 @@ namespace {
 constexpr std::size_t kContestedKeys = 2;
 constexpr std::size_t kPrivateKeys = 2;  ///< of each kind
 constexpr int kSlower = 10;
+constexpr unsigned kWatchPercent = 33;
 /// Two clients use each counter and the token.
 constexpr std::size_t kTogether = 2;
 constexpr std::size_t kBallastEntries = 5;
@@ -35,6 +37,13 @@ Workload::Workload(OperationRecorder& recorder, const Losses& losses, const Sett
   add_member_clients(losses);
   for (Table* const table : remote_.tables())
     add_remote_client(*table);
+  // Only some runs have watches, because a cluster without them takes other paths.
+  Dice watch_dice(seed + 1);
+  if (watch_dice.percent(kWatchPercent) && !remote_.tables().empty() && !setting.is_large() &&
+      !setting.has_default_sizes) {
+    member_clients_.push_back(std::make_unique<WatchClient>(recorder, losses, setting,
+                                                            *watch_dice.pick(remote_.tables()), watch_dice.roll()));
+  }
 }
 
 void Workload::add_remote_client(Table& table) {

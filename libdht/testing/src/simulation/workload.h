@@ -8,7 +8,7 @@
 // failed one.
 //
 // Further clients use keys of their own, which are checked exactly (MemberClient): counters, a token that transactions
-// move, a lock, and listings.
+// move, a lock, listings, and watches.
 //
 // Thread rule: that of the timeline.
 #pragma once

@@ -1,8 +1,8 @@
 // FakeTable: a Table in memory, for tests of programs that use a Table.
 //
-// Like a node, it has growing versions, preconditions, transactions, entries that end, listings, reads that wait, and
-// limits. Tests can order errors. Operations complete inline. If a test needs to wait or to cancel, they complete in a
-// task of a scheduler.
+// Like a node, it has growing versions, preconditions, transactions, entries that end, listings, reads that wait,
+// watches and limits. Tests can order errors. Operations complete inline. If a test needs to wait or to cancel, they
+// complete in a task of a scheduler.
 //
 // Time: a table with a scheduler uses the scheduler's clock. The time of a table without one stands still until
 // `advance_time`.
@@ -54,6 +54,8 @@ class FakeTable final : public Table {
   /// The same, but the operation takes effect, like a write whose answer was lost (`outcome_unknown`). A read does not
   /// wait for a change.
   void apply_and_fail_next(std::error_code error);
+  /// Loses the history of changes, as a restart of all nodes does: each watch gets a `reset`.
+  void forget_changes();
   std::size_t size() const;
 
  private:
@@ -64,6 +66,7 @@ class FakeTable final : public Table {
   OperationId do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                           TransactionHandler handler) override;
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override;
+  OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override;
   void do_cancel(OperationId operation) override;
   Scheduler* do_time_source() override { return time_source_; }
   void do_wait(WaitableEvent& completion) override;

@@ -1,0 +1,102 @@
+#include "watch_client.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <map>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "client.h"
+
+namespace dht::testing::simulation {
+namespace {
+
+constexpr std::size_t kWatchedCounterKeys = 6;
+constexpr std::size_t kFleetingKeys = 4;
+/// Enough for a dht::Client to give up a connection that a fault has left half open.
+constexpr Duration kWatchPatience = std::chrono::seconds(60);
+
+/// Leaves out the entries that may expire at any moment.
+template <typename Entries>
+std::map<std::string, Version> lasting_versions(Entries&& entries) {
+  std::map<std::string, Version> versions;
+  for (const auto& [key, entry] : entries) {
+    if (!entry.ttl) versions[key] = entry.version;
+  }
+  return versions;
+}
+
+}  // namespace
+
+WatchClient::WatchClient(OperationRecorder& recorder, const Losses& losses, const Setting& setting, Table& remote,
+                         std::uint64_t seed)
+    : MemberClient(recorder, losses, setting, seed),
+      is_durable_(setting.durable),
+      steady_(std::make_shared<WatchObserver>(recorder, &remote, setting.rest * 16, dice_.roll())),
+      roaming_(std::make_shared<WatchObserver>(recorder, nullptr, setting.rest * 16, dice_.roll())),
+      snapshots_(std::make_shared<SnapshotObserver>(recorder.world(), dice_.roll(),
+                                                    [this](const WatchedView& view) { check_snapshot(view); })) {
+  set_rest(setting.rest / 2);
+  mirror_.emplace(remote, std::string(kWatchedPrefix), MirrorOptions{.waits_for_entries = false});
+  steady_->start();
+  roaming_->start();
+  snapshots_->start();
+}
+
+void WatchClient::act(std::size_t place) {
+  Table& table = recorder_.world().cluster().table(place);
+  const Call call = begin(place, "write of a watched key");
+  const auto done = [this, call](std::error_code error, const auto& /*result*/) { end(call, error); };
+  const std::string fleeting = fmt::format("{}fleeting-{}", kWatchedPrefix, dice_.below(kFleetingKeys));
+  const std::size_t drawn = dice_.below(20);
+  if (drawn == 0) {
+    table.erase(fleeting, {.deadline = deadline_}, done);
+  } else if (drawn <= 2) {
+    table.put(fleeting, "here", {.deadline = deadline_, .ttl = drawn == 1 ? Ttl() : Ttl(kLongestTtl / 4)}, done);
+  } else if (drawn <= 6) {
+    const std::array steps{TransactionStep::add(kWatchedLeft, 1), TransactionStep::add(kWatchedRight, 1)};
+    table.transact(steps, {.deadline = deadline_}, done);
+  } else {
+    const std::string key = fmt::format("{}-{}", kWatchedCounters, dice_.below(kWatchedCounterKeys));
+    table.increment(key, 1, {.deadline = deadline_}, [this, call, key](std::error_code error, std::int64_t count) {
+      if (end(call, error)) acknowledged_.push_back({key, count});
+    });
+  }
+}
+
+void WatchClient::check_snapshot(const WatchedView& snapshot) {
+  if (!snapshot.has_whole_pair()) suspect("consistent exports", {}, "an export has a part of a transaction");
+  const auto is_included = [&](const Increment& write) { return snapshot.count_of(write.key) >= write.count; };
+  const auto missing = std::ranges::find_if_not(acknowledged_, is_included);
+  const auto later = std::find_if(missing, acknowledged_.end(), is_included);
+  if (later == acknowledged_.end()) return;
+  suspect("consistent exports", {},
+          fmt::format("an export has {} = {}, but not the earlier write {} = {} of the same client", later->key,
+                      later->count, missing->key, missing->count));
+}
+
+void WatchClient::check_at_rest(Table& table) {
+  snapshots_->stop();
+  const auto expected = lasting_versions(table.entries(kWatchedPrefix));
+  const auto outdated = [&]() -> std::optional<std::string> {
+    if (lasting_versions(mirror_->entries()) != expected) return "the mirror (" + mirror_->status().message + ")";
+    if (lasting_versions(steady_->view().entries()) != expected) return "the watch of a dht::Client";
+    if (lasting_versions(roaming_->view().entries()) != expected) return "a resumed watch";
+    return std::nullopt;
+  };
+  Cluster& cluster = recorder_.world().cluster();
+  for (const Instant limit = cluster.timeline().now() + kWatchPatience; outdated() && cluster.timeline().now() < limit;)
+    cluster.run_for(std::chrono::milliseconds(20));
+  if (const auto who = outdated())
+    recorder_.findings().add("equal mirrors", "at rest " + *who + " differs from the table");
+  // A restarted node has its entries, but not its journal.
+  if (!is_durable_ && steady_->resets() != 0)
+    suspect("no needless reset", {}, "a watch was reset, although no node was restarted and no entry was lost");
+  mirror_.reset();
+  steady_.reset();
+  roaming_.reset();
+}
+
+}  // namespace dht::testing::simulation
