@@ -7,7 +7,6 @@
 #include <vector>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "leader/refusal.h"
 
@@ -27,10 +26,12 @@ wire::Answer protocol_refusal(std::string_view advice) {
 std::string advice_on(std::string_view action, std::vector<std::string> names) {
   if (names.empty()) return {};
   std::ranges::sort(names);
-  const std::size_t unnamed = names.size() - std::min(names.size(), kMostNamedMembers);
-  names.resize(names.size() - unnamed);
-  return fmt::format(" {}: {}{}.", action, fmt::join(names, ", "),
-                     unnamed == 0 ? "" : fmt::format(" and {} more", unnamed));
+  const std::size_t named = std::min(names.size(), kMostNamedMembers);
+  std::string advice = fmt::format(" {}: {}", action, names.front());
+  for (std::size_t index = 1; index < named; ++index)
+    advice += ", " + names[index];
+  if (named < names.size()) advice += fmt::format(" and {} more", names.size() - named);
+  return advice + ".";
 }
 
 /// Returns nullopt if every node of the map is ready for `version`.

@@ -76,7 +76,7 @@ std::optional<WatchCursor> decode_cursor(std::string_view bytes) {
   return checked(cursor, in);
 }
 
-constexpr std::uint64_t kNoTtl = UINT64_MAX;
+constexpr std::uint64_t kEventWithoutTtl = UINT64_MAX;
 
 std::uint32_t to_wire_ms(std::chrono::milliseconds time) {
   return static_cast<std::uint32_t>(std::clamp<std::int64_t>(time.count(), 0, UINT32_MAX));
@@ -87,7 +87,7 @@ WatchEvent get_event(FixedReader& in) {
   event.cause = in.get_enum(ChangeCause::listing);
   event.position = get_partition_stamp(in);
   event.entry.version = in.get<Version>();
-  if (const auto ttl_ms = in.get<std::uint64_t>(); ttl_ms != kNoTtl)
+  if (const auto ttl_ms = in.get<std::uint64_t>(); ttl_ms != kEventWithoutTtl)
     event.entry.ttl = std::chrono::milliseconds(static_cast<std::int64_t>(ttl_ms));
   event.key = in.get_bytes();
   event.entry.value = Value(in.get_bytes());
@@ -166,7 +166,7 @@ std::string encode(const ChangePage& page) {
       out.put(event.cause);
       put(out, event.position);
       out.put(event.entry.version);
-      out.put(event.entry.ttl ? static_cast<std::uint64_t>(event.entry.ttl->count()) : kNoTtl);
+      out.put(event.entry.ttl ? static_cast<std::uint64_t>(event.entry.ttl->count()) : kEventWithoutTtl);
       out.put_bytes(event.key);
       out.put_bytes(event.entry.value.view());
     }
