@@ -1,5 +1,6 @@
 #!/bin/sh
-# Upgrades a cluster of the previous release node by node under load, in memory and on disk, and goes back.
+# Upgrades a cluster of the previous release node by node under load, in memory and on disk, and goes back. Then
+# upgrades again, and shows that the previous release is refused after the first watch.
 #
 #   sh tests/upgrade/check.sh
 #
