@@ -5,6 +5,7 @@ import { browser } from './browser.mjs';
 import { clusterTests } from './cluster_tests.mjs';
 import { keyTests } from './key_tests.mjs';
 import { tokenTests } from './token_tests.mjs';
+import { watchTests } from './watch_tests.mjs';
 
 describe('the page', () => {
   after(() => browser.close());
@@ -12,4 +13,5 @@ describe('the page', () => {
   describe('cluster', { concurrency: 2 }, clusterTests);
   describe('keys', { concurrency: 2 }, keyTests);
   describe('tokens', tokenTests);
+  describe('watches', watchTests);
 });

@@ -25,6 +25,10 @@ class NodeProcess {
     return new Promise((resolve) => this.child.once('exit', resolve).kill('SIGKILL'));
   }
 
+  stop() {
+    return new Promise((resolve) => this.child.once('exit', resolve).kill('SIGTERM'));
+  }
+
   async get(path) {
     return (await fetch(this.url + path, { headers: this.headers })).json();
   }
