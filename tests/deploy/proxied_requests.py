@@ -2,7 +2,9 @@
 
 Usage: proxied_requests.py DHTD
 """
+import concurrent.futures
 import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -10,19 +12,23 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 
-from harness import free_port, require, wait_for
+from harness import PATIENCE, free_port, require, wait_for
 from harness.process import launch
 from harness.resp import encode
 from rolling_restart import NODE_PORTS, prepare
 from support import RECIPES, ROOT, Credentials, Login, get
 
-# These paths are for one certain node, so the proxy refuses them.
-DENIED = ("/dht/join", "/dht/leave", "/dht/forget", "/dht/recover", "/dht/safe-to-stop", "/dht/peer")
+# These paths are for one certain node, or change the cluster for good, so the proxy refuses them.
+DENIED = ("/dht/join", "/dht/leave", "/dht/forget", "/dht/recover", "/dht/safe-to-stop", "/dht/peer",
+          "/dht/raise-protocol")
+SERVER_TIMEOUT_S = 10
 
 
 def check_documented_paths(port, login):
     paths = json.loads((ROOT / "libdht/doc/openapi.json").read_text(encoding="utf-8"))["paths"]
+    paths.pop("/watch", None)  # its answer has no end; see check_long_watch
     for path, methods in paths.items():
         for method in sorted({"get", "head", "put", "post", "delete"} & set(methods)):
             get("localhost", port, "/kv/k", "PUT", "1", login)
@@ -36,6 +42,24 @@ def check_documented_paths(port, login):
     require(status == 304, f"a wait longer than the proxy's usual timeout gets {status}: {answer}")
 
 
+def check_long_watch(port, login):
+    """A watch without changes outlasts the server timeout of the recipe."""
+    connection = http.client.HTTPSConnection("localhost", port, timeout=PATIENCE, context=login.context)
+    with contextlib.closing(connection):
+        connection.request("GET", "/watch?prefix=quiet/&values", headers=login.headers)
+        response = connection.getresponse()
+        require(response.status == 200, f"a watch gets {response.status}")
+        events = map(json.loads, response)
+        require(any(event["event"] == "synced" for event in events), "a watch ends during its listing")
+        begin = time.monotonic()
+        while time.monotonic() - begin <= SERVER_TIMEOUT_S:
+            event = next(events, {})
+            require(event.get("event") == "progress", f"a quiet watch gets {event}")
+        get("localhost", port, "/kv/quiet/k", "PUT", "late", login)
+        event = next((event for event in events if event["event"] != "progress"), {})
+        require(event.get("value") == "late", f"a long watch gets {event}")
+
+
 def check_tool(dht, port, credentials):
     environment = credentials.environment | {"DHT_SERVER": f"https://localhost:{port}",
                                              "DHT_TLS_AUTHORITY": str(credentials.directory / "authority.pem"),
@@ -44,9 +68,12 @@ def check_tool(dht, port, credentials):
     for command, says in (("put tool value", ""), ("get tool", "value"), ("add sum 2", "2"), ("ls to", "tool"),
                           ("watch tool --count 1", "value"), ("where tool", "primary"), ("status", "3 members"),
                           (f"export {export}", ""), ("del tool", ""), (f"import {export}", ""), ("get tool", "value"),
-                          ("plan join", "would move")):
+                          ("plan join", "would move"), ("watch --prefix too --count 1", "put\ttool\tvalue\n")):
         output = subprocess.check_output([dht, *command.split()], env=environment, text=True, timeout=60)
         require(says in output, f"dht {command} prints {output!r}")
+    output = subprocess.check_output([dht, "export", "--consistent", "--prefix", "too", "-"], text=True, timeout=60,
+                                     env=environment | {"DHT_TOKEN": credentials.environment["ADMIN"]})
+    require('"value":"value"}\n{"count":1,' in output, f"dht export --consistent prints {output!r}")
 
 
 def ask_redis(port, credentials, *command):
@@ -80,18 +107,28 @@ def run(dhtd, directory, stack):
         return directory / log_name
 
     nodes, port, config = prepare(dhtd, credentials, False, directory)
-    config.write_text(config.read_text(encoding="utf-8").replace("timeout server 10s", "timeout server 1500ms"),
-                      encoding="utf-8")
+    recipe = config.read_text(encoding="utf-8")
+    timeout = f"timeout server {SERVER_TIMEOUT_S}s"
+    require(timeout in recipe, "the recipe has another server timeout")
+    # A second proxy with a short timeout shows quickly which requests have a longer one.
+    hasty_port, hasty_config = free_port(), directory / "haproxy-hasty.cfg"
+    hasty_config.write_text(recipe.replace(timeout, "timeout server 1500ms").replace(f":{port} ", f":{hasty_port} "),
+                            encoding="utf-8")
     for node in nodes:
         start([*node.command, "--expect", "3"], node.log_path.name)
     for node in nodes:
         node.wait_until("safe to stop", "/dht/safe-to-stop")
     start(["haproxy", "-db", "-f", config], "haproxy.log")
+    start(["haproxy", "-db", "-f", hasty_config], "haproxy-hasty.log")
     login = credentials.login("ADMIN")
-    wait_for("HAProxy answers", lambda: get("localhost", port, "/readyz", login=login)[0] == 200)
-    check_documented_paths(port, login)
-    check_tool(pathlib.Path(dhtd).parents[1] / "dht/dht", port, credentials)
-    check_redis_balancer(dhtd, nodes, credentials, start)
+    wait_for("HAProxy answers",
+             lambda: all(get("localhost", each, "/readyz", login=login)[0] == 200 for each in (port, hasty_port)))
+    with concurrent.futures.ThreadPoolExecutor(1) as executor:
+        long_watch = executor.submit(check_long_watch, port, login)
+        check_documented_paths(hasty_port, login)
+        check_tool(pathlib.Path(dhtd).parents[1] / "dht/dht", port, credentials)
+        check_redis_balancer(dhtd, nodes, credentials, start)
+        long_watch.result()
 
 
 if __name__ == "__main__":
