@@ -33,7 +33,8 @@ class DisclosureTest(NodeTest):
         value = MARK.encode()
         for token in (self.tokens.admin, self.reader, MARK, None):
             for request in (f"PUT /kv/{MARK}", f"GET /kv/{MARK}", f"POST /kv/{MARK}?add={MARK}", f"GET /{MARK}",
-                            f"GET /kv?prefix={MARK}", "POST /batch", f"{MARK} /kv/{MARK}", f"GET /kv/{MARK}%"):
+                            f"GET /kv?prefix={MARK}", "POST /batch", f"{MARK} /kv/{MARK}", f"GET /kv/{MARK}%",
+                            f"GET /watch?prefix={MARK}&from={MARK}", f"POST /dht/snapshot?prefix={MARK}"):
                 node.request(*request.split(), value, token=token)
         for fields in ({"Authorization": f"Basic {self.basic}"}, {"Origin": MARK}, {"Content-Length": MARK}):
             node.request("PUT", f"/kv/{MARK}", fields=fields)
@@ -98,6 +99,7 @@ class DisclosureTest(NodeTest):
         check_logged("/dht/forget?name=nobody", 'forget "nobody"', "has failed")
         check_logged("/dht/forget?name=x%0Aforged", 'forged"', "has failed")
         check_logged("/dht/recover?force=true", "recover", "has failed")
+        check_logged("/dht/raise-protocol", "raise-protocol", "is done")
         check_logged("/dht/leave", "leave", "is done")
         self.assertNotIn("\nforged", second.log())
         self.assert_discloses_nothing(first.log() + second.log())

@@ -81,7 +81,8 @@ class WebPageTest(NodeTest):
         tokens = self.new(Tokens)
         for node in (self.start(), self.start(tokens, token=tokens.admin)):
             for fields in ({"Origin": "http://evil.example"}, {"Origin": "null"}, {"Sec-Fetch-Site": "cross-site"}):
-                for request in ("POST /kv/key?add=1", "POST /batch", "GET /dht/leave"):
+                for request in ("POST /kv/key?add=1", "POST /batch", "GET /dht/leave", "POST /dht/snapshot",
+                                "POST /dht/raise-protocol"):
                     self.assertEqual(node.request(*request.split(), fields=fields).refusal(), (403, "cross_site"))
                 self.assertNotIn("Access-Control-Allow-Origin", node.request("GET", "/kv", fields=fields).fields)
             self.assertEqual(node.request("POST", "/kv/key?add=1", fields={"Origin": "http://localhost"}).body, b"1")
@@ -92,6 +93,8 @@ class WebPageTest(NodeTest):
             for host in ("evil.example", "localhost.evil.example", "127.0.0.1.evil.example", "notgood.example"):
                 self.assertEqual(node.request("GET", path, fields={"Host": host}).refusal(), (403, "unknown_host"))
             self.assertEqual(node.request("GET", path, fields={"Host": "good.example"}).status, 200)
+        self.assertEqual(node.request("GET", "/watch", fields={"Host": "evil.example"}).refusal(),
+                         (403, "unknown_host"))
 
     def test_form_sent_to_the_redis_port_runs_no_command(self):
         node = self.start()

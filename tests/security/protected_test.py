@@ -30,7 +30,8 @@ class ProtectedTest(NodeTest):
         self.assertEqual(node.request("PUT", "/kv/key", b"old").status, 201)
         forged = {"X-Forwarded-For": "127.0.0.1", "Forwarded": "for=127.0.0.1", "Authorization": "Bearer any"}
         for request in ("GET /kv/key", "DELETE /kv/key", "GET /db", "GET /metrics", "GET /dht/status",
-                        "POST /dht/leave", "GET /healthz/../kv/key"):
+                        "POST /dht/leave", "GET /watch", "POST /dht/snapshot", "POST /dht/raise-protocol",
+                        "GET /healthz/../kv/key"):
             with self.subTest(request):
                 answer = node.request(*request.split(), fields=forged, source=self.outside)
                 self.assertEqual(answer.refusal(), (403, "protected"))

@@ -25,7 +25,8 @@ class CommandLine(ToolTest):
                            "plan": "dht plan --help", "join nowhere": "HOST:PORT", "-s a/b status": "HOST:PORT",
                            "import f --if older": "newer", "status --timeout nan": "seconds",
                            "put k ++": "Write --", "put k -hello": "Write --", "del -home": "Write --",
-                           "leave a b": "dht leave --help"}.items():
+                           "leave a b": "dht leave --help", "watch k --prefix p": "--prefix",
+                           "watch k --from t": "--prefix", "watch": "--prefix"}.items():
             self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says=says)
 
     def test_another_server_is_not_taken_for_a_node(self):
@@ -41,7 +42,8 @@ class CommandLine(ToolTest):
         server = self.enterContext(http.server.HTTPServer((HOST, 0), Handler))
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.shutdown)
-        for line in ("get k", "put k", "del k", "add k", "where k --json", "status --json", "ls"):
+        for line in ("get k", "put k", "del k", "add k", "where k --json", "status --json", "ls",
+                     "watch --prefix p", "export --consistent -", "raise-protocol"):
             self.dht(f"{HOST}:{server.server_port}", *line.split(), code=REFUSED, says="Check --server", stdin=b"")
 
     def test_an_add_says_that_it_has_counted_if_it_cannot_print_the_sum(self):
@@ -65,6 +67,7 @@ class CommandLine(ToolTest):
 
     def test_completion(self):
         self.assertEqual(complete("dht st"), ["status", "stop-next"])
+        self.assertEqual(complete("dht ra"), ["raise-protocol"])
         self.assertEqual(complete("dht -q plan "), ["join", "leave"])
         self.assertEqual(complete("dht plan join --z"), ["--zone"])
         self.assertEqual(complete("dht import --if a"), ["absent", "always"])
