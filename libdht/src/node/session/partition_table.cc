@@ -73,7 +73,10 @@ void PartitionTable::rerun_parked(PartitionId partition) {
 }
 
 bool PartitionTable::serves(const PartitionSlot& slot, Instant now) const {
-  if (is_held_) return false;
+  return !is_held_ && serves_unless_held(slot, now);
+}
+
+bool PartitionTable::serves_unless_held(const PartitionSlot& slot, Instant now) const {
   return slot.replica && slot.replica->is_serving() && !is_paused_ && parts_.membership.may_serve(now);
 }
 
@@ -82,7 +85,7 @@ std::vector<PartitionId> PartitionTable::serving() const {
   std::vector<PartitionId> served;
   served.reserve(size_);
   for_each_slot([&](PartitionId partition, const PartitionSlot& slot) {
-    if (serves(slot, now)) served.push_back(partition);
+    if (serves_unless_held(slot, now)) served.push_back(partition);
   });
   return served;
 }

@@ -125,7 +125,8 @@ class PartitionTable final : public replica::ReplicaRunner {
   void rerun(Parked parked) { runner_.rerun(std::move(parked)); }
 
   bool serves(const PartitionSlot& slot, Instant now) const;
-  /// The partitions that this node serves at this moment.
+  bool serves_unless_held(const PartitionSlot& slot, Instant now) const;
+  /// The partitions that this node serves at this moment. A hold only delays their operations.
   std::vector<PartitionId> serving() const;
   /// True if this node can serve all partitions. Does not check the lease.
   bool serves_all() const;
