@@ -33,13 +33,13 @@ OperationId OperationRecorder::ask(const Question& question, Answered answered) 
                        if (entry) {
                          open.operation.entry = {Value(head_of(entry->value.view())), entry->version, entry->ttl};
                        }
-                       close(open, error);
+                       if (!open.recorder.expired()) close(open, error);
                      });
   }
   WriteHandler handler = [this, open = std::move(open)](std::error_code error, WriteResult result) mutable {
     open.operation.version = result.version;
     if (!error) open.operation.existed = result.existed;
-    close(open, error);
+    if (!open.recorder.expired()) close(open, error);
   };
   if (question.operation.kind == Operation::Kind::put)
     return table.put(question.key, value, options, std::move(handler));
@@ -47,7 +47,8 @@ OperationId OperationRecorder::ask(const Question& question, Answered answered) 
 }
 
 OperationRecorder::Open OperationRecorder::open(const Question& question, Answered answered) {
-  Open open{.place = question.place, .operation = question.operation, .answered = std::move(answered)};
+  Open open{
+      .place = question.place, .operation = question.operation, .answered = std::move(answered), .recorder = lifetime_};
   // A dht::Client gets no allowance: it must never pass on an answer from outside of the home cluster.
   const bool is_there =
       question.place != kRemote && world_.is_running(question.place) && world_.is_at_home(question.place);

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -68,6 +69,8 @@ class OperationRecorder {
     std::optional<Ledger::Line> line{};
     Operation operation{};
     Answered answered{};
+    /// A run that ends at a finding leaves operations of a dht::Client, which outlives the recorder.
+    std::weak_ptr<void> recorder{};
   };
 
   Open open(const Question& question, Answered answered);
@@ -81,6 +84,7 @@ class OperationRecorder {
   std::map<std::size_t, std::size_t> under_way_;  ///< by place
   std::size_t under_way_in_all_ = 0;
   std::size_t asked_ = 0;
+  std::shared_ptr<void> lifetime_ = std::make_shared<bool>();
 };
 
 /// Adds `padding` dots, and their number before them: `v7` becomes `v7+1000....`.

@@ -33,6 +33,7 @@ std::map<std::string, Version> lasting_versions(Entries&& entries) {
 WatchClient::WatchClient(OperationRecorder& recorder, const Losses& losses, const Setting& setting, Table& remote,
                          std::uint64_t seed)
     : MemberClient(recorder, losses, setting, seed),
+      remote_(remote),
       is_durable_(setting.durable),
       steady_(std::make_shared<WatchObserver>(recorder, &remote, setting.rest * 16, dice_.roll())),
       roaming_(std::make_shared<WatchObserver>(recorder, nullptr, setting.rest * 16, dice_.roll())),
@@ -81,15 +82,19 @@ void WatchClient::check_at_rest(Table& table) {
   snapshots_->stop();
   const auto expected = lasting_versions(table.entries(kWatchedPrefix));
   const auto outdated = [&]() -> std::optional<std::string> {
+    if (lasting_versions(roaming_->view().entries()) != expected) return "a resumed watch";
     if (lasting_versions(mirror_->entries()) != expected) return "the mirror (" + mirror_->status().message + ")";
     if (lasting_versions(steady_->view().entries()) != expected) return "the watch of a dht::Client";
-    if (lasting_versions(roaming_->view().entries()) != expected) return "a resumed watch";
     return std::nullopt;
   };
   Cluster& cluster = recorder_.world().cluster();
   for (const Instant limit = cluster.timeline().now() + kWatchPatience; outdated() && cluster.timeline().now() < limit;)
     cluster.run_for(std::chrono::milliseconds(20));
-  if (const auto who = outdated())
+  // All members that the dht::Client knows may have gone, or moved to other addresses.
+  std::error_code remote_error;
+  remote_.get(kWatchedLeft, {}, remote_error);
+  const bool is_excused = remote_error && lasting_versions(roaming_->view().entries()) == expected;
+  if (const auto who = outdated(); who && !is_excused)
     recorder_.findings().add("equal mirrors", "at rest " + *who + " differs from the table");
   // A restarted node has its entries, but not its journal.
   if (!is_durable_ && steady_->resets() != 0)

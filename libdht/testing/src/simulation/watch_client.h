@@ -36,6 +36,7 @@ class WatchClient final : public MemberClient {
   void act(std::size_t place) override;
   void check_snapshot(const WatchedView& snapshot);
 
+  Table& remote_;
   const bool is_durable_;
   std::vector<Increment> acknowledged_;  ///< each began after the answer to the one before
   std::shared_ptr<WatchObserver> steady_;
