@@ -122,8 +122,12 @@ void run_forget(const Invocation& call) {
 }
 
 void run_raise_protocol(const Invocation& call) {
-  const NodeAnswer answer = HttpClient(call.server).send({.method = "POST", .target = "/dht/raise-protocol"});
-  if (!call.quiet) write_standard_output(answer.body);
+  HttpClient client(call.server);
+  client.send({.method = "POST", .target = "/dht/raise-protocol"});
+  const int version = ClusterStatus::fetch(client).json().at("protocol");
+  if (!call.quiet)
+    write_standard_output(
+        fmt::format("The cluster uses protocol version {}. No member can go back to release 0.2.0.\n", version));
 }
 
 }  // namespace dht_tool
