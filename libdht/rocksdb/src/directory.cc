@@ -76,7 +76,7 @@ void check_format(const std::string& directory) {
   if (*format == kFormat || *format == kRaisedFormat) return;
   throw OpenError(
       Errc::incompatible,
-      fmt::format("The data in {} has format {}, and this version reads format {} and {}. Nothing was changed. Use "
+      fmt::format("The data in {} has format {}, and this version reads formats {} and {}. Nothing was changed. Use "
                   "the version that wrote the data, or name another directory.",
                   directory, *format, kFormat, kRaisedFormat));
 }

@@ -62,12 +62,24 @@ class Locker {
 TEST_CASE("a directory of another format is refused") {
   Trial trial;
   fill(trial);
-  for (const std::string_view other : {"3", "5"}) {
+  for (const std::string_view other : {"3", "6"}) {
     write_file(trial.path() / "format", fmt::format("dht-rocksdb {}\n", other));
     const Refusal refusal = trial.require_refused();
     CHECK(refusal.code == Errc::incompatible);
-    CHECK(refusal.says(fmt::format("has format {}, and this version reads format 4. Nothing was changed.", other)));
+    CHECK(refusal.says(
+        fmt::format("has format {}, and this version reads formats 4 and 5. Nothing was changed.", other)));
   }
+}
+
+TEST_CASE("a directory keeps format 4 until it is raised, and opens whole afterwards") {
+  Trial trial;
+  fill(trial);
+  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 4\n");
+  REQUIRE_FALSE(trial.open().raise_format());
+  trial.close();
+  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 5\n");
+  trial.open();
+  CHECK(scan(*trial.partition()).chunk.entries.size() == 1);
 }
 
 TEST_CASE("a malformed format file counts as damage") {
