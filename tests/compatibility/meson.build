@@ -10,6 +10,8 @@ if builds_apps and not many_threads_only
 
   test('wire_client', compatibility_exe, args: '--source-file=*/wire_test.cc',
        env: {'DHT_WIRE_FILE': meson.current_source_dir() / 'client_protocol_1.txt'}, suite: 'compatibility')
+  test('wire_protocol_3', compatibility_exe, args: '--source-file=*/wire_test.cc',
+       env: {'DHT_WIRE_FILE': meson.current_source_dir() / 'protocol_3.txt'}, suite: 'compatibility')
 
   python = import('python').find_installation()
   foreach release : recorded_releases

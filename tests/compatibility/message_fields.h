@@ -30,6 +30,7 @@ inline auto fields(const WriteMessage& m) {
 inline auto fields(const MergeMessage& m) { return std::tie(m.header, m.batch); }
 inline auto fields(const DropCopiesMessage& m) { return std::tie(m.header, m.cluster); }
 inline auto fields(const BodyMessage& m) { return std::tie(m.header, m.body); }
+inline auto fields(const BodyReply& m) { return std::tie(m.header, m.body); }
 inline auto fields(const TransactionStep& m) {
   return std::tie(m.action, m.key, m.value, m.amount, m.condition, m.skips, m.ttl, m.only_if, m.returns);
 }
@@ -48,7 +49,7 @@ inline auto fields(const VoterReply& m) {
 inline auto fields(const Call& m) {
   return std::tie(m.id, m.kind, m.node, m.from, m.requested, m.is_trial, m.wall_ms, m.revision, m.report, m.hand_overs,
                   m.map, m.voter, m.lease_ask, m.name, m.boot, m.map_update, m.known_digest, m.wants_no_map,
-                  m.conditions_version);
+                  m.conditions_version, m.protocol, m.keeps_protocol, m.wanted_protocol);
 }
 inline auto fields(const Answer& m) {
   return std::tie(m.id, m.error, m.try_later, m.message, m.drop_copies, m.map, m.map_update, m.known_digest,

@@ -15,6 +15,7 @@
 #include "wire/client.h"
 #include "wire/fragment.h"
 #include "wire/stream.h"
+#include "wire/watch.h"
 
 namespace dht::wire {
 namespace {
@@ -102,6 +103,20 @@ StreamPiece sample_piece(PieceKind kind, std::vector<RangeDigest> ranges) {
 constexpr ListRequest kListRequest{
     .from = 61, .page_bytes = 62, .page_entries = 63, .with_values = false, .only_counts = true, .prefix = kKey};
 
+constexpr ChangeStamp kStamp{.revision = 81, .tick = 82};
+constexpr PollRequest kPollRequest{
+    .prefix = kKey, .feed = 61, .after = kStamp, .position = 62, .page_bytes = 63, .wait_ms = 64, .with_values = false};
+constexpr HoldRequest kHoldRequest{.id = 61, .releases = true};
+
+JournalRecord sample_record() { return {{kStamp, ChangeCause::eviction}, sample_changes()}; }
+
+StreamPiece sample_journal_piece() {
+  StreamPiece piece = sample_piece(PieceKind::copied, {});
+  piece.mark = {{61, 62}, ChangeCause::expiry};
+  piece.journal = {.floor = 63, .feeds = {{"prefix", 64, {65, 66}, {67, 68}}}, .records = {sample_record()}};
+  return piece;
+}
+
 /// The switch has no default, so a new message type does not compile until it has a sample.
 void add_messages(WireSamples& all, MessageType type) {
   static const std::string steps = encode(sample_steps());
@@ -163,6 +178,7 @@ void add_messages(WireSamples& all, MessageType type) {
       add("stream_piece", sample_of(decode_stream_piece, sample_piece(PieceKind::copy, {})), Lane::replication);
       add("stream_piece.ranges", sample_of(decode_stream_piece, sample_piece(PieceKind::replace, {{{71, 72}, 73}})),
           Lane::replication);
+      add("stream_piece.journal", sample_of(decode_stream_piece, sample_journal_piece()), Lane::replication);
       break;
     case MessageType::stream_ack: {
       const ReplicaPosition position{.term = 72, .seq = 73};
@@ -175,11 +191,35 @@ void add_messages(WireSamples& all, MessageType type) {
     case MessageType::call:
       add("call", sample_of(decode_call, sample_call()), Lane::control);
       add("call.defaults", sample_of(decode_call, {.node = {.id = NodeId{71}}}), Lane::control);
+      add("call.protocol",
+          sample_of(decode_call,
+                    {.node = {.id = NodeId{71}}, .protocol = 72, .keeps_protocol = true, .wanted_protocol = 73}),
+          Lane::control);
       break;
     case MessageType::answer:
       add("answer", sample_of(decode_answer, sample_answer()), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;
+    case MessageType::poll: {
+      static const std::string body = encode(kPollRequest);
+      add("poll", sample_of(decode_body_message, {kRequest, body}));
+      all["poll.body"] = sample_of(decode_poll_request, kPollRequest);
+      break;
+    }
+    case MessageType::hold: {
+      static const std::string body = encode(kHoldRequest);
+      add("hold", sample_of(decode_body_message, {kRequest, body}));
+      all["hold.body"] = sample_of(decode_hold_request, kHoldRequest);
+      break;
+    }
+    case MessageType::body_reply:
+      add("body_reply", sample_of(decode_body_reply, {kDone, "body"}));
+      all["body_reply.poll"] =
+          sample_of(decode_poll_answer, {PollAnswer::Status::has_more, 71, kStamp, 72, {sample_record()}});
+      all["body_reply.hold"] = sample_of(decode_stamps, {{71, kStamp}, {72, {73, 74}}});
+      break;
+    case MessageType::changes:
+    case MessageType::changes_reply:
     case MessageType::routes:
     case MessageType::routes_reply:
     case MessageType::cancel:
@@ -209,6 +249,16 @@ void add_client_messages(WireSamples& all) {
       {encode(reply), [=](std::string_view bytes) { CHECK((decode_routes_reply(bytes) == reply)); }});
   add("cancel", MessageType::cancel, sample_of(decode_body_message, {kRequest, ""}));
   add("goodbye", MessageType::goodbye, sample_of(decode_done_reply, {kDone}));
+  static const std::string query =
+      encode(ChangeQuery{.prefix = kKey, .cursor = "cursor", .token = "token", .catches_up = true, .wait = 71ms});
+  add("changes", MessageType::changes, sample_of(decode_body_message, {kRequest, query}));
+  add("changes_reply", MessageType::changes_reply, sample_of(decode_body_reply, {kDone, "body"}));
+  const WatchEvent event{.key = "key", .entry = {Value("1"), 71, 72ms}, .position = {73, kStamp}};
+  all["client.changes_reply.body"] =
+      sample_of(decode_change_page, {{event}, {{74, kStamp}}, "cursor", "token", true, false, 75ms, "refusal"});
+  const WatchCursor cursor{71, kStamp, 73, 74, {75, 76}, 77, 78, 72, {79, 80}, 83, true};
+  all["client.cursor"] = {encode(cursor)};
+  all["client.token"] = {token_of(cursor, kKey)};
   all["client.path"] = {std::string(kClientPath)};
   all["client.response"] = {std::string(kClientUpgradeResponse)};
   using enum ServerState;
@@ -256,6 +306,9 @@ void add_maps(WireSamples& all) {
   const auto check = [=](std::string_view bytes) { CHECK((cluster::apply_difference(before, bytes) == after)); };
   all["map"] = sample_of(decode_cluster_map, before);
   all["map.difference"] = {cluster::encode_difference(before, after), check};
+  ClusterMap raised = before;
+  raised.least_protocol = kWatchProtocol;
+  all["map.least_protocol"] = sample_of(decode_cluster_map, raised);
   all["map.digests"] = numbers({cluster::digest_of(before), cluster::digest_of(after)});
 }
 
@@ -298,6 +351,14 @@ void add_enumerations(WireSamples& all) {
   {
     using enum TransactionStep::OnlyIf;
     all["enum.OnlyIf"] = numbers({always, has_no_ttl, has_ttl, later, earlier});
+  }
+  {
+    using enum ChangeCause;
+    all["enum.ChangeCause"] = numbers({client, expiry, eviction, join, listing});
+  }
+  {
+    using enum PollAnswer::Status;
+    all["enum.PollStatus"] = numbers({complete, has_more, gone, too_many_feeds});
   }
   all["enum.MemberCondition"] = numbers({MemberCondition::normal, MemberCondition::silent});
   all["enum.Precondition"] = numbers({Precondition::Kind::absent});
