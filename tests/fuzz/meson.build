@@ -40,7 +40,9 @@ if get_option('fuzz')
     test('fuzz_files', fuzz_files, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
     client_sources = server_native_sources + files('../../libdht/src/client/request_server.cc',
                                                    '../../libdht/src/client/upgrade.cc')
-    foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources, 'client': client_sources}
+    http_sources = server_http_sources + files('../../libdht/src/client/snapshot_reader.cc',
+                                               '../../libdht/src/client/watch_state.cc')
+    foreach name, sources : {'http': http_sources, 'redis': server_redis_sources, 'client': client_sources}
       fuzzer = executable('fuzz_' + name, sources, name + '_fuzz.cc',
         cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: [fuzzed_table_lib, fuzzed_libs],
         include_directories: [server_include, dht_testing_include,

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,8 +17,10 @@
 #include "wire/fragment.h"
 #include "wire/frame.h"
 #include "wire/handshake.h"
+#include "wire/journal.h"
 #include "wire/stream.h"
 #include "wire/transaction.h"
+#include "wire/watch.h"
 
 namespace {
 
@@ -132,6 +135,18 @@ void fuzz_transactions(std::string_view bytes) {
     require(decode_list_reply(encode_briefly(*reply))->page.entries == reply->page.entries);
 }
 
+void fuzz_watches(std::string_view bytes) {
+  require_stable(decode_poll_request, bytes);
+  require_stable(decode_poll_answer, bytes);
+  require_stable(decode_hold_request, bytes);
+  require_stable(decode_stamps, bytes);
+  require_stable(decode_change_query, bytes);
+  require_stable(decode_change_page, bytes);
+  std::optional<WatchCursor> cursor;
+  if (!read_position({.cursor = bytes}, cursor) && cursor) require(encode(*cursor).size() == bytes.size());
+  if (!read_position({.token = bytes}, cursor) && cursor) require(token_of(*cursor, "") == bytes);
+}
+
 void fuzz_map(std::string_view bytes) {
   if (const auto map = decode_cluster_map(bytes)) {
     require(!violation(*map));
@@ -172,6 +187,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 5:
       fuzz_data(bytes);
       fuzz_transactions(bytes);
+      fuzz_watches(bytes);
       break;
     case 6:
       fuzz_fragments(bytes);

@@ -41,7 +41,7 @@ if builds_apps
                        'failover', 'recovery', 'storm', 'large_value', 'log', 'redis']
   # These tests need a dhtd that is built with RocksDB.
   durable_names = dht_rocksdb_dep.found() ? ['descriptors', 'disk_trouble', 'durable', 'durable_storm', 'full_disk',
-                                             'kill_all', 'maintenance', 'rolling'] : []
+                                             'kill_all', 'maintenance', 'mirror', 'rolling'] : []
   # A sanitizer must be the first library that a process loads, and so must the shim of power_cut: they exclude each
   # other.
   if dht_rocksdb_dep.found() and get_option('b_sanitize') == 'none'

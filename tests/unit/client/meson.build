@@ -2,9 +2,11 @@
 unit_client = executable('unit_client',
   files(
     'lock_test.cc',
+    'mirror_test.cc',
     'protocol_test.cc',
     'typed_table_test.cc',
     'update_test.cc',
+    'watch_test.cc',
   ),
   cpp_args: light_test_args,
   include_directories: [dht_include, dht_src], dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep],

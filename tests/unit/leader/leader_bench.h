@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -175,6 +176,7 @@ class LeaderBench {
     call.kind = wire::CallKind::heartbeat;
     call.node.id = NodeId{node};
     call.report = reports[node];
+    call.protocol = upgraded.contains(node) ? kWatchProtocol : kBaseProtocol;
     if (know_newest_map) call.revision = map().revision;
     call.lease_ask = {.number = ++asked_[node], .echo = heard_[node], .boot = boots[node]};
     const Ticket ticket = heartbeat(call);
@@ -187,6 +189,11 @@ class LeaderBench {
   Duration granted(std::uint64_t node) { return milliseconds(answer(heartbeat(node)).grant.value().length_ms); }
   Ticket heartbeat(const wire::Call& call) {
     return ask([&](Ticket ticket, auto& fx) { leader.on_heartbeat(ticket, call, now, fx); });
+  }
+  wire::Answer want_protocol(std::uint16_t version) {
+    wire::Answer result;
+    act([&](auto& fx) { result = leader.on_wanted_protocol(version, now, fx); });
+    return result;
   }
   void acknowledge(std::uint64_t node) {
     act([&](auto& fx) { leader.on_acknowledged(NodeId{node}, map().revision, now, fx); });
@@ -270,6 +277,7 @@ class LeaderBench {
   Instant now{std::chrono::seconds(100)};
   Leader leader;
   std::map<std::uint64_t, NodeReport> reports;
+  std::set<std::uint64_t> upgraded;
   std::vector<std::uint64_t> silent;
   std::vector<std::uint64_t> deaf;               ///< do not hear the answers to their heartbeats
   bool is_confirmed = true;                      ///< the voters confirm the leader as time passes

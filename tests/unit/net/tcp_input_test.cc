@@ -196,6 +196,28 @@ TEST_CASE("an acceptor tells a peer of another version about that, and closes th
   CHECK(world.log.size() == 1);
 }
 
+TEST_CASE("once the least version is raised, an older peer gets no further frame and no new connection") {
+  TcpWorld world;
+  Party bert(world, kBert);
+  wire::Hello hello = hello_to(bert);
+  hello.version = kBaseProtocol;
+  const std::string old_opening = std::string(kPeerRequest) + frame(wire::kHelloType, wire::encode(hello));
+  auto before = RawStream::connect(world.loop, bert.identity.address);
+  before->write(old_opening);
+  CHECK(reply_of(world, *before).version == kBaseProtocol);
+  before->write(confirm(world, *before) + frame(5, "question"));
+  REQUIRE(world.run_until([&] { return bert.heard.count(Kind::request) == 1; }));
+
+  bert.transport().set_least_protocol(kWatchProtocol);
+  CHECK(bert.transport().reply(bert.heard.events.back().link.link, {6, "a newer map"}));
+  REQUIRE(world.run_until([&] { return before->closed; }));
+  CHECK(before->received.find("a newer map") == std::string::npos);
+  auto after = RawStream::connect(world.loop, bert.identity.address);
+  after->write(old_opening);
+  CHECK(reply_of(world, *after).verdict == wire::HandshakeResult::wrong_version);
+  check_serves(world, bert);
+}
+
 TEST_CASE("a connection whose handshake takes too long is closed") {
   TcpWorld world;
   TcpTransportOptions options = world.options();

@@ -1,0 +1,77 @@
+// The least protocol version of a cluster: what raises it, and what holds it down.
+#include <chrono>
+#include <cstddef>
+#include <string>
+#include <system_error>
+
+#include <doctest/doctest.h>
+
+#include <dht/testing/cluster.h>
+#include <dht/watch.h>
+
+#include "support/cluster_checks.h"
+#include "support/durable_cluster.h"
+
+namespace scenario::protocol_gate {
+namespace {
+
+using namespace std::chrono_literals;
+using dht::testing::Cluster;
+
+unsigned least_protocol(Cluster& cluster, std::size_t node) { return cluster.node(node).status().map->least_protocol; }
+
+/// Returns why a watch is refused, or nothing.
+std::string refusal_of_watch(dht::Table& table) {
+  dht::Watch watch{table, {.prefix = "config/"}};
+  std::error_code error;
+  watch.next(error);
+  CHECK((!error || error == dht::Errc::incompatible));
+  return watch.explain();
+}
+
+TEST_CASE("the first watch raises the protocol version, and a restart of all members keeps it") {
+  Cluster cluster{dht::testing::durable(3)};
+  fill(cluster, 0, "key", 20);
+  cluster.run_for(10s);
+  CHECK(least_protocol(cluster, 0) == dht::kBaseProtocol);
+  CHECK(refusal_of_watch(cluster.add_client()).empty());
+  cluster.run_for(1s);
+  for (std::size_t node = 0; node < cluster.size(); ++node)
+    cluster.crash(node);
+  for (std::size_t node = 0; node < cluster.size(); ++node) {
+    cluster.restart(node);
+    CHECK(least_protocol(cluster, node) == dht::kWatchProtocol);
+  }
+}
+
+TEST_CASE("a member with keep_protocol, or one that is down, holds the version down and is named") {
+  bool keeps = true;
+  dht::testing::ClusterOptions options = dht::testing::durable(3);
+  options.on_new_process = [&](const dht::testing::NewProcess& process) {
+    process.options.keep_protocol = keeps && process.node == 2;
+    return nullptr;
+  };
+  Cluster cluster{std::move(options)};
+  CHECK(refusal_of_watch(cluster.table(1)).ends_with("without --keep-protocol: node2."));
+  cluster.crash(2);
+  cluster.run_for(5s);
+  CHECK(refusal_of_watch(cluster.table(1)).ends_with("which are down: node2."));
+  CHECK(least_protocol(cluster, 0) == dht::kBaseProtocol);
+  keeps = false;
+  cluster.restart(2);
+  cluster.run_for(30s);
+  CHECK(refusal_of_watch(cluster.table(1)).empty());
+}
+
+TEST_CASE("a watcher that may only read does not raise the protocol version") {
+  Cluster cluster;
+  std::error_code error;
+  cluster.table(1).read_changes({.may_raise_protocol = false},
+                                [&](std::error_code failure, const dht::ChangePage&) { error = failure; });
+  cluster.run_for(5s);
+  CHECK(error == dht::Errc::incompatible);
+  CHECK(least_protocol(cluster, 1) == dht::kBaseProtocol);
+}
+
+}  // namespace
+}  // namespace scenario::protocol_gate

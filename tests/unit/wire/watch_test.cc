@@ -1,0 +1,127 @@
+// The messages and tokens of watches, with seeded random contents.
+#include "wire/watch.h"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <random>
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "wire/journal.h"
+#include "wire/stream.h"
+
+namespace dht::wire::watch_test {
+namespace {
+
+class Samples {
+ public:
+  explicit Samples(std::uint64_t seed) : random_(seed) {}
+
+  std::uint64_t number() { return random_(); }
+  std::uint32_t below(std::uint32_t end) { return static_cast<std::uint32_t>(random_() % end); }
+  bool flag() { return below(2) == 0; }
+  ChangeStamp stamp() { return {number(), number() | 1U}; }
+  std::string text() {
+    std::string bytes(1 + below(20), '\0');
+    for (char& byte : bytes)
+      byte = static_cast<char>(below(256));
+    return bytes;
+  }
+  template <typename Make>
+  auto list(Make make) {
+    std::vector<decltype(make())> items;
+    for (std::uint32_t count = below(4); count > 0; --count)
+      items.push_back(make());
+    return items;
+  }
+  JournalRecord record() {
+    const std::string key = text();
+    return {{stamp(), static_cast<ChangeCause>(below(5))},
+            Changes(std::vector<StorageChange>{{.key = key, .value = key, .version = number()}})};
+  }
+  WatchEvent event() {
+    return {.kind = flag() ? WatchEvent::Kind::put : WatchEvent::Kind::erase,
+            .key = text(),
+            .entry = {.value = Value(text()),
+                      .version = number(),
+                      .ttl = flag() ? std::nullopt : std::optional(std::chrono::milliseconds(below(1000)))},
+            .cause = static_cast<ChangeCause>(below(5)),
+            .position = {below(1024), stamp()}};
+  }
+
+ private:
+  std::mt19937_64 random_;
+};
+
+template <typename Message, typename Decode>
+void check_codec(const Message& message, Decode decode) {
+  const std::string bytes = encode(message);
+  CHECK((decode(bytes) == message));
+  CHECK_FALSE(decode(bytes + "x"));
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    CHECK_FALSE(decode(std::string_view(bytes).substr(0, size)));
+}
+
+TEST_CASE("the messages of watches decode as they were encoded, and with no other length") {
+  for (std::uint64_t seed = 0; seed < 50; ++seed) {
+    CAPTURE(seed);
+    Samples any{seed};
+    const std::string prefix = any.text();
+    const auto position = [&] { return PartitionStamp{any.below(1024), any.stamp()}; };
+    check_codec(PollRequest{prefix, any.number(), any.stamp(), any.number(), any.below(99), any.below(99), any.flag()},
+                decode_poll_request);
+    check_codec(PollAnswer{static_cast<PollAnswer::Status>(any.below(4)), any.number(), any.stamp(), any.number(),
+                           any.list([&] { return any.record(); })},
+                decode_poll_answer);
+    check_codec(HoldRequest{any.number(), any.flag()}, decode_hold_request);
+    check_codec(any.list(position), decode_stamps);
+    check_codec(ChangePage{any.list([&] { return any.event(); }), any.list(position), any.text(), any.text(),
+                           any.flag(), any.flag(), std::chrono::milliseconds(any.below(9999)), any.text()},
+                decode_change_page);
+  }
+}
+
+TEST_CASE("a stream piece carries its stamp and the feeds") {
+  for (std::uint64_t seed = 0; seed < 50; ++seed) {
+    Samples any{seed};
+    const JournalRecord record = any.record();
+    StreamPiece piece{.index = 1, .seq = any.number(), .changes = record.changes};
+    if (any.flag()) piece.mark = record.mark;
+    if (any.flag()) {
+      piece.journal = {any.number(), any.list([&] {
+                         return Feed{any.text(), any.number(), any.stamp(), any.stamp()};
+                       }),
+                       any.list([&] { return any.record(); })};
+    }
+    const auto decoded = decode_stream_piece(encode(piece));
+    REQUIRE(decoded);
+    CHECK((decoded->mark == piece.mark && decoded->journal == piece.journal && decoded->changes == piece.changes));
+  }
+}
+
+TEST_CASE("a token gives its position back, and is refused with the cause if it is cut, changed or foreign") {
+  for (std::uint64_t seed = 0; seed < 200; ++seed) {
+    Samples any{seed};
+    const WatchCursor cursor{.lineage = any.number() & kLineageMask, .low_water = any.stamp(), .listed = kAllListed};
+    std::optional<WatchCursor> read;
+    const auto refusal = [&](std::string_view prefix, const std::string& token) {
+      return read_position({.prefix = prefix, .token = token}, read).message;
+    };
+    std::string token = token_of(cursor, "config/");
+    CHECK(token.size() < 40);
+    CHECK(refusal("config/", token).empty());
+    CHECK((read == cursor));
+    CHECK(refusal("other/", token).find("another prefix") != std::string::npos);
+    CHECK(refusal("config/", token.substr(0, 1 + any.below(38))).find("characters, not 39") != std::string::npos);
+    char& changed = token[any.below(39)];
+    changed = static_cast<char>(changed ^ static_cast<char>(1 + any.below(255)));
+    CHECK(refusal("config/", token).find("damaged") != std::string::npos);
+  }
+}
+
+}  // namespace
+}  // namespace dht::wire::watch_test
