@@ -13,6 +13,7 @@ found_by_tests='copy_opened_unreported|cursor_kept_across_clusters|founders_coun
 found_by_tests="$found_by_tests|serial_look_ups|acknowledgement_proves_life|return_not_damped"
 found_by_tests="$found_by_tests|nearest_copy_opened|vote_dropped_while_down|expiry_from_lower_bound|visitor_takes_copies"
 found_by_tests="$found_by_tests|answers_before_batch_synced|cached_after_.*"
+found_by_tests="$found_by_tests|journal_.*|watch_.*|snapshot_.*|protocol_raised_beside_old_member"
 [ $# -gt 0 ] || set -- $(cd "$here" && ls ./*.bug | sed 's|^\./||; s|\.bug$||' | grep -vxE "$found_by_tests")
 
 found=0

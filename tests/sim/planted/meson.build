@@ -9,6 +9,7 @@ foreach name : [
   'answers_before_backups',
   'answers_before_sync',
   'backup_expires_by_itself',
+  'backup_records_nothing',
   'ballot_used_again',
   'blank_voter_believed',
   'both_copies_in_one_zone',
@@ -22,12 +23,14 @@ foreach name : [
   'confirmed_by_former_voters',
   'copy_opened_unreported',
   'cursor_kept_across_clusters',
+  'cut_without_hold',
   'dead_voter_kept',
   'difference_on_wrong_revision',
   'end_sent_as_time_left',
   'ended_stream_keeps_place',
   'excluded_keeps_lease',
   'expiry_from_lower_bound',
+  'feed_not_announced',
   'founder_nobody_can_reach',
   'founders_counted_by_address',
   'founders_ignore_survivor',
@@ -38,6 +41,12 @@ foreach name : [
   'grant_while_condemned',
   'half_of_a_transaction',
   'joiner_misses_expiry',
+  'journal_feed_id_ignored',
+  'journal_follows_clock_back',
+  'journal_horizon_stays',
+  'journal_stamp_repeated',
+  'journal_survives_new_floor',
+  'journal_takes_future_cursor',
   'leader_lease_without_margin',
   'learner_chosen',
   'level_learner_not_counted',
@@ -52,9 +61,11 @@ foreach name : [
   'old_acknowledgements_trusted',
   'old_directory_believed',
   'opens_before_level',
+  'poll_answered_before_commit',
   'probe_without_padding',
   'promise_not_persisted',
   'promotion_on_stale_report',
+  'protocol_raised_beside_old_member',
   'read_past_pending_write',
   'read_without_write_back',
   'recovery_beside_majority',
@@ -66,11 +77,13 @@ foreach name : [
   'seq_not_persisted',
   'serial_look_ups',
   'serves_after_hand_over',
+  'snapshot_release_unconfirmed',
   'split_brain_serves',
   'stale_replica_believed',
   'stopped_primary_resumes',
   'symptoms_not_told',
   'timeouts_not_stretched',
+  'token_from_largest_cursor',
   'token_given_twice',
   'transaction_before_its_turn',
   'visitor_takes_copies',
@@ -78,6 +91,11 @@ foreach name : [
   'voters_shrink_in_memory',
   'wait_from_proposal',
   'waiting_read_misses_change',
+  'watch_backup_keeps_feed',
+  'watch_changes_before_listing',
+  'watch_copy_without_history',
+  'watch_lineage_ignored',
+  'watch_takeover_keeps_stamp',
   'write_waits_for_dead_primary',
 ]
   planted_sources += {name: custom_target('planted_' + name,
@@ -117,7 +135,17 @@ planted_tests = {
   'return_not_damped': [scenario_exe, '--test-case=each relapse doubles*'],
   # In a simulated cluster all nodes have disks, or none.
   'visitor_takes_copies': [scenario_exe, '--source-file=*/mixed_cluster_test.cc'],
+  # Simulated members are all of one release.
+  'protocol_raised_beside_old_member': [unit_leader, '--source-file=*/leader_protocol*'],
 }
+# These need full journals, minutes without a watcher, large partitions, or faults in a rare order.
+foreach name, source : planted_sources
+  if name.startswith('journal_')
+    planted_tests += {name: [unit_replica, '--test-case=journal:*']}
+  elif name.startswith('watch_') or name.startswith('snapshot_')
+    planted_tests += {name: [scenario_exe, '--source-file=*/' + name.split('_')[0] + '_*']}
+  endif
+endforeach
 # The simulator finds these bugs, too. Here they show that the changed copy is what runs.
 foreach name : ['answers_before_backups', 'chunk_overtakes_write', 'clock_not_carried', 'level_learner_not_counted',
                 'merge_repeated', 'no_position_check', 'opens_before_level', 'read_past_pending_write',
