@@ -5,6 +5,7 @@
 #include <exception>
 #include <filesystem>
 #include <iostream>
+#include <map>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -18,10 +19,12 @@
 #include <dht/client.h>
 #include <dht/gnutls.h>
 #include <dht/lock.h>
+#include <dht/mirror.h>
 #include <dht/node.h>
 #include <dht/rocksdb.h>
 #include <dht/server.h>
 #include <dht/typed_table.h>
+#include <dht/watch.h>
 
 struct Point {
   int x = 0;
@@ -175,6 +178,41 @@ void wait_for_change(dht::Table& table) {
   check(known != 0, "the wait ends with the new entry");
 }
 
+void mirror(dht::Table& table) {
+  dht::Mirror config{table, "config/"};  // blocks until it has all entries
+  config.on_change([](const dht::WatchEvent& event) { std::cout << event.key + " has changed\n"; });
+
+  table.put("config/workers", "8");
+  config.sync();  // waits for all writes that were acknowledged so far
+  const std::optional<dht::Entry> workers = config.get("config/workers");
+
+  check(workers && workers->value.view() == "8", "after sync the mirror has the write");
+}
+
+void catch_up(dht::Table& table, std::map<std::string, std::string>& jobs, std::string& token) {
+  using Kind = dht::WatchEvent::Kind;
+  dht::Watch watch{table, {.prefix = "jobs/", .from = token}};  // without a token it lists the entries
+  for (bool is_synced = false; !is_synced;) {
+    const dht::WatchEvent event = watch.next();
+    if (event.kind == Kind::reset) jobs.clear();
+    if (event.kind == Kind::put) jobs[event.key] = event.entry.value;
+    if (event.kind == Kind::erase) jobs.erase(event.key);
+    if (!event.token.empty()) token = event.token;
+    is_synced = event.kind == Kind::synced;  // a server would go on
+  }
+}
+
+void watch(dht::Table& table) {
+  std::map<std::string, std::string> jobs;
+  std::string token;
+  table.put("jobs/1", "print");
+  catch_up(table, jobs, token);
+  table.erase("jobs/1");
+  table.put("jobs/2", "mail");
+  catch_up(table, jobs, token);
+  check(jobs == std::map<std::string, std::string>{{"jobs/2", "mail"}}, "a resumed watch gets what it has missed");
+}
+
 void join_and_leave() {
   dht::Node seed{{.listen = "localhost:0", .partitions = 16, .leave_on_destruction = true}};
   const std::string seeds = to_string(seed.address());
@@ -250,8 +288,8 @@ void serve_from_disk() {
 
 int main() try {
   dht::Node node{{.listen = "localhost:0"}};
-  for (const auto section :
-       {put_get_erase, handle_errors, update, typed_values, expire, count, lock, transact, list, wait_for_change}) {
+  for (const auto section : {put_get_erase, handle_errors, update, typed_values, expire, count, lock, transact, list,
+                             wait_for_change, mirror, watch}) {
     section(node);
   }
   use_a_cluster();
