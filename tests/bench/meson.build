@@ -67,6 +67,8 @@ if benchmark_dep.found()
       endif
       benchmark('export_import', python, env: harness_env, depends: [dhtd_exe, dht_exe], timeout: 120,
                 args: ['-B', files('export_import.py'), meson.project_build_root(), '100000'])
+      benchmark('watch', python, env: harness_env, timeout: 300,
+                args: ['-B', files('watch/run.py'), dhtd_exe, '--dht', dht_exe, '--quick', 'watchers', 'rate', 'export'])
       benchmark('compare', python, env: harness_env, depends: [dhtd_exe, bench_ruler, bench_mixed_load, bench_client],
                 timeout: 300, args: [files('compare/compare.py'), meson.project_build_root(), '--brief', brief_parts])
     endif
