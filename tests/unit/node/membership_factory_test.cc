@@ -91,6 +91,16 @@ TEST_CASE("a node with a wrapped membership joins a cluster, and keeps its id an
     CHECK(second.value_of(std::to_string(key)) == "kept");
 }
 
+TEST_CASE("a node with a wrapped membership raises the protocol version") {
+  World world;
+  testing::SimulatedDisk disk{1};
+  const WiredNode wired(world, disk, "a", "");
+  std::optional<Status> raised;
+  wired.node->raise_protocol([&](Status status) { raised = std::move(status); });
+  REQUIRE(world.scheduler.run_until([&] { return raised.has_value(); }));
+  CHECK_MESSAGE(!*raised, raised->message);
+}
+
 TEST_CASE("the membership needs three parts and a real port, and chooses the id itself") {
   World world;
   const auto transport = world.network.make_transport({"a", 1});
