@@ -63,6 +63,14 @@ TEST_CASE("a member with keep_protocol, or one that is down, holds the version d
   CHECK(refusal_of_watch(cluster.table(1)).empty());
 }
 
+TEST_CASE("a node that leaves keeps the protocol version") {
+  Cluster cluster;
+  REQUIRE(refusal_of_watch(cluster.table(1)).empty());
+  cluster.leave(2);
+  REQUIRE(cluster.run_until([&] { return cluster.node(2).has_left(); }, 30s));
+  CHECK(least_protocol(cluster, 2) == dht::kWatchProtocol);
+}
+
 TEST_CASE("a watcher that may only read does not raise the protocol version") {
   Cluster cluster;
   std::error_code error;

@@ -29,9 +29,10 @@ void stand_alone(MembershipParts parts, StatusHandler done) {
   LocalMember& member = parts.member;
   const ClusterMapPtr left = member.map();
   const auto cluster = base::random_id<ClusterId>(member.scheduler());
-  const auto alone =
-      std::make_shared<const ClusterMap>(found_cluster(cluster, left->settings, member.id(), member.options().name,
-                                                       member.options().address, member.store().is_durable()));
+  ClusterMap own = found_cluster(cluster, left->settings, member.id(), member.options().name, member.options().address,
+                                 member.store().is_durable());
+  own.least_protocol = left->least_protocol;  // as the format of its data directory
+  const auto alone = std::make_shared<const ClusterMap>(std::move(own));
   parts.leader.stop_leading();
   member.become(alone);
   parts.voter.enter(alone, agreement::founder_of(alone));
