@@ -273,6 +273,12 @@ TEST_CASE("a client that only closed its sending side gets its answers") {
   CHECK(server.wire.session().finished());
 }
 
+TEST_CASE("a watch that begins after finish() ends at once") {
+  ServerDouble server;
+  server.wire.session().finish();
+  CHECK(contains(server.exchange("GET /watch HTTP/1.1\r\nHost: a\r\n\r\n"), R"("error":"stopped")"));
+}
+
 TEST_CASE("finish() lets requests that have begun be answered, also the first one of a new client") {
   ServerDouble server;
   auto& session = server.wire.session();

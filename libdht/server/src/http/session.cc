@@ -175,6 +175,7 @@ void HttpSession::time_out() {
 
 void HttpSession::finish() noexcept {
   ending_ = true;
+  is_finishing_ = true;
   const bool is_new = next_ticket_ == 0;
   if (!is_new && parser_.phase() == Parser::Phase::between) closing_ = true;
 }
@@ -225,6 +226,7 @@ void HttpSession::respond_written(RequestTag tag, std::string written) {
 void HttpSession::stream(RequestTag tag, ContentType type, BodyPiece first, std::unique_ptr<BodySource> source,
                          const std::shared_ptr<ResponseSink>& sink) {
   if (!accept_answer(tag, 200, first.bytes.size())) return;
+  if (is_finishing_) source->cancel();
   if (tag.http_1_0) {  // an HTTP/1.0 body ends when the connection ends
     closing_ = true;
     body_ends_with_connection_ = true;

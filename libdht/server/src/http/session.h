@@ -175,6 +175,7 @@ class HttpSession {
 
   listener::OutputBuffer output_;
   bool waits_for_answer_ = false;           ///< an HTTP/1.0 client waits for its answer: it does not pipeline
+  bool is_finishing_ = false;               ///< after `finish`: an endless answer must end at once
   bool ending_ = false;                     ///< the next request is the last one
   bool closing_ = false;                    ///< no more requests are taken
   bool stopped_ = false;                    ///< after `stop_taking_requests`: no calls of sources, no upgrades
