@@ -159,6 +159,18 @@ class Stream(WatchTest):
             self.assert_refused(self.request(node, prefix, start), 400, says)
             self.dht(node, "watch", "--prefix", prefix, f"--from={start}", code=BAD_USAGE, says=says)
 
+    def test_a_foreign_web_page_cannot_raise_the_protocol(self):
+        node = self.node()
+        foreign = {"Sec-Fetch-Site": "cross-site"}
+        self.assert_refused(self.request(node, "a", headers=foreign), 409, "foreign web page")
+        self.synced_watch(node, "a", headers={"Sec-Fetch-Site": "same-origin"})
+        self.synced_watch(node, "a", headers=foreign)
+
+    def test_a_prefix_has_at_most_1024_bytes(self):
+        node = self.node()
+        self.assert_refused(self.request(node, "p" * 1025), 400, "more than 1024 bytes")
+        self.synced_watch(node, "p" * 1024)
+
     def test_the_token_of_another_cluster_gives_a_reset(self):
         ours, theirs = self.node(), self.node()
         put(ours, "c/a", "1")

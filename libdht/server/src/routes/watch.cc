@@ -14,6 +14,7 @@
 #include "routes/entry_listing.h"
 #include "routes/long_answer.h"
 #include "routes/table_errors.h"
+#include "routes/web_pages.h"
 
 namespace dhtd {
 namespace {
@@ -37,24 +38,30 @@ void append_event_json(std::string& out, dht::WatchEvent event, bool with_value)
   out.append("}\n");
 }
 
+bool accepts_event_stream(const http::Request& request) {
+  return http::to_lower(request.field(http::Field::accept).value_or("")).find("text/event-stream") != std::string::npos;
+}
+
 class WatchSource final : public http::BodySource {
  public:
-  WatchSource(access::Account& account, const ClusterAdmin& admin, dht::WatchOptions options, bool is_event_stream,
+  WatchSource(const http::Request& request, const ClusterAdmin& admin, dht::WatchOptions options,
               bool begins_with_reset)
-      : account_(account),
+      : account_(*request.account),
         admin_(admin),
-        is_event_stream_(is_event_stream),
+        is_event_stream_(accepts_event_stream(request)),
+        may_raise_protocol_(!is_cross_site(request)),
         is_resumed_(!options.from.empty() || begins_with_reset),
-        watch_(std::move(options), account.table().time_source()),
-        request_(account.table()) {
+        watch_(std::move(options), account_.table().time_source()),
+        request_(account_.table()) {
     if (begins_with_reset) events_.push_back({.kind = Kind::reset});
   }
 
   void next(http::BodyPieceHandler handler) override {
-    request_.send(watch_.query(),
-                  [this, handler = std::move(handler)](std::error_code error, dht::ChangePage page) mutable {
-                    handler(take(error, std::move(page)));  // may destroy this object
-                  });
+    dht::ChangeQuery query = watch_.query();
+    query.may_raise_protocol = may_raise_protocol_;
+    request_.send(query, [this, handler = std::move(handler)](std::error_code error, dht::ChangePage page) mutable {
+      handler(take(error, std::move(page)));  // may destroy this object
+    });
   }
   bool is_endless() const noexcept override { return true; }
   void cancel() override { request_.cancel(); }
@@ -102,6 +109,7 @@ class WatchSource final : public http::BodySource {
   access::Account& account_;
   const ClusterAdmin& admin_;
   const bool is_event_stream_;
+  const bool may_raise_protocol_;
   const bool is_resumed_;
   const bool had_left_ = admin_.has_left();
   dht::client::WatchState watch_;
@@ -109,10 +117,6 @@ class WatchSource final : public http::BodySource {
   std::vector<dht::WatchEvent> events_;
   bool has_begun_ = false;
 };
-
-bool accepts_event_stream(const http::Request& request) {
-  return http::to_lower(request.field(http::Field::accept).value_or("")).find("text/event-stream") != std::string::npos;
-}
 
 }  // namespace
 
@@ -128,12 +132,10 @@ void send_watch(const ClusterAdmin& admin, const http::Limits& limits, const htt
   if (const auto id = request.field(http::Field::last_event_id); id && !id->empty()) options.from = *id;
   const bool begins_with_reset = options.from == kListingId;
   if (begins_with_reset) options.from.clear();
-  const bool is_event_stream = accepts_event_stream(request);
-  auto source =
-      std::make_unique<WatchSource>(*request.account, admin, std::move(options), is_event_stream, begins_with_reset);
+  auto source = std::make_unique<WatchSource>(request, admin, std::move(options), begins_with_reset);
   responder.when_unwanted([change_request = source->request()]() mutable { change_request.cancel(); });
   send_long_answer(std::move(responder),
-                   is_event_stream ? http::ContentType::event_stream : http::ContentType::json_lines,
+                   accepts_event_stream(request) ? http::ContentType::event_stream : http::ContentType::json_lines,
                    std::move(source));
 }
 

@@ -12,9 +12,17 @@ namespace {
 using http::Field;
 using http::Method;
 
-/// True if a web page of another site may have sent the request. `Sec-Fetch-Site` is right even if a proxy has changed
-/// the Host field. But browsers send it only to localhost and over TLS. For other requests only `Origin` tells the
-/// site.
+/// True if the Host field must have a known name. Browsers send `Origin` with every change, except if the method is
+/// GET. Requests from this machine are always checked: web pages are most dangerous for nodes that only their own
+/// machine can reach.
+bool must_check_host(const http::Request& request, bool may_change) noexcept {
+  return request.origin->is_loopback || request.field(Field::origin) || (may_change && request.method == Method::get);
+}
+
+}  // namespace
+
+/// `Sec-Fetch-Site` is right even if a proxy has changed the Host field. But browsers send it only to localhost and
+/// over TLS. For other requests only `Origin` tells the site.
 bool is_cross_site(const http::Request& request) noexcept {
   if (const auto site = request.field(Field::sec_fetch_site)) {
     return !http::equal_ignoring_case(*site, "same-origin") && !http::equal_ignoring_case(*site, "none");
@@ -29,15 +37,6 @@ bool is_cross_site(const http::Request& request) noexcept {
   if (scheme_end == std::string_view::npos) return true;
   return !http::equal_ignoring_case(origin->substr(scheme_end + 3), request.field(Field::host).value_or(""));
 }
-
-/// True if the Host field must have a known name. Browsers send `Origin` with every change, except if the method is
-/// GET. Requests from this machine are always checked: web pages are most dangerous for nodes that only their own
-/// machine can reach.
-bool must_check_host(const http::Request& request, bool may_change) noexcept {
-  return request.origin->is_loopback || request.field(Field::origin) || (may_change && request.method == Method::get);
-}
-
-}  // namespace
 
 std::optional<http::HttpFailure> refuse_web_page(const http::Request& request, const PathMethods& methods,
                                                  const http::AllowedHosts& hosts) {
