@@ -160,6 +160,22 @@ TEST_CASE("the watchers of one prefix at a node share their polls") {
   CHECK(polls_for(50) == polls_for(1));
 }
 
+TEST_CASE("one large value reaches many watchers of a client, without an error") {
+  Cluster cluster;
+  dht::Table& client = cluster.add_client();
+  std::deque<Watcher> watchers;
+  for (int i = 0; i < 40; ++i)
+    watchers.emplace_back(client, dht::WatchOptions{.prefix = "{t}/"});
+  cluster.run_for(1s);
+  const std::string value(dht::kDefaultMaxValueBytes, 'v');
+  cluster.table(0).put("{t}/large", value);
+  cluster.run_for(3s);
+  for (const Watcher& watcher : watchers) {
+    CHECK_FALSE(watcher.error);
+    CHECK((watcher.history_of("{t}/large") == std::vector{value}));
+  }
+}
+
 TEST_CASE("too many prefixes are refused at once, and fit again when others have ended") {
   Cluster cluster;
   std::deque<Watcher> watchers;

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -17,6 +18,9 @@
 #include <dht/types.h>
 
 namespace dht {
+
+/// A watched prefix is copied into every partition.
+inline constexpr std::size_t kMaxWatchedPrefixBytes = 1024;
 
 enum class ChangeCause : std::uint8_t {
   client,
@@ -50,7 +54,7 @@ struct WatchEvent {
     put,
     erase,
     synced,    ///< all present entries are delivered or, after a resume, all missed changes
-    progress,  ///< nothing has happened; comes every few seconds, with a newer token
+    progress,  ///< the watch is alive; comes every few seconds, with a newer token
     reset,     ///< changes are lost: forget all entries. The present ones follow, and then `synced`
   };
 
@@ -76,7 +80,7 @@ struct ChangeQuery {
   bool catches_up = false;
   bool may_raise_protocol = true;            ///< see `Node::raise_protocol`
   std::chrono::milliseconds wait{0};         ///< how long to wait if there is no change
-  std::chrono::milliseconds deadline{5000};  ///< in addition to `wait`
+  std::chrono::milliseconds deadline{5000};  ///< for the whole call, or `wait` if that is longer
 };
 
 struct ChangePage {

@@ -8,7 +8,7 @@
 // changes of the last few seconds, in order. The caller pulls the events, so a slow one builds no queue.
 //
 // Errors: not_applied, unreachable, no_cluster, stopped (try again); overloaded (too many watchers or prefixes, or
-// three resets without `synced`); invalid_argument (the token); incompatible (see `Node::raise_protocol`);
+// three resets without `synced`); invalid_argument (token or prefix); incompatible (see `Node::raise_protocol`);
 // access_denied; cancelled; would_deadlock. No error loses an event: the next call goes on where the watch stood.
 //
 // Thread rule: one `next` at a time, from any thread. `cancel` may be called from any thread. Handlers are called as
@@ -30,8 +30,10 @@ struct WatchOptions {
   std::string prefix{};
   /// The token of an earlier watch of the same prefix, from any node. Empty: begin with the present entries.
   std::string from{};
-  bool with_values = true;                   ///< false: the values of the events are empty
-  std::chrono::milliseconds deadline{5000};  ///< `next` fails if the cluster does not answer within this time
+  bool with_values = true;  ///< false: the values of the events are empty
+  /// `next` fails if the cluster does not answer within this time, or within 4 s if that is longer. A watch that is
+  /// synced gives a single partition 15 s.
+  std::chrono::milliseconds deadline{5000};
 };
 
 using WatchHandler = Function<void(std::error_code, WatchEvent)>;

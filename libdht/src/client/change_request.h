@@ -24,7 +24,7 @@ class ChangeRequest {
     const std::shared_ptr<Shared> shared = shared_;
     Table& table = *table_;
     std::unique_lock lock(shared->mutex);
-    const std::uint64_t number = ++shared->changes;
+    const std::uint64_t number = ++shared->generation;
     const bool is_cancelled = shared->is_cancelled;
     lock.unlock();
     if (is_cancelled)
@@ -35,7 +35,7 @@ class ChangeRequest {
           handler(error, std::move(page));
         });
     lock.lock();
-    if (shared->changes != number) return;  // the answer has come
+    if (shared->generation != number) return;  // the answer has come
     if (!shared->is_cancelled) {
       shared->operation = operation;
       return;
@@ -61,13 +61,13 @@ class ChangeRequest {
  private:
   struct Shared {
     std::mutex mutex;
-    std::uint64_t changes = 0;  ///< counts the queries and their answers
+    std::uint64_t generation = 0;  ///< counts the queries and their answers
     OperationId operation = 0;
     bool is_cancelled = false;
 
     void end() {
       const std::lock_guard lock(mutex);
-      ++changes;
+      ++generation;
       operation = 0;
     }
   };

@@ -20,6 +20,12 @@ constexpr std::uint32_t kLargestPageBytes = 1024 * 1024;
 constexpr std::size_t kMostWokenBytes = std::size_t{8} << 20;
 
 std::size_t value_bytes(const std::optional<Entry>& entry) { return entry ? entry->value.size() : 0; }
+std::size_t value_bytes(const ChangePage& page) {
+  std::size_t bytes = 0;
+  for (const WatchEvent& event : page.events)
+    bytes += event.key.size() + event.entry.value.size();
+  return bytes;
+}
 std::size_t value_bytes(const auto& /*other_result*/) { return 0; }
 
 bool waits_for_change(RequestKind kind) { return kind == RequestKind::wait || kind == RequestKind::watch; }
@@ -160,9 +166,9 @@ void RequestServer::start(std::uint64_t request, OpenRequest open, RequestKind k
     if (host->runs_here() && starting_ != nullptr && starting_request_ == request)
       return reply(request, *std::exchange(starting_, nullptr), error, std::move(result));
     // One write may wake many reads, and the host counts their replies only on its own thread.
-    const std::size_t bytes = kind == RequestKind::wait ? value_bytes(result) : 0;
+    const std::size_t bytes = waits_for_change(kind) ? value_bytes(result) : 0;
     if (woken_bytes_.fetch_add(bytes) > kMostWokenBytes && bytes > 0) {
-      error = Errc::overloaded;
+      error = kind == RequestKind::watch ? Errc::unchanged : Errc::overloaded;
       result = decltype(result)();
     }
     host->post([this, host, request, error, bytes, result = std::move(result)]() mutable {

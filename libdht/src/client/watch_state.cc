@@ -31,12 +31,13 @@ ChangeQuery WatchState::query() const {
 }
 
 Status WatchState::take(std::error_code error, ChangePage page, std::vector<WatchEvent>& events) {
-  const bool has_caught_up = std::exchange(catches_up_, false);
+  if (error == Errc::unchanged) return {};  // a busy server asks for the same query again
+  const bool was_catching_up = std::exchange(catches_up_, false);
   if (error) {
     if (until_progress_.is_spent()) until_progress_ = {clock_, kProgressEventInterval};
     return {error, std::move(page.refusal)};
   }
-  awaits_synced_ = awaits_synced_ || has_caught_up;
+  awaits_synced_ = awaits_synced_ || was_catching_up;
   if (page.is_gone) return reset(events);
   const std::size_t first = events.size();
   for (WatchEvent& event : page.events) {

@@ -52,10 +52,7 @@ OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& o
 }
 
 OperationId Node::Impl::read_changes(const ChangeQuery& query, ChangePageHandler handler) {
-  Status refusal{check_node(), {}};
-  if (!refusal && query.prefix.size() > options_.max_key_bytes)
-    refusal = {Errc::invalid_argument, "The prefix is longer than the largest key."};
-  return watches_.read(query, std::move(handler), std::move(refusal));
+  return watches_.read(query, std::move(handler), {check_node(), {}});
 }
 
 void Node::Impl::hold(ClusterId cluster, const wire::HoldRequest& request, node::BodyHandler handler) {

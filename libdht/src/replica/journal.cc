@@ -114,7 +114,7 @@ void Journal::close_idle_feeds(Instant now) {
   std::vector<OpenFeed> feeds = feeds_;
   std::erase_if(feeds, is_idle);
   set_feeds(std::move(feeds));
-  // No change is needed for this: the followers learn it with the first change that is not recorded.
+  // This needs no write of its own: the followers learn it with the first change that is not recorded.
   has_unsent_feeds_ = true;
 }
 

@@ -118,6 +118,10 @@ std::string token_of(const WatchCursor& cursor, std::string_view prefix) {
 
 Status read_position(const ChangeQuery& query, std::optional<WatchCursor>& cursor) {
   cursor.reset();
+  if (query.prefix.size() > kMaxWatchedPrefixBytes) {
+    return {Errc::invalid_argument, "The watch has not begun: its prefix has more than " +
+                                        std::to_string(kMaxWatchedPrefixBytes) + " bytes. Use a shorter one."};
+  }
   if (query.cursor.empty())
     return query.token.empty() ? Status{} : read_token(query.token, query.prefix, cursor.emplace());
   cursor = decode_cursor(query.cursor);

@@ -46,7 +46,7 @@ std::string token_of(const WatchCursor& cursor, std::string_view prefix);
 /// The `listed` of a cursor that comes from a token.
 inline constexpr PartitionId kAllListed = UINT32_MAX;
 /// Sets `cursor` to that of the query or of its token, or to nullopt if the query has neither. Fails with
-/// Errc::invalid_argument.
+/// Errc::invalid_argument, also if the prefix is too long.
 Status read_position(const ChangeQuery& query, std::optional<WatchCursor>& cursor);
 
 /// The body of the request `changes`. The deadline is in the header.

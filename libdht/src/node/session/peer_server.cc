@@ -207,7 +207,7 @@ void PeerServer::serve(const LinkInfo& from, std::uint16_t type, std::string_vie
 bool PeerServer::park(PartitionSlot& slot, const LinkInfo& from, std::uint16_t type, std::string_view payload,
                       std::uint32_t deadline_ms, RequestMemory::Reservation memory) {
   // Limit only clients' requests. A joining node sends few batches, and a refused batch would end the join.
-  // Their sender limits polls.
+  // Polls are limited by the node that sends them.
   const bool is_limited = type != type_number(MessageType::merge) && type != type_number(MessageType::drop_copies) &&
                           type != type_number(MessageType::poll);
   if (is_limited && !memory) memory = parts_.request_memory.take(payload.size());

@@ -17,7 +17,7 @@ class RetryList {
   void add(OperationId id) {
     const auto park = [](Operation& operation) { operation.state = Operation::State::parked; };
     if (!table_.parts().operations.visit(id, park)) return;
-    // A poll does not keep the housekeeping awake.
+    // The housekeeping must be woken, because it sleeps while only polls are in flight.
     keep(id) ? table_.parts().host.wake_housekeeping() : table_.parts().host.route_in_current_session(id);
   }
   std::vector<OperationId> take() {

@@ -98,6 +98,10 @@ void PrefixReader::on_opened(PartitionId partition, const wire::PollAnswer& answ
 void PrefixReader::add(PartitionId partition, wire::JournalRecord record) {
   bytes_ += replica::bytes_of(record);
   items_.push_back({partition, std::move(record), progress_});
+  trim();
+}
+
+void PrefixReader::trim() {
   for (; items_.size() > 1 && bytes_ > buffer_bytes_; ++begin_) {
     bytes_ -= replica::bytes_of(items_.front().record);
     missing_up_to_ = std::max(missing_up_to_, items_.front().record.mark.stamp);

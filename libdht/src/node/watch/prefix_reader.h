@@ -42,6 +42,8 @@ class PrefixReader final : public std::enable_shared_from_this<PrefixReader> {
   PrefixReader(const WatchParts& parts, std::string prefix, Range range, const std::uint64_t& buffer_bytes,
                Function<void()> on_news);
   void start();
+  /// Drops the oldest items until the buffer fits into `buffer_bytes`.
+  void trim();
 
   State state() const noexcept { return state_; }
   const Range& range() const noexcept { return range_; }

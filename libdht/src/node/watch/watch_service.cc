@@ -15,6 +15,7 @@ constexpr std::size_t kMostWatchers = 16384;
 /// A prefix without a hash tag has a poll for each partition.
 constexpr std::size_t kMostPolls = 65536;
 constexpr std::size_t kMostPrefixes = 4096;
+constexpr std::size_t kWokenTogether = 16;
 /// The polls of a prefix go on for at least this time after its last call, because its watchers ask again.
 constexpr Duration kPrefixLinger = std::chrono::seconds(5);
 /// If a partition has not answered for this time, an empty page would pretend that nothing has changed.
@@ -62,7 +63,7 @@ OperationId WatchService::read(const ChangeQuery& query, ChangePageHandler handl
                                           .wait_until = now + wait,
                                           .fail_at = now + std::clamp(query.deadline, wait, kLongestTime),
                                           .handler = std::make_shared<ChangePageHandler>(std::move(handler))});
-  // The call's own timer comes first, and says more.
+  // The call's own timer fires first, and gives a better message.
   const Instant deadline = call->fail_at + std::chrono::seconds(1);
   const auto on_error = [this, id, handler = call->handler](std::error_code error) {
     parts_.strand.post(later(id, &WatchService::forget));
@@ -91,11 +92,10 @@ Function<void()> WatchService::later(OperationId id, void (WatchService::*step)(
 
 void WatchService::raise_protocol(Call& call) {
   if (!std::exchange(call.may_raise_protocol, false)) {
-    return finish(call,
-                  {Errc::incompatible,
-                   "The cluster is not prepared for watches. That ends the option of going back to release 0.2.0, "
-                   "so a token that may only read cannot do it. Run 'dht raise-protocol', or watch once with a "
-                   "token that may write."});
+    return finish(
+        call, {Errc::incompatible,
+               "The cluster is not prepared for watches. That ends the option of going back to release 0.2.0, "
+               "so neither a token that may only read nor a foreign web page can do it. Run 'dht raise-protocol'."});
   }
   parts_.membership.raise_protocol([this, id = call.id](Status status) {
     parts_.strand.post([this, id, status = std::move(status)] {
@@ -203,10 +203,21 @@ WatchService::Prefix* WatchService::find_or_open(Call& call, ClusterSession& ses
   return &prefix;
 }
 
-/// Each call gets a task of its own, so that many watchers do not hold up the heartbeats.
 void WatchService::wake(const std::string& prefix) {
+  const bool was_idle = woken_.empty();
   for (const OperationId id : std::exchange(prefixes_.at(prefix).waiting, {}))
-    parts_.strand.post(later(id, &WatchService::advance));
+    woken_.push_back(id);
+  if (was_idle && !woken_.empty()) parts_.strand.post([this] { advance_woken(); });
+}
+
+/// Takes only a few calls in one task. So many watchers do not hold up the heartbeats, and each copy of a large value
+/// is sent before most of the others are made.
+void WatchService::advance_woken() {
+  for (std::size_t count = 0; count < kWokenTogether && !woken_.empty(); ++count) {
+    later(woken_.front(), &WatchService::advance)();
+    woken_.pop_front();
+  }
+  if (!woken_.empty()) parts_.strand.post([this] { advance_woken(); });
 }
 
 void WatchService::close_unused() {
@@ -216,6 +227,9 @@ void WatchService::close_unused() {
   });
   if (prefixes_.empty()) return;
   buffer_bytes_ = all_buffer_bytes_ / prefixes_.size();
+  // A quiet prefix may still have the larger share of an earlier time.
+  for (const auto& [text, prefix] : prefixes_)
+    prefix.reader->trim();
   close_timer_ = parts_.strand.call_later(kPrefixLinger, [this] { close_unused(); });
 }
 

@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 
+#include "base/ring_queue.h"
 #include "node/watch/page_reader.h"
 #include "node/watch/prefix_reader.h"
 
@@ -56,6 +57,7 @@ class WatchService {
   /// Returns null if there are too many prefixes.
   Prefix* find_or_open(Call& call, ClusterSession& session);
   void wake(const std::string& prefix);
+  void advance_woken();
   void close_unused();
   std::uint64_t now_ms() const;
 
@@ -64,6 +66,7 @@ class WatchService {
   std::uint64_t buffer_bytes_ = 0;  ///< of each prefix
   std::map<OperationId, std::unique_ptr<Call>> calls_;
   std::map<std::string, Prefix> prefixes_;
+  base::RingQueue<OperationId> woken_;
   std::unique_ptr<Scheduler::Timer> close_timer_;
 };
 
