@@ -197,8 +197,8 @@ void catch_up(dht::Table& table, std::map<std::string, std::string>& jobs, std::
     if (event.kind == Kind::reset) jobs.clear();
     if (event.kind == Kind::put) jobs[event.key] = event.entry.value;
     if (event.kind == Kind::erase) jobs.erase(event.key);
-    if (!event.token.empty()) token = event.token;
-    is_synced = event.kind == Kind::synced;  // a server would go on
+    if (event.key.empty()) token = event.token;  // a reset has no token, and so drops the old one
+    is_synced = event.kind == Kind::synced;      // a server would go on
   }
 }
 

@@ -36,7 +36,10 @@ TEST_CASE("watch: the entries, synced, the changes, and progress") {
   CHECK(text_of(watch.next()) == "erase a/1 client");
   CHECK(text_of(watch.next()) == "put a/2=y");
   CHECK(text_of(watch.next()) == "erase a/2 expiry");
-  CHECK(text_of(watch.next()) == "progress");
+  std::string last;
+  watch.next([&](std::error_code, const WatchEvent& event) { last = text_of(event); });
+  table.advance_time(5s);
+  CHECK(last == "progress");
 }
 
 TEST_CASE("watch: a token resumes it, and lost history resets it") {

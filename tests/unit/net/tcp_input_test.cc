@@ -209,7 +209,7 @@ TEST_CASE("once the least version is raised, an older peer gets no further frame
   REQUIRE(world.run_until([&] { return bert.heard.count(Kind::request) == 1; }));
 
   bert.transport().set_least_protocol(kWatchProtocol);
-  CHECK(bert.transport().reply(bert.heard.events.back().link.link, {6, "a newer map"}));
+  CHECK_FALSE(bert.transport().reply(bert.heard.events.back().link.link, {6, "a newer map"}));
   REQUIRE(world.run_until([&] { return before->closed; }));
   CHECK(before->received.find("a newer map") == std::string::npos);
   auto after = RawStream::connect(world.loop, bert.identity.address);

@@ -31,6 +31,7 @@ const std::map<std::string_view, std::pair<Role, Role>> kRouteRules{
     {"/dht/where", {Role::read, Role::read}},
     {"/dht/client", {Role::read, Role::read}},
     {"/dht/export", {Role::read, Role::read}},
+    {"/watch", {Role::read, Role::read}},
     {"/db/", {Role::read, Role::write}},
     {"/kv/", {Role::read, Role::write}},
     {"/batch", {Role::read, Role::write}},
@@ -38,6 +39,8 @@ const std::map<std::string_view, std::pair<Role, Role>> kRouteRules{
     {"/dht/leave", {Role::operate, Role::operate}},
     {"/dht/forget", {Role::operate, Role::operate}},
     {"/dht/recover", {Role::operate, Role::operate}},
+    {"/dht/snapshot", {Role::operate, Role::operate}},
+    {"/dht/raise-protocol", {Role::operate, Role::operate}},
 };
 
 void check_rule(const std::string& line, Role needed, Role role) {
@@ -92,8 +95,9 @@ struct ServerWithTokens : ServerDouble {
 
 TEST_CASE_FIXTURE(ServerWithTokens, "no route reaches a key outside the prefix") {
   CHECK(body_of(ask("shop", "GET /kv/shop%2Fbread")) == "1");
-  for (const char* line : {"GET /kv/salary", "GET /db/salary", "PUT /kv/salary", "DELETE /db/salary",
-                           "POST /kv/salary?add=1", "GET /kv?prefix=sal", "GET /kv/shop", "GET /dht/export?prefix=sal"})
+  for (const char* line :
+       {"GET /kv/salary", "GET /db/salary", "PUT /kv/salary", "DELETE /db/salary", "POST /kv/salary?add=1",
+        "GET /kv?prefix=sal", "GET /kv/shop", "GET /dht/export?prefix=sal", "GET /watch?prefix=sal"})
     CHECK_MESSAGE(status_of(ask("shop", line)) == "403", std::string(line));
   for (const char* line : {"GET /kv", "GET /kv?prefix=s", "GET /db", "GET /dht/export"}) {
     const std::string listing = ask("shop", line);
@@ -108,6 +112,9 @@ TEST_CASE_FIXTURE(ServerWithTokens, "no route reaches a key outside the prefix")
   CHECK_FALSE(table.get("shop/{a}"));
   CHECK(table.get("salary")->value.view() == "2");
   CHECK_FALSE(contains(shared.log, "salary"));
+  const std::string events = ask("shop", "GET /watch");  // last, because this answer never ends
+  CHECK(contains(events, "shop/bread"));
+  CHECK_FALSE(contains(events, "salary"));
 }
 
 TEST_CASE_FIXTURE(ServerWithTokens, "each request of a connection has only its own token") {

@@ -125,7 +125,7 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   CHECK(nlohmann::json::parse(body_of(answer)) == nlohmann::json::parse(R"({
     "name": "a", "id": "0000000000000001", "address": "localhost:9876", "cluster": "000000000000004c", "revision": 17,
     "leader": "a", "voters": ["a"], "replicas": 2,
-    "lease_ms": 2500, "ready": true, "symptoms": [],
+    "lease_ms": 2500, "protocol": 2, "ready": true, "symptoms": [],
     "partitions": {"total": 1024, "healthy": 1020, "under_replicated": 1, "unserved": 2, "moving": 1,
                    "no_durable_copy": 0},
     "zones": {"survives_loss": false, "advice": [
