@@ -159,12 +159,18 @@ class Stream(WatchTest):
             self.assert_refused(self.request(node, prefix, start), 400, says)
             self.dht(node, "watch", "--prefix", prefix, f"--from={start}", code=BAD_USAGE, says=says)
 
-    def test_a_foreign_web_page_cannot_raise_the_protocol(self):
+    def test_neither_head_nor_a_foreign_web_page_raises_the_protocol(self):
         node = self.node()
+        with connect(node) as connection:
+            connection.request("HEAD", "/watch")
+            self.assertEqual(connection.getresponse().status, 409)
         foreign = {"Sec-Fetch-Site": "cross-site"}
         self.assert_refused(self.request(node, "a", headers=foreign), 409, "foreign web page")
         self.synced_watch(node, "a", headers={"Sec-Fetch-Site": "same-origin"})
         self.synced_watch(node, "a", headers=foreign)
+
+    def test_dht_suggests_the_forgotten_option_prefix(self):
+        self.dht(self.node(), "watch", "c/", "--count", "1", says="use --prefix")
 
     def test_a_prefix_has_at_most_1024_bytes(self):
         node = self.node()

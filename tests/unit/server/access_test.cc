@@ -112,7 +112,8 @@ TEST_CASE_FIXTURE(ServerWithTokens, "no route reaches a key outside the prefix")
   CHECK_FALSE(table.get("shop/{a}"));
   CHECK(table.get("salary")->value.view() == "2");
   CHECK_FALSE(contains(shared.log, "salary"));
-  const std::string events = ask("shop", "GET /watch");  // last, because this answer never ends
+  const std::string events = ask("shop", "GET /watch");
+  wire.session().end_waiting_requests();
   CHECK(contains(events, "shop/bread"));
   CHECK_FALSE(contains(events, "salary"));
 }

@@ -49,7 +49,7 @@ class WatchSource final : public http::BodySource {
       : account_(*request.account),
         admin_(admin),
         is_event_stream_(accepts_event_stream(request)),
-        may_raise_protocol_(!is_cross_site(request)),
+        may_raise_protocol_(request.method == http::Method::get && !is_cross_site(request)),
         is_resumed_(!options.from.empty() || begins_with_reset),
         watch_(std::move(options), account_.table().time_source()),
         request_(account_.table()) {

@@ -95,7 +95,7 @@ void WatchService::raise_protocol(Call& call) {
     return finish(
         call, {Errc::incompatible,
                "The cluster is not prepared for watches. That ends the option of going back to release 0.2.0, "
-               "so neither a token that may only read nor a foreign web page can do it. Run 'dht raise-protocol'."});
+               "so a token that may only read, a foreign web page and HEAD cannot do it. Run 'dht raise-protocol'."});
   }
   parts_.membership.raise_protocol([this, id = call.id](Status status) {
     parts_.strand.post([this, id, status = std::move(status)] {
