@@ -172,6 +172,8 @@ void run_watch(const Invocation& call) {
   NodeAnswer last;
   for (std::uint64_t lines = 0; !call.count || lines < *call.count; ++lines) {
     last = wait_for_change(client, call, cluster, last.version);
+    if (lines == 0 && last.version == "0" && call.key.ends_with('/') && !call.quiet)
+      print_notice("No entry has exactly this key. To watch all keys that begin with it, use --prefix.");
     print_line(call.json ? entry_to_json(call.key, last, /*with_value=*/last.version != "0") : printable(last.body));
   }
 }

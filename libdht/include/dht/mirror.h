@@ -58,7 +58,8 @@ class Mirror {
   void on_change(ChangeHandler handler);
 
   /// The mirror has every change that was acknowledged more than this long ago. Usually it has much newer ones, too:
-  /// the age of a quiet prefix goes up to 10 s. The maximum of the type until the mirror has its entries.
+  /// the age of a quiet prefix goes up to 10 s, and a failover adds its own time. The maximum of the type until the
+  /// mirror has its entries.
   std::chrono::milliseconds age() const;
   /// Why the mirror does not follow the table at the moment, or no error.
   Status status() const;

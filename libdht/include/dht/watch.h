@@ -9,7 +9,8 @@
 //
 // Errors: not_applied, unreachable, no_cluster, stopped (try again); overloaded (too many watchers or prefixes, or
 // three resets without `synced`); invalid_argument (token or prefix); incompatible (see `Node::raise_protocol`);
-// access_denied; cancelled; would_deadlock. No error loses an event: the next call goes on where the watch stood.
+// conflict (see `ClientOptions::on_new_cluster`); access_denied; cancelled; would_deadlock. No error loses an event:
+// the next call goes on where the watch stood.
 //
 // Thread rule: one `next` at a time, from any thread. `cancel` may be called from any thread. Handlers are called as
 // those of the table. The table must outlive the watch.
@@ -52,7 +53,8 @@ class Watch {
   /// The blocking forms, as in Table. The first one throws std::system_error.
   WatchEvent next();
   WatchEvent next(std::error_code& error);
-  /// Returns the next event if it has arrived already. The events of one transaction arrive together.
+  /// Returns the next event if it has arrived with an earlier one; asks no node. The events of one transaction arrive
+  /// together.
   std::optional<WatchEvent> try_next();
   /// Makes a `next` that waits fail with Errc::cancelled. The watch can be used further.
   void cancel();

@@ -114,8 +114,8 @@ class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
     if (!changes) {
       watch_.emplace(watch_options_, clock_);
       return fail(
-          {Errc::too_large, fmt::format("The entries take more than {} bytes (MirrorOptions::max_bytes). The "
-                                        "mirror keeps its old entries. Raise the limit, or use a longer prefix.",
+          {Errc::too_large, fmt::format("The entries take more than {} bytes (MirrorOptions::max_bytes), so the "
+                                        "mirror is not updated. Raise the limit, or use a longer prefix.",
                                         max_bytes_)},
           kPauseAfterOverflow);
     }
@@ -145,6 +145,7 @@ class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
     {
       const std::lock_guard lock(data_mutex_);
       status_ = {status.code, status.message.empty() ? table_.explain(status.code) : status.message};
+      if (status_.message.empty()) status_.message = status.code.message();
     }
     is_reading_ = false;
     retry_ = clock_->call_later(pause, [self = shared_from_this()] {

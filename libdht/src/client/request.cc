@@ -67,8 +67,9 @@ bool pass_reply(ChangePageHandler& handler, Frame frame, std::string_view /*requ
   const auto reply =
       MessageType{frame.type} == MessageType::changes_reply ? wire::decode_body_reply(frame.payload) : std::nullopt;
   auto page = reply ? wire::decode_change_page(reply->body) : std::nullopt;
-  if (page) handler(reply->header.error_code(), *std::move(page));
-  return page.has_value();
+  if (!page) return false;
+  handler(reply->header.error_code(), *std::move(page));
+  return true;
 }
 
 void pass_error(ChangePageHandler& handler, std::error_code error) {

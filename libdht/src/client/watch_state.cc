@@ -1,6 +1,8 @@
 #include "client/watch_state.h"
 
 #include <algorithm>
+#include <stdexcept>
+#include <string>
 #include <utility>
 
 #include <fmt/format.h>
@@ -11,6 +13,16 @@ namespace {
 /// Proxies end a silent connection, some after only five seconds.
 constexpr std::chrono::milliseconds kProgressEventInterval{4000};
 constexpr unsigned kMostResets = 3;
+
+/// Leaves out the general text of the code, which would contradict the exact cause.
+class ExplainedError final : public std::system_error {
+ public:
+  ExplainedError(std::error_code code, const std::string& text) : std::system_error(code), text_(text) {}
+  const char* what() const noexcept override { return text_.what(); }
+
+ private:
+  std::runtime_error text_;  ///< unlike a string, it is copied without an exception
+};
 
 }  // namespace
 
@@ -88,9 +100,7 @@ Status WatchState::reset(std::vector<WatchEvent>& events) {
 void throw_watch_error(const Table& table, const Status& status, std::string_view prefix) {
   const std::string operation = fmt::format("watch of prefix \"{:.64}\"", prefix);
   if (status.message.empty()) throw_table_error(table, status.code, operation, {});
-  std::string_view cause = status.message;
-  if (cause.ends_with('.')) cause.remove_suffix(1);
-  throw std::system_error(status.code, fmt::format("{}: {}", operation, cause));
+  throw ExplainedError(status.code, fmt::format("{}: {}", operation, status.message));
 }
 
 }  // namespace dht::client
