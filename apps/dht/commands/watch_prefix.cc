@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -35,6 +36,8 @@ class PrefixWatch {
         // A first request that fails has probably gone to the wrong address.
         const double timeout_s = call_.server.timeout_s.value_or(kDefaultTimeoutS);
         if (!since_event_ || !error.is_temporary() || since_event_->seconds() >= timeout_s) throw;
+        if (!std::exchange(is_resuming_, true) && !call_.quiet)
+          print_notice("The watch was interrupted. It resumes, and may repeat the changes of the last seconds.");
       }
       std::this_thread::sleep_for(kPollInterval);
     }
@@ -65,9 +68,13 @@ class PrefixWatch {
   void take(std::string_view line, std::string& text) {
     const JsonLine event = parser_.parse(line).value_or(JsonLine{});
     if (event.event.empty()) throw to_command_error(200, "");
-    if (event.event == "error")
-      throw to_command_error(parse_json(line).value("error", "") == "unauthorized" ? 401 : 503, line);
+    if (event.event == "error") {
+      const std::string code = parse_json(line).value("error", "");
+      if (code == "overloaded") since_event_.reset();  // another attempt would fall behind again
+      throw to_command_error(code == "unauthorized" ? 401 : 503, line);
+    }
     since_event_.emplace();
+    is_resuming_ = false;
     // With this word in place of a token, the node sends a reset before it lists the entries again.
     if (event.event == "reset" || from_.empty()) from_ = "listing";
     if (!event.token.empty()) from_ = event.token;
@@ -94,6 +101,7 @@ class PrefixWatch {
   JsonLineParser parser_;
   std::string from_;
   std::optional<Stopwatch> since_event_;
+  bool is_resuming_ = false;
   std::uint64_t lines_ = 0;
 };
 

@@ -111,9 +111,11 @@ void WatchService::advance(Call& call) {
     return finish(call, {Errc::not_applied, "This node has joined or left a cluster meanwhile. Try again."});
   if (!call.has_prefix && session->map()->least_protocol < kWatchProtocol) return raise_protocol(call);
   Prefix* const prefix = find_or_open(call, *session);
+  if (prefix == nullptr && prefixes_.size() >= kMostPrefixes)
+    return finish(call, too_many("watched prefixes on one node", kMostPrefixes));
   if (prefix == nullptr) {
-    const std::size_t limit = std::min(kMostPrefixes, kMostPolls / range_of(call.page.prefix(), *session).partitions);
-    return finish(call, too_many("such prefixes on one node", limit));
+    return finish(call,
+                  too_many("watched partitions on one node (a prefix without a hash tag watches all)", kMostPolls));
   }
   PrefixReader& reader = *prefix->reader;
   if (reader.state() == PrefixReader::State::too_many_feeds)
