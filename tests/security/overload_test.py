@@ -1,5 +1,6 @@
 """Whatever other clients do, a good client is served and the memory is bounded. Latencies are only printed."""
 import contextlib
+import pathlib
 import select
 import time
 import unittest
@@ -42,6 +43,22 @@ class OverloadTest(AttackTest):
             self.fill_memory_with_incomplete_puts(node)
             self.wait_for("a large value is accepted", puts_large_value)
         self.wait_for_log(node, "access refused (too_slow)")
+
+    def test_the_kernel_keeps_little_for_a_client_that_does_not_read(self):
+        node = self.start(*OPTIONS)
+        node.request("PUT", "/db/large", LARGE_VALUE)
+        with node.redis() as client:
+            client.try_send(command_bytes("GET", "large") * 8)
+            ports = [f":{port:04X}" for port in (client.socket.getpeername()[1], client.socket.getsockname()[1])]
+
+            def unsent_bytes():
+                rows = [line.split() for name in ("tcp", "tcp6") if (table := pathlib.Path("/proc/net", name)).exists()
+                        for line in table.read_text(encoding="ascii").splitlines()]
+                return sum(int(row[4][:8], 16) for row in rows if [row[1][-5:], row[2][-5:]] == ports)
+
+            self.wait_for("the answers wait", lambda: unsent_bytes() > 0)
+            node.request("GET", "/db/large")
+            self.assertLess(unsent_bytes(), 512 * KIB)
 
     def test_incomplete_redis_commands(self):
         node = self.start(*OPTIONS)

@@ -9,6 +9,9 @@
 #include <asio/error.hpp>
 #include <asio/post.hpp>
 #include <fmt/format.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
 
 #include "listener/connection.h"
 #include "listener/syn_filter.h"
@@ -23,6 +26,9 @@ constexpr std::size_t kReadBuffer = 256u * 1024;
 constexpr unsigned kMostAccepted = 64;
 /// After this many connections the loop runs its other tasks, such as the heartbeats that renew the lease.
 constexpr std::size_t kTurnsInStep = 64;
+/// Without a limit the kernel buffers megabytes for each client that does not read. A few thousand of them then use up
+/// the machine's memory for TCP, and the connections to other members stall.
+constexpr int kMostUnsentKernelBytes = 128 * 1024;
 /// A TLS handshake costs as much as a hundred requests, and anybody can ask for one.
 constexpr std::size_t kHandshakesInStep = 4;
 constexpr std::size_t kLeastUnauthenticated = 256;
@@ -67,6 +73,7 @@ void Worker::add(std::vector<tcp::acceptor> acceptors, Protocols protocols) {
     acceptor.native_non_blocking(true);
     // Send each answer without delay, since it is written as a whole. Accepted sockets inherit this option.
     acceptor.set_option(tcp::no_delay(true));
+    setsockopt(acceptor.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kMostUnsentKernelBytes, sizeof(int));
     doors_.emplace_back(std::move(acceptor), protocols_.back());
   }
 }
