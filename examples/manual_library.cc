@@ -21,6 +21,7 @@
 #include <dht/lock.h>
 #include <dht/mirror.h>
 #include <dht/node.h>
+#include <dht/prefixed_table.h>
 #include <dht/rocksdb.h>
 #include <dht/server.h>
 #include <dht/typed_table.h>
@@ -98,6 +99,13 @@ void typed_values(dht::Table& table) {
   const dht::TypedTable<Point> points{table, "point:"};
   points.put("home", {.x = 3, .y = -4});
   check(count == 1 && points.get("home").value_or(Point{}).y == -4, "both views give their values back");
+}
+
+void share_by_prefix(dht::Table& table) {
+  dht::PrefixedTable anna{table, "anna/"};
+  anna.put("cart", "bread");  // the key in `table` is "anna/cart"
+
+  check(has_value(table, "anna/cart", "bread"), "the table has the whole key");
 }
 
 void expire(dht::Table& table) {
@@ -288,8 +296,8 @@ void serve_from_disk() {
 
 int main() try {
   dht::Node node{{.listen = "localhost:0"}};
-  for (const auto section : {put_get_erase, handle_errors, update, typed_values, expire, count, lock, transact, list,
-                             wait_for_change, mirror, watch}) {
+  for (const auto section : {put_get_erase, handle_errors, update, typed_values, share_by_prefix, expire, count, lock,
+                             transact, list, wait_for_change, mirror, watch}) {
     section(node);
   }
   use_a_cluster();

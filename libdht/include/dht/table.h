@@ -313,6 +313,7 @@ class Table {
 
  private:
   friend class Mirror;  // their blocking calls wait as those of the table do
+  friend class PrefixedTable;
   friend class Watch;
 
   template <typename Result, typename Start>

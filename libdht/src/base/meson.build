@@ -6,6 +6,7 @@ dht_base_sources = files(
   'error.cc',
   'handler_scope.cc',
   'hybrid_clock.cc',
+  'prefixed_table.cc',
   'scan_order.cc',
   'table.cc',
   'transaction_run.cc',

@@ -3,6 +3,7 @@ unit_client = executable('unit_client',
   files(
     'lock_test.cc',
     'mirror_test.cc',
+    'prefixed_table_test.cc',
     'protocol_test.cc',
     'typed_table_test.cc',
     'update_test.cc',
