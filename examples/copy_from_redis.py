@@ -145,7 +145,7 @@ def connect(url, password_variable):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("source", help="URL of the Redis, with the number of the database")
-    parser.add_argument("target", help="URL of --port of any dhtd node")
+    parser.add_argument("target", help="URL of --port of any dhtd node, with the number of the database")
     parser.add_argument("--keep-existing", action="store_true", help="do not overwrite entries that dhtd has")
     parser.add_argument("--max-value-bytes", type=int, default=1024 * 1024, metavar="BYTES",
                         help="leave larger values out; as the option of dhtd (default: %(default)s)")

@@ -94,8 +94,10 @@ server_redis_sources = files(
   'src/redis/command.cc',
   'src/redis/command_reader.cc',
   'src/redis/command_table.cc',
+  'src/redis/commands/bits.cc',
   'src/redis/commands/cluster.cc',
   'src/redis/commands/connection.cc',
+  'src/redis/commands/copying.cc',
   'src/redis/commands/expiry.cc',
   'src/redis/commands/introspection.cc',
   'src/redis/commands/keys.cc',
@@ -109,6 +111,7 @@ server_redis_sources = files(
   'src/redis/error_texts.cc',
   'src/redis/glob_pattern.cc',
   'src/redis/inline_command.cc',
+  'src/redis/key_census.cc',
   'src/redis/key_job.cc',
   'src/redis/known_scripts.cc',
   'src/redis/redirector.cc',
@@ -123,6 +126,7 @@ server_redis_sources = files(
   'src/redis/table_walk.cc',
   'src/redis/time_to_live.cc',
   'src/redis/translation.cc',
+  'src/redis/unsupported.cc',
 )
 server_native_sources = files('src/native/native_protocol.cc')
 server_runtime_sources = files(

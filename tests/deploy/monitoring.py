@@ -143,7 +143,10 @@ def check_redis_counts(node):
     for client, command, _ in commands:
         with contextlib.suppress(redis.ResponseError):
             client.execute_command(*command.split())
+    with contextlib.suppress(redis.ResponseError):
+        app.lpush("private-key", "private-value")
     page = node.page()
+    page.expect("dhtd_unknown_commands_total", 1)
     for _, command, result in commands:
         page.expect("dhtd_requests_total", 1, protocol="redis", operation=command.split()[0], result=result)
     page.expect("dhtd_unknown_scripts_total", 1)

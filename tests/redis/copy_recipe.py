@@ -65,6 +65,12 @@ def check_left_out_keys(source, target, ports):
     copy(*ports, f"--max-value-bytes={2 * MIB}", code=1, says=["Stopped by dhtd", "over a limit"])
 
 
+def check_other_database(_, target, ports):
+    redis.Redis(HOST, ports[0], db=3).set("key", "three")
+    copy(f"{ports[0]}/3", f"{ports[1]}/3", code=0, says=["1 copied"])
+    require(redis.Redis(HOST, ports[1], db=3).get("key") == b"three" and not target.keys(), "not in database 3")
+
+
 def check_errors(source, _, ports):
     copy(f"{ports[0]}/x", ports[1], code=2, says=["'x' is not the number of a database"])
     copy(f"{ports[0]}/0?foo=1", ports[1], code=2, says=["unknown parameter"])
@@ -79,7 +85,7 @@ def main(dhtd):
         ports = servers.start_redis().port, servers.start_cluster(2, "--partitions=16")[0].port
         source, target = (redis.Redis(HOST, port) for port in ports)
         for check in (check_strings_and_ends, check_recipe_of_0_2_0, check_repetition, check_left_out_keys,
-                      check_errors):
+                      check_other_database, check_errors):
             source.flushall()
             target.flushall()
             check(source, target, ports)

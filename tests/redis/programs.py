@@ -53,7 +53,9 @@ PROGRAMS = [
     Program("redis-py-cluster", "use_redis_py.py cluster", (Values, Batches, Counters, Locks), "cluster_port",
             repeats_writes=True),
     # After any error of its script, `incr` of django-redis reads the counter and writes the sum.
-    Program("django-redis", "use_django_redis.py", (Values, Batches, Counters, Locks), repeats_writes=True),
+    Program("django-redis", "use_django_redis.py 0", (Values, Batches, Counters, Locks), repeats_writes=True),
+    # Its README uses database 1. The locks of the other clients are in database 0.
+    Program("django-redis-database-1", "use_django_redis.py 1", (Values, Batches, Counters), repeats_writes=True),
     Program("flask-caching", "use_flask_caching.py", (Values, Batches, Counters)),
     Program("ruby-redis", "use_ruby_redis.rb", (Values, Batches, Counters)),
     Program("php-redis", "use_php_redis.php", (Values, Batches, Counters)),

@@ -12,6 +12,7 @@ _WORDS = {
     "amount": ["0", "1", "-1", "5", "-20", "9223372036854775807", "x"],
     "fraction": ["0.5", "-0.25", "2", "1e2"],
     "index": ["0", "1", "3", "9", "-1", "-2"],
+    "bit": ["0", "1"],
     "exists": ["", "", "NX", "XX"],
     "get": ["", "GET"],
     "only": ["", "NX", "XX", "GT", "LT", "XX LT"],
@@ -23,7 +24,8 @@ _COMMANDS = """GET key; GET key; SET key value; SET key value exists get; SET ke
     EXISTS key key key; TOUCH key key; TYPE key; STRLEN key; INCR key; DECR key; INCRBY key amount; DECRBY key amount;
     INCRBYFLOAT key fraction; APPEND key value; GETRANGE key index index; SETRANGE key index value;
     EXPIRE key seconds only; PEXPIRE key millis only; EXPIRE key -1 only; PERSIST key; TTL key ~near; PTTL key ~near;
-    ECHO value""".split(";")
+    RENAME tagged tagged; RENAMENX tagged tagged; COPY tagged tagged; COPY tagged tagged REPLACE; GETBIT key index;
+    SETBIT key index bit; BITCOUNT key index index; BITPOS key bit index; ECHO value""".split(";")
 
 
 def random_cases(seed, count):
@@ -43,6 +45,7 @@ def _commands(chance):
     def command():
         return re.sub(r"(?<= )[a-z]+", fill, chance.choice(_COMMANDS))
 
+    yield f"SELECT {chance.choice([0, 0, 7])}"
     yield "DEL " + " ".join(_KEYS)
     for _ in range(15):
         if chance.random() < 0.8:

@@ -1,13 +1,17 @@
 """Django's cache and sessions over django-redis."""
+import sys
+
 from django.conf import settings
 from django.contrib.sessions.backends.cache import SessionStore
 from django.core.cache import cache
 
 from serve import PORT, expect, lock_requests, serve
 
+DATABASE = sys.argv[2]
+
 settings.configure(SECRET_KEY="test", CACHES={"default": {
     "BACKEND": "django_redis.cache.RedisCache",
-    "LOCATION": f"redis://127.0.0.1:{PORT}/0",
+    "LOCATION": f"redis://127.0.0.1:{PORT}/{DATABASE}",
     "TIMEOUT": 3600,
     # Keys have no prefix, so that the locks are those of the other clients.
     "KEY_FUNCTION": lambda key, prefix, version: key,

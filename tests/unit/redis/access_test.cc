@@ -20,13 +20,15 @@ std::map<std::string, Role> command_rules() {
   const std::pair<Role, const char*> lists[] = {
       {Role::nobody, "auth hello quit reset"},
       {Role::read,
-       "asking client client|getname client|help client|id client|setinfo client|setname cluster cluster|help "
+       "asking bitcount bitpos getbit substr "
+       "client client|getname client|help client|id client|setinfo client|setname cluster cluster|help "
        "cluster|info cluster|keyslot cluster|myid cluster|nodes cluster|shards cluster|slots command command|count "
        "command|getkeys command|help command|info command|list config config|get config|help dbsize discard echo exec "
        "exists expiretime get getrange info keys memory memory|help memory|usage mget multi object object|encoding "
        "object|freq object|help object|idletime object|refcount pexpiretime ping pttl randomkey readonly readwrite "
        "scan script script|exists script|help select strlen time touch ttl type unwatch wait watch"},
       {Role::write,
+       "copy rename renamenx setbit "
        "append decr decrby del eval evalsha expire expireat flushall flushdb getdel getex getset incr incrby "
        "incrbyfloat mset msetnx persist pexpire pexpireat psetex script|flush script|load set setex setnx setrange "
        "unlink"}};

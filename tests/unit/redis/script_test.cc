@@ -26,7 +26,7 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "a script is recognized with other com
 
   wire.send(resp_command({"EVAL", text + "0", "2", "a", "b"}));
   CHECK(wire.receive().starts_with("-ERR unknown script"));
-  CHECK(service.unknown_scripts == 1);
+  CHECK(service.unsupported.scripts() == 1);
 }
 
 TEST_CASE("scripts that do different things have different normal forms") {

@@ -71,7 +71,8 @@ struct ThreeMembers : ServerDouble {
   std::string metrics_text() {
     const dht::NodeMetrics node;
     const dht::DurationHistogram syncs;
-    return metrics::metrics_page({"1", status, node, syncs, shared.audit, {}, 0, 0, 0, 0, 0, {}, {}, false, {}, 0, {}});
+    return metrics::metrics_page(
+        {"1", status, node, syncs, shared.audit, {}, 0, 0, 0, 0, 0, 0, {}, {}, false, {}, 0, {}});
   }
 
   dht::NodeStatus& status = admin.node_status;

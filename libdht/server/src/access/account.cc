@@ -1,5 +1,7 @@
 #include "access/account.h"
 
+#include <dht/prefixed_table.h>
+
 namespace dhtd::access {
 namespace {
 
@@ -10,6 +12,25 @@ dht::OperationId deny(dht::Function<void(std::error_code, Result)>& handler, Res
 }
 
 }  // namespace
+
+struct Account::InDatabase {
+  InDatabase(const Account& outer, Database database)
+      : table(outer.table_, database.prefix()), account(table, outer.audit_, outer.token_, outer.reason_) {}
+
+  dht::PrefixedTable table;
+  Account account;
+};
+
+Account::Account(dht::Table& table, AuditLog& audit, Token token, RefusalReason reason)
+    : table_(table), audit_(audit), token_(std::move(token)), reason_(reason) {}
+
+Account::~Account() = default;
+
+dht::Table& Account::prefixed_table(Database database) {
+  std::unique_ptr<InDatabase>& made = databases_.at(database.number());
+  std::call_once(has_database_.at(database.number()), [&] { made = std::make_unique<InDatabase>(*this, database); });
+  return made->account.table();
+}
 
 std::string Account::explain_refusal(Role needed) const {
   switch (reason_) {

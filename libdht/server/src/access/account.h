@@ -4,7 +4,10 @@
 // Thread rule: may be used from any thread; the table is used as any dht::Table.
 #pragma once
 
+#include <array>
 #include <atomic>
+#include <memory>
+#include <mutex>
 #include <span>
 #include <string>
 #include <string_view>
@@ -13,6 +16,7 @@
 #include <dht/table.h>
 
 #include "access/audit_log.h"
+#include "access/database.h"
 #include "access/token.h"
 
 namespace dhtd::access {
@@ -20,8 +24,8 @@ namespace dhtd::access {
 class Account final : private dht::Table {
  public:
   /// `table` and `audit` must outlive this object. For `reason` see `refusal_reason`.
-  Account(dht::Table& table, AuditLog& audit, Token token, RefusalReason reason = RefusalReason::role)
-      : table_(table), audit_(audit), token_(std::move(token)), reason_(reason) {}
+  Account(dht::Table& table, AuditLog& audit, Token token, RefusalReason reason = RefusalReason::role);
+  ~Account() override;
 
   const Token& token() const noexcept { return token_; }
   bool is_authenticated() const noexcept { return token_.role != Role::nobody; }
@@ -33,6 +37,8 @@ class Account final : private dht::Table {
 
   /// An operation that is not allowed fails with Errc::access_denied. A listing or watch has only the allowed keys.
   dht::Table& table() noexcept { return has_role(Role::write) && token_.prefix.empty() ? table_ : *this; }
+  /// The same for the keys of a database. The token's prefix applies to the keys without that of the database.
+  dht::Table& table(Database database) { return database.has_prefix() ? prefixed_table(database) : table(); }
 
   /// Why a request is refused if `has_role` is false.
   RefusalReason refusal_reason() const noexcept { return reason_; }
@@ -54,12 +60,17 @@ class Account final : private dht::Table {
   void do_expect(std::span<const std::string_view> keys) override { table_.expect(keys); }
 
   bool authorize(Role needed, std::string_view key) const;
+  dht::Table& prefixed_table(Database database);
+
+  struct InDatabase;
 
   dht::Table& table_;
   AuditLog& audit_;
   const Token token_;
   const RefusalReason reason_;
   std::atomic<bool> is_revoked_ = false;
+  std::array<std::once_flag, Database::kCount> has_database_;
+  std::array<std::unique_ptr<InDatabase>, Database::kCount> databases_;
 };
 
 }  // namespace dhtd::access

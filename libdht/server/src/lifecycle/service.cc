@@ -277,7 +277,8 @@ redis::RedisParts Service::redis_parts() {
                     .evicted = node_->metrics().evicted,
                     .usage = metrics::read_process_usage()};
               },
-          .requests = redis_requests_};
+          .requests = redis_requests_,
+          .log_sink = log_};
 }
 
 std::string Service::metrics_page() const {
@@ -289,7 +290,8 @@ std::string Service::metrics_page() const {
                                 .storage_syncs = storage_syncs_,
                                 .audit = audit_,
                                 .protocols = {&http_requests_, &redis_requests_, &native_requests_},
-                                .unknown_scripts = redis_->unknown_scripts,
+                                .unknown_commands = redis_->unsupported.commands(),
+                                .unknown_scripts = redis_->unsupported.scripts(),
                                 .memory_bytes = storage_->memory_bytes(),
                                 .memory_limit_bytes = options_.max_memory_bytes,
                                 .request_memory_bytes = request_memory_->used_bytes(),

@@ -129,6 +129,8 @@ void write_clients(PageWriter& page, const MetricsSources& sources) {
       .value(sources.node.forwarded.load());
   page.counter("dhtd_copied_bytes_total", "Bytes that this node has sent to make copies, or to bring them up to date.")
       .value(sources.node.copied_bytes.load());
+  page.counter("dhtd_unknown_commands_total", "Redis commands that this node has refused, because it lacks them.")
+      .value(sources.unknown_commands);
   page.counter("dhtd_unknown_scripts_total", "Redis scripts that this node has refused.")
       .value(sources.unknown_scripts);
 }

@@ -25,6 +25,7 @@ struct MetricsSources {
   const dht::DurationHistogram& storage_syncs;
   const access::AuditLog& audit;
   std::vector<const RequestMetrics*> protocols;
+  std::uint64_t unknown_commands;
   std::uint64_t unknown_scripts;
   std::uint64_t memory_bytes;
   std::uint64_t memory_limit_bytes;

@@ -40,6 +40,7 @@ struct CommandError : std::runtime_error {
 inline constexpr const char* kSyntaxError = "ERR syntax error";
 inline constexpr const char* kNotAnInteger = "ERR value is not an integer or out of range";
 inline constexpr const char* kCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot";
+inline constexpr const char* kStringTooLong = "ERR string exceeds maximum allowed size (option --max-value-bytes)";
 CommandError wrong_number_of_arguments(std::string_view command);
 
 constexpr char to_lower(char c) noexcept { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }

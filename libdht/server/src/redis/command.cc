@@ -48,13 +48,19 @@ Arguments key_arguments(const Command& command, Arguments arguments) noexcept {
   return arguments.first(end).subspan(static_cast<std::size_t>(keys.first));
 }
 
-SlotUse slots_of(const Command& command, Arguments arguments) noexcept {
-  if (command.walk != nullptr) return SlotUse::several();
-  const Arguments keys = key_arguments(command, arguments);
+SlotUse slots_of(const CommandCall& call) {
+  if (call.command.walk != nullptr) return SlotUse::several();
+  const Arguments keys = key_arguments(call.command, call.arguments);
   SlotUse slots;
-  for (std::size_t i = 0; i < keys.size() && !slots.is_several(); i += command.keys.stride())
-    slots.add(SlotUse::of(keys[i]));
+  for (std::size_t i = 0; i < keys.size() && !slots.is_several(); i += call.command.keys.stride())
+    slots.add(SlotUse::of(call.database, keys[i]));
   return slots;
+}
+
+access::Database to_database(std::string_view argument) {
+  const std::int64_t number = to_integer(argument);
+  if (number < 0 || number >= access::Database::kCount) throw CommandError("ERR DB index is out of range");
+  return access::Database(static_cast<unsigned>(number));
 }
 
 void check_access(const CommandCall& call) {
@@ -73,12 +79,21 @@ void check_access(const CommandCall& call) {
   }
 }
 
-void check_database(const CommandCall& call) {
+void enter_database(const CommandCall& call) {
   if (call.command.access != Access::none && call.client.wants_other_database) {
     throw CommandError(
-        "ERR DB index is out of range: the last SELECT has failed, because there is only database 0. The command was "
-        "not carried out. Send SELECT 0.");
+        "ERR DB index is out of range: the last SELECT has failed, so the command was not carried out. Select one of "
+        "the databases 0 to 15; the cluster port has only 0.");
   }
+  if (!call.database.has_prefix()) return;
+  const Arguments keys = key_arguments(call.command, call.arguments);
+  const std::size_t most = call.service.limits.max_key_bytes;
+  for (std::size_t i = 0; i < keys.size(); i += call.command.keys.stride()) {
+    if (keys[i].size() + access::Database::kPrefixBytes > most)
+      throw CommandError(limit_text(size_limit("key", most) + ", of which the databases 1 to 15 need 16"));
+  }
+  if (call.command.access == Access::writes)
+    call.service.database_marker.note_write(call.service.unchecked_table, call.service.now());
 }
 
 void check_sizes(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value) {
@@ -101,12 +116,15 @@ Translation checked_translation(const CommandCall& call) {
 
 void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
   const Command& command = call.command;
-  check_database(call);
+  enter_database(call);
   if (command.run != nullptr && command.run(call, replier)) return;
   if (command.translate != nullptr) return run_on_keys(call, slots, replier);
   if (command.answer != nullptr) return replier.send([&](ReplyWriter& out) { command.answer(call, out); });
-  const std::shared_ptr<TableWalk> walk = command.walk(call);
-  walk->start([replier = std::move(replier)](JobResult result) mutable {
+  run_walk(*command.walk(call), replier);
+}
+
+void run_walk(TableWalk& walk, Replier& replier) {
+  walk.start([replier = std::move(replier)](JobResult result) mutable {
     replier.send_raw(std::move(result).to_reply(replier.admin()));
   });
 }

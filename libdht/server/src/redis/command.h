@@ -89,7 +89,8 @@ struct ClientState {
   std::uint64_t id = 0;
   RespVersion version = RespVersion::two;
   std::string name{};
-  /// True after a SELECT of another database than 0. Some clients ignore the error, and would write into database 0.
+  access::Database database{};
+  /// True after a SELECT that has failed. Some clients ignore the error, and would write into the former database.
   bool wants_other_database = false;
   bool has_quit = false;
   std::optional<QueuedCommands> queued{};
@@ -116,23 +117,27 @@ struct CommandCall {
   RedisService& service;
   listener::SessionHost& host;
   access::Account& account;
+  access::Database database = client.database;  ///< a later SELECT does not change it
 
   std::string_view operator[](std::size_t index) const noexcept { return arguments[index]; }
   std::size_t size() const noexcept { return arguments.size(); }
   std::string_view key() const noexcept { return arguments[1]; }
-  dht::Table& table() const { return account.table(); }
-  JobContext context() const { return {service, host, table()}; }
+  dht::Table& table() const { return account.table(database); }
+  JobContext context() const { return {service, host, table(), database}; }
 };
 
 /// Returns the arguments from the first key to the last. If `keys.step` is 2, every other one is a value.
 Arguments key_arguments(const Command& command, Arguments arguments) noexcept;
-SlotUse slots_of(const Command& command, Arguments arguments) noexcept;
+SlotUse slots_of(const CommandCall& call);
+/// Throws CommandError if the argument is not the number of a database.
+access::Database to_database(std::string_view argument);
 
 /// Throws CommandError, and logs this, if the client lacks the role or may not use one of the keys. The account's table
 /// checks each operation again. But only this check can refuse a command on several slots as a whole.
 void check_access(const CommandCall& call);
-/// Throws CommandError if the command would use another database than 0.
-void check_database(const CommandCall& call);
+/// Throws CommandError if the last SELECT has failed, or if a key is too long for the database's prefix. Before a
+/// write it also sets the DatabaseMarker.
+void enter_database(const CommandCall& call);
 /// Throws CommandError, with the limit that was hit, if the table would refuse this key or value.
 void check_sizes(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value = {});
 /// Calls the command's `translate`. Throws CommandError if the table would refuse a step, so that a command on several
@@ -140,5 +145,6 @@ void check_sizes(const listener::ConnectionLimits& limits, std::string_view key,
 Translation checked_translation(const CommandCall& call);
 /// Carries out a command that is not queued, and sends its reply. After a CommandError the Replier is unused.
 void run_command(const CommandCall& call, SlotUse slots, Replier& replier);
+void run_walk(TableWalk& walk, Replier& replier);
 
 }  // namespace dhtd::redis

@@ -48,14 +48,14 @@ IndexedCommand look_up(std::string_view name) {
   return index[place_of(name.substr(0, kLongestName), index)];
 }
 
-/// Clients that probe for a feature rely on this text.
-CommandError unknown_command(Arguments arguments) {
+/// Clients that probe for a feature rely on the beginning of this text.
+UnknownCommand unknown_command(Arguments arguments) {
   constexpr std::size_t kQuotedBytes = 128;
   std::string quoted;
   for (std::size_t i = 1; i < arguments.size() && quoted.size() < kQuotedBytes; ++i)
     quoted += "'" + std::string(excerpt_of(arguments[i]).substr(0, kQuotedBytes - quoted.size())) + "' ";
-  return CommandError("ERR unknown command '" + std::string(excerpt_of(arguments[0])) +
-                      "', with args beginning with: " + quoted);
+  const std::string name(excerpt_of(arguments[0]));
+  return {"ERR unknown command '" + name + "', with args beginning with: " + quoted + advice_without(name), name};
 }
 
 const Command& find_subcommand(const Command& parent, std::string_view name) {
@@ -64,7 +64,9 @@ const Command& find_subcommand(const Command& parent, std::string_view name) {
     return *found;
   for (char& c : parent_name)
     c = static_cast<char>(std::toupper(c));
-  throw CommandError("ERR unknown subcommand '" + std::string(excerpt_of(name)) + "'. Try " + parent_name + " HELP.");
+  const std::string shown(excerpt_of(name));
+  throw UnknownCommand("ERR unknown subcommand '" + shown + "'. Try " + parent_name + " HELP.",
+                       parent_name + '|' + shown);
 }
 
 }  // namespace
@@ -72,9 +74,10 @@ const Command& find_subcommand(const Command& parent, std::string_view name) {
 std::span<const Command> all_commands() {
   static const auto commands = [] {
     std::vector<Command> all;
-    for (const auto part : {cluster_commands(), connection_commands(), expiry_commands(), introspection_commands(),
-                            key_commands(), keyspace_commands(), multi_get_commands(), number_commands(),
-                            script_commands(), server_commands(), string_commands(), transaction_commands()}) {
+    for (const auto part :
+         {bit_commands(), cluster_commands(), connection_commands(), copying_commands(), expiry_commands(),
+          introspection_commands(), key_commands(), keyspace_commands(), multi_get_commands(), number_commands(),
+          script_commands(), server_commands(), string_commands(), transaction_commands()}) {
       all.insert(all.end(), part.begin(), part.end());
     }
     return all;

@@ -4,11 +4,23 @@
 #pragma once
 
 #include <span>
+#include <stdexcept>
+#include <string>
 #include <string_view>
 
 #include "redis/command.h"
 
 namespace dhtd::redis {
+
+/// The error for a command or subcommand that is not in the table.
+class UnknownCommand : public CommandError {
+ public:
+  UnknownCommand(const std::string& text, const std::string& name) : CommandError(text), name_(name) {}
+  std::string_view name() const noexcept { return name_.what(); }
+
+ private:
+  std::runtime_error name_;  ///< unlike a string, it is copied without an exception
+};
 
 /// All commands and subcommands.
 std::span<const Command> all_commands();
@@ -21,8 +33,10 @@ const Command* command_named(std::string_view name);
 const Command& find_command(Arguments arguments);
 
 // The parts of the table. Each is in a file of the folder `commands`.
+std::span<const Command> bit_commands();
 std::span<const Command> cluster_commands();
 std::span<const Command> connection_commands();
+std::span<const Command> copying_commands();
 std::span<const Command> expiry_commands();
 std::span<const Command> introspection_commands();
 std::span<const Command> key_commands();

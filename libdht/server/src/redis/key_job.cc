@@ -6,8 +6,6 @@
 #include <unordered_map>
 #include <utility>
 
-#include <dht/partitioner.h>
-
 #include "redis/error_texts.h"
 
 namespace dhtd::redis {
@@ -28,12 +26,12 @@ std::size_t value_bytes_in(const dht::TransactionResult& result) noexcept {
   return bytes;
 }
 
-std::deque<SlotTransaction> group_by_slot(KeyJob& job) {
+std::deque<SlotTransaction> group_by_slot(KeyJob& job, access::Database database) {
   std::deque<SlotTransaction> transactions;
   std::unordered_map<std::uint32_t, SlotTransaction*> by_slot;
   for (TranslatedCommand& command : job.commands) {
     for (std::size_t i = 0; i < command.translation.steps.size(); ++i) {
-      SlotTransaction*& transaction = by_slot[dht::hash_slot(command.translation.steps[i].key)];
+      SlotTransaction*& transaction = by_slot[database.slot_of(command.translation.steps[i].key)];
       if (transaction == nullptr || (job.may_split_slots && transaction->size() == dht::kMaxTransactionSteps)) {
         transaction = &transactions.emplace_back(job.watched);
       }
@@ -57,7 +55,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
       : context_(context), job_(std::move(job)), handler_(std::move(handler)) {}
 
   void start() {
-    transactions_ = group_by_slot(job_);
+    transactions_ = group_by_slot(job_, context_.database);
     if (const std::string_view limit = exceeded_limit_of(transactions_); !limit.empty())
       fail(dht::Errc::too_large, limit);
     begin_transactions();
@@ -154,7 +152,9 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
 
 }  // namespace
 
-std::string_view KeyJob::exceeded_limit() { return exceeded_limit_of(group_by_slot(*this)); }
+std::string_view KeyJob::exceeded_limit(access::Database database) {
+  return exceeded_limit_of(group_by_slot(*this, database));
+}
 
 std::string JobResult::to_reply(const ClusterAdmin& admin) && {
   if (!error) return std::move(replies);

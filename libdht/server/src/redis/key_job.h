@@ -20,7 +20,8 @@ namespace dhtd::redis {
 struct JobContext {
   RedisService& service;
   listener::SessionHost& host;
-  dht::Table& table;  ///< with the rights that the client had when the command began
+  dht::Table& table;            ///< with the rights that the client had when the command began
+  access::Database database{};  ///< of `table`
 };
 
 struct KeyJob {
@@ -31,7 +32,7 @@ struct KeyJob {
   bool may_split_slots = false;
 
   /// See SlotTransaction::exceeded_limit.
-  std::string_view exceeded_limit();
+  std::string_view exceeded_limit(access::Database database);
 };
 
 /// The result of commands that need several operations of the table.

@@ -198,12 +198,16 @@ bool RedisSession::begin(Arguments arguments) {
   try {
     command = &find_command(arguments);
     check_access({*command, arguments, client_, service_, host_, account});
+  } catch (const UnknownCommand& error) {
+    if (account.is_authenticated()) service_.unsupported.note_command(error.name());
+    refuse_command(arguments, error.what(), command);
+    return true;
   } catch (const CommandError& error) {
     refuse_command(arguments, error.what(), command);
     return true;
   }
   const CommandCall call{*command, arguments, client_, service_, host_, account};
-  const SlotUse slots = command->slots != nullptr ? command->slots(call) : slots_of(*command, arguments);
+  const SlotUse slots = command->slots != nullptr ? command->slots(call) : slots_of(call);
   if (client_.queued && !command->is_never_queued) {
     queue(*command, arguments, slots);
     return true;

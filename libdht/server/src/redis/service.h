@@ -17,8 +17,10 @@
 #include "listener/connection_limits.h"
 #include "metrics/process_usage.h"
 #include "metrics/request_metrics.h"
+#include "redis/database_marker.h"
 #include "redis/script_cache.h"
 #include "redis/slot_map.h"
+#include "redis/unsupported.h"
 
 namespace dhtd::redis {
 
@@ -46,7 +48,7 @@ struct ProcessFacts {
 
 /// The referenced objects must outlive the service.
 struct RedisParts {
-  dht::Table& unchecked_table;  ///< only for hints and probes; a command uses `CommandCall::table`
+  dht::Table& unchecked_table;  ///< only for what concerns no single client; a command uses `CommandCall::table`
   const ClusterAdmin& admin;
   const listener::ConnectionLimits& limits;
   bool exec_needs_one_slot = false;  ///< true: EXEC refuses keys of several hash slots
@@ -55,6 +57,7 @@ struct RedisParts {
   std::function<std::int64_t()> wall_ms;  ///< since 1970
   std::function<ProcessFacts()> process_facts;
   metrics::RequestMetrics& requests;  ///< made with `command_labels()`
+  dht::LogSink log_sink{};
 };
 
 struct RedisService : RedisParts {
@@ -63,11 +66,12 @@ struct RedisService : RedisParts {
   const dht::Instant started = now();
   SlotMapCache cluster{admin, cluster_port};
   ScriptCache scripts{};
+  DatabaseMarker database_marker{};
+  UnsupportedLog unsupported{log_sink};
   std::atomic<dht::TableCursor> random_key_cursor = 0;  ///< where the next RANDOMKEY looks
 
   // Counted since the start.
   std::atomic<std::uint64_t> connections = 0;
-  std::atomic<std::uint64_t> unknown_scripts = 0;
 };
 
 }  // namespace dhtd::redis

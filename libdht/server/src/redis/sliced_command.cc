@@ -28,7 +28,7 @@ class SlicedCommand : public std::enable_shared_from_this<SlicedCommand> {
     const std::size_t stride = call_.command.keys.stride();
     std::vector<std::uint16_t> slots;
     for (std::size_t word = 1; word < call_.size(); word += stride)
-      ++slot_ends_[slots.emplace_back(static_cast<std::uint16_t>(dht::hash_slot(call_[word])))];
+      ++slot_ends_[slots.emplace_back(static_cast<std::uint16_t>(call_.database.slot_of(call_[word])))];
     std::exclusive_scan(slot_ends_.begin(), slot_ends_.end(), slot_ends_.begin(), std::size_t{0});
     words_.resize(slots.size());
     for (std::size_t key = 0; key < slots.size(); ++key)

@@ -77,7 +77,7 @@ std::optional<Translation> SlotBatch::translate(const CommandCall& call, SlotUse
   const bool follows = empty() ? call.command.access == Access::writes
                                : slots.only_slot() == slots_.only_slot() && &call.table() == table_;
   if (!follows || bytes_ + bytes_of(call.arguments) > kMostBatchedBytes) return std::nullopt;
-  check_database(call);
+  enter_database(call);
   Translation translation = checked_translation(call);
   const std::size_t steps = translation.steps.size();
   if (translation.decide || translation.value || steps == 0 || steps_.size() + steps > dht::kMaxTransactionSteps)

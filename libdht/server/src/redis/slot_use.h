@@ -9,12 +9,14 @@
 
 #include <dht/partitioner.h>
 
+#include "access/database.h"
+
 namespace dhtd::redis {
 
 class SlotUse {
  public:
   SlotUse() = default;
-  static SlotUse of(std::string_view key) noexcept { return SlotUse(dht::hash_slot(key)); }
+  static SlotUse of(access::Database database, std::string_view key) { return SlotUse(database.slot_of(key)); }
   static SlotUse several() noexcept { return SlotUse(kSeveral); }
 
   void add(SlotUse other) noexcept {

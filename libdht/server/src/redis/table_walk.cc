@@ -16,6 +16,10 @@ void TableWalk::read_page() {
         }
         if (error) return self->finish(error);
         self->cursor_ = page.next;
+        if (!self->context_.database.has_prefix() && !self->takes_reserved_keys()) {
+          const auto is_reserved = [](const dht::ListedEntry& one) { return access::Database::is_reserved(one.key); };
+          if (std::erase_if(page.entries, is_reserved) != 0) self->has_skipped_keys_ = true;
+        }
         self->take(std::move(page));
       }));
 }

@@ -1,7 +1,7 @@
 // TableWalk: a command that reads the table page by page. A cluster client asks every node and adds the replies up, so
 // in its view the pages have only this node's partitions.
 //
-// Implementations: in commands/keyspace.cc.
+// Implementations: KeyCensus, and those in commands/keyspace.cc.
 //
 // Thread rule: used from the connection's thread.
 #pragma once
@@ -21,13 +21,17 @@ class TableWalk : public std::enable_shared_from_this<TableWalk> {
   /// Calls `handler` in a later task.
   void start(JobHandler handler) {
     handler_ = std::move(handler);
-    read_page();
+    begin();
   }
 
  protected:
-  explicit TableWalk(const CommandCall& call, dht::TableCursor from = 0)
-      : context_(call.context()), view_(call.client.view), version_(call.client.version), cursor_(from) {}
+  explicit TableWalk(const CommandCall& call, dht::TableCursor from = 0) : TableWalk(call, call.context(), from) {}
+  TableWalk(const CommandCall& call, const JobContext& context, dht::TableCursor from = 0)
+      : context_(context), view_(call.client.view), version_(call.client.version), cursor_(from) {}
 
+  virtual void begin() { read_page(); }
+  /// False: the pages of database 0 lack the keys of the other databases.
+  virtual bool takes_reserved_keys() const noexcept { return false; }
   /// The options for the next page.
   virtual dht::ListOptions options() const { return {}; }
   /// Must call `read_page` or `finish`, now or later.
@@ -38,6 +42,7 @@ class TableWalk : public std::enable_shared_from_this<TableWalk> {
   ReplyWriter reply() noexcept { return {result_.replies, version_}; }
   /// Counts memory for the reply until `finish`. Returns false if the walk must end with Errc::overloaded.
   bool count_memory(std::size_t bytes);
+  bool has_skipped_keys() const noexcept { return has_skipped_keys_; }
   void note_written() noexcept { result_.has_written = true; }
 
   const JobContext context_;
@@ -47,6 +52,7 @@ class TableWalk : public std::enable_shared_from_this<TableWalk> {
   const RespVersion version_;
   dht::TableCursor cursor_;
   std::size_t counted_bytes_ = 0;
+  bool has_skipped_keys_ = false;
   JobResult result_;
   JobHandler handler_;
 };

@@ -1,4 +1,4 @@
-// The commands on the whole table: SCAN, KEYS, DBSIZE, RANDOMKEY and FLUSHDB.
+// The commands on the whole table: SCAN, KEYS, DBSIZE, RANDOMKEY, FLUSHDB and FLUSHALL.
 
 #include <algorithm>
 #include <charconv>
@@ -7,6 +7,7 @@
 
 #include "redis/command_table.h"
 #include "redis/glob_pattern.h"
+#include "redis/key_census.h"
 #include "redis/table_walk.h"
 
 namespace dhtd::redis {
@@ -19,7 +20,9 @@ class KeySearch : public TableWalk {
       : TableWalk(call, from), pattern_(pattern) {}
 
   dht::ListOptions options() const override {
-    return {.prefix = std::string_view(pattern_.prefix()).substr(0, context_.service.limits.max_key_bytes)};
+    const std::size_t most = context_.service.limits.max_key_bytes;
+    const std::size_t room = most - std::min(most, context_.database.prefix_bytes());
+    return {.prefix = std::string_view(pattern_.prefix()).substr(0, room)};
   }
   void collect(const dht::TablePage& page) {
     for (const dht::ListedEntry& listed : page.entries) {
@@ -113,20 +116,12 @@ class ScanWalk final : public KeySearch {
   unsigned pages_ = 0;
 };
 
-class CountWalk final : public TableWalk {
+class CountWalk final : public KeyCensus {
  public:
-  explicit CountWalk(const CommandCall& call) : TableWalk(call) {}
+  explicit CountWalk(const CommandCall& call) : KeyCensus(call, call.context()) {}
 
  private:
-  dht::ListOptions options() const override { return {.only_counts = true}; }
-  void take(dht::TablePage page) override {
-    count_ += page.count;
-    if (page.next != 0) return read_page();
-    reply().integer(count_);
-    finish();
-  }
-
-  std::uint64_t count_ = 0;
+  void report(const Counts& counts) override { reply().integer(counts.front()); }
 };
 
 /// Each RANDOMKEY takes the next key of a listing, whose order is that of a hash.
@@ -135,7 +130,8 @@ class RandomKeyWalk final : public TableWalk {
   explicit RandomKeyWalk(const CommandCall& call) : TableWalk(call, call.service.random_key_cursor) {}
 
  private:
-  dht::ListOptions options() const override { return {.page_entries = 1}; }
+  /// Most keys may belong to other databases, so reading them one by one could take very long.
+  dht::ListOptions options() const override { return {.page_entries = has_skipped_keys() ? 256U : 1U}; }
   void take(dht::TablePage page) override {
     const bool has_seen_all = page.next == 0 && std::exchange(has_wrapped_, true);
     if (page.entries.empty() && !has_seen_all) return read_page();
@@ -147,14 +143,16 @@ class RandomKeyWalk final : public TableWalk {
   bool has_wrapped_ = false;
 };
 
-class FlushWalk final : public TableWalk {
+class FlushWalk : public TableWalk {
  public:
-  explicit FlushWalk(const CommandCall& call) : TableWalk(call) {
+  explicit FlushWalk(const CommandCall& call) : FlushWalk(call, call.context()) {}
+
+ protected:
+  FlushWalk(const CommandCall& call, const JobContext& context) : TableWalk(call, context) {
     const bool has_mode = call.size() == 2 && (is_word(call[1], "sync") || is_word(call[1], "async"));
     if (call.size() > 1 && !has_mode) throw CommandError(kSyntaxError);
   }
 
- private:
   void take(dht::TablePage page) override {
     page_ = std::move(page);
     Translation erases{.reply = reply_existed_count};
@@ -169,7 +167,27 @@ class FlushWalk final : public TableWalk {
                 });
   }
 
+ private:
   dht::TablePage page_;
+};
+
+/// Reads the table once for all databases. So it must apply the token's prefix by itself.
+class FlushAllWalk final : public FlushWalk {
+ public:
+  explicit FlushAllWalk(const CommandCall& call)
+      : FlushWalk(call, {call.service, call.host, call.service.unchecked_table}), account_(call.account) {}
+
+ private:
+  bool takes_reserved_keys() const noexcept override { return true; }
+  void take(dht::TablePage page) override {
+    std::erase_if(page.entries, [this](const dht::ListedEntry& listed) {
+      const std::string_view key = listed.key;
+      return key == DatabaseMarker::kKey || !account_.may_use(key.substr(access::Database::of(key).prefix_bytes()));
+    });
+    FlushWalk::take(std::move(page));
+  }
+
+  const access::Account& account_;
 };
 
 template <typename Walk>
@@ -179,7 +197,7 @@ std::shared_ptr<TableWalk> make_walk(const CommandCall& call) {
 
 constexpr Command kKeyspaceCommands[] = {
     {.name = "dbsize", .arity = 1, .access = Access::reads, .walk = make_walk<CountWalk>},
-    {.name = "flushall", .arity = -1, .access = Access::writes, .walk = make_walk<FlushWalk>},
+    {.name = "flushall", .arity = -1, .access = Access::writes, .walk = make_walk<FlushAllWalk>},
     {.name = "flushdb", .arity = -1, .access = Access::writes, .walk = make_walk<FlushWalk>},
     {.name = "keys", .arity = 2, .access = Access::reads, .walk = make_walk<KeysWalk>},
     {.name = "randomkey", .arity = 1, .access = Access::reads, .walk = make_walk<RandomKeyWalk>},

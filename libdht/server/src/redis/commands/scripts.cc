@@ -22,10 +22,12 @@ const KnownScript& load_script(RedisService& service, std::string_view text) {
     service.scripts.add(sha1, *script);
     return *script;
   }
-  ++service.unknown_scripts;
-  throw CommandError("ERR unknown script " + sha1 +
-                     ": dhtd has no Lua, and runs only the scripts of the lock and limiter libraries that its redis.md "
-                     "lists. Nothing was changed. Use WATCH and MULTI instead.");
+  service.unsupported.note_script(sha1);
+  throw CommandError(
+      "ERR unknown script " + sha1 +
+      ": dhtd has no Lua, and runs only the scripts of the lock and limiter libraries that its redis.md "
+      "lists. Nothing was changed. In your own code, use WATCH and MULTI. If a library has sent the script, "
+      "use one of those libraries, or give this one a Redis of its own.");
 }
 
 void check_key_count(const CommandCall& call) {
@@ -42,7 +44,7 @@ Translation translate_script(const CommandCall& call, const KnownScript& script)
     throw CommandError("ERR the script was not run: it needs a key and " + std::to_string(script.least_values) +
                        " further arguments");
   }
-  if (slots_of(call.command, call.arguments).is_several()) throw CommandError(kCrossSlot);
+  if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
   return script.translate({call, keys, values});
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <numeric>
 #include <string>
 #include <utility>
@@ -11,6 +12,7 @@
 
 #include "redis/command_table.h"
 #include "redis/glob_pattern.h"
+#include "redis/key_census.h"
 
 namespace dhtd::redis {
 namespace {
@@ -81,6 +83,15 @@ void add_command_counts(InfoText& info, const metrics::RequestMetrics& requests)
   }
 }
 
+/// Clients need all three fields, but `expires` and `avg_ttl` are always 0.
+void add_keyspace(InfoText& info, const KeyCensus::Counts& counts) {
+  info.section("Keyspace");
+  for (std::size_t number = 0; number < counts.size(); ++number) {
+    if (counts[number] != 0)
+      info.field(fmt::format("db{}", number), fmt::format("keys={},expires=0,avg_ttl=0", counts[number]));
+  }
+}
+
 void info(const CommandCall& call, ReplyWriter& out) {
   const RedisService& service = call.service;
   const ProcessFacts process = service.process_facts();
@@ -121,7 +132,8 @@ void info(const CommandCall& call, ReplyWriter& out) {
   info.field("rejected_connections", process.rejected_connections);
   info.field("expired_keys", process.expired);
   info.field("evicted_keys", process.evicted);
-  info.field("unknown_scripts", service.unknown_scripts.load());
+  info.field("unknown_commands", service.unsupported.commands());
+  info.field("unknown_scripts", service.unsupported.scripts());
   info.section("Replication");
   info.field("role", "master");
   info.field("connected_slaves", 0);
@@ -132,11 +144,40 @@ void info(const CommandCall& call, ReplyWriter& out) {
   add_command_counts(info, service.requests);
   info.section("Cluster");
   info.field("cluster_enabled", int{call.client.view == View::cluster});
-  info.section("Keyspace");
-  // Clients need all three fields. `keys` counts all entries; `expires` and `avg_ttl` are always 0.
-  if (const std::uint64_t keys = entries_in(status, call.client.view))
-    info.field("db0", fmt::format("keys={},expires=0,avg_ttl=0", keys));
+  add_keyspace(info, {entries_in(status, call.client.view)});
   out.verbatim(info.text());
+}
+
+/// Only INFO keyspace tells the databases apart, because that reads all keys, and clients send INFO when they connect.
+class KeyspaceWalk final : public KeyCensus {
+ public:
+  explicit KeyspaceWalk(const CommandCall& call)
+      : KeyCensus(call, {call.service, call.host, call.service.unchecked_table}), view_(call.client.view) {}
+
+ private:
+  void begin_without_marker() override {
+    report({entries_in(context_.service.admin.status(), view_)});
+    finish();
+  }
+  void report(const Counts& counts) override {
+    InfoText info({});
+    add_keyspace(info, view_ == View::cluster ? Counts{counts.front()} : counts);
+    reply().verbatim(info.text());
+  }
+
+  const View view_;
+};
+
+bool asks_only_for_keyspace(const CommandCall& call) { return call.size() == 2 && is_word(call[1], "keyspace"); }
+
+SlotUse slots_of_info(const CommandCall& call) {
+  return asks_only_for_keyspace(call) && !call.client.queued ? SlotUse::several() : SlotUse();
+}
+
+bool run_info_keyspace(const CommandCall& call, Replier& replier) {
+  if (!asks_only_for_keyspace(call)) return false;
+  run_walk(*std::make_shared<KeyspaceWalk>(call), replier);
+  return true;
 }
 
 void config_get(const CommandCall& call, ReplyWriter& out) {
@@ -146,7 +187,7 @@ void config_get(const CommandCall& call, ReplyWriter& out) {
       {"appendonly", process.is_durable ? "yes" : "no"},
       {"cluster-enabled", call.client.view == View::cluster ? "yes" : "no"},
       {"cluster-require-full-coverage", "no"},
-      {"databases", "1"},
+      {"databases", call.client.view == View::cluster ? "1" : std::to_string(access::Database::kCount)},
       {"maxclients", std::to_string(process.max_clients)},
       {"maxmemory", std::to_string(process.max_memory_bytes)},
       {"maxmemory-policy", std::string(eviction_policy(*call.service.admin.map()))},
@@ -185,7 +226,7 @@ void wait_for_backups(const CommandCall& call, ReplyWriter& out) {
 constexpr Command kServerCommands[] = {
     {.name = "config", .arity = -2},
     {.name = "config|get", .arity = -3, .answer = config_get},
-    {.name = "info", .arity = -1, .answer = info},
+    {.name = "info", .arity = -1, .answer = info, .run = run_info_keyspace, .slots = slots_of_info},
     {.name = "time", .arity = 1, .answer = time_of_day},
     {.name = "wait", .arity = 3, .answer = wait_for_backups},
 };

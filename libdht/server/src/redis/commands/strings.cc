@@ -147,7 +147,7 @@ Translation mset(const CommandCall& call) {
 
 Translation msetnx(const CommandCall& call) {
   if (call.size() % 2 == 0) throw wrong_number_of_arguments(call.command.name);
-  if (slots_of(call.command, call.arguments).is_several()) throw CommandError(kCrossSlot);
+  if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
   if (call.size() / 2 > dht::kMaxTransactionSteps) throw CommandError(limit_text(kStepsLimit));
   return all_or_none(Precondition::absent(), mset(call).steps, 1);
 }
@@ -160,8 +160,7 @@ Translation overwrite(const CommandCall& call, std::optional<std::size_t> offset
           .decide = [key = call.key(), offset, bytes, most = call.service.limits.max_value_bytes](StepResults read) {
             std::string value(value_of(read[0]));
             const std::size_t at = offset.value_or(value.size());
-            if (at + bytes.size() > most)
-              throw CommandError("ERR string exceeds maximum allowed size (option --max-value-bytes)");
+            if (at + bytes.size() > most) throw CommandError(kStringTooLong);
             value.resize(std::max(value.size(), at + bytes.size()));
             bytes.copy(value.data() + at, bytes.size());
             ReplyFunction reply = integer_reply(std::ssize(value)).reply;
@@ -199,6 +198,7 @@ constexpr Command kStringCommands[] = {
     {"setnx", 3, Access::writes, kOneKey, msetnx},
     {"setrange", 4, Access::writes, kOneKey, setrange},
     {"strlen", 2, Access::reads, kOneKey, string_length},
+    {"substr", 4, Access::reads, kOneKey, getrange},
 };
 
 }  // namespace

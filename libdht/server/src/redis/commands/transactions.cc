@@ -6,9 +6,11 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "base/integer_text.h"
 #include "redis/command_table.h"
 #include "redis/error_texts.h"
 #include "redis/table_walk.h"
@@ -37,7 +39,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     // The first stage checks itself. The others must be checked before the first one writes.
     std::string_view limit = prepared_bytes_ > kMostPreparedBytes ? "commands without keys reply at most 1 MiB" : "";
     for (auto stage = stages_.begin() + 1; stage != stages_.end() && limit.empty(); ++stage)
-      limit = stage->job.exceeded_limit();
+      limit = stage->job.exceeded_limit(context_.database);
     limit.empty() ? run_next_stage() : take({.error = dht::Errc::too_large, .limit = limit});
   }
 
@@ -55,7 +57,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   }
 
   void prepare(const CommandCall& call) try {
-    check_database(call);
+    enter_database(call);
     if (call.command.translate != nullptr) return add(checked_translation(call));
     if (call.command.walk != nullptr) return stages_.push_back({.walk = call.command.walk(call)});
     std::string reply;
@@ -121,8 +123,18 @@ void discard(const CommandCall& call, ReplyWriter& out) {
 SlotUse slots_of_exec(const CommandCall& call) {
   SlotUse slots = call.client.queued ? call.client.queued->slots : SlotUse();
   for (const auto& [key, version] : call.client.watched)
-    slots.add(SlotUse::of(key));
+    slots.add(SlotUse::of(call.database, key));
   return slots;
+}
+
+/// The hash slots of a transaction are found while it is queued, so it must stay in one database.
+void check_one_database(const CommandCall& call, const QueuedCommands::Item& item) {
+  if (item.command->name != "select") return;
+  const std::optional<std::int64_t> number = dht::base::parse_integer(item.arguments.get()[1]);
+  if (number && *number != call.database.number()) {
+    throw CommandError(
+        "EXECABORT Transaction discarded because of a SELECT of another database. Send the SELECT before MULTI.");
+  }
 }
 
 bool exec(const CommandCall& call, Replier& replier) {
@@ -131,8 +143,10 @@ bool exec(const CommandCall& call, Replier& replier) {
   if (client.queued->has_error) throw CommandError("EXECABORT Transaction discarded because of previous errors.");
   if (!client.watch_error.empty()) throw CommandError(client.watch_error);
   // The token may have lost rights since the commands were queued.
-  for (const QueuedCommands::Item& item : client.queued->items)
+  for (const QueuedCommands::Item& item : client.queued->items) {
     check_access({*item.command, item.arguments.get(), call.client, call.service, call.host, call.account});
+    check_one_database(call, item);
+  }
   const bool needs_one_slot = call.service.exec_needs_one_slot || !client.watched.empty();
   if (needs_one_slot && slots_of_exec(call).is_several()) throw CommandError(kCrossSlot);
   std::make_shared<ExecRun>(call, std::move(replier))->start();

@@ -1,0 +1,154 @@
+// The commands that treat a value as an array of bits. Bit 0 is the highest bit of the first byte.
+
+#include <algorithm>
+#include <bit>
+#include <cstdint>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "redis/command_table.h"
+
+namespace dhtd::redis {
+namespace {
+
+constexpr std::int64_t kBitsOfByte = 8;
+constexpr unsigned kAllBits = 0xFF;
+
+unsigned mask_of(std::int64_t bit) noexcept { return 0x80U >> (bit % kBitsOfByte); }
+
+std::size_t byte_of(std::int64_t bit) noexcept { return static_cast<std::size_t>(bit / kBitsOfByte); }
+
+bool is_bit_set(std::string_view value, std::int64_t bit) noexcept {
+  return byte_of(bit) < value.size() && (static_cast<unsigned char>(value[byte_of(bit)]) & mask_of(bit)) != 0;
+}
+
+std::int64_t to_bit_offset(std::string_view argument) {
+  constexpr const char* kError = "ERR bit offset is not an integer or out of range";
+  const std::int64_t offset = to_integer(argument, kError);
+  if (offset < 0 || offset > std::int64_t{UINT32_MAX}) throw CommandError(kError);
+  return offset;
+}
+
+Translation getbit(const CommandCall& call) {
+  return {{Step::read(call.key())}, [bit = to_bit_offset(call[2])](ReplyWriter& out, StepResults results) {
+            out.integer(is_bit_set(value_of(results[0]), bit) ? 1 : 0);
+          }};
+}
+
+Translation setbit(const CommandCall& call) {
+  const std::int64_t bit = to_bit_offset(call[2]);
+  if (call[3] != "0" && call[3] != "1") throw CommandError("ERR bit is not an integer or out of range");
+  if (byte_of(bit) >= call.service.limits.max_value_bytes) throw CommandError(kStringTooLong);
+  return {.steps = {Step::read(call.key())},
+          .decide = [key = call.key(), bit, sets = call[3] == "1"](StepResults read) {
+            std::string value(value_of(read[0]));
+            const bool was_set = is_bit_set(value, bit);
+            value.resize(std::max(value.size(), byte_of(bit) + 1));
+            char& byte = value[byte_of(bit)];
+            if (was_set != sets) byte = static_cast<char>(static_cast<unsigned char>(byte) ^ mask_of(bit));
+            return replace_value(key, std::move(value), integer_reply(was_set ? 1 : 0).reply);
+          }};
+}
+
+/// The arguments "start end [BYTE | BIT]". A negative index counts from the end.
+struct BitRange {
+  std::int64_t start = 0;
+  std::optional<std::int64_t> end{};
+  std::int64_t bits_of_unit = kBitsOfByte;
+
+  /// The first bit of the range in a value of this size, and the bit after its last one.
+  std::pair<std::int64_t, std::int64_t> bits_in(std::string_view value) const noexcept {
+    const std::int64_t units = std::ssize(value) * kBitsOfByte / bits_of_unit;
+    const auto from_front = [units](std::int64_t index) {
+      return std::min(index >= 0 ? index : std::max<std::int64_t>(index + units, 0), units);
+    };
+    return {from_front(start) * bits_of_unit, std::min(from_front(end.value_or(-1)) + 1, units) * bits_of_unit};
+  }
+};
+
+BitRange parse_bit_range(Arguments words) {
+  BitRange range;
+  if (words.size() > 3) throw CommandError(kSyntaxError);
+  if (!words.empty()) range.start = to_integer(words[0]);
+  if (words.size() > 1) range.end = to_integer(words[1]);
+  if (words.size() > 2 && !is_word(words[2], "byte")) {
+    if (!is_word(words[2], "bit")) throw CommandError(kSyntaxError);
+    range.bits_of_unit = 1;
+  }
+  return range;
+}
+
+/// The bits of the byte that has bit `from`, but only those from there on and before bit `end`.
+unsigned bits_between(unsigned byte, std::int64_t from, std::int64_t end) noexcept {
+  const std::int64_t bits_before_end = std::min(end - from / kBitsOfByte * kBitsOfByte, kBitsOfByte);
+  return byte & (kAllBits >> (from % kBitsOfByte)) & ~(kAllBits >> bits_before_end);
+}
+
+std::int64_t next_byte_boundary(std::int64_t bit) noexcept { return (bit / kBitsOfByte + 1) * kBitsOfByte; }
+
+std::int64_t count_bits(std::string_view value, const BitRange& range) noexcept {
+  if (range.start < 0 && range.end.value_or(-1) < range.start) return 0;
+  std::int64_t count = 0;
+  for (auto [bit, end] = range.bits_in(value); bit < end; bit = next_byte_boundary(bit))
+    count += std::popcount(bits_between(static_cast<unsigned char>(value[byte_of(bit)]), bit, end));
+  return count;
+}
+
+/// Without an end of the range, zeros follow the value.
+std::int64_t find_bit(std::string_view value, const BitRange& range, bool is_set) noexcept {
+  const auto [first, end] = range.bits_in(value);
+  for (std::int64_t bit = first; bit < end; bit = next_byte_boundary(bit)) {
+    const unsigned byte = static_cast<unsigned char>(value[byte_of(bit)]);
+    const auto found = static_cast<std::uint8_t>(bits_between(is_set ? byte : ~byte, bit, end));
+    if (found != 0) return bit / kBitsOfByte * kBitsOfByte + std::countl_zero(found);
+  }
+  return is_set || range.end || first >= end ? -1 : end;
+}
+
+/// Redis looks at the range only if the key exists.
+Translation refuse_range(const CommandCall& call, const CommandError& error, std::int64_t if_absent) {
+  return {{read_without_value(call.key())},
+          [text = std::string(error.what()), if_absent](ReplyWriter& out, StepResults results) {
+            results[0].existed ? out.error(text) : out.integer(if_absent);
+          }};
+}
+
+Translation bitcount(const CommandCall& call) try {
+  if (call.size() == 3) throw CommandError(kSyntaxError);
+  return {{Step::read(call.key())},
+          [range = parse_bit_range(call.arguments.subspan(2))](ReplyWriter& out, StepResults results) {
+            out.integer(count_bits(value_of(results[0]), range));
+          }};
+} catch (const CommandError& error) {
+  return refuse_range(call, error, 0);
+}
+
+Translation bitpos(const CommandCall& call) {
+  const std::int64_t wanted = to_integer(call[2]);
+  if (wanted != 0 && wanted != 1) throw CommandError("ERR The bit argument must be 1 or 0.");
+  const std::int64_t if_absent = wanted == 1 ? -1 : 0;
+  try {
+    return {
+        {Step::read(call.key())},
+        [range = parse_bit_range(call.arguments.subspan(3)), wanted, if_absent](ReplyWriter& out, StepResults results) {
+          out.integer(results[0].existed ? find_bit(value_of(results[0]), range, wanted == 1) : if_absent);
+        }};
+  } catch (const CommandError& error) {
+    return refuse_range(call, error, if_absent);
+  }
+}
+
+constexpr Command kBitCommands[] = {
+    {"bitcount", -2, Access::reads, kOneKey, bitcount},
+    {"bitpos", -3, Access::reads, kOneKey, bitpos},
+    {"getbit", 3, Access::reads, kOneKey, getbit},
+    {"setbit", 4, Access::writes, kOneKey, setbit},
+};
+
+}  // namespace
+
+std::span<const Command> bit_commands() { return kBitCommands; }
+
+}  // namespace dhtd::redis

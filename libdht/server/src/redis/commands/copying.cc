@@ -1,0 +1,83 @@
+// The commands that give a value another key: RENAME, RENAMENX and COPY. Both keys must be in one hash slot.
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "redis/command_table.h"
+
+namespace dhtd::redis {
+namespace {
+
+constexpr const char* kNoSuchKey = "ERR no such key";
+
+/// `decide` gets the results for the source and for the destination.
+Translation read_both(const CommandCall& call, std::function<Translation(StepResults)> decide) {
+  if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
+  return {.steps = {Step::read(call[1]), read_without_value(call[2])}, .decide = std::move(decide)};
+}
+
+/// Stores the value and the TTL of `source`.
+Translation put_copy(std::string_view key, const dht::StepResult& source, ReplyFunction reply) {
+  Translation translation = replace_value(key, std::string(value_of(source)), std::move(reply));
+  translation.steps.front().ttl =
+      source.ttl ? dht::Ttl(std::clamp(*source.ttl, std::chrono::milliseconds(1), dht::Ttl::kLongest)) : dht::Ttl();
+  return translation;
+}
+
+Translation move_entry(std::string_view from, std::string_view to, const dht::StepResult& source, ReplyFunction reply) {
+  Translation translation = put_copy(to, source, std::move(reply));
+  translation.steps.push_back(Step::erase(from));
+  return translation;
+}
+
+Translation rename_key(const CommandCall& call) {
+  return read_both(call, [from = call[1], to = call[2]](StepResults read) {
+    if (!read[0].existed) throw CommandError(kNoSuchKey);
+    return from == to ? fixed_reply("+OK\r\n") : move_entry(from, to, read[0], reply_ok);
+  });
+}
+
+Translation rename_if_absent(const CommandCall& call) {
+  return read_both(call, [from = call[1], to = call[2]](StepResults read) {
+    if (!read[0].existed) throw CommandError(kNoSuchKey);
+    return read[1].existed ? integer_reply(0) : move_entry(from, to, read[0], integer_reply(1).reply);
+  });
+}
+
+Translation copy_key(const CommandCall& call) {
+  bool replaces = false;
+  access::Database target = call.database;
+  for (std::size_t i = 3; i < call.size(); ++i) {
+    if (is_word(call[i], "replace")) {
+      replaces = true;
+    } else if (is_word(call[i], "db") && i + 1 < call.size()) {
+      target = to_database(call[++i]);
+    } else {
+      throw CommandError(kSyntaxError);
+    }
+  }
+  if (target != call.database)
+    throw CommandError("ERR dhtd copies only within one database, so nothing was changed. Use GET, SELECT and SET.");
+  if (call[1] == call[2]) throw CommandError("ERR source and destination objects are the same");
+  return read_both(call, [to = call[2], replaces](StepResults read) {
+    if (!read[0].existed || (read[1].existed && !replaces)) return integer_reply(0);
+    return put_copy(to, read[0], integer_reply(1).reply);
+  });
+}
+
+constexpr KeyPositions kTwoKeys{1, 2, 1};
+
+constexpr Command kCopyingCommands[] = {
+    {"copy", -3, Access::writes, kTwoKeys, copy_key},
+    {"rename", 3, Access::writes, kTwoKeys, rename_key},
+    {"renamenx", 3, Access::writes, kTwoKeys, rename_if_absent},
+};
+
+}  // namespace
+
+std::span<const Command> copying_commands() { return kCopyingCommands; }
+
+}  // namespace dhtd::redis

@@ -1,0 +1,94 @@
+#include "redis/unsupported.h"
+
+#include <algorithm>
+#include <cstddef>
+
+#include <fmt/core.h>
+
+#include "redis/arguments.h"
+
+namespace dhtd::redis {
+namespace {
+
+/// Limits the memory and the log for a client that invents names.
+constexpr std::size_t kMostLoggedNames = 256;
+constexpr std::size_t kLongestLoggedName = 24;
+
+struct CommandFamily {
+  std::string_view feature;
+  std::string_view commands;  ///< each between blanks
+};
+
+constexpr CommandFamily kMissingFamilies[] = {
+    {"lists",
+     " blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset "
+     "ltrim rpop rpoplpush rpush rpushx sort sort_ro "},
+    {"hashes",
+     " hdel hexists hget hgetall hincrby hincrbyfloat hkeys hlen hmget hmset hrandfield hscan hset hsetnx hstrlen "
+     "hvals "},
+    {"sets",
+     " sadd scard sdiff sdiffstore sinter sintercard sinterstore sismember smembers smismember smove spop srandmember "
+     "srem sscan sunion sunionstore "},
+    {"sorted sets",
+     " bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount "
+     "zmpop "
+     "zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem zremrangebylex "
+     "zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion "
+     "zunionstore "},
+    {"streams",
+     " xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim "},
+    {"pub/sub", " psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe unsubscribe "},
+    {"HyperLogLogs", " pfadd pfcount pfmerge "},
+    {"geospatial indexes",
+     " geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch "
+     "geosearchstore "},
+    {"Lua", " eval_ro evalsha_ro fcall fcall_ro function "},
+};
+
+/// Anything else may be a value or a password that a confused client has sent in place of a command.
+bool looks_like_name(std::string_view word) noexcept {
+  return word.size() <= kLongestLoggedName && std::ranges::all_of(word, [](char c) {
+           return (c >= 'a' && c <= 'z') || std::string_view("._-|").find(c) != std::string_view::npos;
+         });
+}
+
+}  // namespace
+
+std::string advice_without(std::string_view command) {
+  const std::string name = to_lower(excerpt_of(command));
+  if (!looks_like_name(name)) return {};
+  for (const CommandFamily& family : kMissingFamilies) {
+    if (family.commands.find(' ' + name + ' ') == std::string_view::npos) continue;
+    return fmt::format(
+        "dhtd has no {}, so nothing was changed. If a library has sent this, turn off its feature that "
+        "needs them, or give this feature a Redis of its own. See redis.md of dhtd.",
+        family.feature);
+  }
+  return {};
+}
+
+void UnsupportedLog::note_command(std::string_view name) {
+  ++commands_;
+  const std::string lower = to_lower(excerpt_of(name));
+  const std::string advice = advice_without(name);
+  log_once(logged_commands_, looks_like_name(lower) ? "the unknown command '" + lower + "'" : "an unreadable command",
+           advice.empty() ? "redis.md lists the commands of dhtd." : advice);
+}
+
+void UnsupportedLog::note_script(std::string_view sha1) {
+  ++scripts_;
+  log_once(logged_scripts_, "the unknown script " + std::string(sha1),
+           "dhtd has no Lua; redis.md lists the libraries whose scripts work.");
+}
+
+void UnsupportedLog::log_once(std::set<std::string>& logged, const std::string& subject, std::string_view advice) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (logged.size() == kMostLoggedNames || !logged.insert(subject).second) return;
+  }
+  if (log_)
+    log_(dht::LogLevel::warning,
+         fmt::format("a Redis client has sent {}, which is logged only once: {}", subject, advice));
+}
+
+}  // namespace dhtd::redis

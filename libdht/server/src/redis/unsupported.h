@@ -1,0 +1,45 @@
+// What the node does about commands and scripts that it lacks: it gives the client advice, and tells the operator,
+// because many programs hide such errors.
+//
+// Thread rule: may be used from any thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <dht/log.h>
+
+namespace dhtd::redis {
+
+/// Says what a user can do without this command of Redis. Empty if the name is none of Redis' data commands.
+std::string advice_without(std::string_view command);
+
+/// Counts the refusals, and logs each name once.
+class UnsupportedLog {
+ public:
+  explicit UnsupportedLog(dht::LogSink log) : log_(std::move(log)) {}
+
+  /// `name` comes from the client. A subcommand is named like "client|list".
+  void note_command(std::string_view name);
+  void note_script(std::string_view sha1);
+  std::uint64_t commands() const noexcept { return commands_; }
+  std::uint64_t scripts() const noexcept { return scripts_; }
+
+ private:
+  void log_once(std::set<std::string>& logged, const std::string& subject, std::string_view advice);
+
+  const dht::LogSink log_;
+  std::atomic<std::uint64_t> commands_ = 0;
+  std::atomic<std::uint64_t> scripts_ = 0;
+
+  std::mutex mutex_;  ///< guards the members below
+  std::set<std::string> logged_commands_;
+  std::set<std::string> logged_scripts_;
+};
+
+}  // namespace dhtd::redis

@@ -1,0 +1,49 @@
+// Unknown commands and scripts are counted, and logged once.
+#include "redis/unsupported.h"
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "redis/command_table.h"
+
+namespace dhtd::redis::unsupported_test {
+namespace {
+
+struct Noted {
+  std::vector<std::string> lines;
+  UnsupportedLog log{[this](dht::LogLevel, std::string_view line) { lines.emplace_back(line); }};
+};
+
+TEST_CASE_FIXTURE(Noted, "each unknown command and script is logged once") {
+  for (const char* name : {"LPUSH", "lpush", "JSON.SET"})
+    log.note_command(name);
+  log.note_script("abc");
+  log.note_script("abc");
+  CHECK(log.commands() == 3);
+  CHECK(log.scripts() == 2);
+  REQUIRE(lines.size() == 3);
+  CHECK(lines[0].find("'lpush', which is logged only once: dhtd has no lists") != std::string::npos);
+  CHECK(lines[1].find("'json.set'") != std::string::npos);
+  CHECK(lines[2].find("script abc") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(Noted, "invented names fill neither the log nor the memory, and a password is not logged") {
+  log.note_command("s3cret\n");
+  CHECK(lines.at(0).find("s3cret") == std::string::npos);
+  for (char first = 'a'; first <= 'z'; ++first) {
+    for (char second = 'a'; second <= 'z'; ++second)
+      log.note_command(std::string{first, second});
+  }
+  CHECK(lines.size() == 256);
+}
+
+TEST_CASE("no command of the table is described as missing") {
+  for (const Command& command : all_commands())
+    CHECK_MESSAGE(advice_without(command.name).empty(), std::string(command.name));
+}
+
+}  // namespace
+}  // namespace dhtd::redis::unsupported_test
