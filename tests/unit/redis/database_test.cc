@@ -1,4 +1,5 @@
 // The databases 1 to 15. tests/redis compares their replies with Redis; these cases look at the table behind them.
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -33,8 +34,18 @@ TEST_CASE_FIXTURE(Served, "a long command stays in its database, even if a SELEC
 TEST_CASE("a key must leave room for the prefix of its database") {
   Served served{.limits = {.max_key_bytes = 20}};
   CHECK(served.wire.ask("SELECT 1\nSET abcd 1") == "+OK\r\n+OK\r\n");
-  CHECK(served.wire.ask("MSET a 1 abcde 2").find("databases 1 to 15 need 16") != std::string::npos);
+  CHECK(served.wire.ask("MSET a 1 abcde 2").find("16 bytes less") != std::string::npos);
+  CHECK(served.wire.ask("WATCH abcde\nMULTI\nSET a 1\nEXEC").find("+QUEUED\r\n-ERR") != std::string::npos);
   CHECK(served.wire.ask("EXISTS a") == ":0\r\n");
+}
+
+TEST_CASE_FIXTURE(Served, "RANDOMKEY reaches each key of database 0 among those of another database") {
+  for (int key = 0; key < 20; ++key)
+    wire.ask("SELECT 1\nSET other" + std::to_string(key) + " v\nSELECT 0\nSET " + std::to_string(key) + " v");
+  std::set<std::string> replies;
+  for (int i = 0; i < 1000; ++i)
+    replies.insert(wire.ask("RANDOMKEY"));
+  CHECK(replies.size() == 20);
 }
 
 TEST_CASE("the prefix of a token applies in each database") {

@@ -38,6 +38,8 @@ TEST_CASE_FIXTURE(Noted, "invented names fill neither the log nor the memory, an
       log.note_command(std::string{first, second});
   }
   CHECK(lines.size() == 256);
+  log.note_command("HSET");
+  CHECK(lines.size() == 257);
 }
 
 TEST_CASE("no command of the table is described as missing") {

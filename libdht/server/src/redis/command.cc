@@ -80,7 +80,7 @@ void check_access(const CommandCall& call) {
 }
 
 void enter_database(const CommandCall& call) {
-  if (call.command.access != Access::none && call.client.wants_other_database) {
+  if (call.command.access != Access::none && call.client.has_select_failed) {
     throw CommandError(
         "ERR DB index is out of range: the last SELECT has failed, so the command was not carried out. Select one of "
         "the databases 0 to 15; the cluster port has only 0.");
@@ -90,7 +90,7 @@ void enter_database(const CommandCall& call) {
   const std::size_t most = call.service.limits.max_key_bytes;
   for (std::size_t i = 0; i < keys.size(); i += call.command.keys.stride()) {
     if (keys[i].size() + access::Database::kPrefixBytes > most)
-      throw CommandError(limit_text(size_limit("key", most) + ", of which the databases 1 to 15 need 16"));
+      throw CommandError(limit_text(size_limit("key", most) + ", and 16 bytes less outside of database 0"));
   }
   if (call.command.access == Access::writes)
     call.service.database_marker.note_write(call.service.unchecked_table, call.service.now());
@@ -116,7 +116,12 @@ Translation checked_translation(const CommandCall& call) {
 
 void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
   const Command& command = call.command;
-  enter_database(call);
+  try {
+    enter_database(call);
+  } catch (const CommandError& error) {
+    if (command.name == "watch" && !call.client.queued) call.client.watch_error = error.what();
+    throw;
+  }
   if (command.run != nullptr && command.run(call, replier)) return;
   if (command.translate != nullptr) return run_on_keys(call, slots, replier);
   if (command.answer != nullptr) return replier.send([&](ReplyWriter& out) { command.answer(call, out); });

@@ -91,7 +91,7 @@ struct ClientState {
   std::string name{};
   access::Database database{};
   /// True after a SELECT that has failed. Some clients ignore the error, and would write into the former database.
-  bool wants_other_database = false;
+  bool has_select_failed = false;
   bool has_quit = false;
   std::optional<QueuedCommands> queued{};
   WatchedVersions watched{};

@@ -55,7 +55,8 @@ UnknownCommand unknown_command(Arguments arguments) {
   for (std::size_t i = 1; i < arguments.size() && quoted.size() < kQuotedBytes; ++i)
     quoted += "'" + std::string(excerpt_of(arguments[i]).substr(0, kQuotedBytes - quoted.size())) + "' ";
   const std::string name(excerpt_of(arguments[0]));
-  return {"ERR unknown command '" + name + "', with args beginning with: " + quoted + advice_without(name), name};
+  if (const std::string advice = advice_without(name); !advice.empty()) quoted += "- " + advice;
+  return {"ERR unknown command '" + name + "', with args beginning with: " + quoted, name};
 }
 
 const Command& find_subcommand(const Command& parent, std::string_view name) {

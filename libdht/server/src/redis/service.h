@@ -72,6 +72,7 @@ struct RedisService : RedisParts {
 
   // Counted since the start.
   std::atomic<std::uint64_t> connections = 0;
+  std::atomic<std::uint64_t> random_keys = 0;
 };
 
 }  // namespace dhtd::redis

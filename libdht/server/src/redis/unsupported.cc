@@ -60,8 +60,8 @@ std::string advice_without(std::string_view command) {
   for (const CommandFamily& family : kMissingFamilies) {
     if (family.commands.find(' ' + name + ' ') == std::string_view::npos) continue;
     return fmt::format(
-        "dhtd has no {}, so nothing was changed. If a library has sent this, turn off its feature that "
-        "needs them, or give this feature a Redis of its own. See redis.md of dhtd.",
+        "dhtd has no {}, so nothing was changed. Turn off the library feature that sends this command, "
+        "or point it at a Redis. See redis.md of dhtd.",
         family.feature);
   }
   return {};
@@ -71,7 +71,8 @@ void UnsupportedLog::note_command(std::string_view name) {
   ++commands_;
   const std::string lower = to_lower(excerpt_of(name));
   const std::string advice = advice_without(name);
-  log_once(logged_commands_, looks_like_name(lower) ? "the unknown command '" + lower + "'" : "an unreadable command",
+  log_once(advice.empty() ? logged_others_ : logged_commands_,
+           looks_like_name(lower) ? "the unknown command '" + lower + "'" : "an unreadable command",
            advice.empty() ? "redis.md lists the commands of dhtd." : advice);
 }
 

@@ -39,6 +39,7 @@ class UnsupportedLog {
 
   std::mutex mutex_;  ///< guards the members below
   std::set<std::string> logged_commands_;
+  std::set<std::string> logged_others_;  ///< apart, so that invented names crowd out no command of Redis
   std::set<std::string> logged_scripts_;
 };
 

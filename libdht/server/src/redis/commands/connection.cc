@@ -80,14 +80,14 @@ void hello(const CommandCall& call, ReplyWriter& out) {
 
 void select_database(const CommandCall& call, ReplyWriter& out) {
   ClientState& client = call.client;
-  client.wants_other_database = to_integer(call[1]) != 0;
-  if (client.wants_other_database && client.view == View::cluster)
+  client.has_select_failed = to_integer(call[1]) != 0;
+  if (client.has_select_failed && client.view == View::cluster)
     throw CommandError("ERR SELECT is not allowed in cluster mode");
   const access::Database database = to_database(call[1]);
   if (database != client.database && !client.watched.empty())
     client.watch_error = "ERR nothing was changed, because a SELECT came after WATCH. Send the SELECT first.";
   client.database = database;
-  client.wants_other_database = false;
+  client.has_select_failed = false;
   out.ok();
 }
 

@@ -136,8 +136,14 @@ class RandomKeyWalk final : public TableWalk {
     const bool has_seen_all = page.next == 0 && std::exchange(has_wrapped_, true);
     if (page.entries.empty() && !has_seen_all) return read_page();
     context_.service.random_key_cursor = page.next;
-    page.entries.empty() ? reply().null() : reply().bulk(page.entries.front().key);
+    page.entries.empty() ? reply().null() : reply().bulk(any_of(page).key);
     finish();
+  }
+
+  /// The choice must not repeat when the cursor returns to this page.
+  const dht::ListedEntry& any_of(const dht::TablePage& page) const {
+    constexpr std::uint64_t kGoldenRatio = 0x9E3779B97F4A7C15;
+    return page.entries[(++context_.service.random_keys * kGoldenRatio >> 32U) % page.entries.size()];
   }
 
   bool has_wrapped_ = false;

@@ -132,6 +132,7 @@ void check_one_database(const CommandCall& call, const QueuedCommands::Item& ite
   if (item.command->name != "select") return;
   const std::optional<std::int64_t> number = dht::base::parse_integer(item.arguments.get()[1]);
   if (number && *number != call.database.number()) {
+    call.client.has_select_failed = true;
     throw CommandError(
         "EXECABORT Transaction discarded because of a SELECT of another database. Send the SELECT before MULTI.");
   }
