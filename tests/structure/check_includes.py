@@ -62,7 +62,7 @@ ALLOWED = {
     "listener": {"base", "contracts", "asio", "access", "metrics"},
     "http": {"base", "contracts", "access", "listener"},
     "routes": {"base", "contracts", "facade", "wire", "client", "server", "admin", "access", "metrics", "listener", "http"},
-    "redis": {"base", "contracts", "facade", "admin", "metrics", "listener"},
+    "redis": {"base", "contracts", "facade", "admin", "access", "metrics", "listener"},
     "native": {"base", "contracts", "facade", "wire", "client", "admin", "metrics", "listener"},
     "config": {"contracts", "facade", "server", "access", "http"},
     "lifecycle": {"base", "contracts", "asio", "facade", "rocksdb", "server", "net", "node", *SERVER_PARTS},
