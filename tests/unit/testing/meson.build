@@ -18,6 +18,10 @@ unit_testing = executable('unit_testing',
   dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], override_options: in_units)
 # The comparison with a brute-force checker would take minutes under a sanitizer.
 skipped = get_option('b_sanitize') == 'none' ? [] : ['--test-case-exclude=small random histories*']
+# The thread sanitizer stores the whole stack for each allocation, so a deep recursion takes tens of gigabytes.
+if get_option('b_sanitize') == 'thread'
+  skipped = [skipped[0] + ',a history that is too long*']
+endif
 test('unit_testing', unit_testing, args: skipped, suite: ['unit', 'threads'], timeout: 90)
 
 if not many_threads_only
