@@ -113,7 +113,7 @@ if get_option('unity') == 'on'
     dht_lease_sources, dht_plan_sources, dht_leader_sources, dht_membership_sources, dht_replica_sources,
     dht_storage_sources, dht_net_sources, dht_node_sources, dht_client_sources,
     include_directories: [dht_include, dht_src], dependencies: [fmt_dep, asio_dep], build_by_default: false,
-    override_options: ['unity=off', 'optimization=0'])
+    cpp_args: dht_node_args, override_options: ['unity=off', 'optimization=0'])
 endif
 
 # For each bug: the test program that must find it, and the program's arguments.
