@@ -6,6 +6,7 @@
 
 #include <doctest/doctest.h>
 
+#include <dht/partitioner.h>
 #include <dht/testing/cluster.h>
 
 #include "support/cluster_checks.h"
@@ -110,17 +111,28 @@ TEST_CASE("a watcher that falls behind the history gets a reset, and a quiet pre
 
 TEST_CASE("a backup that kept its feed does not hide what a restarted primary has written") {
   Cluster cluster{dht::testing::durable(3)};
-  const std::string token = token_for(cluster, "key");
+  // With a hash tag, so that no other partition causes the reset.
+  const std::string token = token_for(cluster, "{t}/");
   cluster.run_for(20s);
-  // The process is back before its lease ends, so it stays the primary, and its memory is gone.
-  const std::size_t restarted = leader_of(cluster, 0) == 1 ? 2 : 1;
-  cluster.crash(restarted);
-  cluster.restart(restarted);
+  const dht::ClusterMapPtr map = cluster.node(0).status().map;
+  const dht::PartitionRecord& roles = map->partitions[dht::HashSlotPartitioner().partition_of("{t}/", 32)];
+  const auto index_of = [&](dht::NodeId id) {
+    return cluster.node(0).id() == id ? 0U : (cluster.node(1).id() == id ? 1U : 2U);
+  };
+  const std::size_t primary = index_of(roles.primary);
+  const std::size_t backup = index_of(roles.backups[0]);
+  // The paused backup cannot take over, and keeps its memory.
+  cluster.pause(backup);
+  cluster.run_for(8s);
+  cluster.crash(primary);
+  cluster.restart(primary);
+  cluster.run_for(8s);
+  cluster.resume(backup);
   REQUIRE(cluster.run_until([&] { return is_whole(cluster); }, 1min));
-  fill(cluster, 0, "key", 100);
-  cluster.crash(restarted);
-  cluster.run_for(5s);
-  CHECK(resets_after(cluster, 0, "key", token) <= 1);
+  fill(cluster, primary, "{t}/", 10);
+  cluster.crash(primary);
+  cluster.run_for(8s);
+  CHECK(resets_after(cluster, backup, "{t}/", token) == 1);
 }
 
 TEST_CASE("a partition that begins empty resets its watchers") {
