@@ -34,7 +34,7 @@ if get_option('fuzz')
       cpp_args: fuzz_flags, include_directories: [server_include, dht_testing_include],
       dependencies: [crypto_dep, fmt_dep])
     fuzz_files = executable('fuzz_files', 'files_fuzz.cc', dht_import_sources,
-      files('../../libdht/server/src/config/config_file.cc', '../../libdht/server/src/http/text.cc'),
+      files('../../libdht/server/src/config/config_file.cc'),
       cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: [fuzzed_table_lib, fuzzed_libs],
       include_directories: [server_include, dht_tool_include], dependencies: [crypto_dep, fmt_dep, simdjson_dep])
     test('fuzz_files', fuzz_files, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)

@@ -12,6 +12,7 @@ _WORDS = {
     "amount": ["0", "1", "-1", "5", "-20", "9223372036854775807", "x"],
     "fraction": ["0.5", "-0.25", "2", "1e2"],
     "index": ["0", "1", "3", "9", "-1", "-2"],
+    "field": ["f", "g", '""'],
     "bit": ["0", "1"],
     "exists": ["", "", "NX", "XX"],
     "get": ["", "GET"],
@@ -25,7 +26,11 @@ _COMMANDS = """GET key; GET key; SET key value; SET key value exists get; SET ke
     INCRBYFLOAT key fraction; APPEND key value; GETRANGE key index index; SETRANGE key index value;
     EXPIRE key seconds only; PEXPIRE key millis only; EXPIRE key -1 only; PERSIST key; TTL key ~near; PTTL key ~near;
     RENAME tagged tagged; RENAMENX tagged tagged; COPY tagged tagged; COPY tagged tagged REPLACE; GETBIT key index;
-    SETBIT key index bit; BITCOUNT key index index; BITPOS key bit index; ECHO value""".split(";")
+    SETBIT key index bit; BITCOUNT key index index; BITPOS key bit index; ECHO value;
+    HSET key field value; HSET key field value field value; HSETNX key field value; HDEL key field field;
+    HGET key field; HGETALL key; HINCRBY key field amount; HINCRBYFLOAT key field fraction; SADD key index index;
+    SREM key index; SMEMBERS key; SMOVE tagged tagged index; SDIFFSTORE tagged tagged tagged;
+    SINTER key key""".split(";")
 
 
 def random_cases(seed, count):

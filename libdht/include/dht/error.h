@@ -56,9 +56,13 @@ enum class Errc {
   out_of_range,
   /// The caller may not do this, or two nodes do not trust each other (dht/security.h); nothing was changed.
   access_denied,
+  /// The value is a string, a hash or a set, and the operation needs another of these; nothing was changed.
+  wrong_type,
+  /// A subscription has ended, because it may have missed a message (dht/subscription.h).
+  message_gap,
 };
 /// The last error code. Nodes send each other these codes as numbers, so add new codes only at the end.
-inline constexpr Errc kLastErrc = Errc::access_denied;
+inline constexpr Errc kLastErrc = Errc::message_gap;
 
 /// Returns the category of these error codes, named "dht".
 const std::error_category& error_category() noexcept;

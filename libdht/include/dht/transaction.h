@@ -18,6 +18,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <vector>
 
 #include <dht/entry.h>
@@ -30,6 +31,8 @@ inline constexpr std::size_t kMaxTransactionSteps = 1024;
 /// the steps, for the values that they read, for the values in the result, and for the changed entries. Above it the
 /// error is Errc::too_large.
 inline constexpr std::size_t kMaxTransactionBytes = 8 * 1024 * 1024;
+/// A transaction fails with Errc::too_large if its edits rewrite more than this many bytes before the last one.
+inline constexpr std::size_t kMaxEditedBytes = 128 * 1024 * 1024;
 
 /// The views need to be valid only during the call that takes the step.
 struct TransactionStep {
@@ -41,11 +44,13 @@ struct TransactionStep {
     /// its end; `ttl` is only for a new entry.
     add,
     expire,  ///< sets or removes the end of the entry, as `ttl` says; the entry gets a new version
+    edit,    ///< changes a part of a hash, a set or a string; `Edit::on` (dht/collections.h) makes such a step
   };
   /// For `expire`: the step is skipped unless this holds. `later` and `earlier` compare the new end with the present
   /// end. An entry without an end counts as ending last.
   enum class OnlyIf : std::uint8_t { always, has_no_ttl, has_ttl, later, earlier };
-  enum class Returns : std::uint8_t { nothing, value_before, value_after };
+  /// `string_before` and `string_after` also make the step fail with Errc::wrong_type if the value is a hash or set.
+  enum class Returns : std::uint8_t { nothing, value_before, value_after, string_before, string_after };
 
   Action action = Action::read;
   std::string_view key{};
@@ -53,7 +58,7 @@ struct TransactionStep {
   std::int64_t amount = 0;   ///< for `add`
   Precondition condition{};
   /// What happens if `condition` does not hold. False: the transaction fails with Errc::precondition_failed, and
-  /// nothing is changed. True: only this step is skipped.
+  /// nothing is changed. True: only this step is skipped. The same holds for a failed edit and for Errc::wrong_type.
   bool skips = false;
   Ttl ttl{};
   OnlyIf only_if = OnlyIf::always;
@@ -109,6 +114,7 @@ struct StepResult {
   Version version = 0;                             ///< the entry's version after the step; zero if there is no entry
   std::optional<std::chrono::milliseconds> ttl{};  ///< the time left until the entry's end, after the step
   std::optional<Value> value{};                    ///< see `TransactionStep::returns`; nullopt if there is no entry
+  std::error_code error{};                         ///< why a step was skipped although its condition held
 
   bool operator==(const StepResult&) const = default;
 };
@@ -116,7 +122,7 @@ struct StepResult {
 struct TransactionResult {
   /// One result for each step. Empty if the transaction failed.
   std::vector<StepResult> steps{};
-  /// The index of the step that made the transaction fail: by its condition, by a failed `add`, or by its size.
+  /// The index of the step that made the transaction fail: by its condition, by a failed change, or by its size.
   std::optional<std::size_t> failed_step{};
 
   bool operator==(const TransactionResult&) const = default;

@@ -52,6 +52,10 @@ class ErrorCategory final : public std::error_category {
         return "the sum does not fit into 64 bits; nothing was changed";
       case Errc::access_denied:
         return "access was denied; nothing was changed";
+      case Errc::wrong_type:
+        return "the value has another type (string, hash or set) than the operation needs; nothing was changed";
+      case Errc::message_gap:
+        return "the subscription has ended, because it may have missed a message; subscribe again";
     }
     return "unknown error " + std::to_string(code);
   }

@@ -8,6 +8,8 @@
 #include <dht/error.h>
 
 #include "base/assert.h"
+#include "base/collection.h"
+#include "base/edit.h"
 #include "base/integer_text.h"
 
 namespace dht::base {
@@ -20,7 +22,7 @@ using Returns = TransactionStep::Returns;
 bool needs_value(const TransactionStep& step) noexcept {
   // `expire` stores the entry again, with its value.
   return step.returns != Returns::nothing || step.condition.kind == Precondition::Kind::value ||
-         step.action == Action::add || step.action == Action::expire;
+         step.action == Action::add || step.action == Action::expire || step.action == Action::edit;
 }
 
 /// True if an entry that ends at `now_at_ms` may get the new end `next_ms`. Zero means that the entry does not end.
@@ -69,7 +71,9 @@ std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t 
   for (const TransactionStep& step : steps) {
     if (const std::error_code error = check_key(step.key, max_key_bytes)) return error;
     if (!step.ttl.is_valid()) return Errc::invalid_argument;
-    if (step.value.size() > max_value_bytes || step.condition.value.size() > kMaxValueBytes) return Errc::too_large;
+    const std::size_t overhead = step.action == Action::edit ? kEditOverheadBytes : 0;
+    if (step.value.size() > max_value_bytes + overhead || step.condition.value.size() > kMaxValueBytes)
+      return Errc::too_large;
     size.add(step);
   }
   return size.is_too_large() ? Errc::too_large : std::error_code();
@@ -90,6 +94,13 @@ std::uint64_t expiry_after(const Ttl& ttl, std::uint64_t now_ms, std::uint64_t b
       break;
   }
   return now_ms + static_cast<std::uint64_t>(ttl.time().count());
+}
+
+std::optional<StoredEntry> copy_of_entry(StepResult read) {
+  if (!read.existed) return std::nullopt;
+  return StoredEntry{.value = std::move(read.value).value_or(Value()),
+                     .version = read.version,
+                     .expires_at_ms = read.ttl ? kCopyTimeMs + static_cast<std::uint64_t>(read.ttl->count()) : 0};
 }
 
 TransactionRun::TransactionRun(std::span<const TransactionStep> steps) : steps_(steps) {
@@ -123,7 +134,9 @@ void TransactionRun::set_entry(std::size_t index, std::optional<StoredEntry> ent
   if (state.needs_value) read_.add(state.entry->value.size());
 }
 
-std::error_code TransactionRun::run(std::uint64_t now_ms, Function<Version()> next_version) {
+std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_bytes,
+                                    Function<Version()> next_version) {
+  max_value_bytes_ = max_value_bytes;
   if (has_read_too_much()) return Errc::too_large;
   result_.steps.resize(steps_.size());
   // The result travels in one message, and so do the changes.
@@ -148,20 +161,26 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
                                          std::uint64_t now_ms, Function<Version()>& next_version) {
   std::optional<StoredEntry>& entry = state.entry;
   result.existed = entry.has_value();
-  if (step.returns == Returns::value_before && entry) result.value = entry->value;
+  if (step.action == Action::edit && edited_bytes_ > kMaxEditedBytes) return Errc::too_large;
+  if (step.returns >= Returns::string_before && entry && Collection::in(entry->value.view()))
+    result.error = Errc::wrong_type;
+  const Returns returns = result.error || step.action == Action::edit ? Returns::nothing : step.returns;
+  if ((returns == Returns::value_before || returns == Returns::string_before) && entry) result.value = entry->value;
   const bool holds = entry ? step.condition.holds(entry->version, entry->value.view()) : step.condition.holds(0);
   if (!holds && !step.skips) return Errc::precondition_failed;
   const std::uint64_t ends_at_ms = entry ? entry->expires_at_ms : 0;
   const std::uint64_t next_end_ms = expiry_after(step.ttl, now_ms, ends_at_ms);
-  result.is_done = holds;
-  if (step.action == Action::expire) result.is_done = holds && entry && allows(step.only_if, ends_at_ms, next_end_ms);
+  result.is_done = holds && !result.error;
+  if (step.action == Action::expire) result.is_done &= entry && allows(step.only_if, ends_at_ms, next_end_ms);
   if (result.is_done && step.action != Action::read) {
+    bool is_change = true;
     switch (step.action) {
       case Action::put:
         entry = StoredEntry{.value = Value(step.value), .expires_at_ms = next_end_ms};
         break;
       case Action::erase:
         entry.reset();
+        is_change = result.existed;
         break;
       case Action::add:
         if (const std::error_code error = add(step, entry, now_ms)) return error;
@@ -169,23 +188,48 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
       case Action::expire:
         entry->expires_at_ms = next_end_ms;
         break;
+      case Action::edit:
+        is_change = edit(step, entry, result, now_ms);
+        break;
       case Action::read:
         break;
     }
     // An erase takes a version, too: a later put must be newer than the erase.
-    const bool is_change = entry || result.existed;
     const Version version = is_change ? next_version() : 0;
-    if (entry) {
+    if (is_change && entry) {
       entry->version = version;
       entry->copy_of = {};
     }
     state.is_changed |= is_change;
   }
+  if (result.error && !step.skips) return result.error;
   if (!entry) return {};
   result.version = entry->version;
   result.ttl = ttl_at(now_ms, entry->expires_at_ms);
-  if (step.returns == Returns::value_after) result.value = entry->value;
+  if (returns == Returns::value_after || returns == Returns::string_after) result.value = entry->value;
   return {};
+}
+
+/// Returns true if the entry has changed.
+bool TransactionRun::edit(const TransactionStep& step, std::optional<StoredEntry>& entry, StepResult& result,
+                          std::uint64_t now_ms) {
+  if (entry) edited_bytes_ += entry->value.size();
+  EditResult edited =
+      apply_edit(step.value, entry ? std::optional(entry->value.view()) : std::nullopt, max_value_bytes_);
+  result.error = edited.error;
+  result.is_done = !edited.error;
+  if (edited.answer) result.value = Value(*std::move(edited.answer));
+  if (!edited.is_change) return false;
+  if (!edited.value) {
+    entry.reset();
+    return true;
+  }
+  if (!entry) {
+    entry = StoredEntry{.expires_at_ms = expiry_after(step.ttl, now_ms, 0)};
+    edited_bytes_ += edited.value->size();
+  }
+  entry->value = Value(*std::move(edited.value));
+  return true;
 }
 
 std::error_code TransactionRun::add(const TransactionStep& step, std::optional<StoredEntry>& entry,

@@ -40,6 +40,21 @@ inline bool only_reads(std::span<const TransactionStep> steps) noexcept {
   return std::ranges::count(steps, TransactionStep::Action::read, &TransactionStep::action) == std::ssize(steps);
 }
 
+/// True for the steps that protocol version 2 lacks.
+inline bool checks_type(const TransactionStep& step) noexcept {
+  return step.action == TransactionStep::Action::edit || step.returns >= TransactionStep::Returns::string_before;
+}
+
+/// Zero means that the key is absent.
+inline Precondition has_version(Version version) noexcept {
+  return version == 0 ? Precondition::absent() : Precondition::matches(version);
+}
+
+/// Only the time left matters for a copy of an entry, so its time stands still. Zero would mean no expiry.
+inline constexpr std::uint64_t kCopyTimeMs = 1;
+/// The entry that a read step has found, for a TransactionRun at kCopyTimeMs.
+std::optional<StoredEntry> copy_of_entry(StepResult read);
+
 /// Does a put or an erase as a transaction of one step, which can also compare the value of an entry.
 OperationId write_as_transaction(Table& table, const WriteRequest& request, const WriteOptions& options,
                                  WriteHandler handler);
@@ -90,22 +105,27 @@ class TransactionRun {
     return keys_.empty() ? std::span(&only_key_, 1) : std::span(keys_);
   }
 
+  /// The index in `keys()` of the key of a step.
+  std::size_t key_of_step(std::size_t step) const noexcept { return keys_.empty() ? 0 : key_of_step_[step]; }
+
   /// Takes the present entry of `keys()[index]`. Call this for each key before `run`.
   void set_entry(std::size_t index, std::optional<StoredEntry> entry) noexcept;
   /// True if the values that were read exceed kMaxTransactionBytes. `run` then fails, so read no further entries.
   bool has_read_too_much() const noexcept { return read_.is_too_large(); }
 
   /// Carries out all steps at the cluster time `now_ms`. `next_version` gives the version of each change. After an
-  /// error nothing may be stored, and `result()` names the step that failed, if any step ran.
-  std::error_code run(std::uint64_t now_ms, Function<Version()> next_version);
+  /// error nothing may be stored, and `result()` names the step that failed, if any step ran. `max_value_bytes` limits
+  /// what edits make.
+  std::error_code run(std::uint64_t now_ms, std::size_t max_value_bytes, Function<Version()> next_version);
   TransactionResult& result() noexcept { return result_; }
   /// The changes to store: one for each changed key. The span and its views refer to this object and the steps.
   std::span<const StorageChange> changes();
 
  private:
-  KeyState& state_of_step(std::size_t i) noexcept { return keys_.empty() ? only_key_ : keys_[key_of_step_[i]]; }
+  KeyState& state_of_step(std::size_t i) noexcept { return keys()[key_of_step(i)]; }
   std::error_code run_step(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms,
                            Function<Version()>& next_version);
+  bool edit(const TransactionStep& step, std::optional<StoredEntry>& entry, StepResult& result, std::uint64_t now_ms);
   static std::error_code add(const TransactionStep& step, std::optional<StoredEntry>& entry, std::uint64_t now_ms);
 
   std::span<const TransactionStep> steps_;
@@ -117,6 +137,8 @@ class TransactionRun {
   StorageChange only_change_;
   std::vector<StorageChange> changes_;
   TransactionSize read_;
+  std::size_t max_value_bytes_ = 0;
+  std::size_t edited_bytes_ = 0;
   TransactionResult result_;
 };
 

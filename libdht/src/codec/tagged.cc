@@ -1,7 +1,7 @@
 #include "codec/tagged.h"
 
 #include "base/assert.h"
-#include "codec/varint.h"
+#include "base/varint.h"
 
 namespace dht::wire {
 

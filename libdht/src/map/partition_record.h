@@ -9,7 +9,7 @@
 
 #include <dht/cluster_map.h>
 
-#include "codec/varint.h"
+#include "base/varint.h"
 
 namespace dht::wire {
 

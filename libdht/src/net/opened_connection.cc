@@ -177,6 +177,7 @@ void OpenedConnection::take_hello_reply() {
     return fail(Errc::incompatible,
                 fmt::format("chose version {} of the protocol, which this node does not support", reply->version));
   }
+  protocol_ = reply->version;
   write_first({wire::kConfirmType, wire::encode_confirm(reply->nonce)}, target_.lane);
   if (!security().secret) return complete_handshake();
   prepare_proofs(wire::Side::opener, hello_, *payload);

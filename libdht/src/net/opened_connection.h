@@ -43,6 +43,8 @@ class OpenedConnection final : public PeerConnection {
   const Target& target() const noexcept { return target_; }
   /// The time at which the handshake was complete; nullopt before. Call this on the strand only.
   std::optional<Clock::time_point> opened_at() const noexcept { return opened_at_; }
+  /// The version that the handshake has chosen; zero before. May be called from any thread.
+  std::uint16_t protocol() const noexcept { return protocol_; }
 
  private:
   enum class Phase : std::uint8_t { connecting, greeting, hello, proof, open };
@@ -76,6 +78,7 @@ class OpenedConnection final : public PeerConnection {
   Phase phase_ = Phase::connecting;
   bool tries_tls_ = security().tls != nullptr;
   std::string hello_;
+  std::atomic<std::uint16_t> protocol_ = 0;
   std::optional<Clock::time_point> opened_at_;
 };
 

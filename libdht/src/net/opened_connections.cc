@@ -42,6 +42,11 @@ SendResult OpenedConnections::send(const Peer& peer, Lane lane, Frame frame) {
   }
 }
 
+std::uint16_t OpenedConnections::protocol_of(const Peer& peer, Lane lane) const {
+  const ConnectionPtr connection = find({peer, lane});
+  return connection ? connection->protocol() : 0;
+}
+
 /// Takes only a shared lock, so that senders do not wait for each other.
 OpenedConnections::ConnectionPtr OpenedConnections::find(const Key& key) const {
   std::shared_lock lock(mutex_);

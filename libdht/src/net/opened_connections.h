@@ -28,6 +28,7 @@ class OpenedConnections : public std::enable_shared_from_this<OpenedConnections>
   OpenedConnections(std::shared_ptr<TransportContext> context, std::vector<asio::io_context*> loops);
 
   SendResult send(const Peer& peer, Lane lane, Frame frame);
+  std::uint16_t protocol_of(const Peer& peer, Lane lane) const;
   void disconnect(const Peer& peer);
   /// Ends all connections, and refuses later frames.
   void stop();

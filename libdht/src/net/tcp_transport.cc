@@ -45,6 +45,7 @@ class TcpTransportImpl final : public TcpTransport {
   }
   void set_identity(const LocalIdentity& identity) override { context_->set_identity(identity); }
   void set_least_protocol(std::uint16_t version) override { context_->set_least_protocol(version); }
+  std::uint16_t protocol_of(const Peer& peer, Lane lane) override { return peers_->protocol_of(peer, lane); }
 
   SendResult send(const Peer& peer, Lane lane, Frame frame) override { return peers_->send(peer, lane, frame); }
   std::error_code reply(LinkId link, Frame frame) override;

@@ -1,4 +1,5 @@
 dht_node_sources = files(
+  'edit_fallback.cc',
   'join/copy_throttle.cc',
   'join/join_upload.cc',
   'membership_factory.cc',

@@ -96,9 +96,21 @@ void Node::Impl::stop() {
 }
 
 Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
-  const node::SessionParts parts{
-      id_,          *this,       strand_, *parts_.transport, *parts_.storage, drops_,       *parts_.partitioner,
-      *membership_, operations_, memory_, *request_memory_,  metrics_,        options_.log, journal_bytes()};
+  const node::SessionParts parts{id_,
+                                 *this,
+                                 strand_,
+                                 *parts_.transport,
+                                 *parts_.storage,
+                                 drops_,
+                                 *parts_.partitioner,
+                                 *membership_,
+                                 operations_,
+                                 memory_,
+                                 *request_memory_,
+                                 metrics_,
+                                 options_.log,
+                                 journal_bytes(),
+                                 options_.max_value_bytes};
   return std::make_shared<node::ClusterSession>(parts, std::move(map));
 }
 

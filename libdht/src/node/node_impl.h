@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -19,6 +20,7 @@
 #include "base/closable_scheduler.h"
 #include "base/request_memory.h"
 #include "membership/membership_store.h"
+#include "node/edit_fallback.h"
 #include "node/join/copy_throttle.h"
 #include "node/join/join_upload.h"
 #include "node/runtime/default_parts.h"
@@ -107,6 +109,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
 
   // node::SessionHost
   void route_in_current_session(OperationId id) override { current()->requests().route(id); }
+  void edit_without_primary(OperationId id) override { edit_fallback_.run(id); }
   void wake_housekeeping() override;
   void wake_eviction() override;
   void wake_copies() override { copies_.wake(); }
@@ -157,6 +160,9 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   Membership* const membership_;
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
   node::WatchService watches_{watch_parts_, journal_bytes() / 4};
+  node::EditFallback edit_fallback_{{strand_, operations_, options_.max_value_bytes,
+                                     std::bind_front(&Impl::transact, this),
+                                     std::bind_front(&Impl::route_in_current_session, this)}};
 
   mutable std::mutex sessions_mutex_;
   SessionPtr session_;

@@ -91,7 +91,8 @@ struct ReplicaOptions {
   Duration grace = std::chrono::seconds(2);
   /// An entry that expired this long ago is *overdue*: no grace protects it.
   std::chrono::milliseconds overdue_after = std::chrono::seconds(5);
-  JournalBudget* journal_budget = nullptr;  ///< null means no limit
+  JournalBudget* journal_budget = nullptr;              ///< null means no limit
+  std::size_t max_value_bytes = kDefaultMaxValueBytes;  ///< for the results of edits
 };
 
 /// The upper bound of the cluster time. Expiries and remaining times count from it, so that no entry expires early.

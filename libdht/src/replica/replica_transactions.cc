@@ -92,8 +92,8 @@ std::optional<TransactionOutcome> Replica::run_steps(TransactionJob& job, Transa
                                                      ReplicaActions& effects) {
   if (!may_answer()) return TransactionOutcome{.error = Errc::not_applied};
   note_lease(job.time.cluster);
-  const std::error_code error =
-      job.run.run(upper_bound_ms(job.time.cluster), [&] { return clock_.next(job.time.wall_ms); });
+  const std::error_code error = job.run.run(upper_bound_ms(job.time.cluster), options_.max_value_bytes,
+                                            [&] { return clock_.next(job.time.wall_ms); });
   TransactionOutcome outcome{error, std::move(job.run.result())};
   const std::span<const StorageChange> changes = error ? std::span<const StorageChange>() : job.run.changes();
   if (changes.empty()) return answer_unchanged(job, std::move(outcome), handler);

@@ -7,8 +7,8 @@
 #include <dht/cluster_map.h>
 #include <dht/storage.h>
 
+#include "base/varint.h"
 #include "codec/list.h"
-#include "codec/varint.h"
 
 namespace dht::wire {
 

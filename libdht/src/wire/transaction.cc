@@ -17,7 +17,7 @@ constexpr std::size_t kLeastResultBytes = 17;
 constexpr std::size_t kLeastEntryBytes = 24;
 
 /// The bits in the first byte of a step's result.
-enum ResultBit : std::uint8_t { is_done = 1, existed = 2, has_value = 4 };
+enum ResultBit : std::uint8_t { is_done = 1, existed = 2, has_value = 4, has_error = 8 };
 
 std::uint32_t get_count(FixedReader& in, std::size_t least_bytes) {
   const auto count = in.get<std::uint32_t>();
@@ -55,11 +55,11 @@ void put(Out& out, const TransactionStep& step) {
 
 TransactionStep get_step(FixedReader& in) {
   TransactionStep step;
-  step.action = in.get_enum(TransactionStep::Action::expire);
+  step.action = in.get_enum(TransactionStep::Action::edit);
   step.condition.kind = in.get_enum(Precondition::Kind::value);
   step.skips = in.get<std::uint8_t>() != 0;
   step.only_if = in.get_enum(TransactionStep::OnlyIf::earlier);
-  step.returns = in.get_enum(TransactionStep::Returns::value_after);
+  step.returns = in.get_enum(TransactionStep::Returns::string_after);
   step.condition.version = in.get<std::uint64_t>();
   step.amount = in.get<std::int64_t>();
   step.ttl = get_ttl(in);
@@ -72,12 +72,13 @@ TransactionStep get_step(FixedReader& in) {
 
 template <typename Out>
 void put(Out& out, const StepResult& result) {
-  out.put(static_cast<std::uint8_t>((result.is_done ? ResultBit::is_done : 0) |
-                                    (result.existed ? ResultBit::existed : 0) |
-                                    (result.value ? ResultBit::has_value : 0)));
+  out.put(
+      static_cast<std::uint8_t>((result.is_done ? ResultBit::is_done : 0) | (result.existed ? ResultBit::existed : 0) |
+                                (result.value ? ResultBit::has_value : 0) | (result.error ? ResultBit::has_error : 0)));
   out.put(result.version);
   put_ttl_left(out, result.ttl);
   if (result.value) out.put_bytes(result.value->view());
+  if (result.error) out.put(static_cast<std::uint8_t>(result.error.value()));
 }
 
 StepResult get_result(FixedReader& in) {
@@ -88,6 +89,11 @@ StepResult get_result(FixedReader& in) {
   result.version = in.get<std::uint64_t>();
   result.ttl = get_ttl_left(in);
   if ((bits & ResultBit::has_value) != 0) result.value = Value(in.get_bytes());
+  if ((bits & ResultBit::has_error) != 0) {
+    const int code = in.get<std::uint8_t>();
+    if (code == 0 || code > static_cast<int>(kLastErrc)) in.fail();
+    result.error = static_cast<Errc>(code);
+  }
   return result;
 }
 

@@ -27,11 +27,12 @@ std::error_code FakeEntries::read(std::string_view key, std::optional<Version> c
   return {};
 }
 
-std::error_code FakeEntries::transact(base::TransactionRun& transaction) {
+std::error_code FakeEntries::transact(base::TransactionRun& transaction, std::size_t max_value_bytes) {
   for (std::size_t i = 0; i < transaction.keys().size(); ++i) {
     if (const StoredEntry* stored = find(transaction.keys()[i].key)) transaction.set_entry(i, *stored);
   }
-  if (const std::error_code error = transaction.run(now_ms_, [this] { return ++last_version_; })) return error;
+  if (const std::error_code error = transaction.run(now_ms_, max_value_bytes, [this] { return ++last_version_; }))
+    return error;
   ++last_stamp_.tick;
   for (const StorageChange& change : transaction.changes()) {
     record(change, ChangeCause::client);

@@ -30,7 +30,7 @@ class FakeEntries {
   /// version is `changed_from`.
   std::error_code read(std::string_view key, std::optional<Version> changed_from, std::optional<Entry>& result) const;
   /// Carries out the transaction, and stores its changes if it succeeds.
-  std::error_code transact(base::TransactionRun& transaction);
+  std::error_code transact(base::TransactionRun& transaction, std::size_t max_value_bytes);
   TablePage list(TableCursor from, const ListOptions& options) const;
   /// Returns Errc::unchanged, and still a valid page, if the page has nothing new.
   std::error_code read_changes(const ChangeQuery& query, ChangePage& page);

@@ -98,8 +98,9 @@ OperationId FakeTable::do_transact(std::span<const TransactionStep> steps, const
   base::TransactionRun transaction(steps);
   transaction.own_bytes();
   return begin(std::move(handler), options.deadline,
-               [transaction = std::move(transaction)](FakeEntries& entries, TransactionResult& result) mutable {
-                 const std::error_code error = entries.transact(transaction);
+               [transaction = std::move(transaction), limit = limits_.max_value_bytes](
+                   FakeEntries& entries, TransactionResult& result) mutable {
+                 const std::error_code error = entries.transact(transaction, limit);
                  result = std::move(transaction.result());
                  return error;
                });

@@ -10,7 +10,7 @@
 
 #include <doctest/doctest.h>
 
-#include "codec/varint.h"
+#include "base/varint.h"
 
 namespace dht::wire {
 

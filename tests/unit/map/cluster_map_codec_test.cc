@@ -10,8 +10,8 @@
 
 #include <dht/cluster_map.h>
 
+#include "base/varint.h"
 #include "codec/tagged.h"
-#include "codec/varint.h"
 #include "maps.h"
 
 namespace dht {

@@ -1,5 +1,5 @@
 // GlobPattern, held against the C library's fnmatch.
-#include "redis/glob_pattern.h"
+#include "base/glob_pattern.h"
 
 #include <array>
 #include <random>
@@ -32,7 +32,7 @@ TEST_CASE("a pattern that backtracking would never finish is decided, and a long
   const std::string stars = testing::repeated("*a", GlobPattern::kMostElements - 1);
   CHECK_FALSE(GlobPattern(stars + "b").matches(std::string(65'536, 'a')));
   CHECK(GlobPattern(stars + "a").matches(std::string(65'536, 'a')));
-  CHECK_THROWS_AS(GlobPattern(stars + "ab"), CommandError);
+  CHECK_THROWS_AS(to_pattern(stars + "ab"), CommandError);
 }
 
 }  // namespace

@@ -16,7 +16,7 @@ constexpr dht::Errc kWroteOwnCopy = dht::Errc::outcome_unknown;
 /// True for errors that depend on the entries. If the own copy gives such an error, the cluster may give a result.
 bool depends_on_entries(std::error_code error) {
   return error == dht::Errc::precondition_failed || error == dht::Errc::unchanged ||
-         error == dht::Errc::not_an_integer || error == dht::Errc::out_of_range;
+         error == dht::Errc::not_an_integer || error == dht::Errc::out_of_range || error == dht::Errc::wrong_type;
 }
 
 }  // namespace

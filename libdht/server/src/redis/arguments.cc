@@ -1,5 +1,6 @@
 #include "redis/arguments.h"
 
+#include "base/float_text.h"
 #include "base/integer_text.h"
 
 namespace dhtd::redis {
@@ -30,6 +31,18 @@ std::int64_t to_integer(std::string_view argument, const char* error) {
   const auto number = dht::base::parse_integer(argument);
   if (!number) throw CommandError(error);
   return *number;
+}
+
+long double to_float(std::string_view argument) {
+  const std::optional<long double> number = dht::base::parse_float(argument);
+  if (!number) throw CommandError("ERR value is not a valid float");
+  return *number;
+}
+
+GlobPattern to_pattern(std::string_view argument) try {
+  return GlobPattern(argument);
+} catch (const std::invalid_argument& error) {
+  throw CommandError(std::string("ERR ") + error.what());
 }
 
 std::string_view excerpt_of(std::string_view argument) noexcept {

@@ -12,8 +12,11 @@
 #include <string_view>
 #include <vector>
 
+#include "base/glob_pattern.h"
+
 namespace dhtd::redis {
 
+using dht::base::GlobPattern;
 using Arguments = std::span<const std::string_view>;
 
 /// A copy of arguments, for a command that needs them later. The views stay valid when the object moves.
@@ -41,6 +44,13 @@ inline constexpr const char* kSyntaxError = "ERR syntax error";
 inline constexpr const char* kNotAnInteger = "ERR value is not an integer or out of range";
 inline constexpr const char* kCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot";
 inline constexpr const char* kStringTooLong = "ERR string exceeds maximum allowed size (option --max-value-bytes)";
+inline constexpr const char* kWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value";
+inline constexpr const char* kCollectionTooLarge =
+    "ERR nothing was changed: a hash or set is one value, and it or this command would be larger than "
+    "--max-value-bytes. Spread the elements over several keys, or raise the limit.";
+inline constexpr const char* kForgedValue =
+    "ERR nothing was changed, because this string would look like a hash or set of dhtd. Use HSET or SADD, or copy "
+    "the entry with COPY or over HTTP.";
 CommandError wrong_number_of_arguments(std::string_view command);
 
 constexpr char to_lower(char c) noexcept { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
@@ -51,6 +61,10 @@ inline bool is_word(std::string_view argument, std::string_view word) noexcept {
 }
 /// Throws a CommandError with the text `error` if the argument is no decimal integer of 64 bits.
 std::int64_t to_integer(std::string_view argument, const char* error = kNotAnInteger);
+/// Throws CommandError if the argument is no floating-point number.
+long double to_float(std::string_view argument);
+/// Throws CommandError if the pattern is too long.
+GlobPattern to_pattern(std::string_view argument);
 /// Returns the beginning of an argument, for an error text: at most 128 bytes, and nothing after a zero byte.
 std::string_view excerpt_of(std::string_view argument) noexcept;
 

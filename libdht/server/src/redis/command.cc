@@ -39,9 +39,10 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
 
 Arguments key_arguments(const Command& command, Arguments arguments) noexcept {
   const KeyPositions& keys = command.keys;
-  if (keys.has_key_count) {
-    const auto count = static_cast<std::size_t>(dht::base::parse_integer(arguments[2]).value_or(0));
-    return count <= arguments.size() - 3 ? arguments.subspan(3, count) : Arguments();
+  if (keys.count_at != 0) {
+    const auto count = static_cast<std::size_t>(dht::base::parse_integer(arguments[keys.count_at]).value_or(0));
+    const Arguments rest = arguments.subspan(keys.count_at + 1);
+    return count <= rest.size() ? rest.first(count) : Arguments();
   }
   if (keys.first == 0) return {};
   const std::size_t end = keys.last < 0 ? arguments.size() : static_cast<std::size_t>(keys.last) + 1;
@@ -96,20 +97,22 @@ void enter_database(const CommandCall& call) {
     call.service.database_marker.note_write(call.service.unchecked_table, call.service.now());
 }
 
-void check_sizes(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value) {
+void check_entry(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value) {
   if (key.empty()) throw CommandError(error_text(dht::Errc::invalid_argument));
   if (key.size() > limits.max_key_bytes) throw CommandError(limit_text(size_limit("key", limits.max_key_bytes)));
   if (value.size() > limits.max_value_bytes)
     throw CommandError(limit_text(size_limit("value", limits.max_value_bytes)));
+  refuse_forgery(value);
 }
 
 Translation checked_translation(const CommandCall& call) {
   Translation translation = call.command.translate(call);
   const listener::ConnectionLimits& limits = call.service.limits;
   for (const Step& step : translation.steps) {
-    check_sizes(limits, step.key, step.value);
+    const bool is_edit = step.action == Step::Action::edit;
+    check_entry(limits, step.key, is_edit ? "" : step.value);
     const std::error_code error = dht::base::check_steps({&step, 1}, limits.max_key_bytes, limits.max_value_bytes);
-    if (error) throw CommandError(error_text(error));
+    if (error) throw CommandError(is_edit ? kCollectionTooLarge : error_text(error));
   }
   return translation;
 }

@@ -33,7 +33,7 @@ struct KeyPositions {
   int first = 0;
   int last = 0;
   int step = 0;
-  bool has_key_count = false;  ///< as in EVAL: the third word is the number of keys, and the keys follow
+  std::size_t count_at = 0;  ///< as in EVAL: the index of the number of keys, which the keys follow
 
   std::size_t stride() const noexcept { return step > 1 ? static_cast<std::size_t>(step) : 1; }
 };
@@ -138,8 +138,9 @@ void check_access(const CommandCall& call);
 /// Throws CommandError if the last SELECT has failed, or if a key is too long for the database's prefix. Before a
 /// write it also sets the DatabaseMarker.
 void enter_database(const CommandCall& call);
-/// Throws CommandError, with the limit that was hit, if the table would refuse this key or value.
-void check_sizes(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value = {});
+/// Throws CommandError, with the limit that was hit, if the table would refuse this key or string, or if the
+/// string would be read as a hash or set.
+void check_entry(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value = {});
 /// Calls the command's `translate`. Throws CommandError if the table would refuse a step, so that a command on several
 /// slots is refused as a whole.
 Translation checked_translation(const CommandCall& call);

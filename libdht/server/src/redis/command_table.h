@@ -38,6 +38,7 @@ std::span<const Command> cluster_commands();
 std::span<const Command> connection_commands();
 std::span<const Command> copying_commands();
 std::span<const Command> expiry_commands();
+std::span<const Command> hash_commands();
 std::span<const Command> introspection_commands();
 std::span<const Command> key_commands();
 std::span<const Command> keyspace_commands();
@@ -45,6 +46,7 @@ std::span<const Command> multi_get_commands();
 std::span<const Command> number_commands();
 std::span<const Command> script_commands();
 std::span<const Command> server_commands();
+std::span<const Command> set_commands();
 std::span<const Command> string_commands();
 std::span<const Command> transaction_commands();
 

@@ -33,6 +33,7 @@ std::string cause_of(std::error_code error) {
 }  // namespace
 
 std::string error_text(std::error_code error) {
+  if (error == Errc::wrong_type) return kWrongType;
   if (error == Errc::not_an_integer) return kNotAnInteger;
   if (error == Errc::out_of_range) return "ERR increment or decrement would overflow";
   if (error == Errc::access_denied)

@@ -26,19 +26,20 @@ std::size_t value_bytes_in(const dht::TransactionResult& result) noexcept {
   return bytes;
 }
 
-std::deque<SlotTransaction> group_by_slot(KeyJob& job, access::Database database) {
+std::deque<SlotTransaction> group_by_slot(KeyJob& job, const JobContext& context) {
+  const std::size_t max_value_bytes = context.service.limits.max_value_bytes;
   std::deque<SlotTransaction> transactions;
   std::unordered_map<std::uint32_t, SlotTransaction*> by_slot;
   for (TranslatedCommand& command : job.commands) {
     for (std::size_t i = 0; i < command.translation.steps.size(); ++i) {
-      SlotTransaction*& transaction = by_slot[database.slot_of(command.translation.steps[i].key)];
+      SlotTransaction*& transaction = by_slot[context.database.slot_of(command.translation.steps[i].key)];
       if (transaction == nullptr || (job.may_split_slots && transaction->size() == dht::kMaxTransactionSteps)) {
-        transaction = &transactions.emplace_back(job.watched);
+        transaction = &transactions.emplace_back(job.watched, max_value_bytes);
       }
       transaction->add(command, i);
     }
   }
-  if (transactions.empty() && !job.watched.empty()) transactions.emplace_back(job.watched);
+  if (transactions.empty() && !job.watched.empty()) transactions.emplace_back(job.watched, max_value_bytes);
   return transactions;
 }
 
@@ -55,7 +56,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
       : context_(context), job_(std::move(job)), handler_(std::move(handler)) {}
 
   void start() {
-    transactions_ = group_by_slot(job_, context_.database);
+    transactions_ = group_by_slot(job_, context_);
     if (const std::string_view limit = exceeded_limit_of(transactions_); !limit.empty())
       fail(dht::Errc::too_large, limit);
     begin_transactions();
@@ -152,8 +153,8 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
 
 }  // namespace
 
-std::string_view KeyJob::exceeded_limit(access::Database database) {
-  return exceeded_limit_of(group_by_slot(*this, database));
+std::string_view KeyJob::exceeded_limit(const JobContext& context) {
+  return exceeded_limit_of(group_by_slot(*this, context));
 }
 
 std::string JobResult::to_reply(const ClusterAdmin& admin) && {

@@ -32,7 +32,7 @@ struct KeyJob {
   bool may_split_slots = false;
 
   /// See SlotTransaction::exceeded_limit.
-  std::string_view exceeded_limit(access::Database database);
+  std::string_view exceeded_limit(const JobContext& context);
 };
 
 /// The result of commands that need several operations of the table.

@@ -20,12 +20,17 @@ class ReplyWriter {
  public:
   ReplyWriter(std::string& out, RespVersion version) noexcept : out_(out), version_(version) {}
   void set_version(RespVersion version) noexcept { version_ = version; }
+  bool is_resp3() const noexcept { return version_ == RespVersion::three; }
+  /// The size of the whole text.
+  std::size_t size() const noexcept { return out_.size(); }
 
   ReplyWriter& ok() { return raw("+OK\r\n"); }
   ReplyWriter& status(std::string_view text) { return line('+', text); }
   /// `text` begins with a code such as ERR.
   ReplyWriter& error(std::string_view text) { return line('-', text); }
   ReplyWriter& integer(std::integral auto number) { return head(':', number); }
+  /// An integer that is text already.
+  ReplyWriter& decimal(std::string_view digits) { return line(':', digits); }
   ReplyWriter& bulk(std::string_view bytes);
   ReplyWriter& value_or_null(const std::optional<dht::Value>& value) { return value ? bulk(value->view()) : null(); }
   ReplyWriter& value_or_null(const std::optional<dht::Entry>& entry) {
@@ -48,7 +53,6 @@ class ReplyWriter {
   }
 
  private:
-  bool is_resp3() const noexcept { return version_ == RespVersion::three; }
   ReplyWriter& head(char type, std::integral auto number) {
     return signed_head(type, static_cast<std::int64_t>(number));
   }

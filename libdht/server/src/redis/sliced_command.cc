@@ -97,7 +97,7 @@ bool run_in_slices(const CommandCall& call, Replier& replier) {
   if (call.size() <= 2 * kSliceKeys || (call.size() - 1) % stride != 0) return false;
   // A command is refused as a whole, or not at all.
   for (std::size_t word = 1; word < call.size(); word += stride)
-    check_sizes(call.service.limits, call[word], stride == 1 ? "" : call[word + 1]);
+    check_entry(call.service.limits, call[word], stride == 1 ? "" : call[word + 1]);
   call.host.post([command = std::make_shared<SlicedCommand>(call, std::move(replier))] { command->sort_by_slot(); });
   return true;
 }

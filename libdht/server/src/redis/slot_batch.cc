@@ -19,10 +19,10 @@ std::size_t bytes_of(Arguments arguments) noexcept {
 }
 
 /// False for commands whose result may depend on the batch. An absolute time becomes a time to live when the command is
-/// translated, and would be too late if the command is sent again. Other reads than GET may tell a time, or may need
-/// several transactions.
+/// translated, and would be too late if the command is sent again. Other reads than GET and HGET may tell a time, or
+/// may need several transactions.
 bool may_be_batched(const CommandCall& call) {
-  if (call.command.access != Access::writes) return call.command.name == "get";
+  if (call.command.access != Access::writes) return call.command.name == "get" || call.command.name == "hget";
   const auto is_absolute_time = [](std::string_view word) { return is_word(word, "exat") || is_word(word, "pxat"); };
   return call.command.translate != nullptr && !call.command.name.ends_with("expireat") &&
          std::ranges::none_of(call.arguments, is_absolute_time);
@@ -80,8 +80,7 @@ std::optional<Translation> SlotBatch::translate(const CommandCall& call, SlotUse
   enter_database(call);
   Translation translation = checked_translation(call);
   const std::size_t steps = translation.steps.size();
-  if (translation.decide || translation.value || steps == 0 || steps_.size() + steps > dht::kMaxTransactionSteps)
-    return std::nullopt;
+  if (translation.decide || steps == 0 || steps_.size() + steps > dht::kMaxTransactionSteps) return std::nullopt;
   return translation;
 } catch (const CommandError&) {
   return std::nullopt;  // the command fails in the same way when it runs by itself
@@ -92,6 +91,7 @@ void SlotBatch::add(const CommandCall& call, SlotUse slots, Translation translat
   slots_ = slots;
   bytes_ += bytes_of(call.arguments);
   steps_.insert(steps_.end(), translation.steps.begin(), translation.steps.end());
+  if (translation.value) edits_.push_back(std::move(translation.value));
   members_.push_back({.steps = translation.steps.size(),
                       .writes = call.command.access == Access::writes,
                       .reply = std::move(translation.reply),

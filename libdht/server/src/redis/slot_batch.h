@@ -38,6 +38,7 @@ class SlotBatch {
   SlotUse slots_;
   std::vector<Step> steps_;
   std::size_t bytes_ = 0;
+  std::vector<std::unique_ptr<const std::string>> edits_;  ///< `steps_` refer to them
   std::vector<Member> members_;
 };
 

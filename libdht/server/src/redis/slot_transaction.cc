@@ -13,17 +13,15 @@ namespace dhtd::redis {
 namespace {
 
 Step require_version(std::string_view key, dht::Version version) {
-  return {.key = key, .condition = version == 0 ? dht::Precondition::absent() : dht::Precondition::matches(version)};
+  return {.key = key, .condition = dht::base::has_version(version)};
 }
 
 /// Copies of entries, on which steps do the same as at the primary.
 class EntryCopies {
  public:
-  void add(std::string_view key, dht::StepResult read) {
-    if (!read.value) return;
-    const std::uint64_t end_ms = read.ttl ? kNowMs + static_cast<std::uint64_t>(read.ttl->count()) : 0;
-    entries_[key] = {.value = *std::move(read.value), .version = read.version, .expires_at_ms = end_ms};
-  }
+  explicit EntryCopies(std::size_t max_value_bytes) noexcept : max_value_bytes_(max_value_bytes) {}
+
+  void add(std::string_view key, dht::StepResult read) { entries_[key] = dht::base::copy_of_entry(std::move(read)); }
 
   /// Throws CommandError, and changes nothing, if a step fails.
   std::vector<dht::StepResult> run(std::span<const Step> steps) {
@@ -32,7 +30,7 @@ class EntryCopies {
     for (std::size_t i = 0; i < transaction.keys().size(); ++i)
       transaction.set_entry(i, entries_[transaction.keys()[i].key]);
     // No command looks at versions, so any version will do.
-    if (const auto error = transaction.run(kNowMs, [] { return dht::Version{1}; }))
+    if (const auto error = transaction.run(dht::base::kCopyTimeMs, max_value_bytes_, [] { return dht::Version{1}; }))
       throw CommandError(error_text(error));
     for (auto& state : transaction.keys())
       entries_[state.key] = std::move(state.entry);
@@ -40,9 +38,7 @@ class EntryCopies {
   }
 
  private:
-  /// Only the time left matters, so the copies' time stands still. It is not zero, because an end of zero means no end.
-  static constexpr std::uint64_t kNowMs = 1;
-
+  const std::size_t max_value_bytes_;
   std::map<std::string_view, std::optional<dht::StoredEntry>> entries_;
 };
 
@@ -116,7 +112,7 @@ void SlotTransaction::prepare_reads() {
 }
 
 SlotTransaction::Progress SlotTransaction::decide(std::vector<dht::StepResult> read) {
-  EntryCopies copies;
+  EntryCopies copies(max_value_bytes_);
   std::vector<Step> guards;
   for (std::size_t i = 0; i < read.size(); ++i) {
     guards.push_back(require_version(steps_[i].key, read[i].version));

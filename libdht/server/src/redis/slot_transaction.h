@@ -39,7 +39,8 @@ class SlotTransaction {
   enum class Progress { send_again, done, watched_key_changed, too_large, failed };
 
   /// `watched` and the added commands must outlive this object, and must not move.
-  explicit SlotTransaction(const WatchedVersions& watched) noexcept : watched_(watched) {}
+  SlotTransaction(const WatchedVersions& watched, std::size_t max_value_bytes) noexcept
+      : watched_(watched), max_value_bytes_(max_value_bytes) {}
   /// Adds step number `step` of the command's translation. Add the commands in their order.
   void add(TranslatedCommand& command, std::size_t step);
   std::size_t size() const noexcept { return added_.size() + watched_.size(); }
@@ -65,6 +66,7 @@ class SlotTransaction {
   void prepare_writes(std::span<const Step> guards, std::vector<CommandStep> steps);
 
   const WatchedVersions& watched_;
+  const std::size_t max_value_bytes_;
   std::vector<CommandStep> added_;
   bool is_reading_ = false;
   std::vector<Step> steps_;  ///< the reads; or version checks of watched and read keys, then the steps of `sent_`

@@ -5,7 +5,7 @@ namespace dhtd::redis {
 void TableWalk::read_page() {
   dht::ListOptions wanted = options();
   wanted.deadline = kDeadline;
-  wanted.with_values = false;
+  wanted.with_values = takes_values();
   wanted.only_own = view_ == View::cluster;
   context_.table.list(
       cursor_, wanted,

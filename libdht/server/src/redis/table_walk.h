@@ -32,6 +32,7 @@ class TableWalk : public std::enable_shared_from_this<TableWalk> {
   virtual void begin() { read_page(); }
   /// False: the pages of database 0 lack the keys of the other databases.
   virtual bool takes_reserved_keys() const noexcept { return false; }
+  virtual bool takes_values() const noexcept { return false; }
   /// The options for the next page.
   virtual dht::ListOptions options() const { return {}; }
   /// Must call `read_page` or `finish`, now or later.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/edit.h"
+
 namespace dhtd::redis {
 
 Translation fixed_reply(std::string reply) {
@@ -33,12 +35,40 @@ Translation replace_value(std::string_view key, std::string value, ReplyFunction
   return translation;
 }
 
+Translation edit_value(std::string_view key, dht::Edit::Kind kind, Arguments words, ReplyFunction reply) {
+  Translation translation{.reply = std::move(reply),
+                          .value = std::make_unique<const std::string>(dht::base::encode_edit(kind, words))};
+  translation.steps = {{.action = Step::Action::edit, .key = key, .value = *translation.value, .skips = true}};
+  return translation;
+}
+
+void refuse_forgery(std::string_view value) {
+  if (dht::base::Collection::in(value)) throw CommandError(kForgedValue);
+}
+
+std::string_view string_in(const dht::StepResult& result) {
+  if (dht::base::Collection::in(value_of(result))) throw CommandError(kWrongType);
+  return value_of(result);
+}
+
+Translation refuse_if_present(std::string_view key, const CommandError& error, ReplyFunction if_absent) {
+  return {{Step::read(key)},
+          [text = std::string(error.what()), if_absent = std::move(if_absent)](ReplyWriter& out,
+                                                                               StepResults results) mutable {
+            if (!results[0].existed) return if_absent(out, results);
+            out.error(dht::base::Collection::in(value_of(results[0])) ? kWrongType : text);
+          }};
+}
+
 void reply_ok(ReplyWriter& out, StepResults results) { results.front().is_done ? out.ok() : out.null(); }
 
-void reply_value(ReplyWriter& out, StepResults results) { out.value_or_null(results.front().value); }
+void reply_value(ReplyWriter& out, StepResults results) {
+  results.front().error ? out.error(kWrongType) : out.value_or_null(results.front().value);
+}
 
 void reply_sum(ReplyWriter& out, StepResults results) {
-  results.front().is_done ? out.raw(":").raw(results.front().value->view()).raw("\r\n") : out.null();
+  const dht::StepResult& result = results.front();
+  result.is_done ? out.decimal(value_of(result)) : result.error ? out.error(kWrongType) : out.null();
 }
 
 void reply_done_count(ReplyWriter& out, StepResults results) {

@@ -23,12 +23,6 @@ constexpr CommandFamily kMissingFamilies[] = {
     {"lists",
      " blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset "
      "ltrim rpop rpoplpush rpush rpushx sort sort_ro "},
-    {"hashes",
-     " hdel hexists hget hgetall hincrby hincrbyfloat hkeys hlen hmget hmset hrandfield hscan hset hsetnx hstrlen "
-     "hvals "},
-    {"sets",
-     " sadd scard sdiff sdiffstore sinter sintercard sinterstore sismember smembers smismember smove spop srandmember "
-     "srem sscan sunion sunionstore "},
     {"sorted sets",
      " bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount "
      "zmpop "

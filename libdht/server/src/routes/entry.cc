@@ -11,6 +11,7 @@
 
 #include "http/target.h"
 #include "routes/etag.h"
+#include "routes/fields.h"
 #include "routes/parameter_reader.h"
 #include "routes/seconds.h"
 #include "routes/table_errors.h"
@@ -76,6 +77,8 @@ void EntryHandler::handle(const http::Request& request, Responder responder) {
   const AnswerContext context{dht::hash_slot(*key), request.path.starts_with(kStrictPrefix)};
   EntryParameters parameters;
   if (!request.query.empty()) {
+    if (context.is_strict && asks_for_elements(request.query))
+      return serve_elements(*key, admin_, request, std::move(responder));
     const auto failure = read_parameters(request, context.is_strict, parameters);
     if (failure) return responder.fail(*failure);
   }
@@ -207,13 +210,7 @@ void EntryHandler::send_entry(Responder& responder, std::error_code error, const
     if (context.is_strict) return responder.fail(no_such_key());
     return responder.send({200, ContentType::bytes, 0, {}, {}});
   }
-  std::string ttl_line;
-  if (entry->ttl) {
-    ttl_line = "DHT-TTL: ";
-    append_seconds(ttl_line, *entry->ttl);
-    ttl_line += "\r\n";
-  }
-  responder.send({200, ContentType::bytes, entry->version, ttl_line, entry->value.view()});
+  responder.send({200, ContentType::bytes, entry->version, ttl_header(entry->ttl), entry->value.view()});
 }
 
 }  // namespace dhtd

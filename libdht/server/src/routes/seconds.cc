@@ -36,4 +36,11 @@ void append_seconds(std::string& out, milliseconds time) {
   out.erase(out.find_last_not_of('0') + 1);
 }
 
+std::string ttl_header(std::optional<std::chrono::milliseconds> ttl) {
+  if (!ttl) return {};
+  std::string line = "DHT-TTL: ";
+  append_seconds(line, *ttl);
+  return line.append("\r\n");
+}
+
 }  // namespace dhtd

@@ -20,5 +20,7 @@ std::optional<std::chrono::milliseconds> parse_seconds(std::string_view text,
 
 /// Appends a time in seconds, with as many decimals as it needs.
 void append_seconds(std::string& out, std::chrono::milliseconds time);
+/// The header line `DHT-TTL`, or an empty text for an entry that does not expire.
+std::string ttl_header(std::optional<std::chrono::milliseconds> ttl);
 
 }  // namespace dhtd

@@ -50,11 +50,16 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   if (error == dht::Errc::too_large)
     return {413, "too_large",
             "The key or the value is over its limit (options --max-key-bytes and --max-value-bytes); nothing was "
-            "changed."};
+            "changed. A whole hash or set is one value."};
   if (error == dht::Errc::not_an_integer) {
     return {409, "not_an_integer",
             "Nothing was changed: the value is not a decimal integer of 64 bits, so nothing can be added to it. Put an "
             "integer first, or use another key."};
+  }
+  if (error == dht::Errc::wrong_type) {
+    return {409, "wrong_type",
+            "Nothing was changed: only a hash has fields, and only a set has members, but this entry is of another "
+            "type. Delete it first, or use another key."};
   }
   if (error == dht::Errc::out_of_range) {
     return {409, "out_of_range", "Nothing was changed: the sum does not fit into an integer of 64 bits."};

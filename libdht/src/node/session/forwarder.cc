@@ -70,7 +70,8 @@ std::optional<Forwarder::Destination> Forwarder::destination_of(NodeId primary) 
   const ClusterMapPtr map = table_.map();
   const NodeRecord* const record = map->find(primary);
   if (record == nullptr) return std::nullopt;
-  return Destination{{record->address, map->cluster, primary}, map->revision, parts_.scheduler.now()};
+  return Destination{
+      {record->address, map->cluster, primary}, map->revision, parts_.scheduler.now(), map->least_protocol};
 }
 
 void Forwarder::send(const Destination& way, OperationId id) {
@@ -90,6 +91,9 @@ bool Forwarder::add_and_send(const Destination& way, OperationPtr& operation) {
 
 std::error_code Forwarder::send_under_lock(const Destination& way, Operation& operation) {
   if (is_cut_off(way.peer.node)) return Errc::not_applied;
+  if (operation.checks_types && way.least_protocol == kBaseProtocol &&
+      parts_.transport.protocol_of(way.peer, Lane::request) <= kBaseProtocol)
+    return Errc::incompatible;
   const wire::RequestHeader header{operation.id, milliseconds_left(way.now, operation.deadline), operation.partition,
                                    way.revision};
   const auto send = [&](wire::MessageType type, std::string_view payload, const SharedBytes* rest = nullptr) {
@@ -119,6 +123,7 @@ bool Forwarder::is_cut_off(NodeId node) const {
 }
 
 void Forwarder::end_unsent(NodeId primary, OperationId id, std::error_code error) {
+  if (error == Errc::incompatible) return parts_.host.edit_without_primary(id);
   if (error != Errc::unreachable) {
     if (auto operation = parts_.operations.take(id)) operation->fail(error);
     return;

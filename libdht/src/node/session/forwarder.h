@@ -21,6 +21,7 @@ class Forwarder {
     Peer peer{};
     Revision revision = 0;
     Instant now{};
+    std::uint16_t least_protocol = kBaseProtocol;
   };
 
   Forwarder(PartitionTable& table, RetryList& retries) : table_(table), parts_(table.parts()), retries_(retries) {}

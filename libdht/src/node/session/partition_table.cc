@@ -117,6 +117,7 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   replica::ReplicaOptions options;
   options.indexed_keys = std::min(kIndexedKeys / size_, kMostIndexedKeysOfPartition);
   options.chunk_bytes = chunk_bytes();
+  options.max_value_bytes = parts_.max_value_bytes;
   options.journal_budget = &journal_budget_;
   options.scan_seed = map()->settings.scan_seed;
   options.grace = 2 * std::chrono::milliseconds(map()->settings.lease_ms);

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/edit.h"
 #include "base/transaction_run.h"
 
 namespace dht::node {
@@ -49,7 +50,8 @@ wire::PartitionPage page_of(ScanChunk chunk, const wire::ListRequest& request, s
 std::uint64_t bytes_added_by(std::span<const TransactionStep> steps) noexcept {
   std::uint64_t bytes = 0;
   for (const TransactionStep& step : steps) {
-    const bool stores = step.action == TransactionStep::Action::put || step.action == TransactionStep::Action::add;
+    const bool stores = step.action == TransactionStep::Action::put || step.action == TransactionStep::Action::add ||
+                        (step.action == TransactionStep::Action::edit && base::may_grow(step.value));
     if (stores) bytes += MemoryLimit::bytes_of_entry(step.key, step.value);
   }
   return bytes;

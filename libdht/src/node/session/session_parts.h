@@ -26,6 +26,8 @@ class SessionHost {
  public:
   /// Routes an operation in the node's current session, which may have replaced the caller's.
   virtual void route_in_current_session(OperationId id) = 0;
+  /// Passes a parked transaction to the EditFallback.
+  virtual void edit_without_primary(OperationId id) = 0;
   /// Makes the node call the session's regular methods soon.
   virtual void wake_housekeeping() = 0;
   /// Makes the node call `Evictor::evict` soon, and regularly until no member must evict.
@@ -54,6 +56,7 @@ struct SessionParts {
   NodeMetrics& metrics;
   const LogSink& log_sink;
   std::uint64_t max_journal_bytes = kDefaultWatchHistoryBytes;
+  std::size_t max_value_bytes = kDefaultMaxValueBytes;
 
   void log(LogLevel level, std::string_view line) const {
     if (log_sink) log_sink(level, line);

@@ -26,6 +26,7 @@ class ClientPort final : public Transport, private TransportReceiver {
     inner_->start(identity, *this);
   }
   void set_identity(const LocalIdentity& identity) override { inner_->set_identity(identity); }
+  std::uint16_t protocol_of(const Peer& peer, Lane lane) override { return inner_->protocol_of(peer, lane); }
   SendResult send(const Peer& peer, Lane lane, Frame frame) override { return inner_->send(peer, lane, frame); }
   std::error_code reply(LinkId link, Frame frame) override { return inner_->reply(link, frame); }
   bool has_room_for_reply(LinkId link, std::size_t bytes) override { return inner_->has_room_for_reply(link, bytes); }

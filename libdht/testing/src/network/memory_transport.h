@@ -13,6 +13,7 @@
 #include <dht/transport.h>
 
 #include "memory_switch.h"
+#include "wire/handshake.h"
 
 namespace dht::testing {
 
@@ -25,6 +26,7 @@ class MemoryTransport final : public Transport {
 
   void start(const LocalIdentity& identity, TransportReceiver& receiver) override;
   void set_identity(const LocalIdentity& identity) override;
+  std::uint16_t protocol_of(const Peer& /*peer*/, Lane /*lane*/) override { return wire::kProtocolVersion; }
   SendResult send(const Peer& peer, Lane lane, Frame frame) override;
   std::error_code reply(LinkId link, Frame frame) override;
   void disconnect(const Peer& peer) override;

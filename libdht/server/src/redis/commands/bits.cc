@@ -32,9 +32,9 @@ std::int64_t to_bit_offset(std::string_view argument) {
 }
 
 Translation getbit(const CommandCall& call) {
-  return {{Step::read(call.key())}, [bit = to_bit_offset(call[2])](ReplyWriter& out, StepResults results) {
-            out.integer(is_bit_set(value_of(results[0]), bit) ? 1 : 0);
-          }};
+  return read_string(call.key(), [bit = to_bit_offset(call[2])](ReplyWriter& out, const dht::StepResult& read) {
+    out.integer(is_bit_set(value_of(read), bit) ? 1 : 0);
+  });
 }
 
 Translation setbit(const CommandCall& call) {
@@ -43,11 +43,12 @@ Translation setbit(const CommandCall& call) {
   if (byte_of(bit) >= call.service.limits.max_value_bytes) throw CommandError(kStringTooLong);
   return {.steps = {Step::read(call.key())},
           .decide = [key = call.key(), bit, sets = call[3] == "1"](StepResults read) {
-            std::string value(value_of(read[0]));
+            std::string value(string_in(read[0]));
             const bool was_set = is_bit_set(value, bit);
             value.resize(std::max(value.size(), byte_of(bit) + 1));
             char& byte = value[byte_of(bit)];
             if (was_set != sets) byte = static_cast<char>(static_cast<unsigned char>(byte) ^ mask_of(bit));
+            refuse_forgery(value);
             return replace_value(key, std::move(value), integer_reply(was_set ? 1 : 0).reply);
           }};
 }
@@ -107,22 +108,14 @@ std::int64_t find_bit(std::string_view value, const BitRange& range, bool is_set
   return is_set || range.end || first >= end ? -1 : end;
 }
 
-/// Redis looks at the range only if the key exists.
-Translation refuse_range(const CommandCall& call, const CommandError& error, std::int64_t if_absent) {
-  return {{read_without_value(call.key())},
-          [text = std::string(error.what()), if_absent](ReplyWriter& out, StepResults results) {
-            results[0].existed ? out.error(text) : out.integer(if_absent);
-          }};
-}
-
 Translation bitcount(const CommandCall& call) try {
   if (call.size() == 3) throw CommandError(kSyntaxError);
-  return {{Step::read(call.key())},
-          [range = parse_bit_range(call.arguments.subspan(2))](ReplyWriter& out, StepResults results) {
-            out.integer(count_bits(value_of(results[0]), range));
-          }};
+  return read_string(
+      call.key(), [range = parse_bit_range(call.arguments.subspan(2))](ReplyWriter& out, const dht::StepResult& read) {
+        out.integer(count_bits(value_of(read), range));
+      });
 } catch (const CommandError& error) {
-  return refuse_range(call, error, 0);
+  return refuse_if_present(call.key(), error, integer_reply(0).reply);
 }
 
 Translation bitpos(const CommandCall& call) {
@@ -130,13 +123,12 @@ Translation bitpos(const CommandCall& call) {
   if (wanted != 0 && wanted != 1) throw CommandError("ERR The bit argument must be 1 or 0.");
   const std::int64_t if_absent = wanted == 1 ? -1 : 0;
   try {
-    return {
-        {Step::read(call.key())},
-        [range = parse_bit_range(call.arguments.subspan(3)), wanted, if_absent](ReplyWriter& out, StepResults results) {
-          out.integer(results[0].existed ? find_bit(value_of(results[0]), range, wanted == 1) : if_absent);
-        }};
+    const BitRange range = parse_bit_range(call.arguments.subspan(3));
+    return read_string(call.key(), [range, wanted, if_absent](ReplyWriter& out, const dht::StepResult& read) {
+      out.integer(read.existed ? find_bit(value_of(read), range, wanted == 1) : if_absent);
+    });
   } catch (const CommandError& error) {
-    return refuse_range(call, error, if_absent);
+    return refuse_if_present(call.key(), error, integer_reply(if_absent).reply);
   }
 }
 

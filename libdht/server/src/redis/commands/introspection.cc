@@ -25,7 +25,7 @@ void describe_all(const std::vector<const Command*>& commands, ReplyWriter& out)
 
 void describe(const Command& command, ReplyWriter& out) {
   out.array(10).bulk(command.name).integer(command.arity);
-  if (command.keys.has_key_count) {
+  if (command.keys.count_at != 0) {
     out.set(1).status("movablekeys");
   } else if (command.access != Access::none) {
     out.set(1).status(command.access == Access::writes ? "write" : "readonly");
@@ -75,7 +75,7 @@ void command_getkeys(const CommandCall& call, ReplyWriter& out) {
   const Arguments arguments = call.arguments.subspan(2);
   const Command& command = find_described(arguments);
   const Arguments keys = key_arguments(command, arguments);
-  if (keys.empty() && !command.keys.has_key_count) throw CommandError("ERR The command has no key arguments");
+  if (keys.empty() && command.keys.count_at == 0) throw CommandError("ERR The command has no key arguments");
   const auto step = static_cast<std::size_t>(std::max(command.keys.step, 1));
   out.array((keys.size() + step - 1) / step);
   for (std::size_t i = 0; i < keys.size(); i += step)

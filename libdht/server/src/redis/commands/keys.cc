@@ -1,6 +1,7 @@
 // The commands that erase entries or describe them: DEL, EXISTS, TYPE and their relatives.
 
 #include "base/integer_text.h"
+#include "redis/collections.h"
 #include "redis/command_table.h"
 #include "redis/sliced_command.h"
 
@@ -32,8 +33,9 @@ Translation touch(const CommandCall& call) {
 }
 
 Translation type(const CommandCall& call) {
-  return {{read_without_value(call.key())},
-          [](ReplyWriter& out, StepResults results) { out.status(results[0].existed ? "string" : "none"); }};
+  return {{Step::read(call.key())}, [](ReplyWriter& out, StepResults results) {
+            out.status(results[0].existed ? type_name_of(value_of(results[0])) : "none");
+          }};
 }
 
 Translation memory_usage(const CommandCall& call) {
@@ -47,8 +49,12 @@ Translation memory_usage(const CommandCall& call) {
           }};
 }
 
-/// Returns the encoding that Redis has after a SET of this value.
+/// Returns the encoding that Redis has if one command stores this value.
 std::string_view encoding_of(std::string_view value) noexcept {
+  if (const auto collection = dht::base::Collection::in(value)) {
+    if (is_integer_set(*collection)) return "intset";
+    return is_small_hash(*collection) ? "listpack" : "hashtable";
+  }
   if (dht::base::parse_integer(value)) return "int";
   return value.size() <= kLongestEmbeddedString ? "embstr" : "raw";
 }

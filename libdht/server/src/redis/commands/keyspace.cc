@@ -1,13 +1,13 @@
 // The commands on the whole table: SCAN, KEYS, DBSIZE, RANDOMKEY, FLUSHDB and FLUSHALL.
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string>
 
+#include "redis/collections.h"
 #include "redis/command_table.h"
-#include "redis/glob_pattern.h"
 #include "redis/key_census.h"
+#include "redis/scan_options.h"
 #include "redis/table_walk.h"
 
 namespace dhtd::redis {
@@ -17,7 +17,7 @@ namespace {
 class KeySearch : public TableWalk {
  protected:
   KeySearch(const CommandCall& call, std::string_view pattern, dht::TableCursor from)
-      : TableWalk(call, from), pattern_(pattern) {}
+      : TableWalk(call, from), pattern_(to_pattern(pattern)) {}
 
   dht::ListOptions options() const override {
     const std::size_t most = context_.service.limits.max_key_bytes;
@@ -59,60 +59,37 @@ class KeysWalk final : public KeySearch {
   }
 };
 
-struct ScanOptions {
-  dht::TableCursor from = 0;
-  std::string_view pattern = "*";
-  std::uint32_t count = 10;
-  bool wants_strings = true;
-};
-
-ScanOptions parse_scan_options(const CommandCall& call) {
-  ScanOptions options;
-  const std::string_view cursor = call[1];
-  const auto [end, error] = std::from_chars(cursor.data(), cursor.data() + cursor.size(), options.from);
-  if (error != std::errc() || end != cursor.data() + cursor.size()) throw CommandError("ERR invalid cursor");
-  for (std::size_t i = 2; i < call.size(); i += 2) {
-    if (i + 1 == call.size()) throw CommandError(kSyntaxError);
-    if (is_word(call[i], "match")) {
-      options.pattern = call[i + 1];
-    } else if (is_word(call[i], "type")) {
-      options.wants_strings = is_word(call[i + 1], "string");
-    } else if (is_word(call[i], "count") && to_integer(call[i + 1]) > 0) {
-      options.count = static_cast<std::uint32_t>(std::min<std::int64_t>(to_integer(call[i + 1]), UINT32_MAX));
-    } else {
-      throw CommandError(kSyntaxError);
-    }
-  }
-  return options;
-}
-
 class ScanWalk final : public KeySearch {
  public:
-  explicit ScanWalk(const CommandCall& call) : ScanWalk(call, parse_scan_options(call)) {}
+  explicit ScanWalk(const CommandCall& call)
+      : ScanWalk(call, parse_scan_options(call.arguments.subspan(1), /*takes_type=*/true)) {}
 
  private:
   /// Enough to read 1024 nearly empty partitions. So a small table needs one SCAN, as in Redis.
   static constexpr unsigned kMostPages = 12;
 
   ScanWalk(const CommandCall& call, const ScanOptions& scan)
-      : KeySearch(call, scan.pattern, scan.from), missing_(scan.count), wants_strings_(scan.wants_strings) {}
+      : KeySearch(call, scan.pattern, scan.from), missing_(scan.count), type_(scan.type) {}
 
   dht::ListOptions options() const override {
     dht::ListOptions wanted = KeySearch::options();
     wanted.page_entries = missing_;
     return wanted;
   }
+  bool takes_values() const noexcept override { return type_.has_value(); }
   void take(dht::TablePage page) override {
-    if (!wants_strings_) page = {};
-    collect(page);
     missing_ -= static_cast<std::uint32_t>(std::min<std::size_t>(missing_, page.entries.size()));
+    std::erase_if(page.entries, [this](const dht::ListedEntry& listed) {
+      return type_ && type_name_of(listed.entry.value.view()) != *type_;
+    });
+    collect(page);
     if (page.next != 0 && missing_ > 0 && ++pages_ < kMostPages) return read_page();
     reply().array(2).bulk(std::to_string(page.next));
     finish_with_keys();
   }
 
   std::uint32_t missing_;  ///< the rest of COUNT; each listed key reduces it, even if the pattern rejects the key
-  const bool wants_strings_;
+  const std::optional<std::string> type_;
   unsigned pages_ = 0;
 };
 

@@ -12,6 +12,11 @@
 namespace dhtd::redis {
 namespace {
 
+/// MGET answers null for a hash or set.
+void write_string_or_null(ReplyWriter& out, const dht::Value* value) {
+  value == nullptr || dht::base::Collection::in(value->view()) ? out.null() : out.bulk(value->view());
+}
+
 class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
  public:
   MultiGetReply(const JobContext& context, OwnedArguments keys, Replier replier, std::size_t expected_value_bytes)
@@ -54,7 +59,7 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
     for (const std::optional<KeyRead>& read : std::exchange(group_, {})) {
       if (!read) break;
       if (read->error) return fail(read->error);
-      out.value_or_null(read->entry);
+      write_string_or_null(out, read->entry ? &read->entry->value : nullptr);
       ++next_;
     }
     if (next_ == keys_.get().size()) return replier_.send_raw(unsent_);
@@ -80,7 +85,7 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
 void reply_values(ReplyWriter& out, StepResults results) {
   out.array(results.size());
   for (const dht::StepResult& result : results)
-    out.value_or_null(result.value);
+    write_string_or_null(out, result.value ? &*result.value : nullptr);
 }
 
 Translation mget(const CommandCall& call) {
@@ -92,7 +97,7 @@ Translation mget(const CommandCall& call) {
 
 bool run_mget(const CommandCall& call, Replier& replier) {
   for (const std::string_view key : call.arguments.subspan(1))
-    check_sizes(call.service.limits, key);
+    check_entry(call.service.limits, key);
   OwnedArguments keys(call.arguments.subspan(1));
   if (keys.get().size() > dht::kMaxTransactionSteps || slots_of(call).is_several()) {
     const std::size_t expected_bytes = replier.expected_reply_bytes();

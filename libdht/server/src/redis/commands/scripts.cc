@@ -77,8 +77,8 @@ void script_flush(const CommandCall& call, ReplyWriter& out) {
 }
 
 constexpr Command kScriptCommands[] = {
-    {"eval", -3, Access::writes, {.has_key_count = true}, eval},
-    {"evalsha", -3, Access::writes, {.has_key_count = true}, evalsha},
+    {"eval", -3, Access::writes, {.count_at = 2}, eval},
+    {"evalsha", -3, Access::writes, {.count_at = 2}, evalsha},
     {.name = "script", .arity = -2},
     {.name = "script|exists", .arity = -3, .answer = script_exists},
     {.name = "script|flush", .arity = -2, .answer = script_flush, .least_role = access::Role::write},

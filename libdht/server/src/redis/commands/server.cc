@@ -11,7 +11,6 @@
 #include <fmt/core.h>
 
 #include "redis/command_table.h"
-#include "redis/glob_pattern.h"
 #include "redis/key_census.h"
 
 namespace dhtd::redis {
@@ -197,7 +196,7 @@ void config_get(const CommandCall& call, ReplyWriter& out) {
   };
   std::vector<GlobPattern> patterns;
   for (const std::string_view word : call.arguments.subspan(2))
-    patterns.emplace_back(to_lower(word));
+    patterns.push_back(to_pattern(to_lower(word)));
   std::erase_if(settings, [&](const auto& setting) {
     return std::ranges::none_of(patterns, [&](const GlobPattern& pattern) { return pattern.matches(setting.first); });
   });

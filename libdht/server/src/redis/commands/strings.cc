@@ -17,7 +17,8 @@ namespace {
 using dht::Precondition;
 
 Translation with_old_value(Step step) {
-  step.returns = Step::Returns::value_before;
+  step.returns = Step::Returns::string_before;
+  step.skips = true;
   return {{step}, reply_value};
 }
 
@@ -54,15 +55,19 @@ SetOptions parse_set_options(Arguments words, std::string_view end_flag) {
 
 // Reading.
 
-Translation get(const CommandCall& call) { return {{Step::read(call.key())}, reply_value}; }
+Translation get(const CommandCall& call) {
+  return read_string(call.key(), [](ReplyWriter& out, const dht::StepResult& read) { out.value_or_null(read.value); });
+}
 
 bool run_get(const CommandCall& call, Replier& replier) {
-  check_sizes(call.service.limits, call.key());
+  check_entry(call.service.limits, call.key());
   call.table().get(
       call.key(), {kDeadline},
       [replier = std::move(replier)](std::error_code error, const std::optional<dht::Entry>& entry) mutable {
         if (error) return replier.send_error(error);
-        replier.send([&](ReplyWriter& out) { out.value_or_null(entry); });
+        replier.send([&](ReplyWriter& out) {
+          entry&& dht::base::Collection::in(entry->value.view()) ? out.error(kWrongType) : out.value_or_null(entry);
+        });
       });
   return true;
 }
@@ -76,11 +81,7 @@ Translation getex(const CommandCall& call) {
   try {
     return with_old_value(end_after(call.key(), time_left_of_positive(call, options.time, *options.unit)));
   } catch (const CommandError& error) {
-    // Redis looks at the time only if the key exists.
-    return {{read_without_value(call.key())},
-            [text = std::string(error.what())](ReplyWriter& out, StepResults results) {
-              results[0].existed ? out.error(text) : out.null();
-            }};
+    return refuse_if_present(call.key(), error, reply_value);
   }
 }
 
@@ -95,15 +96,15 @@ std::string_view range_of(std::string_view value, std::int64_t first, std::int64
 }
 
 Translation getrange(const CommandCall& call) {
-  return {{Step::read(call.key())},
-          [first = to_integer(call[2]), last = to_integer(call[3])](ReplyWriter& out, StepResults results) {
-            out.bulk(range_of(value_of(results[0]), first, last));
-          }};
+  return read_string(call.key(), [first = to_integer(call[2]), last = to_integer(call[3])](
+                                     ReplyWriter& out, const dht::StepResult& read) {
+    out.bulk(range_of(value_of(read), first, last));
+  });
 }
 
 Translation string_length(const CommandCall& call) {
-  return {{Step::read(call.key())},
-          [](ReplyWriter& out, StepResults results) { out.integer(value_of(results[0]).size()); }};
+  return read_string(call.key(),
+                     [](ReplyWriter& out, const dht::StepResult& read) { out.integer(value_of(read).size()); });
 }
 
 // Writing whole values.
@@ -121,7 +122,7 @@ Translation set(const CommandCall& call) {
 
 bool run_plain_set(const CommandCall& call, Replier& replier) {
   if (call.size() != 3) return false;
-  check_sizes(call.service.limits, call.key(), call[2]);
+  check_entry(call.service.limits, call.key(), call[2]);
   call.table().put(call.key(), call[2], {kDeadline},
                    [replier = std::move(replier)](std::error_code error, dht::WriteResult) mutable {
                      if (error) return replier.send_error(error);
@@ -154,26 +155,25 @@ Translation msetnx(const CommandCall& call) {
 
 // Writing parts of values.
 
-/// Writes `bytes` at `offset`, or at the end of the value. Answers the new size.
-Translation overwrite(const CommandCall& call, std::optional<std::size_t> offset, std::string_view bytes) {
-  return {.steps = {Step::read(call.key())},
-          .decide = [key = call.key(), offset, bytes, most = call.service.limits.max_value_bytes](StepResults read) {
-            std::string value(value_of(read[0]));
-            const std::size_t at = offset.value_or(value.size());
-            if (at + bytes.size() > most) throw CommandError(kStringTooLong);
-            value.resize(std::max(value.size(), at + bytes.size()));
-            bytes.copy(value.data() + at, bytes.size());
-            ReplyFunction reply = integer_reply(std::ssize(value)).reply;
-            return replace_value(key, std::move(value), std::move(reply));
-          }};
+void reply_new_size(ReplyWriter& out, StepResults results) {
+  const std::error_code error = results[0].error;
+  if (error == dht::Errc::too_large || error == dht::Errc::invalid_argument) {
+    out.error(error == dht::Errc::too_large ? kStringTooLong : kForgedValue);
+  } else {
+    reply_sum(out, results);
+  }
 }
 
-Translation append(const CommandCall& call) { return overwrite(call, std::nullopt, call[2]); }
+Translation edit_string(const CommandCall& call, dht::Edit::Kind kind) {
+  if (call.arguments.back().size() > call.service.limits.max_value_bytes) throw CommandError(kStringTooLong);
+  return edit_value(call.key(), kind, call.arguments.subspan(2), reply_new_size);
+}
+
+Translation append(const CommandCall& call) { return edit_string(call, dht::Edit::Kind::append); }
 
 Translation setrange(const CommandCall& call) {
-  const std::int64_t offset = to_integer(call[2]);
-  if (offset < 0) throw CommandError("ERR offset is out of range");
-  return call[3].empty() ? string_length(call) : overwrite(call, static_cast<std::size_t>(offset), call[3]);
+  if (to_integer(call[2]) < 0) throw CommandError("ERR offset is out of range");
+  return call[3].empty() ? string_length(call) : edit_string(call, dht::Edit::Kind::overwrite);
 }
 
 constexpr KeyPositions kKeysAndValues{1, -1, 2};

@@ -39,7 +39,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     // The first stage checks itself. The others must be checked before the first one writes.
     std::string_view limit = prepared_bytes_ > kMostPreparedBytes ? "commands without keys reply at most 1 MiB" : "";
     for (auto stage = stages_.begin() + 1; stage != stages_.end() && limit.empty(); ++stage)
-      limit = stage->job.exceeded_limit(context_.database);
+      limit = stage->job.exceeded_limit(context_);
     limit.empty() ? run_next_stage() : take({.error = dht::Errc::too_large, .limit = limit});
   }
 

@@ -12,14 +12,14 @@
 #include <string_view>
 #include <vector>
 
-namespace dhtd::redis {
+namespace dht::base {
 
 class GlobPattern {
  public:
   /// An element is a byte, `?` or `[...]`. The bytes before the first wildcard do not count.
   static constexpr std::size_t kMostElements = 255;
 
-  /// Throws CommandError if the pattern has too many elements.
+  /// Throws std::invalid_argument if the pattern has too many elements.
   explicit GlobPattern(std::string_view pattern);
 
   /// Every matching text begins with these bytes.
@@ -36,4 +36,4 @@ class GlobPattern {
   States staying_;                 ///< the states at a `*`
 };
 
-}  // namespace dhtd::redis
+}  // namespace dht::base

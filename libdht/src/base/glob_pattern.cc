@@ -1,10 +1,9 @@
-#include "redis/glob_pattern.h"
+#include "base/glob_pattern.h"
 
 #include <algorithm>
+#include <stdexcept>
 
-#include "redis/arguments.h"
-
-namespace dhtd::redis {
+namespace dht::base {
 namespace {
 
 using ByteSet = std::bitset<256>;
@@ -12,7 +11,7 @@ using ByteSet = std::bitset<256>;
 /// Longer than the longest key with every byte escaped.
 constexpr std::size_t kLongestPattern = 256 * 1024;
 constexpr const char* kPatternTooLong =
-    "ERR the pattern is too long: at most 255 characters may follow its first wildcard. Use a shorter pattern.";
+    "the pattern is too long: at most 255 characters may follow its first wildcard. Use a shorter pattern.";
 
 bool take_if(std::string_view& pattern, char wanted) noexcept {
   if (!pattern.starts_with(wanted)) return false;
@@ -53,7 +52,7 @@ ByteSet take_element(std::string_view& pattern) {
 }  // namespace
 
 GlobPattern::GlobPattern(std::string_view pattern) {
-  if (pattern.size() > kLongestPattern) throw CommandError(kPatternTooLong);
+  if (pattern.size() > kLongestPattern) throw std::invalid_argument(kPatternTooLong);
   while (!pattern.empty() && pattern.front() != '*' && pattern.front() != '?' && pattern.front() != '[')
     prefix_ += static_cast<char>(take_literal(pattern));
   while (!pattern.empty()) {
@@ -61,7 +60,7 @@ GlobPattern::GlobPattern(std::string_view pattern) {
       staying_[elements_] = true;
       continue;
     }
-    if (elements_ == kMostElements) throw CommandError(kPatternTooLong);
+    if (elements_ == kMostElements) throw std::invalid_argument(kPatternTooLong);
     const ByteSet bytes = take_element(pattern);
     advancing_.resize(bytes.size());
     for (std::size_t byte = 0; byte < bytes.size(); ++byte)
@@ -80,4 +79,4 @@ bool GlobPattern::matches(std::string_view text) const noexcept {
   return states[elements_];
 }
 
-}  // namespace dhtd::redis
+}  // namespace dht::base

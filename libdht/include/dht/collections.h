@@ -1,0 +1,122 @@
+// Hashes and sets. Each is one entry, whose value has a documented form (libdht/doc/collections.md). So it has one
+// version and one TTL, and the size limit of a value. Redis and HTTP clients see the same fields and members.
+//
+//   dht::Hash user{table, "user:7"};
+//   user.put("name", "Anna");
+//   user.increment("visits");
+//
+// The primary applies each change, so clients that change one entry at the same time need no retry. A change rewrites
+// the whole entry, and a read fetches the whole entry.
+//
+// Errors: those of Table, and wrong_type.
+//
+// Thread rule: Hash and Set as their table, which must outlive them. The rest are plain values and pure functions.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <dht/table.h>
+
+namespace dht {
+
+enum class ValueType : std::uint8_t { string, hash, set };
+
+/// Every value that is no well-formed hash or set is a string.
+ValueType type_of(std::string_view value) noexcept;
+/// Returns nullopt if the value is no hash.
+std::optional<std::map<std::string, std::string>> fields_of(std::string_view value);
+/// Returns nullopt if the value is no set.
+std::optional<std::set<std::string>> members_of(std::string_view value);
+
+/// A change of a part of a value, for a transaction or a call that does not block:
+///
+///   table.transact({Edit(Edit::Kind::put_fields, {"name", "Anna"}).on("{7}user"), TransactionStep::add("{7}n", 1)});
+///
+/// An absent key counts as empty, and a hash or set is erased with its last element. The step's `StepResult::value` is
+/// the answer that is named below. Numbers are decimal texts, in both directions.
+///
+/// Errors: wrong_type; too_large (the result is over the primary's `max_value_bytes`); not_an_integer (the field is no
+/// such number); out_of_range; invalid_argument (the words do not fit the kind, or a string would turn into a hash or
+/// set). A Table of the program's own must know `TransactionStep::Action::edit`, or pass it on.
+class Edit {
+ public:
+  /// Each comment names the words, and then the answer. The numbers of the kinds travel between nodes.
+  enum class Kind : std::uint8_t {
+    put_fields,          ///< name, value, name, value...: the number of new fields
+    put_absent_fields,   ///< the same, but a field that exists keeps its value
+    erase_fields,        ///< names: the number of erased fields
+    add_to_field,        ///< name, integer: the sum
+    add_float_to_field,  ///< name, number: the sum
+    add_members,         ///< members: the number of new members
+    erase_members,       ///< members: the number of erased members
+    pop_members,         ///< count, random seed: the erased members as a set, or nullopt if there are none
+    append,              ///< bytes: the new size of the string
+    overwrite,           ///< offset, bytes: the new size of the string. Zero bytes fill a gap
+  };
+
+  Edit(Kind kind, std::span<const std::string_view> words);
+  Edit(Kind kind, std::initializer_list<std::string_view> words) : Edit(kind, std::span(words.begin(), words.size())) {}
+
+  /// The step refers to this object. `ttl` is only for a new entry.
+  TransactionStep on(std::string_view key, Ttl ttl = {}) const noexcept {
+    return {.action = TransactionStep::Action::edit, .key = key, .value = bytes_, .ttl = ttl};
+  }
+
+ private:
+  std::string bytes_;
+};
+
+/// Blocking calls on one hash. They throw std::system_error.
+class Hash {
+ public:
+  Hash(Table& table, std::string key) : table_(&table), key_(std::move(key)) {}
+
+  std::optional<std::string> get(std::string_view name) const;
+  /// Empty if the key does not exist.
+  std::map<std::string, std::string> fields() const;
+  /// Returns true if the field is new.
+  bool put(std::string_view name, std::string_view value) const;
+  /// Returns true if the field existed.
+  bool erase(std::string_view name) const;
+  /// Returns the sum. An absent field counts as 0.
+  std::int64_t increment(std::string_view name, std::int64_t amount = 1) const;
+
+  void put(std::string_view name, NotAString auto value) const = delete;
+
+ private:
+  Table* table_;
+  std::string key_;
+};
+
+/// Blocking calls on one set. They throw std::system_error.
+class Set {
+ public:
+  Set(Table& table, std::string key) : table_(&table), key_(std::move(key)) {}
+
+  bool contains(std::string_view member) const;
+  /// Empty if the key does not exist.
+  std::set<std::string> members() const;
+  /// Returns true if the member is new.
+  bool add(std::string_view member) const;
+  /// Returns true if it was a member.
+  bool erase(std::string_view member) const;
+
+  void contains(NotAString auto member) const = delete;
+  void add(NotAString auto member) const = delete;
+  void erase(NotAString auto member) const = delete;
+
+ private:
+  Table* table_;
+  std::string key_;
+};
+
+}  // namespace dht

@@ -1,0 +1,165 @@
+#include "redis/collections.h"
+
+#include <algorithm>
+#include <iterator>
+#include <random>
+
+#include "base/integer_text.h"
+#include "redis/error_texts.h"
+#include "redis/scan_options.h"
+
+namespace dhtd::redis {
+namespace {
+
+constexpr std::size_t kLargestIntegerSet = 512;
+constexpr std::size_t kLargestSmallHash = 128;
+constexpr std::size_t kLongestItemOfSmallHash = 64;
+/// Up to this many names are searched one by one.
+constexpr std::size_t kFewNames = 16;
+
+void write_scan_reply(ReplyWriter& out, const Collection& collection, const GlobPattern& pattern) {
+  std::vector<Element> elements = elements_of(collection);
+  std::erase_if(elements, [&pattern](const Element& element) { return !pattern.matches(element.name); });
+  const bool has_values = collection.type() == ValueType::hash;
+  out.array(2).bulk("0").array(elements.size() * (has_values ? 2 : 1));
+  for (const Element& element : elements)
+    has_values ? out.bulk(element.name).bulk(element.value) : out.bulk(element.name);
+}
+
+struct RandomPick {
+  std::optional<std::int64_t> count{};  ///< negative: elements may repeat
+  bool with_values = false;
+  std::string seed{};
+  std::size_t max_reply_bytes = 0;
+
+  void operator()(ReplyWriter& out, const Collection& collection) const {
+    std::seed_seq seeds(seed.begin(), seed.end());
+    std::minstd_rand random(seeds);
+    const std::vector<Element> all = elements_of(collection);
+    if (!count) {
+      all.empty() ? out.null() : out.bulk(all[random() % all.size()].name);
+      return;
+    }
+    std::vector<Element> picked;
+    if (*count > 0) std::ranges::sample(all, std::back_inserter(picked), *count, random);
+    std::size_t bytes = 0;
+    for (std::int64_t left = all.empty() ? 0 : *count; left < 0 && bytes <= max_reply_bytes; ++left) {
+      const Element& element = picked.emplace_back(all[random() % all.size()]);
+      bytes += sizeof(Element) + element.name.size() + (with_values ? element.value.size() : 0);
+    }
+    bytes > max_reply_bytes ? out.error(limit_text(kReplyLimit)) : write(out, picked);
+  }
+
+  ReplyWriter& write(ReplyWriter& out, const std::vector<Element>& picked) const {
+    out.array(picked.size() * (with_values && !out.is_resp3() ? 2 : 1));
+    for (const Element& element : picked) {
+      if (with_values && out.is_resp3()) out.array(2);
+      with_values ? out.bulk(element.name).bulk(element.value) : out.bulk(element.name);
+    }
+    return out;
+  }
+};
+
+}  // namespace
+
+std::string_view type_name_of(std::string_view value) noexcept {
+  const ValueType type = dht::type_of(value);
+  return type == ValueType::string ? "string" : type == ValueType::hash ? "hash" : "set";
+}
+
+bool is_integer_set(const Collection& set) noexcept {
+  if (set.type() != ValueType::set || set.size() > kLargestIntegerSet) return false;
+  bool has_only_integers = true;
+  for (const Element& member : set)
+    has_only_integers = has_only_integers && dht::base::parse_integer(member.name);
+  return has_only_integers;
+}
+
+bool is_small_hash(const Collection& hash) noexcept {
+  if (hash.type() != ValueType::hash || hash.size() > kLargestSmallHash) return false;
+  std::size_t longest = 0;
+  for (const Element& field : hash)
+    longest = std::max({longest, field.name.size(), field.value.size()});
+  return longest <= kLongestItemOfSmallHash;
+}
+
+std::vector<Element> elements_of(const Collection& collection) {
+  std::vector<Element> elements;
+  elements.reserve(collection.size());
+  for (const Element& element : collection)
+    elements.push_back(element);
+  if (is_integer_set(collection))
+    std::ranges::sort(elements, {}, [](const Element& member) { return dht::base::parse_integer(member.name); });
+  return elements;
+}
+
+std::vector<std::optional<std::string_view>> find_each(const Collection& collection, Arguments names) {
+  std::vector<std::optional<std::string_view>> values;
+  if (names.size() <= kFewNames) {
+    for (const std::string_view name : names)
+      values.push_back(collection.find(name));
+    return values;
+  }
+  std::vector<Element> sorted = elements_of(collection);
+  std::ranges::stable_sort(sorted, {}, &Element::name);
+  for (const std::string_view name : names) {
+    const auto at = std::ranges::lower_bound(sorted, name, {}, &Element::name);
+    values.push_back(at != sorted.end() && at->name == name ? std::optional(at->value) : std::nullopt);
+  }
+  return values;
+}
+
+std::string new_random_seed(const CommandCall& call) {
+  return std::to_string(call.service.now().since_start.count()) + ' ' + std::to_string(++call.service.random_keys);
+}
+
+bool reply_if_failed(ReplyWriter& out, const dht::StepResult& edited) {
+  if (!edited.error) return false;
+  if (edited.error == dht::Errc::not_an_integer) {
+    out.error("ERR hash value is not an integer");
+  } else {
+    out.error(edited.error == dht::Errc::too_large ? kCollectionTooLarge : error_text(edited.error));
+  }
+  return true;
+}
+
+void reply_edit_number(ReplyWriter& out, StepResults results) {
+  if (!reply_if_failed(out, results[0])) out.decimal(value_of(results[0]));
+}
+
+Translation count_elements(const CommandCall& call, ValueType type) {
+  return read_collection(call.key(), type, [](ReplyWriter& out, const Collection& all) { out.integer(all.size()); });
+}
+
+Translation has_element(const CommandCall& call, ValueType type) {
+  return read_collection(call.key(), type, [name = std::string(call[2])](ReplyWriter& out, const Collection& all) {
+    out.integer(all.find(name) ? 1 : 0);
+  });
+}
+
+Translation scan_elements(const CommandCall& call, ValueType type) {
+  parse_scan_options(call.arguments.subspan(2, 1), /*takes_type=*/false);
+  try {
+    GlobPattern pattern = to_pattern(parse_scan_options(call.arguments.subspan(2), /*takes_type=*/false).pattern);
+    return read_collection(call.key(), type, [pattern = std::move(pattern)](ReplyWriter& out, const Collection& all) {
+      write_scan_reply(out, all, pattern);
+    });
+  } catch (const CommandError& error) {
+    // Redis looks at the options only if the key exists.
+    return read_collection(call.key(), type,
+                           [text = std::string(error.what())](ReplyWriter& out, const Collection& all) {
+                             all.size() == 0 ? out.array(2).bulk("0").array(0) : out.error(text);
+                           });
+  }
+}
+
+Translation pick_elements(const CommandCall& call, ValueType type) {
+  RandomPick pick{.seed = new_random_seed(call), .max_reply_bytes = call.service.limits.max_batch_bytes};
+  if (type == ValueType::set && call.size() > 3) throw CommandError(kSyntaxError);
+  if (call.size() > 2) pick.count = to_integer(call[2]);
+  pick.with_values = call.size() == 4 && is_word(call[3], "withvalues");
+  if (call.size() > 3 && !pick.with_values) throw CommandError(kSyntaxError);
+  return read_collection(call.key(), type, std::move(pick));
+}
+
+}  // namespace dhtd::redis

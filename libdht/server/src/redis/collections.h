@@ -1,0 +1,70 @@
+// What the commands on hashes and on sets have in common. A read fetches the whole entry, and a change is an edit.
+//
+// Thread rule: called on the connection's thread. The reply functions may run on any thread.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/collection.h"
+#include "redis/command.h"
+
+namespace dhtd::redis {
+
+using dht::ValueType;
+using dht::base::Collection;
+using dht::base::Element;
+using EditKind = dht::Edit::Kind;
+
+/// As TYPE tells it.
+std::string_view type_name_of(std::string_view value) noexcept;
+// True if Redis, with its default settings, has the compact encoding.
+bool is_integer_set(const Collection& set) noexcept;
+bool is_small_hash(const Collection& hash) noexcept;
+
+/// Nullopt for another type. An absent key is an empty collection.
+inline std::optional<Collection> collection_in(const dht::StepResult& read, ValueType type) noexcept {
+  return Collection::in(read.value ? std::optional(read.value->view()) : std::nullopt, type);
+}
+
+/// Calls `reply` with the ReplyWriter and the Collection, unless the value has another type.
+template <typename Reply>
+Translation read_collection(std::string_view key, ValueType type, Reply reply) {
+  return {{Step::read(key)}, [type, reply = std::move(reply)](ReplyWriter& out, StepResults results) {
+            if (const std::optional<Collection> collection = collection_in(results[0], type)) {
+              reply(out, *collection);
+            } else {
+              out.error(kWrongType);
+            }
+          }};
+}
+
+/// The elements in the order of Redis, which sorts a small set of integers.
+std::vector<Element> elements_of(const Collection& collection);
+/// The value for each name. Takes far less time than one search for each.
+std::vector<std::optional<std::string_view>> find_each(const Collection& collection, Arguments names);
+std::string new_random_seed(const CommandCall& call);
+
+/// Returns true after it has answered an edit that has failed.
+bool reply_if_failed(ReplyWriter& out, const dht::StepResult& edited);
+/// Answers the integer that an edit has computed.
+void reply_edit_number(ReplyWriter& out, StepResults results);
+/// An edit with the words after the key.
+inline Translation edit_collection(const CommandCall& call, EditKind kind, ReplyFunction reply = reply_edit_number) {
+  return edit_value(call.key(), kind, call.arguments.subspan(2), std::move(reply));
+}
+
+/// HLEN and SCARD.
+Translation count_elements(const CommandCall& call, ValueType type);
+/// HEXISTS and SISMEMBER.
+Translation has_element(const CommandCall& call, ValueType type);
+/// HSCAN and SSCAN. The first call gives all elements.
+Translation scan_elements(const CommandCall& call, ValueType type);
+/// HRANDFIELD and SRANDMEMBER.
+Translation pick_elements(const CommandCall& call, ValueType type);
+
+}  // namespace dhtd::redis

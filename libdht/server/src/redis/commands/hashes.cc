@@ -1,0 +1,142 @@
+// The commands on hashes.
+
+#include <cmath>
+#include <string>
+
+#include "redis/collections.h"
+#include "redis/command_table.h"
+#include "redis/error_texts.h"
+
+namespace dhtd::redis {
+namespace {
+
+// Reading.
+
+void write_field(ReplyWriter& out, std::optional<std::string_view> value) { value ? out.bulk(*value) : out.null(); }
+
+Translation hget(const CommandCall& call) {
+  return read_collection(
+      call.key(), ValueType::hash,
+      [name = std::string(call[2])](ReplyWriter& out, const Collection& hash) { write_field(out, hash.find(name)); });
+}
+
+bool run_hget(const CommandCall& call, Replier& replier) {
+  check_entry(call.service.limits, call.key());
+  call.table().get(call.key(), {kDeadline},
+                   [name = std::string(call[2]), replier = std::move(replier)](
+                       std::error_code error, const std::optional<dht::Entry>& entry) mutable {
+                     const auto hash =
+                         Collection::in(entry ? std::optional(entry->value.view()) : std::nullopt, ValueType::hash);
+                     if (error || !hash) return replier.send_error(error ? error : dht::Errc::wrong_type);
+                     replier.send([&](ReplyWriter& out) { write_field(out, hash->find(name)); });
+                   });
+  return true;
+}
+
+Translation hmget(const CommandCall& call) {
+  return read_collection(call.key(), ValueType::hash,
+                         [names = OwnedArguments(call.arguments.subspan(2)),
+                          limit = call.service.limits.max_batch_bytes](ReplyWriter& out, const Collection& hash) {
+                           const auto values = find_each(hash, names.get());
+                           std::size_t bytes = 0;
+                           for (const auto& value : values)
+                             bytes += value.value_or("").size();
+                           if (bytes > std::max(limit, hash.items().size())) {
+                             out.error(limit_text(kReplyLimit));
+                             return;
+                           }
+                           out.array(values.size());
+                           for (const auto& value : values)
+                             write_field(out, value);
+                         });
+}
+
+Translation hgetall(const CommandCall& call) {
+  return read_collection(call.key(), ValueType::hash, [](ReplyWriter& out, const Collection& hash) {
+    out.map(hash.size());
+    for (const Element& field : hash)
+      out.bulk(field.name).bulk(field.value);
+  });
+}
+
+template <std::string_view Element::*kPart>
+Translation list_parts(const CommandCall& call) {
+  return read_collection(call.key(), ValueType::hash, [](ReplyWriter& out, const Collection& hash) {
+    out.array(hash.size());
+    for (const Element& field : hash)
+      out.bulk(field.*kPart);
+  });
+}
+
+Translation hstrlen(const CommandCall& call) {
+  return read_collection(call.key(), ValueType::hash,
+                         [name = std::string(call[2])](ReplyWriter& out, const Collection& hash) {
+                           out.integer(hash.find(name).value_or("").size());
+                         });
+}
+
+Translation hexists(const CommandCall& call) { return has_element(call, ValueType::hash); }
+Translation hlen(const CommandCall& call) { return count_elements(call, ValueType::hash); }
+Translation hrandfield(const CommandCall& call) { return pick_elements(call, ValueType::hash); }
+Translation hscan(const CommandCall& call) { return scan_elements(call, ValueType::hash); }
+
+// Writing.
+
+Translation hset(const CommandCall& call) {
+  if (call.size() % 2 != 0) throw wrong_number_of_arguments(call.command.name);
+  return edit_collection(call, EditKind::put_fields);
+}
+
+Translation hmset(const CommandCall& call) {
+  Translation translation = hset(call);
+  translation.reply = [](ReplyWriter& out, StepResults results) {
+    if (!reply_if_failed(out, results[0])) out.ok();
+  };
+  return translation;
+}
+
+Translation hsetnx(const CommandCall& call) { return edit_collection(call, EditKind::put_absent_fields); }
+Translation hdel(const CommandCall& call) { return edit_collection(call, EditKind::erase_fields); }
+
+Translation hincrby(const CommandCall& call) {
+  to_integer(call[3]);
+  return edit_collection(call, EditKind::add_to_field);
+}
+
+Translation hincrbyfloat(const CommandCall& call) {
+  if (std::isinf(to_float(call[3]))) throw CommandError("ERR value is NaN or Infinity");
+  return edit_collection(call, EditKind::add_float_to_field, [](ReplyWriter& out, StepResults results) {
+    if (results[0].error == dht::Errc::not_an_integer) {
+      out.error("ERR hash value is not a float");
+    } else if (results[0].error == dht::Errc::out_of_range) {
+      out.error("ERR increment would produce NaN or Infinity");
+    } else if (!reply_if_failed(out, results[0])) {
+      out.bulk(value_of(results[0]));
+    }
+  });
+}
+
+constexpr Command kHashCommands[] = {
+    {"hdel", -3, Access::writes, kOneKey, hdel},
+    {"hexists", 3, Access::reads, kOneKey, hexists},
+    {.name = "hget", .arity = 3, .access = Access::reads, .keys = kOneKey, .translate = hget, .run = run_hget},
+    {"hgetall", 2, Access::reads, kOneKey, hgetall},
+    {"hincrby", 4, Access::writes, kOneKey, hincrby},
+    {"hincrbyfloat", 4, Access::writes, kOneKey, hincrbyfloat},
+    {"hkeys", 2, Access::reads, kOneKey, list_parts<&Element::name>},
+    {"hlen", 2, Access::reads, kOneKey, hlen},
+    {"hmget", -3, Access::reads, kOneKey, hmget},
+    {"hmset", -4, Access::writes, kOneKey, hmset},
+    {"hrandfield", -2, Access::reads, kOneKey, hrandfield},
+    {"hscan", -3, Access::reads, kOneKey, hscan},
+    {"hset", -4, Access::writes, kOneKey, hset},
+    {"hsetnx", 4, Access::writes, kOneKey, hsetnx},
+    {"hstrlen", 3, Access::reads, kOneKey, hstrlen},
+    {"hvals", 2, Access::reads, kOneKey, list_parts<&Element::value>},
+};
+
+}  // namespace
+
+std::span<const Command> hash_commands() { return kHashCommands; }
+
+}  // namespace dhtd::redis

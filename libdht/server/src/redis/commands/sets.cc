@@ -1,0 +1,205 @@
+// The commands on sets. A command that reads several sets takes any keys. One that also writes needs one hash slot.
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <string>
+
+#include "base/edit.h"
+#include "redis/collections.h"
+#include "redis/command_table.h"
+
+namespace dhtd::redis {
+namespace {
+
+void write_members(ReplyWriter& out, const Collection& set) {
+  out.set(set.size());
+  for (const Element& member : elements_of(set))
+    out.bulk(member.name);
+}
+
+// One set.
+
+Translation sadd(const CommandCall& call) { return edit_collection(call, EditKind::add_members); }
+Translation srem(const CommandCall& call) { return edit_collection(call, EditKind::erase_members); }
+Translation scard(const CommandCall& call) { return count_elements(call, ValueType::set); }
+Translation sismember(const CommandCall& call) { return has_element(call, ValueType::set); }
+Translation smembers(const CommandCall& call) { return read_collection(call.key(), ValueType::set, write_members); }
+Translation srandmember(const CommandCall& call) { return pick_elements(call, ValueType::set); }
+Translation sscan(const CommandCall& call) { return scan_elements(call, ValueType::set); }
+
+Translation smismember(const CommandCall& call) {
+  return read_collection(call.key(), ValueType::set,
+                         [names = OwnedArguments(call.arguments.subspan(2))](ReplyWriter& out, const Collection& set) {
+                           out.array(names.get().size());
+                           for (const auto& found : find_each(set, names.get()))
+                             out.integer(found ? 1 : 0);
+                         });
+}
+
+Translation spop(const CommandCall& call) {
+  constexpr const char* kBadCount = "ERR value is out of range, must be positive";
+  if (call.size() > 3) throw CommandError(kSyntaxError);
+  const bool has_count = call.size() == 3;
+  if (has_count && to_integer(call[2], kBadCount) < 0) throw CommandError(kBadCount);
+  const std::string seed = new_random_seed(call);
+  return edit_value(call.key(), EditKind::pop_members, std::array<std::string_view, 2>{has_count ? call[2] : "1", seed},
+                    [has_count](ReplyWriter& out, StepResults results) {
+                      if (reply_if_failed(out, results[0])) return;
+                      const Collection popped =
+                          collection_in(results[0], ValueType::set).value_or(Collection(ValueType::set));
+                      if (has_count) return write_members(out, popped);
+                      popped.size() == 0 ? out.null() : out.bulk((*popped.begin()).name);
+                    });
+}
+
+// Several sets.
+
+enum class SetOperation : std::uint8_t { intersection, union_of_all, difference };
+using SortedNames = std::vector<std::string_view>;
+
+SortedNames sorted_names(const Collection& set) {
+  SortedNames names;
+  for (const Element& member : set)
+    names.push_back(member.name);
+  std::ranges::sort(names);
+  return names;
+}
+
+/// Throws CommandError if a value is no set.
+SortedNames combine(SetOperation operation, StepResults reads) {
+  SortedNames result;
+  for (const dht::StepResult& read : reads) {
+    const std::optional<Collection> set = collection_in(read, ValueType::set);
+    if (!set) throw CommandError(kWrongType);
+    const SortedNames names = sorted_names(*set);
+    if (operation == SetOperation::union_of_all || &read == reads.data()) {
+      result.insert(result.end(), names.begin(), names.end());
+      continue;
+    }
+    std::erase_if(result, [&](std::string_view name) {
+      return std::ranges::binary_search(names, name) == (operation == SetOperation::difference);
+    });
+  }
+  std::ranges::sort(result);
+  result.erase(std::unique(result.begin(), result.end()), result.end());
+  return result;
+}
+
+/// Nullopt if there are no names.
+std::optional<std::string> set_of(const SortedNames& names) {
+  dht::base::CollectionWriter set(ValueType::set);
+  for (const std::string_view name : names)
+    set.add(name);
+  return std::move(set).finish();
+}
+
+std::vector<Step> read_each(Arguments keys) {
+  std::vector<Step> steps;
+  for (const std::string_view key : keys)
+    steps.push_back(Step::read(key));
+  return steps;
+}
+
+/// Calls `reply` with the ReplyWriter and the combined names.
+template <typename Reply>
+Translation read_combined(Arguments keys, SetOperation operation, Reply reply) {
+  return {read_each(keys), [operation, reply](ReplyWriter& out, StepResults reads) {
+            try {
+              reply(out, combine(operation, reads));
+            } catch (const CommandError& error) {
+              out.error(error.what());
+            }
+          }};
+}
+
+template <SetOperation kOperation>
+Translation list_combined(const CommandCall& call) {
+  return read_combined(call.arguments.subspan(1), kOperation, [](ReplyWriter& out, const SortedNames& names) {
+    const std::string set = set_of(names).value_or("");
+    write_members(out, Collection::in(set).value_or(Collection(ValueType::set)));
+  });
+}
+
+template <SetOperation kOperation>
+Translation store_combined(const CommandCall& call) {
+  if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
+  return {.steps = read_each(call.arguments.subspan(2)),
+          .decide = [key = call.key(), limit = call.service.limits.max_value_bytes](StepResults reads) {
+            const SortedNames names = combine(kOperation, reads);
+            std::optional<std::string> set = set_of(names);
+            if (!set) return Translation{{Step::erase(key)}, integer_reply(0).reply};
+            if (set->size() > limit) throw CommandError(kCollectionTooLarge);
+            Translation translation = replace_value(key, *std::move(set), integer_reply(std::ssize(names)).reply);
+            translation.steps.front().ttl = {};
+            return translation;
+          }};
+}
+
+Translation sintercard(const CommandCall& call) {
+  constexpr const char* kBadKeyCount = "ERR numkeys should be greater than 0";
+  constexpr const char* kBadLimit = "ERR LIMIT can't be negative";
+  if (to_integer(call[1], kBadKeyCount) <= 0) throw CommandError(kBadKeyCount);
+  const Arguments keys = key_arguments(call.command, call.arguments);
+  if (keys.empty()) throw CommandError("ERR Number of keys can't be greater than number of args");
+  std::int64_t limit = 0;
+  for (std::size_t i = 2 + keys.size(); i < call.size(); i += 2) {
+    if (!is_word(call[i], "limit") || i + 1 == call.size()) throw CommandError(kSyntaxError);
+    limit = to_integer(call[i + 1], kBadLimit);
+    if (limit < 0) throw CommandError(kBadLimit);
+  }
+  return read_combined(keys, SetOperation::intersection, [limit](ReplyWriter& out, const SortedNames& names) {
+    out.integer(std::min<std::int64_t>(std::ssize(names), limit == 0 ? INT64_MAX : limit));
+  });
+}
+
+Translation move_member(Arguments words, StepResults reads, std::size_t max_value_bytes) {
+  if (!reads[0].existed) return integer_reply(0);
+  const std::optional<Collection> source = collection_in(reads[0], ValueType::set);
+  if (!source || !collection_in(reads[1], ValueType::set)) throw CommandError(kWrongType);
+  if (!source->find(words[2])) return integer_reply(0);
+  if (words[0] == words[1]) return integer_reply(1);
+  const std::string addition = dht::base::encode_edit(EditKind::add_members, words.last(1));
+  const auto target = reads[1].existed ? std::optional(value_of(reads[1])) : std::nullopt;
+  if (dht::base::apply_edit(addition, target, max_value_bytes).error) throw CommandError(kCollectionTooLarge);
+  Translation translation{.reply = integer_reply(1).reply,
+                          .value = std::make_unique<const std::string>(
+                              addition + dht::base::encode_edit(EditKind::erase_members, words.last(1)))};
+  const std::string_view edits = *translation.value;
+  translation.steps = {{.action = Step::Action::edit, .key = words[1], .value = edits.substr(0, addition.size())},
+                       {.action = Step::Action::edit, .key = words[0], .value = edits.substr(addition.size())}};
+  return translation;
+}
+
+Translation smove(const CommandCall& call) {
+  if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
+  return {.steps = read_each(call.arguments.subspan(1, 2)),
+          .decide = [words = call.arguments.subspan(1), limit = call.service.limits.max_value_bytes](
+                        StepResults reads) { return move_member(words, reads, limit); }};
+}
+
+constexpr Command kSetCommands[] = {
+    {"sadd", -3, Access::writes, kOneKey, sadd},
+    {"scard", 2, Access::reads, kOneKey, scard},
+    {"sdiff", -2, Access::reads, kOnlyKeys, list_combined<SetOperation::difference>},
+    {"sdiffstore", -3, Access::writes, kOnlyKeys, store_combined<SetOperation::difference>},
+    {"sinter", -2, Access::reads, kOnlyKeys, list_combined<SetOperation::intersection>},
+    {"sintercard", -3, Access::reads, {.count_at = 1}, sintercard},
+    {"sinterstore", -3, Access::writes, kOnlyKeys, store_combined<SetOperation::intersection>},
+    {"sismember", 3, Access::reads, kOneKey, sismember},
+    {"smembers", 2, Access::reads, kOneKey, smembers},
+    {"smismember", -3, Access::reads, kOneKey, smismember},
+    {"smove", 4, Access::writes, {1, 2, 1}, smove},
+    {"spop", -2, Access::writes, kOneKey, spop},
+    {"srandmember", -2, Access::reads, kOneKey, srandmember},
+    {"srem", -3, Access::writes, kOneKey, srem},
+    {"sscan", -3, Access::reads, kOneKey, sscan},
+    {"sunion", -2, Access::reads, kOnlyKeys, list_combined<SetOperation::union_of_all>},
+    {"sunionstore", -3, Access::writes, kOnlyKeys, store_combined<SetOperation::union_of_all>},
+};
+
+}  // namespace
+
+std::span<const Command> set_commands() { return kSetCommands; }
+
+}  // namespace dhtd::redis

@@ -1,0 +1,138 @@
+#include "routes/fields.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <dht/collections.h>
+#include <dht/export_format.h>
+
+#include "base/collection.h"
+#include "http/target.h"
+#include "routes/etag.h"
+#include "routes/parameter_reader.h"
+#include "routes/seconds.h"
+#include "routes/table_errors.h"
+
+namespace dhtd {
+namespace {
+
+struct ElementRequest {
+  dht::ValueType type = dht::ValueType::hash;
+  std::optional<std::string> name{};  ///< nullopt: all elements
+  std::optional<std::int64_t> add{};
+  dht::Ttl ttl{};
+};
+
+ElementRequest read_element_request(http::Method method, ParameterReader& reader) {
+  ElementRequest wanted{.name = reader.text("field")};
+  if (!wanted.name) {
+    wanted.name = reader.text("member");
+    const bool lists_fields = !wanted.name && http::is_read(method) && reader.flag("fields");
+    if (!lists_fields) wanted.type = dht::ValueType::set;
+    if (!wanted.name && !lists_fields && !(http::is_read(method) && reader.flag("members")))
+      reader.refuse("name one element, as in ?field=NAME or ?member=NAME. Only a GET takes ?fields or ?members.");
+  }
+  if (method == http::Method::put || method == http::Method::post) {
+    if (const auto ttl = reader.seconds("ttl", dht::Ttl::kLongest)) wanted.ttl = *ttl;
+  }
+  if (method == http::Method::post && wanted.type == dht::ValueType::hash)
+    wanted.add = reader.integer("add", INT64_MIN, INT64_MAX);
+  reader.refuse_others();
+  return wanted;
+}
+
+std::string json_lines_of(const dht::base::Collection& collection) {
+  const bool is_hash = collection.type() == dht::ValueType::hash;
+  std::string lines;
+  for (const dht::base::Element& element : collection) {
+    dht::append_bytes_field(lines.append("{"), is_hash ? "field" : "member", element.name);
+    if (is_hash) dht::append_bytes_field(lines.append(","), "value", element.value);
+    lines.append("}\n");
+  }
+  return lines;
+}
+
+/// Returns an error for which no answer was sent.
+std::error_code send_elements(const ElementRequest& wanted, const EntityConditions& conditions, const dht::Entry& entry,
+                              http::Responder& responder) {
+  const auto collection = dht::base::Collection::in(entry.value.view(), wanted.type);
+  if (!collection) return dht::Errc::wrong_type;
+  const std::optional<std::string_view> value = wanted.name ? collection->find(*wanted.name) : std::nullopt;
+  if (wanted.name && !value) {
+    responder.fail({404, "no_such_element", "The entry has no field or member with this name."});
+  } else if (!conditions.does_match(entry.version)) {
+    return dht::Errc::precondition_failed;
+  } else if (conditions.is_known(entry.version)) {
+    responder.send({304, http::ContentType::none, entry.version, http::kNoCache, {}});
+  } else if (value) {
+    responder.send({200, http::ContentType::bytes, entry.version, ttl_header(entry.ttl), *value});
+  } else {
+    responder.send(
+        {200, http::ContentType::json_lines, entry.version, ttl_header(entry.ttl), json_lines_of(*collection)});
+  }
+  return {};
+}
+
+dht::Edit edit_for(const ElementRequest& wanted, const http::Request& request) {
+  using enum dht::Edit::Kind;
+  const std::string name = wanted.name.value_or("");
+  const bool is_hash = wanted.type == dht::ValueType::hash;
+  if (request.method == http::Method::del) return {is_hash ? erase_fields : erase_members, {name}};
+  if (wanted.add) return {add_to_field, {name, std::to_string(*wanted.add)}};
+  return is_hash ? dht::Edit(put_fields, {name, request.body}) : dht::Edit(add_members, {name});
+}
+
+void send_edited(const dht::StepResult& edited, http::Method method, bool is_sum, http::Responder& responder) {
+  const std::string_view answer = edited.value ? edited.value->view() : "";
+  if (is_sum) return responder.send({200, http::ContentType::bytes, edited.version, ttl_header(edited.ttl), answer});
+  const unsigned status = method == http::Method::del ? 204 : answer == "0" ? 200 : 201;
+  responder.send({status, http::ContentType::none, edited.version, {}, {}});
+}
+
+}  // namespace
+
+bool asks_for_elements(std::string_view query) noexcept {
+  while (!query.empty()) {
+    const std::string_view name = http::take_query_item(query).name;
+    if (name == "field" || name == "fields" || name == "member" || name == "members") return true;
+  }
+  return false;
+}
+
+void serve_elements(std::string_view key, const ClusterAdmin& admin, const http::Request& request,
+                    http::Responder responder) {
+  ParameterReader reader(request.query);
+  ElementRequest wanted = read_element_request(request.method, reader);
+  EntityConditions conditions(request);
+  const bool is_read = http::is_read(request.method);
+  if (!conditions.is_well_formed() || (!is_read && !conditions.as_precondition()))
+    reader.refuse("a field or member takes If-Match with * or one entity tag in quotes, or If-None-Match: *.");
+  if (!is_read && request.field(http::Field::content_range)) reader.refuse("send a field without Content-Range.");
+  if (!is_read && wanted.type == dht::ValueType::set && !request.body.empty())
+    reader.refuse("a member has no value. Send no body, or use ?field=NAME.");
+  if (const auto& failure = reader.failure()) return responder.fail(*failure);
+  dht::Table& table = request.account->table();
+  if (is_read) {
+    table.get(
+        key, [&admin, wanted = std::move(wanted), conditions = std::move(conditions), responder = std::move(responder)](
+                 std::error_code error, const std::optional<dht::Entry>& entry) mutable {
+          if (!error && !entry) return responder.fail(no_such_key());
+          if (!error) error = send_elements(wanted, conditions, *entry, responder);
+          if (error) send_failure(responder, describe_table_error(error, admin));
+        });
+    return;
+  }
+  const dht::Edit edit = edit_for(wanted, request);
+  dht::TransactionStep step = edit.on(key, wanted.ttl);
+  step.condition = conditions.as_precondition().value_or(dht::Precondition());
+  table.transact({&step, 1}, {},
+                 [&admin, method = request.method, is_sum = wanted.add.has_value(), responder = std::move(responder)](
+                     std::error_code error, const dht::TransactionResult& result) mutable {
+                   if (error) return send_failure(responder, describe_table_error(error, admin));
+                   send_edited(result.steps.front(), method, is_sum, responder);
+                 });
+}
+
+}  // namespace dhtd

@@ -1,0 +1,99 @@
+#include <system_error>
+#include <utility>
+
+#include <dht/collections.h>
+
+#include "base/collection.h"
+#include "base/edit.h"
+#include "base/integer_text.h"
+
+namespace dht {
+namespace {
+
+/// Calls `read` with the collection under `key`.
+template <typename Read>
+auto read_collection(Table& table, const std::string& key, ValueType type, Read read) {
+  const std::optional<Entry> entry = table.get(key);
+  const auto collection = base::Collection::in(entry ? std::optional(entry->value.view()) : std::nullopt, type);
+  if (!collection) throw_table_error(table, Errc::wrong_type, "get", key);
+  return read(*collection);
+}
+
+std::int64_t edit_for_number(Table& table, const std::string& key, const Edit& edit) {
+  const TransactionResult result = table.transact({edit.on(key)});
+  const std::optional<Value>& answer = result.steps.at(0).value;
+  const std::optional<std::int64_t> number = answer ? base::parse_integer(answer->view()) : std::nullopt;
+  if (!number) throw_table_error(table, std::make_error_code(std::errc::operation_not_supported), "edit", key);
+  return *number;
+}
+
+std::map<std::string, std::string> copy_fields(const base::Collection& hash) {
+  std::map<std::string, std::string> fields;
+  for (const base::Element& field : hash)
+    fields.emplace(field.name, field.value);
+  return fields;
+}
+
+std::set<std::string> copy_members(const base::Collection& set) {
+  std::set<std::string> members;
+  for (const base::Element& member : set)
+    members.emplace(member.name);
+  return members;
+}
+
+}  // namespace
+
+ValueType type_of(std::string_view value) noexcept {
+  const auto collection = base::Collection::in(value);
+  return collection ? collection->type() : ValueType::string;
+}
+
+std::optional<std::map<std::string, std::string>> fields_of(std::string_view value) {
+  const auto hash = base::Collection::in(value, ValueType::hash);
+  return hash ? std::optional(copy_fields(*hash)) : std::nullopt;
+}
+
+std::optional<std::set<std::string>> members_of(std::string_view value) {
+  const auto set = base::Collection::in(value, ValueType::set);
+  return set ? std::optional(copy_members(*set)) : std::nullopt;
+}
+
+Edit::Edit(Kind kind, std::span<const std::string_view> words) : bytes_(base::encode_edit(kind, words)) {}
+
+std::optional<std::string> Hash::get(std::string_view name) const {
+  return read_collection(*table_, key_, ValueType::hash,
+                         [name](const base::Collection& hash) { return std::optional<std::string>(hash.find(name)); });
+}
+
+std::map<std::string, std::string> Hash::fields() const {
+  return read_collection(*table_, key_, ValueType::hash, copy_fields);
+}
+
+bool Hash::put(std::string_view name, std::string_view value) const {
+  return edit_for_number(*table_, key_, {Edit::Kind::put_fields, {name, value}}) != 0;
+}
+
+bool Hash::erase(std::string_view name) const {
+  return edit_for_number(*table_, key_, {Edit::Kind::erase_fields, {name}}) != 0;
+}
+
+std::int64_t Hash::increment(std::string_view name, std::int64_t amount) const {
+  return edit_for_number(*table_, key_, {Edit::Kind::add_to_field, {name, std::to_string(amount)}});
+}
+
+bool Set::contains(std::string_view member) const {
+  return read_collection(*table_, key_, ValueType::set,
+                         [member](const base::Collection& set) { return set.find(member).has_value(); });
+}
+
+std::set<std::string> Set::members() const { return read_collection(*table_, key_, ValueType::set, copy_members); }
+
+bool Set::add(std::string_view member) const {
+  return edit_for_number(*table_, key_, {Edit::Kind::add_members, {member}}) != 0;
+}
+
+bool Set::erase(std::string_view member) const {
+  return edit_for_number(*table_, key_, {Edit::Kind::erase_members, {member}}) != 0;
+}
+
+}  // namespace dht

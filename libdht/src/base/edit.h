@@ -1,0 +1,33 @@
+// What an Edit (dht/collections.h) does to a value. Its bytes are the number of its kind, and its words as items.
+//
+// Thread rule: pure functions.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <system_error>
+
+#include <dht/collections.h>
+
+namespace dht::base {
+
+/// An edit may be this much larger than a value, so that it can write a string of the largest size.
+inline constexpr std::size_t kEditOverheadBytes = 64;
+
+struct EditResult {
+  std::error_code error{};
+  bool is_change = false;
+  std::optional<std::string> value{};  ///< after a change; nullopt erases the entry
+  std::optional<std::string> answer{};
+};
+
+std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words);
+/// False for an edit that only erases, which must work when memory is full.
+bool may_grow(std::string_view edit) noexcept;
+/// `edit` may be malformed. A value that is over the limit already may still shrink.
+EditResult apply_edit(std::string_view edit, std::optional<std::string_view> value, std::size_t max_value_bytes);
+
+}  // namespace dht::base

@@ -1,0 +1,46 @@
+// The text of floating-point counters. Redis computes with `long double`, so only this type gives the same digits.
+//
+// Thread rule: pure functions.
+#pragma once
+
+#include <array>
+#include <cctype>
+#include <cerrno>
+#include <charconv>
+#include <cmath>
+#include <cstddef>
+#include <cstdlib>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace dht::base {
+
+/// Enough for the largest `long double` without an exponent.
+inline constexpr std::size_t kLongestFloat = std::size_t{5} * 1024;
+
+/// Accepts infinity, but not NaN.
+inline std::optional<long double> parse_float(std::string_view bytes) {
+  if (bytes.empty() || bytes.size() >= kLongestFloat || std::isspace(static_cast<unsigned char>(bytes[0])) != 0)
+    return std::nullopt;
+  const std::string text(bytes);
+  char* end = nullptr;
+  errno = 0;
+  const long double number = std::strtold(text.c_str(), &end);
+  const bool is_out_of_range = errno == ERANGE && (std::isinf(number) || number == 0);
+  if (end != text.c_str() + text.size() || is_out_of_range || std::isnan(number)) return std::nullopt;
+  return number;
+}
+
+/// Writes up to 17 digits after the point, and no exponent. `number` must be finite.
+inline std::string float_text(long double number) {
+  std::array<char, kLongestFloat> digits{};
+  std::string text(
+      digits.data(),
+      std::to_chars(digits.data(), digits.data() + digits.size(), number, std::chars_format::fixed, 17).ptr);
+  text.erase(text.find_last_not_of('0') + 1);
+  if (text.back() == '.') text.pop_back();
+  return text == "-0" ? "0" : text;
+}
+
+}  // namespace dht::base
