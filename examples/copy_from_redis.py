@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Copies the strings of one Redis database into dhtd, each with its time to live.
+"""Copies the strings, hashes and sets of one Redis database into dhtd, each with its time to live.
 
     copy_from_redis.py redis://localhost:6379/0 redis://localhost:9876
 
@@ -27,6 +27,8 @@ KEYS_PER_SCAN = 1000
 BYTES_PER_BATCH = 4 * 1024 * 1024
 TIMEOUT_SECONDS = 30
 PTTL_NO_END = -1
+COLLECTION_COMMANDS = {b"hash": "HSET", b"set": "SADD"}
+COLLECTION_OVERHEAD_BYTES = 20
 
 
 class CopyError(Exception):
@@ -39,6 +41,11 @@ def errors_of(server):
         yield
     except redis.RedisError as error:
         raise CopyError(f"{server}: {error}") from error
+
+
+def stored_bytes(item):
+    """dhtd stores a length before each name and value, with seven bits in a byte."""
+    return len(item) + max(1, (len(item).bit_length() + 6) // 7)
 
 
 class Copier:
@@ -58,8 +65,12 @@ class Copier:
         while True:
             with errors_of("Redis"):
                 cursor, keys = self._source.scan(cursor, count=KEYS_PER_SCAN)
-            for batch in self._batches(self._strings(keys)):
+            by_type = self._group_by_type(keys)
+            for batch in self._batches(by_type.pop(b"string", [])):
                 self._copy(batch)
+            for kind, collections_of_kind in by_type.items():
+                for key in collections_of_kind:
+                    self._copy_collection(key, kind)
             if cursor == 0:
                 return
 
@@ -74,18 +85,18 @@ class Copier:
         self.left_out[reason] += 1
         print(f"Left out {repr(key[:200])[1:]}: {reason}", file=sys.stderr)
 
-    def _strings(self, keys):
-        strings = []
+    def _group_by_type(self, keys):
+        by_type = collections.defaultdict(list)
         for key, kind in zip(keys, self._ask_source("TYPE", keys)):
             if kind == b"none":
                 self.done["ended meanwhile"] += 1
-            elif kind != b"string":
+            elif kind != b"string" and kind not in COLLECTION_COMMANDS:
                 self._leave_out(key, f"type {kind.decode()}")
             elif not 0 < len(key) <= MAX_KEY_BYTES:
                 self._leave_out(key, "key empty or over 64 KiB")
             else:
-                strings.append(key)
-        return strings
+                by_type[kind].append(key)
+        return by_type
 
     def _batches(self, keys):
         """Groups the keys by the sizes of their values, so that large values need little memory."""
@@ -120,6 +131,52 @@ class Copier:
                 self.done["kept in dhtd"] += replies.count(None)
             if errors:
                 raise errors[0]
+
+    def _read_collection(self, key, kind):
+        """Returns the names and values in one list, or None if they are too large for dhtd."""
+        scan = self._source.hscan_iter if kind == b"hash" else self._source.sscan_iter
+        elements, size = {}, COLLECTION_OVERHEAD_BYTES
+        for element in scan(key, count=KEYS_PER_SCAN):
+            items = element if kind == b"hash" else (element,)
+            size += 0 if items[0] in elements else sum(map(stored_bytes, items))  # a scan may repeat an element
+            if size > self._max_value_bytes:
+                return None
+            elements[items[0]] = items
+        return [item for items in elements.values() for item in items]
+
+    def _copy_collection(self, key, kind):
+        with errors_of("Redis"):
+            items = self._read_collection(key, kind)
+            left_ms = self._source.pttl(key)
+        if items is None:
+            self._leave_out(key, "value over --max-value-bytes")
+        elif not items or (left_ms <= 0 and left_ms != PTTL_NO_END):
+            self.done["ended meanwhile"] += 1
+        else:
+            with errors_of("dhtd"):
+                self.done[self._write_collection(key, kind, items, left_ms)] += 1
+
+    def _write_collection(self, key, kind, items, left_ms):
+        """One transaction, so that no reader sees a part. Returns the outcome."""
+        with self._target.pipeline() as transaction:
+            if self._keeps_existing:
+                transaction.watch(key)
+                if transaction.exists(key):
+                    return "kept in dhtd"
+            transaction.multi()
+            transaction.delete(key).execute_command(COLLECTION_COMMANDS[kind], key, *items)
+            if left_ms > 0:
+                transaction.pexpire(key, left_ms)
+            try:
+                replies = transaction.execute(raise_on_error=False)
+            except redis.WatchError as error:
+                if isinstance(error.__context__, (redis.ConnectionError, redis.TimeoutError)):
+                    raise error.__context__ from None
+                return "kept in dhtd"
+        for reply in replies:
+            if isinstance(reply, Exception):
+                raise reply
+        return "copied"
 
     def print_counts(self):
         for outcome, count in self.done.items():

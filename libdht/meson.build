@@ -13,6 +13,7 @@ subdir('src/leader')
 subdir('src/membership')
 subdir('src/replica')
 subdir('src/storage')
+subdir('src/pubsub')
 subdir('src/net')
 subdir('src/node')
 subdir('src/client')
@@ -26,8 +27,8 @@ installed_library = {'version': meson.project_version(), 'soversion': abi_versio
 program_rpath = get_option('default_library') == 'static' ? '' : get_option('prefix') / get_option('libdir')
 
 dht_parts = [dht_base_lib, dht_codec_lib, dht_map_lib, dht_wire_lib, dht_agreement_lib, dht_lease_lib, dht_plan_lib,
-             dht_leader_lib, dht_membership_lib, dht_replica_lib, dht_storage_lib, dht_net_lib, dht_node_lib,
-             dht_client_lib]
+             dht_leader_lib, dht_membership_lib, dht_replica_lib, dht_storage_lib, dht_pubsub_lib, dht_net_lib,
+             dht_node_lib, dht_client_lib]
 dht_lib = library('dht', link_whole: dht_parts, dependencies: [fmt_dep, threads_dep], kwargs: installed_library)
 install_subdir('include/dht', install_dir: get_option('includedir'), install_tag: 'devel')
 

@@ -9,9 +9,11 @@
 #include <dht/partitioner.h>
 #include <dht/peer_protocol.h>
 
+#include "base/edit.h"
 #include "codec/fixed.h"
 #include "map/map_difference.h"
 #include "message_fields.h"
+#include "pubsub/frames.h"
 #include "wire/client.h"
 #include "wire/fragment.h"
 #include "wire/stream.h"
@@ -87,6 +89,20 @@ std::vector<TransactionStep> sample_steps() {
            .only_if = TransactionStep::OnlyIf::earlier}};
 }
 
+std::vector<TransactionStep> sample_edits() {
+  static const Edit edit(Edit::Kind::put_fields, {"name", kKey});
+  return {edit.on("hash", 41ms),
+          {.key = "a", .returns = TransactionStep::Returns::string_before},
+          {.key = "b", .returns = TransactionStep::Returns::string_after}};
+}
+
+WireSample sample_publication() {
+  const pubsub::PublicationFrame frame{{71, 72},
+                                       pubsub::Message{pubsub::TopicKind::shard_channel, "channel", "payload"}};
+  return {encode_publication_head(frame.position, &*frame.message) + "payload",
+          [=](std::string_view bytes) { CHECK((pubsub::decode_publication(bytes) == frame)); }};
+}
+
 StreamPiece sample_piece(PieceKind kind, std::vector<RangeDigest> ranges) {
   return {.stream = kStream,
           .index = 51,
@@ -156,6 +172,7 @@ void add_messages(WireSamples& all, MessageType type) {
     case MessageType::transact:
       add("transact", sample_of(decode_body_message, {kRequest, steps}));
       all["transact.body"] = sample_of(decode_steps, sample_steps());
+      all["transact.edit"] = sample_of(decode_steps, sample_edits());
       break;
     case MessageType::list:
       add("list", sample_of(decode_body_message, {kRequest, list_request}));
@@ -165,6 +182,8 @@ void add_messages(WireSamples& all, MessageType type) {
       const std::vector<StepResult> results{
           {true, true, kVersion, 71ms, Value("value")}, {.is_done = true}, {.existed = true}};
       add("transact_reply", sample_of(decode_transact_reply, {kDone, {.steps = results}}));
+      add("transact_reply.skipped",
+          sample_of(decode_transact_reply, {kDone, {.steps = {{.error = Errc::wrong_type}}}}));
       add("transact_reply.failed", sample_of(decode_transact_reply, {kFailed, {.failed_step = 4}}));
       break;
     }
@@ -218,6 +237,24 @@ void add_messages(WireSamples& all, MessageType type) {
           sample_of(decode_poll_answer, {PollAnswer::Status::has_more, 71, kStamp, 72, {sample_record()}});
       all["body_reply.hold"] = sample_of(decode_stamps, {{71, kStamp}, {72, {73, 74}}});
       break;
+    case MessageType::publication:
+      add("publication", sample_publication(), Lane::replication);
+      all["publication.position"] = {pubsub::encode_publication_head({71, 72}, nullptr)};
+      break;
+    case MessageType::publication_ack:
+      add("publication_ack", sample_of(pubsub::decode_ack, {{71, 72}, 73}), Lane::replication);
+      break;
+    case MessageType::census:
+      add("census", sample_of(pubsub::decode_census, {71, {pubsub::TopicKind::pattern, true, {"a"}}}),
+          Lane::replication);
+      break;
+    case MessageType::census_reply:
+      add("census_reply", sample_of(pubsub::decode_census_reply, {71, true, {72, 73}, {{"a", 74}}}), Lane::replication);
+      break;
+    case MessageType::publish:
+    case MessageType::subscribe:
+    case MessageType::receive:
+    case MessageType::unsubscribe:
     case MessageType::changes:
     case MessageType::changes_reply:
     case MessageType::routes:
@@ -259,6 +296,12 @@ void add_client_messages(WireSamples& all) {
   const WatchCursor cursor{71, kStamp, 73, 74, {75, 76}, 77, 78, 72, {79, 80}, 83, true};
   all["client.cursor"] = {encode(cursor)};
   all["client.token"] = {token_of(cursor, kKey)};
+  all["client.pubsub.types"] =
+      numbers({MessageType::publish, MessageType::subscribe, MessageType::receive, MessageType::unsubscribe});
+  all["client.subscribe.body"] = sample_of(pubsub::decode_subscription, {71, {{pubsub::TopicKind::pattern, "a*"}}});
+  const pubsub::Delivery delivery{std::make_shared<pubsub::Message>(pubsub::Message{{}, "ab", "payload"}),
+                                  std::make_shared<std::string>("a*")};
+  all["client.receive.reply"] = {pubsub::encode_deliveries({&delivery, 1})};
   all["client.path"] = {std::string(kClientPath)};
   all["client.response"] = {std::string(kClientUpgradeResponse)};
   using enum ServerState;
@@ -325,7 +368,7 @@ void add_hashes(WireSamples& all) {
 
 /// Adds the enumerations of which the messages above have only some values.
 void add_enumerations(WireSamples& all) {
-  static_assert(kLastCallKind == CallKind::statistics && kLastErrc == Errc::access_denied,
+  static_assert(kLastCallKind == CallKind::statistics && kLastErrc == Errc::message_gap,
                 "Add a sample with the new value");
   {
     using enum CallKind;
@@ -338,6 +381,7 @@ void add_enumerations(WireSamples& all) {
         {not_applied, outcome_unknown, precondition_failed, too_large,      overloaded,   cancelled,     stopped,
          conflict,    incompatible,    invalid_argument,    unreachable,    corrupt,      out_of_memory, would_deadlock,
          no_cluster,  unchanged,       different_slots,     not_an_integer, out_of_range, access_denied});
+    all["enum.Errc.3"] = numbers({wrong_type, message_gap});
   }
   {
     using enum HandshakeResult;
@@ -359,6 +403,11 @@ void add_enumerations(WireSamples& all) {
   {
     using enum PollAnswer::Status;
     all["enum.PollStatus"] = numbers({complete, has_more, gone, too_many_feeds});
+  }
+  {
+    using enum Edit::Kind;
+    all["enum.EditKind"] = numbers({put_fields, put_absent_fields, erase_fields, add_to_field, add_float_to_field,
+                                    add_members, erase_members, pop_members, append, overwrite});
   }
   all["enum.MemberCondition"] = numbers({MemberCondition::normal, MemberCondition::silent});
   all["enum.Precondition"] = numbers({Precondition::Kind::absent});

@@ -11,7 +11,7 @@ if get_option('fuzz')
 
   fuzzed_libs = []
   foreach name, sources : {'base': dht_base_sources, 'codec': dht_codec_sources, 'map': dht_map_sources,
-                           'wire': dht_wire_sources}
+                           'wire': dht_wire_sources, 'pubsub': dht_pubsub_sources}
     fuzzed_libs += static_library('fuzzed_' + name, sources,
       cpp_args: fuzz_flags, include_directories: [dht_include, dht_src], dependencies: fmt_dep)
   endforeach
@@ -39,6 +39,7 @@ if get_option('fuzz')
       include_directories: [server_include, dht_tool_include], dependencies: [crypto_dep, fmt_dep, simdjson_dep])
     test('fuzz_files', fuzz_files, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
     client_sources = server_native_sources + files('../../libdht/src/client/request_server.cc',
+                                                   '../../libdht/src/client/served_subscriptions.cc',
                                                    '../../libdht/src/client/upgrade.cc')
     http_sources = server_http_sources + files('../../libdht/src/client/snapshot_reader.cc',
                                                '../../libdht/src/client/watch_state.cc')

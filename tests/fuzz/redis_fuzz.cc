@@ -17,16 +17,17 @@ namespace {
 
 using namespace dhtd;
 
-/// Replaces each byte from 128 on by the name of a command, so that the fuzzer need not find the names.
+/// Replaces each byte from 192 on, and the next one, by the name of a command, so that the fuzzer need not find the
+/// names.
 std::string with_command_names(std::string_view input) {
   const auto commands = redis::all_commands();
   std::string text;
-  for (const char c : input) {
-    const std::size_t index = static_cast<unsigned char>(c) - std::size_t{128};
-    if (index >= commands.size()) {
-      text += c;
+  for (std::size_t at = 0; at < input.size(); ++at) {
+    if (static_cast<unsigned char>(input[at]) < 192 || at + 1 == input.size()) {
+      text += input[at];
       continue;
     }
+    const std::size_t index = static_cast<unsigned char>(input[++at]) % commands.size();
     std::string name(commands[index].name);
     std::ranges::replace(name, '|', ' ');
     text += '\n' + name + ' ';
@@ -76,6 +77,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   // INFO counts only the commands that have ended.
   const bool has_counts =
       whole.find("# Stats") != std::string::npos || whole.find("# Commandstats") != std::string::npos;
-  if (split != whole && !has_counts) std::abort();
+  // A message may come before or after the replies to later commands.
+  const bool has_messages =
+      whole.find("message\r\n") != std::string::npos || split.find("message\r\n") != std::string::npos;
+  if (split != whole && !has_counts && !has_messages) std::abort();
   return 0;
 }

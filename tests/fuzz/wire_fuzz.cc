@@ -10,8 +10,11 @@
 #include <dht/cluster_map.h>
 #include <dht/peer_protocol.h>
 
+#include "base/collection.h"
+#include "base/edit.h"
 #include "codec/tagged.h"
 #include "map/map_difference.h"
+#include "pubsub/frames.h"
 #include "wire/control.h"
 #include "wire/data.h"
 #include "wire/fragment.h"
@@ -147,6 +150,37 @@ void fuzz_watches(std::string_view bytes) {
   if (!read_position({.token = bytes}, cursor) && cursor) require(token_of(*cursor, "") == bytes);
 }
 
+void fuzz_pubsub(std::string_view bytes) {
+  require_stable(pubsub::decode_ack, bytes);
+  require_stable(pubsub::decode_census, bytes);
+  require_stable(pubsub::decode_census_reply, bytes);
+  require_stable(pubsub::decode_subscription, bytes);
+  if (const auto frame = pubsub::decode_publication(bytes); frame && frame->message)
+    require(encode_publication_head(frame->position, &*frame->message) + frame->message->payload == bytes);
+  if (const auto deliveries = pubsub::decode_deliveries(bytes))
+    require(pubsub::encode_deliveries(*deliveries).size() == bytes.size());
+}
+
+/// The first byte splits the rest into an edit and the items of a value, which gets a valid mark and checksum.
+void fuzz_collections(std::string_view bytes) {
+  if (bytes.empty()) return;
+  const std::string_view edit = bytes.substr(1, static_cast<unsigned char>(bytes[0]));
+  const std::string_view items = bytes.substr(1 + edit.size());
+  for (const ValueType type : {ValueType::hash, ValueType::set}) {
+    base::CollectionWriter writer(type);
+    writer.add_items(items);
+    const std::optional<std::string> value = std::move(writer).finish();
+    if (const auto collection = base::Collection::in(value.value_or(""))) require(collection->size() > 0);
+    const base::EditResult result = base::apply_edit(edit, value, 4096);
+    require(!result.error || !result.is_change);
+    if (!result.is_change || !result.value) continue;
+    const bool edits_string = static_cast<Edit::Kind>(edit[0]) >= Edit::Kind::append;
+    require((type_of(*result.value) == ValueType::string) == edits_string);
+    require(!value || type_of(*result.value) == type_of(*value));
+    require(fields_of(*result.value).has_value() != members_of(*result.value).has_value() || edits_string);
+  }
+}
+
 void fuzz_map(std::string_view bytes) {
   if (const auto map = decode_cluster_map(bytes)) {
     require(!violation(*map));
@@ -168,7 +202,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;
   const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
-  switch (data[0] % 7) {
+  switch (data[0] % 8) {
     case 0:
       fuzz_frames(bytes);
       break;
@@ -188,9 +222,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       fuzz_data(bytes);
       fuzz_transactions(bytes);
       fuzz_watches(bytes);
+      fuzz_pubsub(bytes);
       break;
     case 6:
       fuzz_fragments(bytes);
+      break;
+    case 7:
+      fuzz_collections(bytes);
       break;
   }
   return 0;

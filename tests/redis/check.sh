@@ -22,7 +22,7 @@ install_packages $packages_for_redis || exit 1
 install_npm_packages $clients $built || exit 1
 gcc -Wall -Wextra -Werror -o $built/use_hiredis $clients/use_hiredis.c -lhiredis || exit 1
 
-for test in compare_answers copy_recipe cut_connection run_clients; do
+for test in compare_answers copy_recipe cut_connection hot_field run_clients; do
   if $python -B tests/redis/$test.py "$dhtd"; then
     echo "$test.py: OK"
   else

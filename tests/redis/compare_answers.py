@@ -80,7 +80,16 @@ def await_end(connection, key):
     return answer
 
 
-ACTIONS = {b"!bytes": send_bytes, b"!scan": scan_all, b"!await-end": await_end}
+def all_replies(connection, *words):
+    """Sends the command, if there is one. Returns its replies, and the messages that have arrived."""
+    connection.socket.sendall((encode(*words) if words else b"") + encode("PING", "end-of-replies"))
+    answer = b""
+    while not answer.endswith(b"end-of-replies\r\n"):
+        answer += connection.read_raw()
+    return answer
+
+
+ACTIONS = {b"!all": all_replies, b"!bytes": send_bytes, b"!scan": scan_all, b"!await-end": await_end}
 
 
 def exchange(connection, steps):

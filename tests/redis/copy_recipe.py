@@ -58,11 +58,28 @@ def check_repetition(source, target, ports):
 def check_left_out_keys(source, target, ports):
     source.mset({"": "1", "k" * 65537: "1", "huge": "v" * (MIB + 1), "small": "1"})
     source.rpush(b"queue\xff", "job")
-    source.hset("user", "name", "anna")
-    copy(*ports, code=3, says=["1 copied", "1 left out: type hash", r"Left out 'queue\xff': type list",
+    source.zadd("ranks", {"anna": 1})
+    copy(*ports, code=3, says=["1 copied", "1 left out: type zset", r"Left out 'queue\xff': type list",
                                "2 left out: key empty", "1 left out: value over"])
     require(target.keys() == [b"small"], "other keys than the small string were copied")
     copy(*ports, f"--max-value-bytes={2 * MIB}", code=1, says=["Stopped by dhtd", "over a limit"])
+
+
+def check_hashes_and_sets(source, target, ports):
+    many = {b"field%d" % i: bytes([i % 256]) * (i % 200) for i in range(5000)}
+    largest = {b"f": b"v" * (MIB - 20 - 2 - 3)}
+    hashes = {"user": {b"name": b"anna", b"": b""}, "many": many, "largest": largest}
+    for key, fields in {**hashes, "over": {b"ff": largest[b"f"]}}.items():
+        source.hset(key, mapping=fields)
+    source.sadd("tags", *many)
+    source.pexpire("tags", HOUR_MS)
+    target.hset("user", "old", "1")
+    copy(*ports, "--keep-existing", code=3, says=["3 copied", "1 kept in dhtd", "Left out 'over': value over"])
+    require(target.hgetall("user") == {b"old": b"1"}, "--keep-existing changed a hash")
+    copy(*ports, code=3, says=["4 copied"])
+    require({key: target.hgetall(key) for key in hashes} == hashes, "the hashes differ")
+    require(target.smembers("tags") == set(many), "the sets differ")
+    require(0 < target.pttl("tags") <= HOUR_MS and target.pttl("user") == -1, "the times left differ")
 
 
 def check_other_database(_, target, ports):
@@ -85,7 +102,7 @@ def main(dhtd):
         ports = servers.start_redis().port, servers.start_cluster(2, "--partitions=16")[0].port
         source, target = (redis.Redis(HOST, port) for port in ports)
         for check in (check_strings_and_ends, check_recipe_of_0_2_0, check_repetition, check_left_out_keys,
-                      check_other_database, check_errors):
+                      check_hashes_and_sets, check_other_database, check_errors):
             source.flushall()
             target.flushall()
             check(source, target, ports)

@@ -1,6 +1,7 @@
 """The programs in clients/, each of which uses one client library.
 
-A program gets a port as its first argument. It reads one request a line, and answers `ok RESULT` or `error TEXT`.
+A program gets a port as its first argument, and the port of another node in OTHER_PORT. It reads one request a line, and
+answers `ok RESULT` or `error TEXT`.
 Every program knows the request `check`, which tries the features of its library once. The other requests are those of
 the program's workloads, see workloads.py. To add a client, write such a program and list it in PROGRAMS.
 
@@ -13,7 +14,7 @@ import pathlib
 import subprocess
 import sys
 
-from workloads import Batches, Benchmark, Counters, Locks, Values
+from workloads import Batches, Benchmark, Counters, Locks, Messages, Values
 
 SOURCES = pathlib.Path(__file__).resolve().parent / "clients"
 BUILT = SOURCES.parents[2] / "build" / "redis"
@@ -33,14 +34,15 @@ class Program:
     # True if the error `unknown_outcome` is also possible for a read.
     reads_may_fail: bool = False
 
-    def start(self, node):
+    def start(self, node, other_node):
         file, *arguments = self.command.split()
         source = SOURCES / file
         command = [BUILT / source.stem] if source.suffix == ".c" else [*INTERPRETERS[source.suffix], source]
         # nice: many interpreters that start together must not cost a node its lease.
         return subprocess.Popen(["nice", "-n5", *command, str(getattr(node, self.port)), *arguments], text=True,
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                env={**os.environ, "NODE_PATH": str(BUILT / "node_modules")})
+                                env={**os.environ, "NODE_PATH": str(BUILT / "node_modules"),
+                                     "OTHER_PORT": str(other_node.port)})
 
 
 PROGRAMS = [
@@ -61,8 +63,15 @@ PROGRAMS = [
     Program("php-redis", "use_php_redis.php", (Values, Batches, Counters)),
     # Reading a session writes its lock.
     Program("php-sessions", "use_php_sessions.php", (Values,), reads_may_fail=True),
+    Program("laravel", "use_laravel.php", (Values, Batches, Counters)),
+    # Reading a tagged entry may write the id of a tag.
+    Program("laravel-tags", "use_laravel.php tags", (Values, Counters), reads_may_fail=True),
     Program("hiredis", "use_hiredis.c", (Values, Counters)),
     Program("node-redis", "use_node_redis.js", (Values, Batches, Counters)),
+    Program("node-redis-hashes", "use_node_redis_hashes.js", (Values, Counters)),
+    Program("socket-io", "use_socket_io.js", (Messages,)),
+    Program("socket-io-sharded", "use_socket_io.js sharded", (Messages,)),
+    Program("action-cable", "use_action_cable.rb", (Messages,)),
     Program("ioredis", "use_ioredis.js", (Values, Batches, Counters)),
     Program("ioredis-cluster", "use_ioredis.js cluster", (Values, Batches, Counters), "cluster_port",
             repeats_writes=True),

@@ -6,7 +6,7 @@ Usage: run_clients.py DHTD [CLIENT...]     by default all clients of programs.py
 No acknowledged write may be lost, no lock held twice, and no increment counted twice. No client may see an error, with
 one exception: the one write that a client has under way at the kill may have an unknown outcome.
 
-All clients get the address of a node that stays. Cluster clients also connect to the other nodes.
+All clients get the address of two nodes that stay. Cluster clients also connect to the other nodes.
 """
 import contextlib
 import re
@@ -35,14 +35,14 @@ def log(text):
 class Client(threading.Thread):
     """Runs the workloads of one program, until its first failure or the end of the `with` block."""
 
-    def __init__(self, program, node):
+    def __init__(self, program, staying):
         super().__init__(name=program.name, daemon=True)
         self.steps = 0
         self.has_excuse = False  # true while one unknown outcome is acceptable
         self.write_gate = threading.Lock()  # the client begins no write while another thread holds the gate
         self.is_at_gate = False
         self._program = program
-        self._process = program.start(node)
+        self._process = program.start(*staying)
         self._is_ending = False
 
     def __enter__(self):
@@ -120,18 +120,18 @@ def kill_during_writes(servers, clients, node):
 
 def change_members(servers, clients, killed, leaving, staying):
     log("a node joins")
-    joined = servers.start_node(join=staying)
-    servers.wait_until_safe([killed, leaving, staying, joined])
+    joined = servers.start_node(join=staying[0])
+    servers.wait_until_safe([killed, leaving, *staying, joined])
     wait_for_progress(servers, clients)
 
     log("a node leaves")
     leaving.stop()
-    servers.wait_until_safe([killed, staying, joined])
+    servers.wait_until_safe([killed, *staying, joined])
     wait_for_progress(servers, clients)
 
     log("a node is killed")
     kill_during_writes(servers, clients, killed)
-    servers.wait_until_safe([staying, joined])
+    servers.wait_until_safe([*staying, joined])
     wait_for_progress(servers, clients)
 
 
@@ -142,7 +142,7 @@ def main():
         sys.exit(__doc__)
     with Servers(sys.argv[1]) as servers, contextlib.ExitStack() as stack:
         # The first node is the leader, so its failover takes longest.
-        killed, leaving, staying = servers.start_cluster(3, f"--lease={LEASE_MS}")
+        killed, leaving, *staying = servers.start_cluster(4, f"--lease={LEASE_MS}")
         log(f"{len(names)} clients start")
         clients = [stack.enter_context(Client(programs[name], staying)) for name in names]
         for client in clients:

@@ -93,6 +93,20 @@ class Locks:
             require(holder == self.client.name, f"{key} was granted, but {holder} holds it")
 
 
+class Messages:
+    """Requests: `send TEXT`; `receive TEXT`, which waits for this message at a subscriber on the other node. Its result
+    is all messages since the last `receive`. Both nodes stay, so even a message with an unknown outcome arrives.
+    """
+
+    def __init__(self, client):
+        self.client = client
+
+    def step(self, number):
+        self.client.write("send", f"m{number}")
+        received = self.client.read("receive", f"m{number}")
+        require(received == f"m{number}", f"received {received} instead of m{number}")
+
+
 class Benchmark:
     """Request: `run TEST`, a short run of a test of redis-benchmark."""
 

@@ -10,7 +10,7 @@ import re
 import sys
 
 PARTS_IN_QUOTES = ("base", "codec", "map", "wire", "agreement", "lease", "plan", "leader", "membership", "replica",
-                   "storage", "net", "node", "client")
+                   "storage", "pubsub", "net", "node", "client")
 SERVER_PARTS = ("admin", "access", "metrics", "listener", "http", "routes", "redis", "native", "config", "lifecycle")
 
 # The folders of each part. A file belongs to the first part whose folder it is in.
@@ -48,24 +48,26 @@ ALLOWED = {
     "membership": {"base", "contracts", "codec", "map", "wire", "agreement", "lease", "leader"},
     "replica": {"base", "contracts", "codec", "wire"},
     "storage": {"base", "contracts"},
+    "pubsub": {"base", "contracts", "codec", "map", "wire"},
     "net": {"base", "contracts", "codec", "wire", "asio"},
-    "node": {"base", "contracts", "map", "wire", "membership", "replica", "storage", "net", "asio", "facade"},
-    "client": {"base", "contracts", "wire", "net", "asio"},
+    "node": {"base", "contracts", "map", "wire", "membership", "replica", "storage", "pubsub", "net", "asio", "facade"},
+    "client": {"base", "contracts", "wire", "pubsub", "net", "asio"},
     "rocksdb": {"base", "contracts", "storage"},
     "gnutls": {"contracts"},
     # The simulator reads what nodes have stored, and counts majorities, to know which faults the cluster must survive.
-    "testing": {"base", "contracts", "facade", "wire", "agreement", "membership", "client"},
+    "testing": {"base", "contracts", "facade", "wire", "agreement", "membership", "pubsub", "client"},
     "server": {"contracts", "facade"},
     "admin": {"contracts", "facade"},
-    "access": {"base", "contracts", "gnutls", "server"},
+    "access": {"base", "contracts", "pubsub", "gnutls", "server"},
     "metrics": {"base", "contracts", "facade", "admin", "access"},
     "listener": {"base", "contracts", "asio", "access", "metrics"},
     "http": {"base", "contracts", "access", "listener"},
     "routes": {"base", "contracts", "facade", "wire", "client", "server", "admin", "access", "metrics", "listener", "http"},
-    "redis": {"base", "contracts", "facade", "admin", "access", "metrics", "listener"},
+    "redis": {"base", "contracts", "facade", "pubsub", "admin", "access", "metrics", "listener"},
     "native": {"base", "contracts", "facade", "wire", "client", "admin", "metrics", "listener"},
     "config": {"contracts", "facade", "server", "access", "http"},
-    "lifecycle": {"base", "contracts", "asio", "facade", "rocksdb", "server", "net", "node", *SERVER_PARTS},
+    "lifecycle": {"base", "contracts", "asio", "facade", "rocksdb", "server", "pubsub", "net", "node",
+                  *SERVER_PARTS},
     "tool": {"contracts"},
     "apps": {"contracts", "asio", "rocksdb", "server"},
     "examples": {"contracts", "asio", "facade", "rocksdb", "gnutls", "server", "testing"},

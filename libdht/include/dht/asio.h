@@ -39,6 +39,7 @@
 #include <dht/peer_protocol.h>
 #include <dht/scheduler.h>
 #include <dht/security.h>
+#include <dht/subscription.h>
 #include <dht/table.h>
 #include <dht/transport.h>
 #include <dht/watch.h>
@@ -273,6 +274,49 @@ auto async_next(Watch& watch, Token&& token) {
         auto slot = asio::get_associated_cancellation_slot(handler);
         if (slot.is_connected()) slot.assign([&watch](asio::cancellation_type) { watch.cancel(); });
         detail::start_operation(std::move(handler), [&](WatchHandler done) { watch.next(std::move(done)); });
+      },
+      token);
+}
+
+/// Calls `Table::publish`. The handler's signature: void(std::error_code, std::uint64_t). Cannot be cancelled.
+template <typename Token>
+auto async_publish(Table& table, std::string_view channel, std::string_view payload, const PublishOptions& options,
+                   Token&& token) {
+  return asio::async_initiate<Token, void(std::error_code, std::uint64_t)>(
+      [&table, channel = std::string(channel), payload = std::string(payload), options](auto handler) {
+        detail::start_operation(std::move(handler), [&](PublishHandler done) {
+          table.publish(channel, payload, options, std::move(done));
+        });
+      },
+      token);
+}
+template <typename Token>
+auto async_publish(Table& table, std::string_view channel, std::string_view payload, Token&& token) {
+  return async_publish(table, channel, payload, PublishOptions{}, std::forward<Token>(token));
+}
+
+/// Calls `Subscription::open`. The handler's signature: void(std::error_code, Subscription). Cannot be cancelled.
+template <typename Token>
+auto async_subscribe(Table& table, const SubscriptionOptions& options, Token&& token) {
+  return asio::async_initiate<Token, void(std::error_code, Subscription)>(
+      [&table, options](auto handler) {
+        detail::start_operation(std::move(handler), [&](Subscription::OpenHandler done) {
+          Subscription::open(table, options, std::move(done));
+        });
+      },
+      token);
+}
+
+/// Calls `Subscription::next`. The handler's signature: void(std::error_code, ChannelMessage). The subscription must
+/// live until then.
+template <typename Token>
+auto async_next(Subscription& subscription, Token&& token) {
+  return asio::async_initiate<Token, void(std::error_code, ChannelMessage)>(
+      [&subscription](auto handler) {
+        auto slot = asio::get_associated_cancellation_slot(handler);
+        if (slot.is_connected()) slot.assign([&subscription](asio::cancellation_type) { subscription.cancel(); });
+        detail::start_operation(std::move(handler),
+                                [&](Subscription::MessageHandler done) { subscription.next(std::move(done)); });
       },
       token);
 }

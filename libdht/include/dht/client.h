@@ -85,6 +85,7 @@ class Client final : public Table {
   /// `ListOptions::only_own` is an invalid argument, because a client has no partitions.
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override;
   OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override;
+  std::shared_ptr<pubsub::Broker> do_broker() override;
   void do_cancel(OperationId operation) override;
   std::string do_explain(std::error_code error) const override;
   Scheduler* do_time_source() override;

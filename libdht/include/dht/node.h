@@ -311,6 +311,7 @@ class Node final : public Table {
                           TransactionHandler handler) override;
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override;
   OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override;
+  std::shared_ptr<pubsub::Broker> do_broker() override;
   void do_cancel(OperationId operation) override;
   void do_expect(std::span<const std::string_view> keys) override;
   std::string do_explain(std::error_code error) const override;

@@ -4,7 +4,8 @@
 //   tenant.put("cart", "bread");  // the key in `table` is "anna/cart"
 //
 // Listings and watches have the keys without the prefix. The inner table's limit and hash slots apply to the whole key.
-// So keys with the same {tag} still share a slot, and a prefix with a tag puts all keys into one slot.
+// So keys with the same {tag} still share a slot, and a prefix with a tag puts all keys into one slot. Channels
+// get no prefix.
 //
 // Thread rule: as for the inner table, which must outlive this object. Operations in flight do not refer to this
 // object.
@@ -33,6 +34,7 @@ class PrefixedTable final : public Table {
                           TransactionHandler handler) override;
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override;
   OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override;
+  std::shared_ptr<pubsub::Broker> do_broker() override { return table_.broker(); }
   void do_cancel(OperationId operation) override { table_.cancel(operation); }
   std::string do_explain(std::error_code error) const override { return table_.explain(error); }
   Scheduler* do_time_source() override { return table_.time_source(); }

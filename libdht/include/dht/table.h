@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <iterator>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -70,6 +71,11 @@ struct UpdateOptions {
   Ttl ttl = Ttl::keep();
 };
 
+struct PublishOptions {
+  std::chrono::milliseconds deadline{5000};
+  bool is_sharded = false;  ///< true: for the subscribers of Redis' SSUBSCRIBE, whose channels are separate
+};
+
 struct ListOptions {
   std::string_view prefix{};  ///< only keys that begin with these bytes
   bool with_values = true;    ///< false: the values of the listed entries are empty
@@ -109,6 +115,7 @@ using TransactionHandler = Function<void(std::error_code, TransactionResult)>;
 using IncrementHandler = Function<void(std::error_code, std::int64_t)>;
 using ExpireHandler = Function<void(std::error_code, bool)>;
 using TablePageHandler = Function<void(std::error_code, TablePage)>;
+using PublishHandler = Function<void(std::error_code, std::uint64_t)>;
 /// Gets the present entry, or nullopt if the key does not exist. Returns the new value, or nullopt to change nothing.
 using UpdateFunction = Function<std::optional<std::string>(const std::optional<Entry>&)>;
 
@@ -129,6 +136,9 @@ struct ChangeResult {
 };
 
 class EntryRange;
+namespace pubsub {
+class Broker;
+}
 
 class Table {
  public:
@@ -194,6 +204,11 @@ class Table {
   OperationId read_changes(const ChangeQuery& query, ChangePageHandler handler) {
     return do_read_changes(query, std::move(handler));
   }
+  /// Sends a message to the subscribers of `channel` on all members (dht/subscription.h). Gives `handler` their number
+  /// once every member that is not down has the message. The limits are those of a key and a value. Cannot be
+  /// cancelled. After Errc::outcome_unknown some subscribers may have the message.
+  void publish(std::string_view channel, std::string_view payload, const PublishOptions& options,
+               PublishHandler handler);
   /// A hint: the next operations use these keys, in this order. A table in memory can then load all their entries into
   /// the processor's caches in parallel. This helps if there are at least two keys.
   void expect(std::span<const std::string_view> keys) { do_expect(keys); }
@@ -261,6 +276,9 @@ class Table {
   bool expire(std::string_view key, Ttl ttl, const TransactionOptions& options, std::error_code& error);
   TablePage list(TableCursor from, const ListOptions& options = {});
   TablePage list(TableCursor from, const ListOptions& options, std::error_code& error);
+  std::uint64_t publish(std::string_view channel, std::string_view payload, const PublishOptions& options = {});
+  std::uint64_t publish(std::string_view channel, std::string_view payload, const PublishOptions& options,
+                        std::error_code& error);
   /// All entries whose keys begin with `prefix`, for a loop. Reads page after page while the loop runs, and throws
   /// std::system_error if a page cannot be read. Example: `for (const auto& [key, entry] : table.entries("user:"))`.
   EntryRange entries(std::string_view prefix = {}, bool with_values = true);
@@ -272,6 +290,9 @@ class Table {
   Scheduler* time_source() { return do_time_source(); }
   /// True if operations reach only a copy that the cluster does not see: see `Node::has_left`.
   bool is_private_copy() const { return do_is_private_copy(); }
+
+  /// Only for the `do_broker` of a table that wraps this one.
+  std::shared_ptr<pubsub::Broker> broker() { return do_broker(); }
 
   // Keys and values are strings: see NotAString. A list in braces matches no `auto`, so options need their own line.
   // A function that has no overloads gets none, because programs may take its address.
@@ -288,6 +309,7 @@ class Table {
   void update(NotAString auto key, UpdateFunction, const UpdateOptions& = {}, auto&&...) = delete;
   void increment(NotAString auto key, std::int64_t = 1, const IncrementOptions& = {}, auto&&...) = delete;
   void expire(NotAString auto key, Ttl, const TransactionOptions& = {}, auto&&...) = delete;
+  void publish(std::string_view channel, NotAString auto payload, const PublishOptions& = {}, auto&&...) = delete;
 
  protected:
   virtual OperationId do_get(std::string_view key, const ReadOptions& options, GetHandler handler) = 0;
@@ -310,10 +332,13 @@ class Table {
   bool may_block() const noexcept;
   /// A table that wraps another one should pass this on. The default fails with std::errc::operation_not_supported.
   virtual OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler);
+  /// The same for pub/sub.
+  virtual std::shared_ptr<pubsub::Broker> do_broker() { return nullptr; }
 
  private:
   friend class Mirror;  // their blocking calls wait as those of the table do
   friend class PrefixedTable;
+  friend class Subscription;
   friend class Watch;
 
   template <typename Result, typename Start>

@@ -10,6 +10,7 @@
 #include "base/closable_scheduler.h"
 #include "base/handler_scope.h"
 #include "base/transaction_run.h"
+#include "client/client_broker.h"
 #include "client/dispatcher.h"
 #include "net/own_threads.h"
 
@@ -79,6 +80,7 @@ class Client::Impl final : private TransportReceiver {
   }
 
   Scheduler& scheduler() noexcept { return scheduler_; }
+  std::shared_ptr<pubsub::Broker> broker() const noexcept { return broker_; }
 
  private:
   /// Runs `event` under the lock, and then does what the dispatcher asks for.
@@ -137,6 +139,8 @@ class Client::Impl final : private TransportReceiver {
   const std::unique_ptr<Transport> own_transport_;
   base::ClosableScheduler scheduler_;
   Transport& transport_;
+  const std::shared_ptr<pubsub::Broker> broker_ =
+      std::make_shared<client::ClientBroker>([this](client::Request&& request) { submit(std::move(request)); });
 
   std::mutex mutex_;  // guards the members below
   client::ServerPool pool_;
@@ -196,6 +200,8 @@ OperationId Client::do_read_changes(const ChangeQuery& query, ChangePageHandler 
     return refuse(Errc::invalid_argument, std::move(handler));
   return impl_->submit(client::make_change_request(query, std::move(handler)));
 }
+
+std::shared_ptr<pubsub::Broker> Client::do_broker() { return impl_->broker(); }
 
 void Client::do_cancel(OperationId operation) { impl_->cancel(operation); }
 

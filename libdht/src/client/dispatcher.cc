@@ -57,6 +57,12 @@ bool has_ceased_to_serve(const wire::ReplyHeader& header) {
          error == Errc::cancelled;
 }
 
+/// A publication that is the only one in flight has no order to keep.
+bool is_bound(const Request& request) {
+  const bool is_free = request.type == MessageType::publish && request.affinity.use_count() == 1;
+  return request.affinity && request.affinity->connection != 0 && !is_free;
+}
+
 /// True if the server has ended a waiting read before its time, because of one of its limits.
 bool must_wait_on(const Request& request, const wire::ReplyHeader& header, Instant now) {
   return request.type == MessageType::get && request.waits_for_change && now < request.deadline &&
@@ -68,7 +74,9 @@ bool must_wait_on(const Request& request, const wire::ReplyHeader& header, Insta
 OperationId Dispatcher::submit(Request&& request, Instant now) {
   const bool is_full = requests_.size() >= options_.max_requests_in_flight ||
                        (!requests_.empty() && bytes_ + request.payload.size() > options_.max_request_bytes);
-  if (is_stopped_ || is_full) {
+  // A subscription must not end because of other requests.
+  const bool is_exempt = request.type == MessageType::receive || request.type == MessageType::unsubscribe;
+  if (is_stopped_ || (is_full && !is_exempt)) {
     ended_.push_back({std::move(request), is_stopped_ ? Errc::stopped : Errc::overloaded});
     return 0;
   }
@@ -79,22 +87,31 @@ OperationId Dispatcher::submit(Request&& request, Instant now) {
   return last_id_;
 }
 
+Link* Dispatcher::choose(const Request& request, Instant now) {
+  if (!is_bound(request)) return pool_.choose(request.key, now);
+  Link* const link = pool_.find(request.affinity->server);
+  const bool is_same = link != nullptr && link->connection == request.affinity->connection;
+  return is_same && link->state == Link::State::ready ? link : nullptr;
+}
+
 void Dispatcher::route(Position at, Instant now) {
   Request& request = at->second;
   if (now < request.resend_at) return wake_by(request.resend_at);
-  while (Link* const link = pool_.choose(request.key, now)) {
+  while (Link* const link = choose(request, now)) {
     if (request.payload.empty()) return end(at, {});
     ++request.attempt;
     wire::overwrite_header(request.payload, {wire_number(at->first, request), server_deadline_ms(request, now)});
     const std::error_code error = pool_.send(*link, request.type, request.payload, now);
     if (error && link->state != Link::State::ready) continue;
     if (error) return end(at, error);
+    if (request.affinity) *request.affinity = {link->peer.address, link->connection};
     request.link = link;
     request.sent_at = now;
     request.is_recalled = false;
     ++link->in_flight;
     return;
   }
+  if (is_bound(request)) return end(at, Errc::not_applied);
   if (pool_.is_refused_everywhere()) return end(at, pool_.failure().code);
   wake_by(std::min(end_of(request), pool_.next_attempt(now)));
 }

@@ -49,6 +49,7 @@ class Dispatcher {
   using Position = Requests::iterator;
 
   /// Ends the request or sends it, if that is possible. Either way the caller must not use `at` again.
+  Link* choose(const Request& request, Instant now);
   void route(Position at, Instant now);
   /// Takes reads from links that are no longer ready, and routes all requests that are not in flight.
   void reroute(Instant now);

@@ -1,5 +1,6 @@
 dht_client_sources = files(
   'client.cc',
+  'client_broker.cc',
   'client_connection.cc',
   'client_transport.cc',
   'dispatcher.cc',
@@ -8,6 +9,7 @@ dht_client_sources = files(
   'mirrored_entries.cc',
   'request.cc',
   'request_server.cc',
+  'served_subscriptions.cc',
   'server_pool.cc',
   'snapshot_reader.cc',
   'upgrade.cc',

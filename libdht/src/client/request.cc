@@ -72,6 +72,13 @@ bool pass_reply(ChangePageHandler& handler, Frame frame, std::string_view /*requ
   return true;
 }
 
+bool pass_reply(Request::BodyHandler& handler, Frame frame, std::string_view /*request*/) {
+  const auto reply =
+      MessageType{frame.type} == MessageType::body_reply ? wire::decode_body_reply(frame.payload) : std::nullopt;
+  if (reply) handler(reply->header.error_code(), reply->body);
+  return reply.has_value();
+}
+
 void pass_error(ChangePageHandler& handler, std::error_code error) {
   handler(error, {.refusal = error == Errc::incompatible ? "The server has no watches. Upgrade all members." : ""});
 }
@@ -152,6 +159,11 @@ Request make_change_request(const ChangeQuery& query, ChangePageHandler handler)
           .time = std::max(query.deadline, query.wait),
           .waits_for_change = true,
           .handler = std::move(handler)};
+}
+
+Request make_body_request(MessageType type, std::string_view body, std::chrono::milliseconds time,
+                          Request::BodyHandler handler) {
+  return {.type = type, .payload = with_empty_header(body), .time = time, .handler = std::move(handler)};
 }
 
 }  // namespace dht::client

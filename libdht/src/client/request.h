@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -21,9 +22,16 @@ namespace dht::client {
 
 struct Link;
 
+/// Binds requests to the connection of the first of them. They fail with Errc::not_applied once it takes no more.
+struct Affinity {
+  Address server{};
+  ConnectionId connection = 0;  ///< zero until the first request is sent
+};
+
 struct Request {
   /// For a request that is not sent, and ends as soon as a server has accepted the client.
   using ReadyHandler = Function<void(std::error_code)>;
+  using BodyHandler = Function<void(std::error_code, std::string_view)>;
 
   wire::MessageType type{};
   std::string payload{};  ///< each attempt writes its own header into it
@@ -31,8 +39,10 @@ struct Request {
   std::chrono::milliseconds time{0};
   bool may_write = false;
   bool waits_for_change = false;
-  std::variant<ReadyHandler, GetHandler, WriteHandler, TransactionHandler, TablePageHandler, ChangePageHandler>
+  std::variant<ReadyHandler, GetHandler, WriteHandler, TransactionHandler, TablePageHandler, ChangePageHandler,
+               BodyHandler>
       handler{};
+  std::shared_ptr<Affinity> affinity{};  ///< only the dispatcher uses its members
 
   // The dispatcher sets these members.
   Instant deadline{};
@@ -59,5 +69,7 @@ Request make_transaction(std::span<const TransactionStep> steps, const Transacti
                          TransactionHandler handler);
 Request make_listing(TableCursor from, const ListOptions& options, TablePageHandler handler);
 Request make_change_request(const ChangeQuery& query, ChangePageHandler handler);
+Request make_body_request(wire::MessageType type, std::string_view body, std::chrono::milliseconds time,
+                          Request::BodyHandler handler);
 
 }  // namespace dht::client

@@ -28,7 +28,9 @@ std::size_t value_bytes(const ChangePage& page) {
 }
 std::size_t value_bytes(const auto& /*other_result*/) { return 0; }
 
-bool waits_for_change(RequestKind kind) { return kind == RequestKind::wait || kind == RequestKind::watch; }
+bool waits_for_change(RequestKind kind) {
+  return kind == RequestKind::wait || kind == RequestKind::watch || kind == RequestKind::receive;
+}
 
 Frame frame_of(MessageType type, std::string_view payload) { return {static_cast<std::uint16_t>(type), payload}; }
 
@@ -150,10 +152,54 @@ bool RequestServer::begin(Frame frame, const wire::RequestHeader& header) {
             [&](auto done) { return table.read_changes(*query, std::move(done)); });
       return true;
     }
+    case MessageType::publish:
+    case MessageType::subscribe:
+    case MessageType::receive:
+    case MessageType::unsubscribe:
+      return begin_pubsub(frame, header);
     default:
       refuse(header.request, Errc::incompatible);  // a request of a later release
       return true;
   }
+}
+
+/// Each counts as a write, because its reply must not be replaced by a refusal.
+bool RequestServer::begin_pubsub(Frame frame, const wire::RequestHeader& header) {
+  const std::chrono::milliseconds deadline(header.deadline_ms);
+  const std::string_view body = frame.payload.substr(wire::kRequestHeaderBytes);
+  const auto run = [&](RequestKind kind, auto call) {
+    start(header.request, {.bytes = frame.payload.size(), .may_write = true}, kind,
+          [&](ServedSubscriptions::ReplyHandler done) {
+            call(std::move(done));
+            return OperationId{0};
+          });
+    return true;
+  };
+  const MessageType type{frame.type};
+  if (type == MessageType::publish) {
+    auto publication = pubsub::decode_publication(body);
+    return publication && publication->message && run(RequestKind::publish, [&](auto done) {
+             host_.broker()->publish(*std::move(publication->message), deadline,
+                                     [done = std::move(done)](std::error_code error, std::uint64_t receivers) mutable {
+                                       done(error, std::to_string(receivers));
+                                     });
+           });
+  }
+  auto request = pubsub::decode_subscription(body);
+  if (!request) return false;
+  const std::uint64_t id = request->id;
+  if (type == MessageType::receive)
+    return run(RequestKind::receive, [&](auto done) { subscriptions_.receive(id, std::move(done)); });
+  return run(RequestKind::subscribe, [&](auto done) {
+    if (type == MessageType::unsubscribe) {
+      subscriptions_.unsubscribe(id);
+      return done({}, {});
+    }
+    const auto wake = [this, id, weak = std::weak_ptr(host_.share())] {
+      if (const auto host = weak.lock()) host->post([this, host, id] { subscriptions_.answer(id); });
+    };
+    subscriptions_.subscribe(*std::move(request), host_.broker(), deadline, wake, std::move(done));
+  });
 }
 
 template <typename Start>
@@ -206,6 +252,7 @@ void RequestServer::stop() {
   for (const auto& [request, open] : open_) {
     if (waits_for_change(open.admission.kind)) cancel(request);
   }
+  subscriptions_.clear();
   is_stopped_ = true;
   say_goodbye_if_done();
 }
@@ -293,6 +340,13 @@ void RequestServer::reply(std::uint64_t request, const OpenRequest& open, std::e
   append_reply(
       request, open, error,
       frame_of(MessageType::changes_reply, wire::encode_briefly(wire::BodyReply{reply_header(request, error), body})));
+}
+
+void RequestServer::reply(std::uint64_t request, const OpenRequest& open, std::error_code error,
+                          const std::string& body) {
+  append_reply(
+      request, open, error,
+      frame_of(MessageType::body_reply, wire::encode_briefly(wire::BodyReply{reply_header(request, error), body})));
 }
 
 }  // namespace dht::client

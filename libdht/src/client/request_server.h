@@ -24,11 +24,12 @@
 #include <dht/table.h>
 #include <dht/transport.h>
 
+#include "client/served_subscriptions.h"
 #include "wire/client.h"
 
 namespace dht::client {
 
-enum class RequestKind : std::uint8_t { get, wait, put, erase, transact, list, watch };
+enum class RequestKind : std::uint8_t { get, wait, put, erase, transact, list, watch, publish, subscribe, receive };
 
 /// The node and the connection of a RequestServer. The host owns the server.
 class RequestHost {
@@ -40,6 +41,7 @@ class RequestHost {
 
   /// The table as this client may use it.
   virtual Table& table() = 0;
+  virtual std::shared_ptr<pubsub::Broker> broker() { return pubsub::broker_of(table()); }
   virtual ClusterMapPtr map() = 0;
   virtual NodeId node_id() = 0;
   virtual wire::ServerState state() = 0;
@@ -78,7 +80,7 @@ class RequestServer {
   std::size_t waiting_reads() const noexcept { return waiting_reads_; }
   /// The unanswered requests, with the waiting reads.
   std::size_t in_flight() const noexcept { return open_.size(); }
-  std::size_t request_bytes() const noexcept { return request_bytes_; }
+  std::size_t request_bytes() const noexcept { return request_bytes_ + subscriptions_.memory_bytes(); }
 
  private:
   struct OpenRequest {
@@ -95,6 +97,7 @@ class RequestServer {
 
   bool is_in_cluster();
   bool begin(Frame frame, const wire::RequestHeader& header);
+  bool begin_pubsub(Frame frame, const wire::RequestHeader& header);
   template <typename Start>
   void start(std::uint64_t request, OpenRequest open, RequestKind kind, Start start_operation);
   template <typename Result>
@@ -112,6 +115,7 @@ class RequestServer {
   void reply(std::uint64_t request, const OpenRequest& open, std::error_code error, TransactionResult result);
   void reply(std::uint64_t request, const OpenRequest& open, std::error_code error, TablePage page);
   void reply(std::uint64_t request, const OpenRequest& open, std::error_code error, const ChangePage& page);
+  void reply(std::uint64_t request, const OpenRequest& open, std::error_code error, const std::string& body);
   void append_reply(std::uint64_t request, const OpenRequest& open, std::error_code error, Frame frame,
                     bool is_absent = false);
 
@@ -134,6 +138,7 @@ class RequestServer {
   /// Set inside the call of the table, until the handler is called.
   const OpenRequest* starting_ = nullptr;
   std::uint64_t starting_request_ = 0;
+  ServedSubscriptions subscriptions_;
 };
 
 }  // namespace dht::client

@@ -126,6 +126,8 @@ OperationId Node::do_read_changes(const ChangeQuery& query, ChangePageHandler ha
   return impl_->read_changes(query, std::move(handler));
 }
 
+std::shared_ptr<pubsub::Broker> Node::do_broker() { return impl_->broker(); }
+
 void Node::do_cancel(OperationId operation) { impl_->cancel(operation); }
 
 std::string Node::do_explain(std::error_code error) const {

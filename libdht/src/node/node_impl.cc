@@ -69,6 +69,7 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   check_partitioner(*parts_.partitioner, *map);
   replace_session(make_session(map));
   membership_->origin().is_restored ? session_->follower().restore() : session_->follower().begin_empty_table();
+  update_broker();
   parts_.transport->start({id_, map->cluster, address_}, *this);
   membership_->start(*this);
   strand_.post([this] { run_housekeeping(); });
@@ -86,6 +87,7 @@ void Node::Impl::stop() {
   strand_.close();
   parts_.transport->stop();
   membership_->stop();
+  broker_->stop();
   for (const node::OperationPtr& operation : operations_.take_all(true)) {
     operation->fail(operation->given_up(Errc::stopped));
   }
@@ -183,6 +185,7 @@ void Node::Impl::on_map(ClusterMapPtr map) {
     if (map->leader != session->map()->leader) ++metrics_.leader_changes;
     session->follower().adopt(map);
     if (map->nodes.size() > 1) has_left_ = false;
+    update_broker();
   }
   wake_housekeeping();
 }
@@ -240,6 +243,7 @@ void Node::Impl::switch_to(ClusterMapPtr map) {
   }
   has_cluster_ = true;
   has_left_ = false;
+  update_broker();
   own->retire();
   if (earlier) earlier->retire();
   membership_->report_within(Duration::zero());  // the leader gives this node partitions only after this report
@@ -280,6 +284,7 @@ void Node::Impl::found_kept(StatusHandler done) {
       earlier = std::exchange(former_, left);
     }
     needs_former_ = parts_.storage->is_durable();
+    update_broker();
     left->detach();
     wake_housekeeping();
     done({});
@@ -295,6 +300,7 @@ void Node::Impl::enter(ClusterMapPtr map) {
   }
   session->follower().begin_empty_table();
   has_cluster_ = true;
+  update_broker();
   unused->retire();
   wake_housekeeping();
 }
@@ -326,6 +332,7 @@ void Node::Impl::on_unusable(std::string sentence, bool may_start_again) {
 void Node::Impl::fail_all(std::string_view sentence) {
   for (const node::OperationPtr& operation : operations_.take_all(false))
     operation->fail(operation->given_up(Errc::not_applied));
+  broker_->stop();
   if (options_.on_failure) options_.on_failure(sentence);
 }
 
@@ -345,6 +352,7 @@ void Node::Impl::on_request(const LinkInfo& from, Frame frame) {
     });
     return;
   }
+  if (pubsub::ClusterBroker::takes(from.lane, frame)) return broker_->on_request(from, frame);
   current()->on_request(from, frame);
 }
 
@@ -356,6 +364,7 @@ void Node::Impl::on_reply(const Peer& peer, Lane lane, Frame frame) {
     });
     return;
   }
+  if (pubsub::ClusterBroker::takes(lane, frame)) return broker_->on_reply(peer, frame);
   session_in(peer.cluster)->on_reply(peer, lane, frame);
 }
 
@@ -365,6 +374,7 @@ void Node::Impl::on_broken(const Peer& peer, Lane lane, ConnectionId connection,
     strand_.post([this, peer, connection, reason] { membership_->on_broken(peer, connection, reason); });
     return;
   }
+  if (lane == pubsub::kPubSubLane) broker_->on_broken(peer, connection);
   session_in(peer.cluster)->on_broken(peer, lane, connection, reason);
 }
 

@@ -31,6 +31,7 @@
 #include "node/session/session.h"
 #include "node/watch/cut_finder.h"
 #include "node/watch/watch_service.h"
+#include "pubsub/cluster_broker.h"
 
 namespace dht {
 
@@ -53,6 +54,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   OperationId list(TableCursor from, const ListOptions& options, TablePageHandler handler);
   OperationId read_changes(const ChangeQuery& query, ChangePageHandler handler);
   void find_cut(CutHandler handler) { node::find_cut(watch_parts_, std::move(handler)); }
+  std::shared_ptr<pubsub::Broker> broker() const noexcept { return broker_; }
   void cancel(OperationId id);
   void expect(std::span<const std::string_view> keys) { current()->table().expect(keys); }
   bool runs_on_this_thread() const noexcept { return strand_.runs_on_this_thread(); }
@@ -142,6 +144,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void on_storage_failed(const std::string& sentence);
   void fail_all(std::string_view sentence);
   void forget_former();
+  /// On the strand, after a change of the map or of `excluded_`.
+  void update_broker() { broker_->set_view(has_cluster_ ? map() : nullptr, excluded_); }
 
   node::DefaultParts own_;  ///< parts that were not injected
   const NodeParts parts_;   ///< all parts, own or injected
@@ -163,6 +167,14 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   node::EditFallback edit_fallback_{{strand_, operations_, options_.max_value_bytes,
                                      std::bind_front(&Impl::transact, this),
                                      std::bind_front(&Impl::route_in_current_session, this)}};
+  const std::shared_ptr<pubsub::ClusterBroker> broker_ = std::make_shared<pubsub::ClusterBroker>(
+      pubsub::ClusterBroker::Parts{id_,
+                                   strand_,
+                                   *parts_.transport,
+                                   *request_memory_,
+                                   {options_.max_key_bytes, options_.max_value_bytes},
+                                   options_.log,
+                                   [this] { wake_housekeeping(); }});
 
   mutable std::mutex sessions_mutex_;
   SessionPtr session_;

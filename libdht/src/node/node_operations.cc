@@ -83,6 +83,7 @@ void Node::Impl::run_housekeeping() {
     if (!needs_former_ && !operations_.has_in(former_->cluster())) forget_former();
   }
   session->journals().run(now);
+  broker_->run(membership_->may_serve(now));
   Duration until_expiry = kSweepInterval;
   if (now >= next_expiry_run_) {
     until_expiry = session->expiry().run(now);
@@ -98,7 +99,7 @@ void Node::Impl::run_housekeeping() {
   }
   // Set the flag before looking for work. A thread that adds work later finds the flag set and wakes this function.
   housekeeping_sleeps_ = true;
-  const bool is_busy = operations_.size() > 0 || joining_ || former_ || session->has_put_off();
+  const bool is_busy = operations_.size() > 0 || joining_ || former_ || session->has_put_off() || broker_->needs_run();
   if (is_busy) housekeeping_sleeps_ = false;
   Duration pause = is_busy ? kHouseInterval : std::clamp(until_expiry, kSweepInterval, kIdleInterval);
   if (until_expiry == Duration{0}) {
@@ -119,6 +120,7 @@ void Node::Impl::on_view(const MembershipView& view) {
     if (symptom.kind == Symptom::Kind::excluded) excluded_.insert(symptom.node);
   }
   is_excluded_ = excluded_.contains(id_);
+  update_broker();
   // Until the repair, no failover brings these keys into the reach of an excluded member.
   std::set<NodeId> cut_off;
   for (const Symptom& symptom : view.symptoms) {

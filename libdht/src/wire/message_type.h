@@ -27,6 +27,11 @@ enum class MessageType : std::uint16_t {
   // replication lane
   stream_piece = 16,
   stream_ack = 17,
+  // the same, from protocol version 3 on
+  publication = 18,
+  publication_ack = 19,
+  census = 20,
+  census_reply = 21,
   // control lane
   call = 32,
   answer = 33,
@@ -37,6 +42,10 @@ enum class MessageType : std::uint16_t {
   goodbye = 51,
   changes = 52,
   changes_reply = 53,
+  publish = 54,
+  subscribe = 55,
+  receive = 56,
+  unsubscribe = 57,
 };
 
 }  // namespace dht::wire

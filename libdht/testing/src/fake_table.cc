@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/transaction_run.h"
+#include "fake_broker.h"
 #include "fake_entries.h"
 #include "fake_operations.h"
 #include "owned_query.h"
@@ -42,7 +43,14 @@ FakeTable::FakeTable(ManualScheduler& scheduler, FakeTableLimits limits)
       timeline_(&scheduler.timeline()),
       time_source_(&scheduler) {}
 
-FakeTable::~FakeTable() { operations_->stop(); }
+FakeTable::~FakeTable() {
+  operations_->stop();
+  broker_->close_all(Errc::stopped);
+}
+
+std::shared_ptr<FakeBroker> FakeTable::make_broker() const {
+  return std::make_shared<FakeBroker>(pubsub::MessageLimits{limits_.max_key_bytes, limits_.max_value_bytes});
+}
 
 void FakeTable::advance_time(std::chrono::milliseconds time) {
   DHT_ASSERT(own_clock_ != nullptr);
@@ -52,6 +60,7 @@ void FakeTable::advance_time(std::chrono::milliseconds time) {
 void FakeTable::fail_next(std::error_code error) { operations_->add_failure({error, false}); }
 void FakeTable::apply_and_fail_next(std::error_code error) { operations_->add_failure({error, true}); }
 void FakeTable::forget_changes() { operations_->forget_changes(); }
+void FakeTable::lose_messages() { broker_->close_all(Errc::message_gap); }
 std::size_t FakeTable::size() const { return operations_->size(); }
 
 /// Begins an operation. `work` carries it out: it sets the result and returns an error. After Errc::unchanged it is
@@ -124,6 +133,8 @@ OperationId FakeTable::do_read_changes(const ChangeQuery& query, ChangePageHandl
     return entries.read_changes(owned.get(), page);
   });
 }
+
+std::shared_ptr<pubsub::Broker> FakeTable::do_broker() { return broker_; }
 
 void FakeTable::do_cancel(OperationId operation) { operations_->give_up(operation, Errc::cancelled); }
 

@@ -1,10 +1,12 @@
 # unit tests of libdht/src/client, and of what the library offers on any table
 unit_client = executable('unit_client',
   files(
+    'collections_test.cc',
     'lock_test.cc',
     'mirror_test.cc',
     'prefixed_table_test.cc',
     'protocol_test.cc',
+    'subscription_test.cc',
     'typed_table_test.cc',
     'update_test.cc',
     'watch_test.cc',

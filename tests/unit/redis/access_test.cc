@@ -20,6 +20,10 @@ std::map<std::string, Role> command_rules() {
   const std::pair<Role, const char*> lists[] = {
       {Role::nobody, "auth hello quit reset"},
       {Role::read,
+       "hexists hget hgetall hkeys hlen hmget hrandfield hscan hstrlen hvals scard sdiff sinter sintercard sismember "
+       "smembers smismember srandmember sscan sunion psubscribe punsubscribe ssubscribe subscribe sunsubscribe "
+       "unsubscribe pubsub pubsub|channels pubsub|help pubsub|numpat pubsub|numsub pubsub|shardchannels "
+       "pubsub|shardnumsub "
        "asking bitcount bitpos getbit substr "
        "client client|getname client|help client|id client|setinfo client|setname cluster cluster|help "
        "cluster|info cluster|keyslot cluster|myid cluster|nodes cluster|shards cluster|slots command command|count "
@@ -28,6 +32,8 @@ std::map<std::string, Role> command_rules() {
        "object|freq object|help object|idletime object|refcount pexpiretime ping pttl randomkey readonly readwrite "
        "scan script script|exists script|help select strlen time touch ttl type unwatch wait watch"},
       {Role::write,
+       "hdel hincrby hincrbyfloat hmset hset hsetnx sadd sdiffstore sinterstore smove spop srem sunionstore publish "
+       "spublish "
        "copy rename renamenx setbit "
        "append decr decrby del eval evalsha expire expireat flushall flushdb getdel getex getset incr incrby "
        "incrbyfloat mset msetnx persist pexpire pexpireat psetex script|flush script|load set setex setnx setrange "
@@ -46,7 +52,7 @@ std::string shortest_use(const redis::Command& command) {
   std::string line(command.name);
   std::ranges::replace(line, '|', ' ');
   if (command.arity < -1 && redis::command_named(line + "|help") != nullptr) return line + " help";
-  const int words = std::abs(command.arity) + int{command.keys.has_key_count} - int{command.is_subcommand()};
+  const int words = std::abs(command.arity) + int{command.keys.count_at == 2} - int{command.is_subcommand()};
   return line + repeated(" 1", static_cast<std::size_t>(words - 1));
 }
 

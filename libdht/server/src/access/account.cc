@@ -2,6 +2,8 @@
 
 #include <dht/prefixed_table.h>
 
+#include "access/account_broker.h"
+
 namespace dhtd::access {
 namespace {
 
@@ -55,7 +57,6 @@ std::string Account::client_name(std::string_view address) const {
   return address.empty() ? name : name.append(" at ").append(address);
 }
 
-/// Returns false, and logs the refusal, if the token lacks the role or may not use `key`.
 bool Account::authorize(Role needed, std::string_view key) const {
   if (has_role(needed) && may_use(key)) return true;
   audit_.log_refusal(has_role(needed) ? RefusalReason::prefix : reason_, client_name({}),
@@ -93,6 +94,10 @@ dht::OperationId Account::do_read_changes(const dht::ChangeQuery& query, dht::Ch
   if (token_.prefix.starts_with(query.prefix)) narrowed.prefix = token_.prefix;
   narrowed.may_raise_protocol = query.may_raise_protocol && has_role(Role::write);
   return authorize(Role::read, narrowed.prefix) ? table_.read_changes(narrowed, std::move(handler)) : deny(handler);
+}
+
+std::shared_ptr<dht::pubsub::Broker> Account::do_broker() {
+  return std::make_shared<AccountBroker>(*this, dht::pubsub::broker_of(table_));
 }
 
 }  // namespace dhtd::access

@@ -32,13 +32,18 @@ class Account final : private dht::Table {
   bool has_role(Role role) const noexcept { return token_.role >= role; }
   bool may_use(std::string_view key) const noexcept { return key.starts_with(token_.prefix); }
   /// True while the token is removed, or has other rights. An answer that does not end by itself must check this.
-  bool is_revoked() const noexcept { return is_revoked_; }
-  void set_revoked(bool is_revoked) noexcept { is_revoked_ = is_revoked; }
+  bool is_revoked() const noexcept { return *is_revoked_; }
+  void set_revoked(bool is_revoked) noexcept { *is_revoked_ = is_revoked; }
+  std::shared_ptr<const std::atomic<bool>> revocation() const noexcept { return is_revoked_; }
+  /// Returns false, and logs the refusal, if the token lacks the role or may not use `key`.
+  bool authorize(Role needed, std::string_view key) const;
 
   /// An operation that is not allowed fails with Errc::access_denied. A listing or watch has only the allowed keys.
   dht::Table& table() noexcept { return has_role(Role::write) && token_.prefix.empty() ? table_ : *this; }
   /// The same for the keys of a database. The token's prefix applies to the keys without that of the database.
   dht::Table& table(Database database) { return database.has_prefix() ? prefixed_table(database) : table(); }
+  /// Never null. Unlike that of `table()`, it always ends its subscriptions when the token is revoked.
+  using dht::Table::broker;
 
   /// Why a request is refused if `has_role` is false.
   RefusalReason refusal_reason() const noexcept { return reason_; }
@@ -56,10 +61,10 @@ class Account final : private dht::Table {
   dht::OperationId do_list(dht::TableCursor from, const dht::ListOptions& options,
                            dht::TablePageHandler handler) override;
   dht::OperationId do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) override;
+  std::shared_ptr<dht::pubsub::Broker> do_broker() override;
   void do_cancel(dht::OperationId operation) override { table_.cancel(operation); }
   void do_expect(std::span<const std::string_view> keys) override { table_.expect(keys); }
 
-  bool authorize(Role needed, std::string_view key) const;
   dht::Table& prefixed_table(Database database);
 
   struct InDatabase;
@@ -68,7 +73,7 @@ class Account final : private dht::Table {
   AuditLog& audit_;
   const Token token_;
   const RefusalReason reason_;
-  std::atomic<bool> is_revoked_ = false;
+  const std::shared_ptr<std::atomic<bool>> is_revoked_ = std::make_shared<std::atomic<bool>>(false);
   std::array<std::once_flag, Database::kCount> has_database_;
   std::array<std::unique_ptr<InDatabase>, Database::kCount> databases_;
 };

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/handler_scope.h"
+#include "pubsub/broker.h"
 
 namespace dhtd {
 namespace {
@@ -73,6 +74,12 @@ dht::OperationId ClosableTable::do_list(dht::TableCursor from, const dht::ListOp
 dht::OperationId ClosableTable::do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) {
   return forward(std::move(handler), kReadOwnCopy,
                  [&](dht::ChangePageHandler done) { return table_.read_changes(query, std::move(done)); });
+}
+
+std::shared_ptr<dht::pubsub::Broker> ClosableTable::do_broker() {
+  const bool is_open =
+      (state() == ServiceState::serving && !has_left_) || (state() != ServiceState::left && is_in_cluster());
+  return is_open ? table_.broker() : dht::pubsub::stopped_broker();
 }
 
 }  // namespace dhtd

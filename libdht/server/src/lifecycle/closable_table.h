@@ -47,6 +47,7 @@ class ClosableTable final : public dht::Table {
                            dht::TablePageHandler handler) override;
   dht::OperationId do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) override;
   std::string do_explain(std::error_code error) const override { return table_.explain(error); }
+  std::shared_ptr<dht::pubsub::Broker> do_broker() override;
   void do_cancel(dht::OperationId operation) override { table_.cancel(operation); }
   void do_expect(std::span<const std::string_view> keys) override {
     if (state() != ServiceState::left) table_.expect(keys);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/handler_scope.h"
+#include "pubsub/broker.h"
 
 namespace dhtd {
 namespace {
@@ -51,6 +52,11 @@ dht::OperationId StableTable::do_list(dht::TableCursor from, const dht::ListOpti
 dht::OperationId StableTable::do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) {
   return forward(std::move(handler),
                  [&](Table& table, auto done) { return table.read_changes(query, std::move(done)); });
+}
+
+std::shared_ptr<dht::pubsub::Broker> StableTable::do_broker() {
+  const auto table = gate_.enter();
+  return table ? table->broker() : dht::pubsub::stopped_broker();
 }
 
 void StableTable::do_cancel(dht::OperationId operation) {

@@ -33,6 +33,7 @@ class StableTable final : public dht::Table {
   dht::OperationId do_list(dht::TableCursor from, const dht::ListOptions& options,
                            dht::TablePageHandler handler) override;
   dht::OperationId do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) override;
+  std::shared_ptr<dht::pubsub::Broker> do_broker() override;
   void do_cancel(dht::OperationId operation) override;
   void do_expect(std::span<const std::string_view> keys) override;
 

@@ -37,6 +37,8 @@ constexpr std::chrono::milliseconds kAcceptPause{100};
 /// When the server stops, answers say `Connection: close` for this long before idle connections are closed. Most
 /// clients send a request in this time, and then disconnect. Clients that are already connecting are still accepted.
 constexpr std::chrono::milliseconds kFarewell{250};
+/// An idle subscriber is never closed to make room, so only a probe frees the place of one whose machine has gone.
+constexpr int kKeepAliveIdleSeconds = 300;
 /// The most connections that are examined to find an idle one. A longer search would make each new client expensive
 /// while most connections are busy.
 constexpr unsigned kMostExamined = 128;
@@ -74,6 +76,8 @@ void Worker::add(std::vector<tcp::acceptor> acceptors, Protocols protocols) {
     // Send each answer without delay, since it is written as a whole. Accepted sockets inherit this option.
     acceptor.set_option(tcp::no_delay(true));
     setsockopt(acceptor.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &kMostUnsentKernelBytes, sizeof(int));
+    acceptor.set_option(asio::socket_base::keep_alive(true));
+    setsockopt(acceptor.native_handle(), IPPROTO_TCP, TCP_KEEPIDLE, &kKeepAliveIdleSeconds, sizeof(int));
     doors_.emplace_back(std::move(acceptor), protocols_.back());
   }
 }

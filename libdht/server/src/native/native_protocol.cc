@@ -16,9 +16,17 @@ using dht::Errc;
 using dht::client::RequestKind;
 using listener::Phase;
 
-constexpr auto kOperationLabels = std::to_array<metrics::OperationLabel>(
-    {{"get"}, {"wait", false}, {"put"}, {"delete"}, {"transact"}, {"list", false}, {"watch", false}});
-static_assert(kOperationLabels.size() == static_cast<std::size_t>(RequestKind::watch) + 1);
+constexpr auto kOperationLabels = std::to_array<metrics::OperationLabel>({{"get"},
+                                                                          {"wait", false},
+                                                                          {"put"},
+                                                                          {"delete"},
+                                                                          {"transact"},
+                                                                          {"list", false},
+                                                                          {"watch", false},
+                                                                          {"publish"},
+                                                                          {"subscribe"},
+                                                                          {"receive", false}});
+static_assert(kOperationLabels.size() == static_cast<std::size_t>(RequestKind::receive) + 1);
 
 constexpr std::size_t kFramesTogether = 32;
 /// The client polls for further ones.
@@ -103,6 +111,7 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
   // RequestHost.
 
   dht::Table& table() override { return host_.login().account().table(); }
+  std::shared_ptr<dht::pubsub::Broker> broker() override { return host_.login().account().broker(); }
   dht::ClusterMapPtr map() override { return parts_.admin.map(); }
   dht::NodeId node_id() override { return parts_.admin.id(); }
   dht::wire::ServerState state() override {

@@ -110,7 +110,8 @@ std::vector<std::optional<std::string_view>> find_each(const Collection& collect
 }
 
 std::string new_random_seed(const CommandCall& call) {
-  return std::to_string(call.service.now().since_start.count()) + ' ' + std::to_string(++call.service.random_keys);
+  return std::to_string(call.service.now().since_start.count()) + ' ' + std::to_string(call.client.id) + ' ' +
+         std::to_string(call.client.commands);
 }
 
 bool reply_if_failed(ReplyWriter& out, const dht::StepResult& edited) {

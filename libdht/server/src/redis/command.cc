@@ -27,8 +27,7 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
   }
   // A job needs the arguments after this call has returned.
   OwnedArguments arguments(call.arguments);
-  Translation translation =
-      checked_translation({call.command, arguments.get(), call.client, call.service, call.host, call.account});
+  Translation translation = checked_translation(call.with(call.command, arguments.get()));
   run_key_job(call.context(), std::move(translation), call.client.version,
               [arguments = std::move(arguments), replier = std::move(replier)](JobResult result) mutable {
                 replier.send_raw(std::move(result).to_reply(replier.admin()));
@@ -128,6 +127,9 @@ void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
   if (command.run != nullptr && command.run(call, replier)) return;
   if (command.translate != nullptr) return run_on_keys(call, slots, replier);
   if (command.answer != nullptr) return replier.send([&](ReplyWriter& out) { command.answer(call, out); });
+  if (command.ask != nullptr)
+    return command.ask(call,
+                       [replier = std::move(replier)](const std::string& reply) mutable { replier.send_raw(reply); });
   run_walk(*command.walk(call), replier);
 }
 

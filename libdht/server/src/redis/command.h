@@ -17,6 +17,7 @@
 #include "redis/reply_queue.h"
 #include "redis/service.h"
 #include "redis/slot_use.h"
+#include "redis/subscriber.h"
 #include "redis/translation.h"
 
 namespace dhtd::redis {
@@ -43,21 +44,27 @@ inline constexpr KeyPositions kOnlyKeys{1, -1, 1};
 /// What a command does with entries.
 enum class Access : std::uint8_t { none, reads, writes };
 
+/// Gets the bytes of a reply, on any thread.
+using ReplyHandler = dht::Function<void(std::string)>;
+
 struct Command {
   std::string_view name;  ///< in lower case; a subcommand is named like "client|setname"
   int arity = 0;          ///< the number of words, including the name; -N means at least N
   Access access = Access::none;
   KeyPositions keys{};
 
-  // A command has at most one of the next three functions. Each may throw CommandError.
+  // A command has at most one of the next four functions. The first three may throw CommandError.
   Translation (*translate)(const CommandCall&) = nullptr;            ///< for a command on keys
   void (*answer)(const CommandCall&, ReplyWriter&) = nullptr;        ///< for a command that needs no entry
   std::shared_ptr<TableWalk> (*walk)(const CommandCall&) = nullptr;  ///< for a command on the whole table
+  /// For a command of pub/sub. In a transaction it runs last, so that a subscriber finds all its changes.
+  void (*ask)(const CommandCall&, ReplyHandler) = nullptr;
   /// Optional, and tried first: a fast path, or a command that needs the Replier itself. Returns false, and leaves the
   /// Replier untouched, if one of the functions above must do the work. Never called for a queued command.
   bool (*run)(const CommandCall&, Replier&) = nullptr;
   SlotUse (*slots)(const CommandCall&) = nullptr;  ///< only if the slots do not follow from `keys`
   bool is_never_queued = false;                    ///< true if the command runs at once between MULTI and EXEC, too
+  bool is_for_subscribers = false;               ///< true if a connection with subscriptions may send it in RESP2, too
   bool lists_slot_owners = false;                ///< true if the reply tells which node has which slots: see Redirector
   access::Role least_role = access::Role::read;  ///< see `role`
 
@@ -80,6 +87,7 @@ struct QueuedCommands {
   std::size_t keys = 0;
   std::size_t without_keys = 0;  ///< the number of commands that have no keys, plus their size in KiB
   bool writes = false;
+  bool publishes = false;  ///< see `Command::ask`
   bool has_error = false;  ///< a command was refused, so EXEC must fail
 };
 
@@ -87,6 +95,7 @@ struct QueuedCommands {
 struct ClientState {
   View view = View::one_redis;
   std::uint64_t id = 0;
+  std::uint64_t commands = 0;  ///< gives each command another random seed
   RespVersion version = RespVersion::two;
   std::string name{};
   access::Database database{};
@@ -117,12 +126,17 @@ struct CommandCall {
   RedisService& service;
   listener::SessionHost& host;
   access::Account& account;
+  Subscriber& subscriber;
   access::Database database = client.database;  ///< a later SELECT does not change it
 
   std::string_view operator[](std::size_t index) const noexcept { return arguments[index]; }
   std::size_t size() const noexcept { return arguments.size(); }
   std::string_view key() const noexcept { return arguments[1]; }
   dht::Table& table() const { return account.table(database); }
+  /// A call of the same connection.
+  CommandCall with(const Command& other, Arguments words) const {
+    return {other, words, client, service, host, account, subscriber};
+  }
   JobContext context() const { return {service, host, table(), database}; }
 };
 

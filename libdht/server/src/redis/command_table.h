@@ -44,6 +44,7 @@ std::span<const Command> key_commands();
 std::span<const Command> keyspace_commands();
 std::span<const Command> multi_get_commands();
 std::span<const Command> number_commands();
+std::span<const Command> pubsub_commands();
 std::span<const Command> script_commands();
 std::span<const Command> server_commands();
 std::span<const Command> set_commands();

@@ -58,6 +58,22 @@ std::string error_text_after_changes(std::error_code error) {
   return std::string(kDoneInPart) + cause_of(error);
 }
 
+std::string message_error_text(std::error_code error) {
+  if (error == Errc::outcome_unknown)
+    return "OUTCOMEUNKNOWN the message may have reached only some subscribers: a member did not answer in time.";
+  if (error == Errc::not_applied) {
+    return "TRYAGAIN the command was not carried out: this node cannot reach all members. GET /dht/status on the HTTP "
+           "port tells why.";
+  }
+  if (error == Errc::access_denied)
+    return "NOPERM the command was not carried out: a channel is outside the token's prefix.";
+  if (error == Errc::too_large)
+    return limit_text("a channel has at most --max-key-bytes, and a message --max-value-bytes");
+  if (error == Errc::invalid_argument)
+    return limit_text("at most 255 characters follow the first wildcard of a pattern");
+  return error_text(error);
+}
+
 std::string size_limit(std::string_view what, std::size_t limit_bytes) {
   return fmt::format("a {0} has at most {1} bytes (option --max-{0}-bytes)", what, limit_bytes);
 }

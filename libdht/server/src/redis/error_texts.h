@@ -17,6 +17,8 @@ std::string error_text(std::error_code error);
 std::string error_text(std::error_code error, const ClusterAdmin& admin);
 /// Like `error_text`, for a command that may have changed some hash slots before the error.
 std::string error_text_after_changes(std::error_code error);
+/// Like `error_text`, for pub/sub.
+std::string message_error_text(std::error_code error);
 
 // The limits that a command can hit, for `limit_text`.
 inline constexpr std::string_view kStepsLimit =

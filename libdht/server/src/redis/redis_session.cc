@@ -30,6 +30,13 @@ std::size_t memory_of_command(Arguments arguments) noexcept {
   return bytes;
 }
 
+/// In RESP2 a client cannot tell the reply to another command from a message.
+void check_use_by_subscriber(const Command& command, RespVersion version) {
+  if (command.is_for_subscribers || version == RespVersion::three) return;
+  throw CommandError("ERR Can't execute '" + std::string(command.name) +
+                     "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+}
+
 }  // namespace
 
 std::unique_ptr<listener::ProtocolSession> RedisProtocol::open(listener::SessionHost& host) {
@@ -101,7 +108,8 @@ void RedisSession::parse() {
 
 std::size_t RedisSession::held_bytes() const noexcept {
   const std::size_t transaction_bytes = client_.watched_bytes + (client_.queued ? client_.queued->bytes : 0);
-  return std::max(reader_.waiting_bytes(), reader_.incomplete_bytes()) + transaction_bytes + replies_.held_bytes();
+  return std::max(reader_.waiting_bytes(), reader_.incomplete_bytes()) + transaction_bytes + replies_.held_bytes() +
+         subscriber_.held_bytes();
 }
 
 bool RedisSession::wants_input() const noexcept {
@@ -145,6 +153,7 @@ void RedisSession::continue_refusing() {
 }
 
 void RedisSession::resume() {
+  write_messages();
   if (refusal_ && !is_closing_) return continue_refusing();
   std::uint64_t begun = 0;
   while (!is_closing_ && read_commands()) {
@@ -158,6 +167,7 @@ void RedisSession::resume() {
     reader_.pop();
     if (!reader_.has_command()) send_slot_batch();  // the next parse invalidates its arguments
     ++begun;
+    ++client_.commands;
     unauthenticated_commands_ = login_.account().is_authenticated() ? 0 : unauthenticated_commands_ + 1;
     if (client_.has_quit || unauthenticated_commands_ == kMostUnauthenticatedCommands || !admit()) is_closing_ = true;
   }
@@ -165,6 +175,22 @@ void RedisSession::resume() {
   replies_.continue_long_reply();
   begun_commands_ += begun;
   if (is_closing_) reader_.clear();
+}
+
+/// A subscriber gets no error, because clients expect none between messages. They subscribe again if the connection
+/// ends.
+void RedisSession::write_messages() {
+  const std::error_code error = subscriber_.write_messages(replies_, client_.version);
+  if (!error) return;
+  is_dropped_ = error == dht::Errc::overloaded;
+  if (is_dropped_) host_.log_refusal("closed, because it has not read 32 MiB of messages that it has subscribed to");
+  is_closing_ = true;
+  on_closed();
+}
+
+void RedisSession::on_closed() {
+  replies_.break_off();
+  subscriber_.clear();
 }
 
 void RedisSession::send_slot_batch() {
@@ -197,7 +223,7 @@ bool RedisSession::begin(Arguments arguments) {
   access::Account& account = login_.account();
   try {
     command = &find_command(arguments);
-    check_access({*command, arguments, client_, service_, host_, account});
+    check_access({*command, arguments, client_, service_, host_, account, subscriber_});
   } catch (const UnknownCommand& error) {
     if (account.is_authenticated()) service_.unsupported.note_command(error.name());
     refuse_command(arguments, error.what(), command);
@@ -206,7 +232,7 @@ bool RedisSession::begin(Arguments arguments) {
     refuse_command(arguments, error.what(), command);
     return true;
   }
-  const CommandCall call{*command, arguments, client_, service_, host_, account};
+  const CommandCall call{*command, arguments, client_, service_, host_, account, subscriber_};
   const SlotUse slots = command->slots != nullptr ? command->slots(call) : slots_of(call);
   if (client_.queued && !command->is_never_queued) {
     queue(*command, arguments, slots);
@@ -229,6 +255,7 @@ bool RedisSession::begin(Arguments arguments) {
                            .bytes = client_.queued ? client_.queued->bytes : memory_of_command(arguments)};
   std::optional<Replier> replier;
   try {
+    if (subscriber_.is_subscribed()) check_use_by_subscriber(*command, client_.version);
     if (command->access == Access::reads && !command->is_never_queued && !memory_.may_begin_read())
       throw CommandError(error_text(dht::Errc::overloaded));
     if (client_.view == View::cluster && !redirector_.admit(call, slots, reader_.is_at_last_command())) return false;
@@ -273,6 +300,7 @@ void RedisSession::queue(const Command& command, Arguments arguments, SlotUse sl
     queued.bytes += bytes;
     if (command.translate == nullptr) queued.without_keys += 1 + bytes / 1024;
     if (command.access == Access::writes) queued.writes = true;
+    if (command.ask != nullptr) queued.writes = queued.publishes = true;
     if (queued.bytes > service_.limits.max_batch_bytes) {
       return refuse_command(arguments,
                             "ERR the transaction is too large (option --max-batch-bytes), so EXEC will change nothing. "
@@ -306,8 +334,8 @@ void RedisSession::close_with_error(std::string_view error) {
 
 void RedisSession::output_written(std::size_t bytes) {
   const bool was_held_back = waits_for_room_ || replies_.is_output_full();
-  replies_.output().drop_sent(bytes);
-  if (was_held_back) host_.resume_later();
+  replies_.drop_sent(bytes);
+  if (was_held_back || subscriber_.has_messages()) host_.resume_later();
 }
 
 /// Some clients send their writes and disconnect without reading the replies.
@@ -323,11 +351,13 @@ listener::SessionEnd RedisSession::end() const noexcept {
 listener::Phase RedisSession::phase() const noexcept {
   if (!output().empty()) return listener::Phase::writing;
   if (!replies_.empty() || reader_.has_command()) return listener::Phase::answering;
-  return reader_.waiting_bytes() == 0 ? listener::Phase::idle : listener::Phase::body;
+  if (reader_.waiting_bytes() != 0) return listener::Phase::body;
+  // An idle connection may be closed to make room, and a subscriber would then miss messages.
+  return subscriber_.is_subscribed() ? listener::Phase::answering : listener::Phase::idle;
 }
 
 std::uint64_t RedisSession::progress() const noexcept {
-  return begun_commands_ + replies_.output().total_sent() + reader_.waiting_bytes() / kProgressBytes;
+  return begun_commands_ + replies_.total_sent() + reader_.waiting_bytes() / kProgressBytes;
 }
 
 }  // namespace dhtd::redis

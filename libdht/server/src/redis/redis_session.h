@@ -63,7 +63,7 @@ class RedisSession final : public listener::ProtocolSession {
   std::size_t incomplete_bytes() const noexcept override { return reader_.incomplete_bytes(); }
   std::size_t held_bytes() const noexcept override;
   void resume() override;
-  std::string_view output() const noexcept override { return replies_.output().unsent(); }
+  std::string_view output() const noexcept override { return is_dropped_ ? std::string_view() : replies_.unsent(); }
   void output_written(std::size_t bytes) override;
 
   void end_of_input() override { has_input_ended_ = true; }
@@ -72,7 +72,7 @@ class RedisSession final : public listener::ProtocolSession {
   bool is_refusing() const noexcept override { return refusal_.has_value(); }
   void finish() override { has_input_ended_ = true; }
   void stop_taking_requests() override { is_closing_ = true; }
-  void on_closed() override { replies_.break_off(); }
+  void on_closed() override;
   bool goes_on_without_client() const noexcept override;
   listener::SessionEnd end() const noexcept override;
 
@@ -96,6 +96,7 @@ class RedisSession final : public listener::ProtocolSession {
   std::size_t operation_of(const Command* command) const noexcept;
   bool begin(Arguments arguments);
   void send_slot_batch();
+  void write_messages();
   void refuse_command(Arguments arguments, std::string_view error, const Command* command);
   void queue(const Command& command, Arguments arguments, SlotUse slots);
   void reply_with(std::string_view reply, const Command* command);
@@ -110,6 +111,7 @@ class RedisSession final : public listener::ProtocolSession {
   CommandReader reader_;
   ReplyQueue replies_;
   ClientState client_;
+  Subscriber subscriber_{host_};
   Redirector redirector_;
   SlotBatch slot_batch_;  ///< empty outside of `resume`
   std::uint64_t begun_commands_ = 0;
@@ -119,6 +121,7 @@ class RedisSession final : public listener::ProtocolSession {
   bool uses_slot_batches_ = false;
   bool waits_for_room_ = false;   ///< a command waits because of the limits of ReplyQueue
   bool has_input_ended_ = false;  ///< the complete commands in `reader_` are the last ones
+  bool is_dropped_ = false;       ///< the subscriber is too slow, so its output is not sent
   bool is_closing_ = false;       ///< no further command begins
 };
 

@@ -25,6 +25,31 @@ bool ReplyQueue::has_room() const noexcept {
          limits_.allow_request(pending_weight_, output_.unsent().size() + pending_bytes_, expected_reply_.bytes());
 }
 
+bool ReplyQueue::has_room_for_message() const noexcept {
+  // Far below `max_output_bytes`, because a message that waits in the inbox is shared.
+  constexpr std::size_t kMessageOutputBytes = std::size_t{64} << 10U;
+  return attached_.bytes.empty() && output_.unsent().size() < kMessageOutputBytes &&
+         (empty() || !pending_[0].has_parts);
+}
+
+void ReplyQueue::attach(dht::SharedBytes bytes) {
+  attached_ = std::move(bytes);
+  attached_at_ = output_.total_sent() + output_.unsent().size();
+}
+
+std::string_view ReplyQueue::unsent() const noexcept {
+  if (attached_.bytes.empty()) return output_.unsent();
+  const std::size_t before = attached_at_ - output_.total_sent();
+  return before == 0 ? attached_.bytes : output_.unsent().substr(0, before);
+}
+
+void ReplyQueue::drop_sent(std::size_t bytes) {
+  if (attached_.bytes.empty() || attached_at_ != output_.total_sent()) return output_.drop_sent(bytes);
+  attached_sent_ += bytes;
+  attached_.bytes.remove_prefix(bytes);
+  if (attached_.bytes.empty()) attached_ = {};
+}
+
 bool ReplyQueue::has_conflict(SlotUse slots) const noexcept {
   for (std::size_t i = 0; i < pending_.size(); ++i) {
     if (!pending_[i].is_complete && pending_[i].slots.conflicts_with(slots)) return true;
@@ -73,6 +98,7 @@ void ReplyQueue::add_part(CommandNumber number, std::string_view bytes, dht::Fun
   if (std::exchange(pending_[number - oldest_].is_refusable, false) && !memory_.try_add(bytes.size())) {
     return complete(number, [](std::string& text) { text += error_reply(error_text(dht::Errc::overloaded)); });
   }
+  pending_[number - oldest_].has_parts = true;
   bytes_for(number).append(bytes);
   if (number != oldest_) pending_bytes_ += bytes.size();
   pending_[number - oldest_].next_part = std::move(next_part);

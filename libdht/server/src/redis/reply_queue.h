@@ -12,6 +12,7 @@
 #include <utility>
 
 #include <dht/function.h>
+#include <dht/transport.h>
 
 #include "admin/cluster_admin.h"
 #include "base/ring_queue.h"
@@ -50,6 +51,15 @@ class ReplyQueue {
   const ClusterAdmin& admin() const noexcept { return admin_; }
   listener::OutputBuffer& output() noexcept { return output_; }
   const listener::OutputBuffer& output() const noexcept { return output_; }
+  /// Inserts bytes at the present end of the output without a copy, because many subscribers may get them. Call this
+  /// only if `has_room_for_message`.
+  void attach(dht::SharedBytes bytes);
+  /// The next bytes for the client. Unlike `output()`, these three know of attached bytes.
+  std::string_view unsent() const noexcept;
+  void drop_sent(std::size_t bytes);
+  std::uint64_t total_sent() const noexcept { return output_.total_sent() + attached_sent_; }
+  /// True if the output may get bytes that are no reply.
+  bool has_room_for_message() const noexcept;
   bool empty() const noexcept { return pending_.empty(); }
   /// True if too many bytes wait for the client.
   bool is_output_full() const noexcept { return output_.unsent().size() >= limits_.max_output_bytes; }
@@ -85,6 +95,7 @@ class ReplyQueue {
     SlotUse slots{};
     bool is_refusable = false;
     bool is_complete = false;
+    bool has_parts = false;
     std::size_t weight = 1;
     std::size_t command_bytes = 0;
     metrics::RequestMeter::Ticket ticket{};
@@ -103,6 +114,9 @@ class ReplyQueue {
   metrics::RequestMeter& meter_;
   const listener::ConnectionLimits& limits_;
   listener::OutputBuffer output_;
+  dht::SharedBytes attached_;
+  std::uint64_t attached_at_ = 0;  ///< a value of `output_.total_sent()`
+  std::uint64_t attached_sent_ = 0;
   dht::base::RingQueue<PendingReply> pending_;  ///< pending_[i] has the number oldest_ + i
   CommandNumber oldest_ = 0;
   std::size_t pending_weight_ = 0;

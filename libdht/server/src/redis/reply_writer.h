@@ -44,6 +44,9 @@ class ReplyWriter {
   // Each of these functions writes only the head. The elements must follow.
   ReplyWriter& array(std::size_t elements) { return head('*', elements); }
   ReplyWriter& set(std::size_t elements) { return head(is_resp3() ? '~' : '*', elements); }
+  ReplyWriter& push(std::size_t elements) { return head(is_resp3() ? '>' : '*', elements); }
+  /// The bytes and a line end must follow.
+  ReplyWriter& bulk_head(std::size_t bytes) { return head('$', bytes); }
   ReplyWriter& map(std::size_t pairs) { return is_resp3() ? head('%', pairs) : array(2 * pairs); }
 
   /// Appends bytes that are in the form of a reply already.

@@ -31,7 +31,6 @@ constexpr CommandFamily kMissingFamilies[] = {
      "zunionstore "},
     {"streams",
      " xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim "},
-    {"pub/sub", " psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe unsubscribe "},
     {"HyperLogLogs", " pfadd pfcount pfmerge "},
     {"geospatial indexes",
      " geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch "

@@ -34,6 +34,7 @@ class Cluster::ClientProcess final : public Table {
   OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override {
     return client_.read_changes(query, std::move(handler));
   }
+  std::shared_ptr<pubsub::Broker> do_broker() override { return client_.broker(); }
   void do_cancel(OperationId operation) override { client_.cancel(operation); }
   std::string do_explain(std::error_code error) const override { return client_.explain(error); }
   Scheduler* do_time_source() override { return &scheduler_; }

@@ -8,6 +8,7 @@
 #include "../owned_query.h"
 #include "base/assert.h"
 #include "cluster_process.h"
+#include "pubsub/broker.h"
 
 namespace dht::testing {
 
@@ -89,6 +90,9 @@ class Cluster::Member final : public Table {
       node->read_changes(owned.get(), std::move(handler));
     });
     return 0;
+  }
+  std::shared_ptr<pubsub::Broker> do_broker() override {
+    return is_running() ? process_->node().broker() : pubsub::stopped_broker();
   }
   void do_cancel(OperationId operation) override {
     call([operation](Node* node) {

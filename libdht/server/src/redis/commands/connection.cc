@@ -13,6 +13,10 @@ constexpr std::size_t kLongestClientName = 1024;
 
 void ping(const CommandCall& call, ReplyWriter& out) {
   if (call.size() > 2) throw wrong_number_of_arguments("ping");
+  if (call.subscriber.is_subscribed() && !out.is_resp3()) {
+    out.array(2).bulk("pong").bulk(call.size() == 2 ? call[1] : "");
+    return;
+  }
   call.size() == 2 ? out.bulk(call[1]) : out.status("PONG");
 }
 
@@ -98,6 +102,7 @@ void quit(const CommandCall& call, ReplyWriter& out) {
 
 void reset(const CommandCall& call, ReplyWriter& out) {
   call.client = {.view = call.client.view, .id = call.client.id};
+  call.subscriber.clear();
   call.host.login().withdraw_token();
   out.status("RESET");
 }
@@ -130,9 +135,19 @@ constexpr Command kConnectionCommands[] = {
     {.name = "client|setname", .arity = 3, .answer = client_setname},
     {.name = "echo", .arity = 2, .answer = echo},
     {.name = "hello", .arity = -1, .answer = hello, .least_role = access::Role::nobody},
-    {.name = "ping", .arity = -1, .answer = ping},
-    {.name = "quit", .arity = -1, .answer = quit, .is_never_queued = true, .least_role = access::Role::nobody},
-    {.name = "reset", .arity = 1, .answer = reset, .is_never_queued = true, .least_role = access::Role::nobody},
+    {.name = "ping", .arity = -1, .answer = ping, .is_for_subscribers = true},
+    {.name = "quit",
+     .arity = -1,
+     .answer = quit,
+     .is_never_queued = true,
+     .is_for_subscribers = true,
+     .least_role = access::Role::nobody},
+    {.name = "reset",
+     .arity = 1,
+     .answer = reset,
+     .is_never_queued = true,
+     .is_for_subscribers = true,
+     .least_role = access::Role::nobody},
     {.name = "select", .arity = 2, .answer = select_database},
 };
 

@@ -101,6 +101,7 @@ constexpr Command kIntrospectionCommands[] = {
     {.name = "config|help", .arity = 2, .answer = help},
     {.name = "memory|help", .arity = 2, .answer = help},
     {.name = "object|help", .arity = 2, .answer = help},
+    {.name = "pubsub|help", .arity = 2, .answer = help},
     {.name = "script|help", .arity = 2, .answer = help},
 };
 

@@ -30,8 +30,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     call.client.end_transaction();
     ReplyWriter(result_.replies, replier_.version()).array(queued_.items.size());
     for (const QueuedCommands::Item& item : queued_.items) {
-      if (prepared_bytes_ <= kMostPreparedBytes)
-        prepare({*item.command, item.arguments.get(), call.client, call.service, call.host, call.account});
+      if (prepared_bytes_ <= kMostPreparedBytes) prepare(call.with(*item.command, item.arguments.get()));
     }
   }
 
@@ -50,6 +49,13 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     std::shared_ptr<TableWalk> walk{};
   };
 
+  /// A command that runs after all stages. Its reply is inserted at `offset`.
+  struct Deferred {
+    CommandCall call;
+    std::size_t offset = 0;
+    std::string reply{};
+  };
+
   Stage& add_stage() { return stages_.emplace_back(Stage{.job = {.version = replier_.version()}}); }
   void add(Translation translation) {
     Stage& stage = stages_.back().walk ? add_stage() : stages_.back();
@@ -57,9 +63,11 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   }
 
   void prepare(const CommandCall& call) try {
+    ++call.client.commands;
     enter_database(call);
     if (call.command.translate != nullptr) return add(checked_translation(call));
     if (call.command.walk != nullptr) return stages_.push_back({.walk = call.command.walk(call)});
+    if (call.command.ask != nullptr) return defer(call);
     std::string reply;
     ReplyWriter out(reply, replier_.version());
     call.command.answer(call, out);
@@ -67,6 +75,36 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     add(fixed_reply(std::move(reply)));
   } catch (const CommandError& error) {
     add(fixed_reply(error_reply(error.what())));
+  }
+
+  void defer(const CommandCall& call) {
+    add({.reply = [this, &deferred = deferred_.emplace_back(Deferred{call})](ReplyWriter& out, StepResults) {
+      deferred.offset = result_.replies.size() + out.size();
+    }});
+  }
+
+  void run_deferred() {
+    if (deferred_.empty()) return replier_.send_raw(result_.replies);
+    missing_replies_ = deferred_.size();
+    for (Deferred& deferred : deferred_) {
+      deferred.call.command.ask(deferred.call, [self = shared_from_this(), &deferred](std::string reply) {
+        deferred.reply = std::move(reply);
+        self->context_.host.post([self] { self->end_deferred(); });
+      });
+    }
+  }
+
+  void end_deferred() {
+    if (--missing_replies_ > 0) return;
+    replier_.send([this](ReplyWriter& out) {
+      const std::string_view others = result_.replies;
+      std::size_t written = 0;
+      for (const Deferred& deferred : deferred_) {
+        out.raw(others.substr(written, deferred.offset - written)).raw(deferred.reply);
+        written = deferred.offset;
+      }
+      out.raw(others.substr(written));
+    });
   }
 
   void run_next_stage() {
@@ -88,7 +126,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
       result_.limit = kReplyLimit;
     }
     if (result_.error) return fail(std::move(result_).to_reply(replier_.admin()));
-    stages_.empty() ? replier_.send_raw(result_.replies) : run_next_stage();
+    stages_.empty() ? run_deferred() : run_next_stage();
   }
 
   /// Repeats EXEC's error for each queued command, because phpredis waits for one reply per command.
@@ -104,6 +142,8 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   const QueuedCommands queued_;
   Replier replier_;
   std::deque<Stage> stages_;
+  std::deque<Deferred> deferred_;
+  std::size_t missing_replies_ = 0;
   std::size_t prepared_bytes_ = 0;
   JobResult result_;
 };
@@ -120,11 +160,16 @@ void discard(const CommandCall& call, ReplyWriter& out) {
   out.ok();
 }
 
-SlotUse slots_of_exec(const CommandCall& call) {
+SlotUse slots_of_keys(const CommandCall& call) {
   SlotUse slots = call.client.queued ? call.client.queued->slots : SlotUse();
   for (const auto& [key, version] : call.client.watched)
     slots.add(SlotUse::of(call.database, key));
   return slots;
+}
+
+/// A transaction that publishes runs alone, so that the messages of the connection keep their order.
+SlotUse slots_of_exec(const CommandCall& call) {
+  return call.client.queued && call.client.queued->publishes ? SlotUse::several() : slots_of_keys(call);
 }
 
 /// The hash slots of a transaction are found while it is queued, so it must stay in one database.
@@ -145,11 +190,11 @@ bool exec(const CommandCall& call, Replier& replier) {
   if (!client.watch_error.empty()) throw CommandError(client.watch_error);
   // The token may have lost rights since the commands were queued.
   for (const QueuedCommands::Item& item : client.queued->items) {
-    check_access({*item.command, item.arguments.get(), call.client, call.service, call.host, call.account});
+    check_access(call.with(*item.command, item.arguments.get()));
     check_one_database(call, item);
   }
   const bool needs_one_slot = call.service.exec_needs_one_slot || !client.watched.empty();
-  if (needs_one_slot && slots_of_exec(call).is_several()) throw CommandError(kCrossSlot);
+  if (needs_one_slot && slots_of_keys(call).is_several()) throw CommandError(kCrossSlot);
   std::make_shared<ExecRun>(call, std::move(replier))->start();
   return true;
 }

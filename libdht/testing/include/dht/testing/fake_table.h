@@ -1,8 +1,8 @@
 // FakeTable: a Table in memory, for tests of programs that use a Table.
 //
 // Like a node, it has growing versions, preconditions, transactions, entries that end, listings, reads that wait,
-// watches and limits. Tests can order errors. Operations complete inline. If a test needs to wait or to cancel, they
-// complete in a task of a scheduler.
+// watches, pub/sub and limits. Tests can order errors. Operations complete inline. If a test needs to wait or to
+// cancel, they complete in a task of a scheduler. Pub/sub always completes inline, and takes no ordered error.
 //
 // Time: a table with a scheduler uses the scheduler's clock. The time of a table without one stands still until
 // `advance_time`.
@@ -28,6 +28,7 @@ struct FakeTableLimits {
   std::size_t max_value_bytes = kDefaultMaxValueBytes;
 };
 
+class FakeBroker;
 class FakeOperations;
 class SteppedClock;
 
@@ -56,9 +57,12 @@ class FakeTable final : public Table {
   void apply_and_fail_next(std::error_code error);
   /// Loses the history of changes, as a restart of all nodes does: each watch gets a `reset`.
   void forget_changes();
+  /// Ends each subscription with Errc::message_gap, as a broken link between nodes does.
+  void lose_messages();
   std::size_t size() const;
 
  private:
+  std::shared_ptr<FakeBroker> make_broker() const;
   template <typename Result, typename Work>
   OperationId begin(Function<void(std::error_code, Result)> handler, std::chrono::milliseconds deadline, Work work);
   OperationId do_get(std::string_view key, const ReadOptions& options, GetHandler handler) override;
@@ -67,11 +71,13 @@ class FakeTable final : public Table {
                           TransactionHandler handler) override;
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override;
   OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override;
+  std::shared_ptr<pubsub::Broker> do_broker() override;
   void do_cancel(OperationId operation) override;
   Scheduler* do_time_source() override { return time_source_; }
   void do_wait(WaitableEvent& completion) override;
 
   FakeTableLimits limits_;
+  std::shared_ptr<FakeBroker> broker_ = make_broker();
   std::shared_ptr<FakeOperations> operations_;  ///< shared with the tasks that wait in the scheduler
   Timeline* timeline_ = nullptr;                ///< null if time is not virtual
   std::unique_ptr<SteppedClock> own_clock_;     ///< null if the table has a scheduler

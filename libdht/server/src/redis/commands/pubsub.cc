@@ -1,0 +1,144 @@
+// The commands of pub/sub. The sharded forms only have channels of their own: every node takes every channel.
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "redis/command_table.h"
+#include "redis/error_texts.h"
+
+namespace dhtd::redis {
+namespace {
+
+using dht::pubsub::SubscriberCounts;
+
+// Subscribing.
+
+SlotUse runs_alone(const CommandCall& /*call*/) { return SlotUse::several(); }
+
+void refuse_inside_multi(const CommandCall& call) {
+  if (!call.client.queued) return;
+  call.client.queued = QueuedCommands{.has_error = true};
+  throw CommandError("ERR Command not allowed inside a transaction");
+}
+
+template <TopicKind kKind>
+bool subscribe(const CommandCall& call, Replier& replier) {
+  refuse_inside_multi(call);
+  const Arguments names = call.arguments.subspan(1);
+  std::size_t bytes = call.subscriber.held_bytes();
+  for (const std::string_view name : names)
+    bytes += Topic{kKind, std::string(name)}.memory_bytes();
+  if (!call.host.memory().try_hold(bytes)) throw CommandError(error_text(dht::Errc::overloaded));
+  call.subscriber.subscribe(call.command.name, kKind, names, call.account.broker(), std::move(replier));
+  return true;
+}
+
+template <TopicKind kKind>
+bool unsubscribe(const CommandCall& call, Replier& replier) {
+  refuse_inside_multi(call);
+  call.subscriber.unsubscribe(call.command.name, kKind, call.arguments.subspan(1), std::move(replier));
+  return true;
+}
+
+// Publishing.
+
+SlotUse follows_writes(const CommandCall& /*call*/) { return SlotUse::after_all(); }
+
+template <TopicKind kKind>
+void publish(const CommandCall& call, ReplyHandler handler) {
+  call.account.broker()->publish(
+      {kKind, std::string(call[1]), std::string(call[2])}, kDeadline,
+      [handler = std::move(handler)](std::error_code error, std::uint64_t receivers) mutable {
+        std::string reply;
+        ReplyWriter out(reply, RespVersion::two);
+        error ? out.error(message_error_text(error)) : out.integer(receivers);
+        handler(std::move(reply));
+      });
+}
+
+// Counting.
+
+/// Calls `write` with a ReplyWriter and the counts of the whole cluster.
+template <typename Write>
+void count_subscribers(const CommandCall& call, dht::pubsub::TopicQuery query, ReplyHandler handler, Write write) {
+  call.account.broker()->count(
+      std::move(query), kDeadline,
+      [write = std::move(write), handler = std::move(handler)](std::error_code error, SubscriberCounts counts) mutable {
+        if (error) return handler(error_reply(message_error_text(error)));
+        std::string reply;
+        ReplyWriter out(reply, RespVersion::two);
+        write(out, counts);
+        handler(std::move(reply));
+      });
+}
+
+template <TopicKind kKind>
+void list_channels(const CommandCall& call, ReplyHandler handler) try {
+  if (call.size() > 3) throw wrong_number_of_arguments(call.command.name);
+  auto write = [pattern = to_pattern(call.size() == 3 ? call[2] : "*")](ReplyWriter& out, SubscriberCounts& counts) {
+    std::erase_if(counts, [&pattern](const auto& item) { return !pattern.matches(item.first); });
+    out.array(counts.size());
+    for (const auto& [channel, count] : counts)
+      out.bulk(channel);
+  };
+  count_subscribers(call, {kKind, true}, std::exchange(handler, nullptr), std::move(write));
+} catch (const CommandError& error) {
+  handler(error_reply(error.what()));
+}
+
+template <TopicKind kKind>
+void count_by_channel(const CommandCall& call, ReplyHandler handler) {
+  const std::vector<std::string> names(call.arguments.begin() + 2, call.arguments.end());
+  count_subscribers(call, {kKind, false, names}, std::move(handler),
+                    [names](ReplyWriter& out, SubscriberCounts& counts) {
+                      out.array(2 * names.size());
+                      for (const std::string& name : names)
+                        out.bulk(name).integer(counts[name]);
+                    });
+}
+
+void count_patterns(const CommandCall& call, ReplyHandler handler) {
+  count_subscribers(call, {TopicKind::pattern, true}, std::move(handler),
+                    [](ReplyWriter& out, const SubscriberCounts& counts) { out.integer(counts.size()); });
+}
+
+constexpr Command subscription_command(std::string_view name, int arity, bool (*run)(const CommandCall&, Replier&),
+                                       KeyPositions keys = {}) {
+  return {.name = name,
+          .arity = arity,
+          .keys = keys,
+          .run = run,
+          .slots = runs_alone,
+          .is_never_queued = true,
+          .is_for_subscribers = true};
+}
+
+constexpr Command broker_command(std::string_view name, int arity, void (*ask)(const CommandCall&, ReplyHandler),
+                                 access::Role role = access::Role::read, KeyPositions keys = {}) {
+  return {.name = name, .arity = arity, .keys = keys, .ask = ask, .slots = follows_writes, .least_role = role};
+}
+
+constexpr Command kPubSubCommands[] = {
+    subscription_command("psubscribe", -2, subscribe<TopicKind::pattern>),
+    subscription_command("punsubscribe", -1, unsubscribe<TopicKind::pattern>),
+    subscription_command("ssubscribe", -2, subscribe<TopicKind::shard_channel>, kOnlyKeys),
+    subscription_command("subscribe", -2, subscribe<TopicKind::channel>),
+    subscription_command("sunsubscribe", -1, unsubscribe<TopicKind::shard_channel>, kOnlyKeys),
+    subscription_command("unsubscribe", -1, unsubscribe<TopicKind::channel>),
+    broker_command("publish", 3, publish<TopicKind::channel>, access::Role::write),
+    broker_command("spublish", 3, publish<TopicKind::shard_channel>, access::Role::write, kOneKey),
+    {.name = "pubsub", .arity = -2},
+    broker_command("pubsub|channels", -2, list_channels<TopicKind::channel>),
+    broker_command("pubsub|numpat", 2, count_patterns),
+    broker_command("pubsub|numsub", -2, count_by_channel<TopicKind::channel>),
+    broker_command("pubsub|shardchannels", -2, list_channels<TopicKind::shard_channel>),
+    broker_command("pubsub|shardnumsub", -2, count_by_channel<TopicKind::shard_channel>),
+};
+
+}  // namespace
+
+std::span<const Command> pubsub_commands() { return kPubSubCommands; }
+
+}  // namespace dhtd::redis

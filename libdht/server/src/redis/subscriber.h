@@ -1,0 +1,73 @@
+// Subscriber: the subscriptions of one connection. It writes their messages between the replies.
+//
+// A message must not precede the confirmation of its topic, or follow the reply that ends the subscription. So the
+// reply to such a command waits for the messages that have arrived before, and later messages wait for the reply. These
+// commands run alone.
+//
+// Thread rule: used from the connection's thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <system_error>
+#include <vector>
+
+#include "pubsub/broker.h"
+#include "redis/arguments.h"
+#include "redis/reply_queue.h"
+
+namespace dhtd::redis {
+
+using dht::pubsub::Topic;
+using dht::pubsub::TopicKind;
+
+class Subscriber {
+ public:
+  /// `host` must own this object.
+  explicit Subscriber(listener::SessionHost& host) noexcept : host_(host) {}
+  ~Subscriber() { clear(); }
+  Subscriber(const Subscriber&) = delete;
+  Subscriber& operator=(const Subscriber&) = delete;
+
+  /// `command` is the first word of each confirmation.
+  void subscribe(std::string_view command, TopicKind kind, Arguments names, std::shared_ptr<dht::pubsub::Broker> broker,
+                 Replier replier);
+  /// No names mean all topics of this kind.
+  void unsubscribe(std::string_view command, TopicKind kind, Arguments names, Replier replier);
+  /// Ends all subscriptions, and drops their messages.
+  void clear();
+
+  /// Writes messages as far as the output has room. Returns an error if the connection must end.
+  std::error_code write_messages(ReplyQueue& replies, RespVersion version);
+  bool is_subscribed() const noexcept { return !topics_.empty(); }
+  bool has_messages() const noexcept { return inbox_ && inbox_->memory_bytes() != 0; }
+  std::size_t held_bytes() const noexcept { return topic_bytes_ + (inbox_ ? inbox_->memory_bytes() : 0); }
+
+ private:
+  struct PendingReply {
+    Replier replier;
+    std::string bytes{};
+    std::size_t earlier_messages = 0;
+    bool is_confirmed = false;
+  };
+
+  void confirm(std::error_code error, const std::vector<Topic>& added);
+  void remove(const std::vector<Topic>& topics);
+  void forget(const Topic& topic);
+  void write_confirmation(std::string_view command, TopicKind kind, std::optional<std::string_view> name);
+  void end_pending_reply();
+
+  listener::SessionHost& host_;
+  std::shared_ptr<dht::pubsub::Broker> broker_;
+  std::shared_ptr<dht::pubsub::Inbox> inbox_;  ///< null without topics and a pending reply
+  std::set<Topic> topics_;
+  std::size_t shard_channels_ = 0;
+  std::size_t topic_bytes_ = 0;
+  std::optional<PendingReply> pending_;
+};
+
+}  // namespace dhtd::redis

@@ -1,0 +1,45 @@
+#include "pubsub/census.h"
+
+#include <algorithm>
+
+#include "pubsub/outbox.h"
+#include "wire/message_type.h"
+
+namespace dht::pubsub {
+
+void Census::ask(std::span<const Peer> members, Transport& transport) {
+  for (const Peer& member : members) {
+    if (asked_.contains(member.node)) continue;
+    const SendResult sent =
+        transport.send(member, kPubSubLane, {static_cast<std::uint16_t>(wire::MessageType::census), request_});
+    if (!sent.error) asked_[member.node] = {sent.connection};
+  }
+}
+
+bool Census::on_reply(NodeId member, const CensusReplyFrame& reply) {
+  const auto asked = asked_.find(member);
+  if (asked == asked_.end() || asked->second.has_answered) return false;
+  if (!reply.sends_to_asker) {
+    asked_.erase(asked);
+    return false;
+  }
+  asked->second.has_answered = true;
+  for (const auto& [name, count] : reply.counts)
+    counts_[name] += count;
+  return true;
+}
+
+void Census::on_broken(ConnectionId connection) {
+  std::erase_if(asked_, [connection](const auto& item) {
+    return !item.second.has_answered && item.second.connection == connection;
+  });
+}
+
+bool Census::is_complete(std::span<const Peer> members) const {
+  return std::ranges::all_of(members, [this](const Peer& member) {
+    const auto asked = asked_.find(member.node);
+    return asked != asked_.end() && asked->second.has_answered;
+  });
+}
+
+}  // namespace dht::pubsub

@@ -1,0 +1,286 @@
+#include "pubsub/cluster_broker.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/time_budget.h"
+#include "map/node_roles.h"
+#include "wire/message_type.h"
+
+namespace dht::pubsub {
+namespace {
+
+using wire::MessageType;
+
+/// Longer than the election of a leader, during which no member has a lease.
+constexpr int kLeasesUntilIsolated = 5;
+/// The last messages of a member may arrive after its removal, so its position is kept for a while.
+constexpr std::size_t kMostFormerMembers = 64;
+
+}  // namespace
+
+// Clients.
+
+void ClusterBroker::publish(Message message, std::chrono::milliseconds deadline, PublishHandler handler) {
+  auto shared = std::make_shared<const Message>(std::move(message));
+  Effects effects;
+  const std::lock_guard lock(mutex_);
+  std::error_code error = begin_use(effects);
+  if (!error && !parts_.limits.allows(*shared)) error = Errc::too_large;
+  RequestMemory::Reservation memory = error ? RequestMemory::Reservation() : parts_.memory.take(shared->memory_bytes());
+  if (!memory) return effects.call(std::move(handler), error ? error : Errc::overloaded, std::uint64_t{0});
+  outbox_.add({std::move(shared), deadline_after(deadline), std::move(handler), std::move(memory)}, effects);
+  if (!members_.empty()) parts_.wake();
+}
+
+void ClusterBroker::subscribe(const std::shared_ptr<Inbox>& inbox, std::span<const Topic> topics,
+                              std::chrono::milliseconds deadline, ConfirmHandler handler) {
+  Effects effects;
+  const std::lock_guard lock(mutex_);
+  std::error_code error = begin_use(effects);
+  if (!error) error = subscribers_.add(inbox, topics, parts_.limits);
+  if (error || knows_positions_) return effects.call(std::move(handler), error);
+  unconfirmed_.push_back({deadline_after(deadline), std::move(handler)});
+  if (!position_census_)
+    position_census_.emplace(CensusFrame{position_census_id_ = ++last_census_id_}, SubscriberCounts());
+  position_census_->ask(members_, parts_.transport);
+  end_censuses(effects);
+  parts_.wake();
+}
+
+void ClusterBroker::unsubscribe(const Inbox& inbox, std::span<const Topic> topics) {
+  const std::lock_guard lock(mutex_);
+  subscribers_.remove(inbox, topics);
+}
+
+void ClusterBroker::count(TopicQuery query, std::chrono::milliseconds deadline, CountHandler handler) {
+  Effects effects;
+  const std::lock_guard lock(mutex_);
+  if (const std::error_code error = begin_use(effects))
+    return effects.call(std::move(handler), error, SubscriberCounts());
+  SubscriberCounts own = subscribers_.count(query);
+  Census census({++last_census_id_, std::move(query)}, std::move(own));
+  census.ask(members_, parts_.transport);
+  censuses_.emplace(last_census_id_, OpenCensus{std::move(census), deadline_after(deadline), std::move(handler)});
+  end_censuses(effects);
+  parts_.wake();
+}
+
+/// The other members do not wait for a node that is down or excluded, and send it nothing.
+std::error_code ClusterBroker::refusal() const {
+  if (is_stopped_) return Errc::stopped;
+  if (!map_) return Errc::no_cluster;
+  const bool takes_part =
+      cluster::is_member(map_->find(parts_.self)) && !excluded_.contains(parts_.self) && !is_isolated_;
+  return takes_part ? std::error_code() : Errc::not_applied;
+}
+
+std::error_code ClusterBroker::begin_use(Effects& effects) {
+  const std::error_code error = refusal();
+  if (error || std::exchange(is_used_, true)) return error;
+  outbox_.begin_stream(parts_.scheduler.random());
+  update_members(effects);
+  return {};
+}
+
+Instant ClusterBroker::deadline_after(std::chrono::milliseconds time) const {
+  return parts_.scheduler.now() + std::min(time, base::kLongestTime);
+}
+
+// The node.
+
+void ClusterBroker::set_view(ClusterMapPtr map, const std::set<NodeId>& excluded) {
+  Effects effects;
+  const std::lock_guard lock(mutex_);
+  if (is_stopped_ || (map == map_ && excluded == excluded_)) return;
+  if (map_ && (!map || map->cluster != map_->cluster)) {
+    end_all(Errc::not_applied, "this node has joined or left a cluster", effects);
+    received_.clear();
+    members_.clear();
+    outbox_.begin_stream(0);
+    is_used_ = is_isolated_ = false;
+    lease_lost_at_.reset();
+  }
+  map_ = std::move(map);
+  excluded_ = excluded;
+  if (refusal()) end_all(Errc::not_applied, "this node is marked down, excluded or removed", effects);
+  if (is_used_) update_members(effects);
+  if (map_ && received_.size() > map_->nodes.size() + kMostFormerMembers)
+    std::erase_if(received_, [this](const auto& item) { return map_->find(item.first) == nullptr; });
+}
+
+void ClusterBroker::run(bool holds_lease) {
+  Effects effects;
+  const std::lock_guard lock(mutex_);
+  if (is_stopped_ || !map_) return;
+  const Instant now = parts_.scheduler.now();
+  lease_lost_at_ = holds_lease ? std::nullopt : std::optional(lease_lost_at_.value_or(now));
+  is_isolated_ =
+      now - lease_lost_at_.value_or(now) > kLeasesUntilIsolated * std::chrono::milliseconds(map_->settings.lease_ms);
+  if (is_isolated_) end_all(Errc::not_applied, "this node has no contact with a majority of the voters", effects);
+  if (!is_used_) return;
+  outbox_.run(now, effects);
+  for (Unconfirmed& waiting : unconfirmed_) {
+    if (waiting.deadline <= now) effects.call(std::move(waiting.handler), make_error_code(Errc::not_applied));
+  }
+  std::erase_if(unconfirmed_, [](const Unconfirmed& waiting) { return !waiting.handler; });
+  if (unconfirmed_.empty()) position_census_.reset();
+  update_members(effects);
+  if (position_census_) position_census_->ask(members_, parts_.transport);
+  for (auto& [id, open] : censuses_)
+    open.census.ask(members_, parts_.transport);
+}
+
+bool ClusterBroker::needs_run() const {
+  const std::lock_guard lock(mutex_);
+  return !unconfirmed_.empty() || !censuses_.empty() || outbox_.needs_run();
+}
+
+void ClusterBroker::stop() {
+  Effects effects;
+  const std::lock_guard lock(mutex_);
+  is_stopped_ = true;
+  end_all(Errc::stopped, {}, effects);
+}
+
+/// A member of release 0.2.0 has no subscribers, and would never answer.
+void ClusterBroker::update_members(Effects& effects) {
+  members_.clear();
+  for (const NodeRecord& node : map_->nodes) {
+    if (node.id == parts_.self || !cluster::is_member(&node) || excluded_.contains(node.id) || refusal()) continue;
+    Peer peer{node.address, map_->cluster, node.id};
+    if (parts_.transport.protocol_of(peer, kPubSubLane) != kBaseProtocol) members_.push_back(std::move(peer));
+  }
+  outbox_.set_members(members_, effects);
+  end_censuses(effects);
+}
+
+void ClusterBroker::end_censuses(Effects& effects) {
+  if (position_census_ && position_census_->is_complete(members_)) {
+    position_census_.reset();
+    knows_positions_ = true;
+    for (Unconfirmed& waiting : std::exchange(unconfirmed_, {}))
+      effects.call(std::move(waiting.handler), std::error_code());
+  }
+  for (auto& [id, open] : censuses_) {
+    if (open.census.is_complete(members_)) {
+      effects.call(std::move(open.handler), std::error_code(), std::move(open.census.counts()));
+    } else if (open.deadline <= parts_.scheduler.now()) {
+      effects.call(std::move(open.handler), make_error_code(Errc::not_applied), SubscriberCounts());
+    }
+  }
+  std::erase_if(censuses_, [](const auto& item) { return !item.second.handler; });
+}
+
+void ClusterBroker::end_all(std::error_code error, std::string_view cause, Effects& effects) {
+  outbox_.fail_all(error, effects);
+  for (Unconfirmed& waiting : std::exchange(unconfirmed_, {}))
+    effects.call(std::move(waiting.handler), error);
+  for (auto& [id, open] : std::exchange(censuses_, {}))
+    effects.call(std::move(open.handler), error, SubscriberCounts());
+  position_census_.reset();
+  knows_positions_ = false;
+  close_subscribers(is_stopped_ ? Errc::stopped : Errc::message_gap, cause, effects);
+}
+
+void ClusterBroker::close_subscribers(std::error_code reason, std::string_view cause, Effects& effects) {
+  if (!subscribers_.empty() && !is_stopped_ && parts_.log) {
+    effects.call(parts_.log, LogLevel::warning,
+                 fmt::format("ended the subscriptions on this node, which may miss messages, because {}. Their "
+                             "clients must subscribe again",
+                             cause));
+  }
+  subscribers_.close_all(reason, effects);
+}
+
+// Other members.
+
+bool ClusterBroker::takes(Lane lane, Frame frame) noexcept {
+  const MessageType type{frame.type};
+  return lane == kPubSubLane && type >= MessageType::publication && type <= MessageType::census_reply;
+}
+
+void ClusterBroker::on_request(const LinkInfo& from, Frame frame) {
+  Effects effects;
+  const std::lock_guard lock(mutex_);
+  if (is_stopped_) return;
+  const MessageType type{frame.type};
+  const bool is_sound = type == MessageType::publication
+                            ? receive(from, frame.payload, effects)
+                            : type == MessageType::census && answer_census(from, frame.payload, effects);
+  if (!is_sound) parts_.transport.close_link(from.link);
+}
+
+bool ClusterBroker::receive(const LinkInfo& from, std::string_view payload, Effects& effects) {
+  std::optional<PublicationFrame> frame = decode_publication(payload);
+  if (!frame) return false;
+  AckFrame ack{frame->position};
+  if (map_ && from.cluster == map_->cluster) {
+    StreamPosition& last = received_[from.node];
+    if (last.stream != frame->position.stream) last = {frame->position.stream, 0};
+    const std::uint64_t number = frame->position.number;
+    if (knows_positions_ && number > last.number + (frame->message ? 1 : 0)) {
+      const NodeRecord* const sender = map_->find(from.node);
+      close_subscribers(
+          Errc::message_gap,
+          "messages of " + (sender != nullptr ? sender->name : to_string(from.node)) + " have not arrived", effects);
+    }
+    if (frame->message && number > last.number && !subscribers_.empty())
+      ack.receivers = subscribers_.deliver(std::make_shared<const Message>(*std::move(frame->message)), effects);
+    last.number = std::max(last.number, number);
+  }
+  static_cast<void>(
+      parts_.transport.reply(from.link, {static_cast<std::uint16_t>(MessageType::publication_ack), encode(ack)}));
+  return true;
+}
+
+bool ClusterBroker::answer_census(const LinkInfo& from, std::string_view payload, Effects& effects) {
+  const std::optional<CensusFrame> census = decode_census(payload);
+  if (!census) return false;
+  CensusReplyFrame reply{census->id};
+  const auto is_asker = [&from](const Peer& member) {
+    return member.node == from.node && member.cluster == from.cluster;
+  };
+  if (!begin_use(effects) && std::ranges::any_of(members_, is_asker))
+    reply = {census->id, true, outbox_.position(), subscribers_.count(census->query)};
+  static_cast<void>(
+      parts_.transport.reply(from.link, {static_cast<std::uint16_t>(MessageType::census_reply), encode(reply)}));
+  return true;
+}
+
+void ClusterBroker::on_reply(const Peer& peer, Frame frame) {
+  Effects effects;
+  const std::lock_guard lock(mutex_);
+  if (is_stopped_) return;
+  if (MessageType{frame.type} == MessageType::publication_ack) {
+    if (const auto ack = decode_ack(frame.payload)) outbox_.on_ack(peer.node, *ack, effects);
+  } else if (const auto reply = decode_census_reply(frame.payload)) {
+    take_census_reply(peer.node, *reply, effects);
+  }
+}
+
+void ClusterBroker::take_census_reply(NodeId member, const CensusReplyFrame& reply, Effects& effects) {
+  if (const auto open = censuses_.find(reply.id); open != censuses_.end()) open->second.census.on_reply(member, reply);
+  if (position_census_ && reply.id == position_census_id_ && position_census_->on_reply(member, reply)) {
+    StreamPosition& last = received_[member];
+    if (last.stream != reply.position.stream || last.number < reply.position.number) last = reply.position;
+  }
+  end_censuses(effects);
+}
+
+void ClusterBroker::on_broken(const Peer& peer, ConnectionId connection) {
+  Effects effects;
+  const std::lock_guard lock(mutex_);
+  if (is_stopped_ || !is_used_) return;
+  outbox_.on_broken(peer.node, connection);
+  if (position_census_) position_census_->on_broken(connection);
+  for (auto& [id, open] : censuses_)
+    open.census.on_broken(connection);
+  // A member of release 0.2.0 may come back upgraded.
+  if (std::ranges::find(members_, peer) == members_.end()) update_members(effects);
+}
+
+}  // namespace dht::pubsub

@@ -1,0 +1,105 @@
+// ClusterBroker: the pub/sub of a node. It sends each message to all other members, and gives the messages of all
+// members to the subscribers of this node. See libdht/doc/internals/pubsub.md.
+//
+// Thread rule: all methods may be called from any thread. The broker may outlive its node: after `stop` it uses none of
+// its parts.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include <dht/cluster_map.h>
+#include <dht/log.h>
+
+#include "pubsub/broker.h"
+#include "pubsub/census.h"
+#include "pubsub/outbox.h"
+
+namespace dht::pubsub {
+
+class ClusterBroker final : public Broker {
+ public:
+  struct Parts {
+    NodeId self;
+    Scheduler& scheduler;
+    Transport& transport;
+    RequestMemory& memory;
+    MessageLimits limits;
+    LogSink log;
+    std::function<void()> wake;  ///< makes the node call `run` soon; called under the broker's lock
+  };
+
+  explicit ClusterBroker(Parts parts) : parts_(std::move(parts)) {}
+
+  void publish(Message message, std::chrono::milliseconds deadline, PublishHandler handler) override;
+  void subscribe(const std::shared_ptr<Inbox>& inbox, std::span<const Topic> topics, std::chrono::milliseconds deadline,
+                 ConfirmHandler handler) override;
+  void unsubscribe(const Inbox& inbox, std::span<const Topic> topics) override;
+  void count(TopicQuery query, std::chrono::milliseconds deadline, CountHandler handler) override;
+
+  /// Call this whenever one of them changes. `map` is null while the node has no cluster.
+  void set_view(ClusterMapPtr map, const std::set<NodeId>& excluded);
+  /// Call this at least once a second, and often while `needs_run`.
+  void run(bool holds_lease);
+  bool needs_run() const;
+  void stop();
+
+  /// True for the frames that the next two methods take.
+  static bool takes(Lane lane, Frame frame) noexcept;
+  void on_request(const LinkInfo& from, Frame frame);
+  void on_reply(const Peer& peer, Frame frame);
+  void on_broken(const Peer& peer, ConnectionId connection);
+
+ private:
+  struct OpenCensus {
+    Census census;
+    Instant deadline;
+    CountHandler handler;
+  };
+  struct Unconfirmed {
+    Instant deadline;
+    ConfirmHandler handler;
+  };
+
+  std::error_code refusal() const;
+  std::error_code begin_use(Effects& effects);
+  Instant deadline_after(std::chrono::milliseconds time) const;
+  void update_members(Effects& effects);
+  void end_censuses(Effects& effects);
+  void end_all(std::error_code error, std::string_view cause, Effects& effects);
+  void close_subscribers(std::error_code reason, std::string_view cause, Effects& effects);
+  bool receive(const LinkInfo& from, std::string_view payload, Effects& effects);
+  bool answer_census(const LinkInfo& from, std::string_view payload, Effects& effects);
+  void take_census_reply(NodeId member, const CensusReplyFrame& reply, Effects& effects);
+
+  const Parts parts_;
+
+  mutable std::mutex mutex_;  // guards the members below
+  ClusterMapPtr map_;
+  std::set<NodeId> excluded_;
+  std::optional<Instant> lease_lost_at_;
+  bool is_isolated_ = false;
+  bool is_stopped_ = false;
+  bool is_used_ = false;       ///< until then a new map costs nothing
+  std::vector<Peer> members_;  ///< the others that get messages
+
+  SubscriberTable subscribers_;
+  Outbox outbox_{parts_.transport, subscribers_};
+  std::map<NodeId, StreamPosition> received_;
+  /// True once `received_` has a position of every member, so that a later gap shows.
+  bool knows_positions_ = false;
+  std::optional<Census> position_census_;
+  std::uint64_t position_census_id_ = 0;
+  std::vector<Unconfirmed> unconfirmed_;  ///< they wait for `knows_positions_`
+  std::map<std::uint64_t, OpenCensus> censuses_;
+  std::uint64_t last_census_id_ = 0;
+};
+
+}  // namespace dht::pubsub

@@ -1,0 +1,80 @@
+// The bytes of pub/sub between nodes, and between a client and its server. See libdht/doc/internals/pubsub.md.
+//
+// Thread rule: plain values and pure functions. Each decoder returns nullopt if the bytes are malformed.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pubsub/message.h"
+
+namespace dht::pubsub {
+
+/// A node numbers its messages from 1. It begins a new stream, with a random id, in each process and cluster.
+struct StreamPosition {
+  std::uint64_t stream = 0;
+  std::uint64_t number = 0;
+
+  bool operator==(const StreamPosition&) const = default;
+};
+
+/// Without a message it only tells the number of the sender's last one.
+struct PublicationFrame {
+  StreamPosition position{};
+  std::optional<Message> message{};
+
+  bool operator==(const PublicationFrame&) const = default;
+};
+/// The payload must follow these bytes. `message` may be null.
+std::string encode_publication_head(StreamPosition position, const Message* message);
+std::optional<PublicationFrame> decode_publication(std::string_view bytes);
+
+struct AckFrame {
+  StreamPosition position{};
+  std::uint64_t receivers = 0;
+
+  bool operator==(const AckFrame&) const = default;
+};
+std::string encode(const AckFrame& ack);
+std::optional<AckFrame> decode_ack(std::string_view bytes);
+
+struct CensusFrame {
+  std::uint64_t id = 0;
+  TopicQuery query{};
+
+  bool operator==(const CensusFrame&) const = default;
+};
+std::string encode(const CensusFrame& census);
+std::optional<CensusFrame> decode_census(std::string_view bytes);
+
+struct CensusReplyFrame {
+  std::uint64_t id = 0;
+  bool sends_to_asker = false;  ///< the asker gets every message after `position`
+  StreamPosition position{};
+  SubscriberCounts counts{};
+
+  bool operator==(const CensusReplyFrame&) const = default;
+};
+std::string encode(const CensusReplyFrame& reply);
+std::optional<CensusReplyFrame> decode_census_reply(std::string_view bytes);
+
+// Between a client and its server.
+
+/// The body of `subscribe`. In `receive` and `unsubscribe` there are no topics.
+struct SubscriptionFrame {
+  std::uint64_t id = 0;
+  std::vector<Topic> topics{};
+
+  bool operator==(const SubscriptionFrame&) const = default;
+};
+std::string encode(const SubscriptionFrame& subscription);
+std::optional<SubscriptionFrame> decode_subscription(std::string_view bytes);
+
+std::string encode_deliveries(std::span<const Delivery> deliveries);
+std::optional<std::vector<Delivery>> decode_deliveries(std::string_view bytes);
+
+}  // namespace dht::pubsub

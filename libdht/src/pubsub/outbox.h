@@ -1,0 +1,80 @@
+// Outbox: the messages that this node has published, until every other member has acknowledged them. After a broken
+// connection it sends them again. If it gives a message up, it tells the member the number of its last one, so that the
+// member sees the gap.
+//
+// Thread rule: its broker's lock guards it.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <span>
+#include <system_error>
+
+#include <dht/scheduler.h>
+#include <dht/table.h>
+#include <dht/transport.h>
+
+#include "base/request_memory.h"
+#include "pubsub/frames.h"
+#include "pubsub/subscriber_table.h"
+
+namespace dht::pubsub {
+
+/// Release 0.2.0 drops frames of an unknown type on this lane, and on the request lane it would close the connection.
+inline constexpr Lane kPubSubLane = Lane::replication;
+
+class Outbox {
+ public:
+  struct Publication {
+    std::shared_ptr<const Message> message{};
+    Instant deadline{};
+    PublishHandler handler{};  ///< empty once it is answered
+    RequestMemory::Reservation memory{};
+    std::uint64_t receivers = 0;
+  };
+
+  /// The arguments must outlive the outbox. A message reaches `subscribers` when it is first sent.
+  Outbox(Transport& transport, SubscriberTable& subscribers) noexcept
+      : transport_(transport), subscribers_(subscribers) {}
+
+  /// Call this only while no message waits.
+  void begin_stream(std::uint64_t id);
+  StreamPosition position() const noexcept { return {stream_, finished_ + in_flight_.size()}; }
+  void set_members(std::span<const Peer> members, Effects& effects);
+
+  void add(Publication publication, Effects& effects);
+  void on_ack(NodeId member, const AckFrame& ack, Effects& effects);
+  void on_broken(NodeId member, ConnectionId connection);
+  /// Ends the messages whose deadline has passed, and sends what a member lacks.
+  void run(Instant now, Effects& effects);
+  /// A message that was sent already fails with Errc::outcome_unknown.
+  void fail_all(std::error_code error, Effects& effects);
+  bool needs_run() const noexcept;
+
+ private:
+  struct Member {
+    Peer peer{};
+    ConnectionId connection = 0;
+    std::uint64_t sent = 0;
+    std::uint64_t acknowledged = 0;
+    bool is_paused = false;  ///< a send has failed; `run` tries again
+  };
+
+  void advance(Effects& effects);
+  void send_missing(Member& member);
+  bool send(Member& member, std::uint64_t number, const std::shared_ptr<const Message>& message);
+
+  Transport& transport_;
+  SubscriberTable& subscribers_;
+  std::map<NodeId, Member> members_;
+  std::uint64_t stream_ = 0;
+  std::uint64_t finished_ = 0;  ///< the number of the last message before `in_flight_`
+  std::deque<Publication> in_flight_;
+  std::size_t in_flight_bytes_ = 0;
+  std::deque<Publication> waiting_;  ///< these have no number yet
+};
+
+}  // namespace dht::pubsub

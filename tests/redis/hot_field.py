@@ -1,0 +1,47 @@
+"""Twenty clients on three nodes increment one field. The sum is exact, and the clients of no node are starved.
+
+    hot_field.py DHTD
+"""
+import collections
+import concurrent.futures
+import sys
+
+from harness import require
+from harness.nodes import Servers
+from harness.resp import Connection
+
+CLIENTS = 20
+TOTAL = 30_000
+
+
+def increment_until_total(port):
+    """Returns the sums that this client has seen."""
+    with Connection(port) as connection:
+        sums = []
+        while not sums or sums[-1] < TOTAL:
+            reply = connection.call("HINCRBY", "page", "visits", 1)
+            require(isinstance(reply, int), f"HINCRBY answered {reply}")
+            sums.append(reply)
+        return sums
+
+
+def main(dhtd):
+    # The long lease keeps a slow machine from causing a failover.
+    with Servers(dhtd) as servers, concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool:
+        nodes = servers.start_cluster(3, "--partitions=16", "--lease=10000")
+        ports = [nodes[client % len(nodes)].port for client in range(CLIENTS)]
+        seen = list(pool.map(increment_until_total, ports))
+        all_sums = sorted(one for sums in seen for one in sums)
+        require(all_sums == list(range(1, len(all_sums) + 1)), "a sum is missing, or was answered twice")
+        with Connection(ports[0]) as connection:
+            require(int(connection.call("HGET", "page", "visits")) == len(all_sums), "the field has another sum")
+    counts = collections.Counter()
+    for port, sums in zip(ports, seen, strict=True):
+        counts[port] += len(sums)
+    shares = [counts[port] / len(all_sums) / (ports.count(port) / CLIENTS) for port in counts]
+    print("Each node has this part of its share:", *(f"{share:.2f}" for share in shares))
+    require(min(shares) >= 0.5, "a node has less than half of its share")
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

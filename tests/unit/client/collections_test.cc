@@ -1,0 +1,140 @@
+// The form of hashes and sets, and edits, held against standard containers.
+#include <map>
+#include <random>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <dht/collections.h>
+#include <dht/testing/fake_table.h>
+
+#include "base/collection.h"
+#include "base/edit.h"
+
+namespace dht::collections_test {
+namespace {
+
+using namespace std::literals;
+using Kind = Edit::Kind;
+
+std::error_code error_of(Table& table, const Edit& edit, std::string_view key = "k") {
+  std::error_code error;
+  const TransactionStep step = edit.on(key);
+  table.transact({&step, 1}, {}, error);
+  return error;
+}
+
+TEST_CASE("the stored bytes of a hash and a set never change") {
+  testing::FakeTable table;
+  Hash(table, "h").put("a", "xy");
+  Set(table, "s").add("");
+  CHECK(table.get("h")->value == "\377dht-fields/hash\1a\2xy\037\346\012\253"sv);
+  CHECK(table.get("s")->value == "\377dht-members/set\0\027\327\244\034"sv);
+}
+
+TEST_CASE("a value with any changed or missing byte is a string") {
+  testing::FakeTable table;
+  Hash(table, "k").put("name", std::string(200, 'v'));
+  const std::string value = table.get("k")->value;
+  REQUIRE(type_of(value) == ValueType::hash);
+  CHECK_FALSE(members_of(value).has_value());
+  for (std::size_t at = 0; at < value.size(); ++at) {
+    std::string changed = value;
+    changed[at] = static_cast<char>(changed[at] ^ 1);
+    CHECK(type_of(changed) == ValueType::string);
+    CHECK(type_of(std::string_view(value).substr(0, at)) == ValueType::string);
+  }
+}
+
+TEST_CASE("items that do not fit make a string, although the checksum is right") {
+  for (const std::string_view items : {"\1a"sv, "\1a\5x"sv, "\x80"sv, "\1a\xff\xff\xff\xff\xff\xff\xff\xff\xff\1"sv}) {
+    base::CollectionWriter writer(ValueType::hash);
+    writer.add_items(items);
+    CHECK(type_of(std::move(writer).finish().value_or("")) == ValueType::string);
+  }
+}
+
+TEST_CASE("random edits of a hash agree with a map") {
+  for (unsigned seed = 0; seed < 20; ++seed) {
+    std::minstd_rand random(seed);
+    testing::FakeTable table;
+    std::map<std::string, std::string> model;
+    for (int step = 0; step < 100; ++step) {
+      const bool erases = random() % 2 == 0;
+      const std::size_t size_before = model.size();
+      std::vector<std::string> words;
+      for (auto count = 1 + random() % 6; count > 0; --count) {
+        const std::string name = words.emplace_back(random() % 8, 'n');
+        if (erases) model.erase(name);
+        if (!erases) model[name] = words.emplace_back(random() % 200, 'v');
+      }
+      const Edit edit(erases ? Kind::erase_fields : Kind::put_fields,
+                      std::vector<std::string_view>(words.begin(), words.end()));
+      const std::size_t changed = erases ? size_before - model.size() : model.size() - size_before;
+      REQUIRE(table.transact({edit.on("k")}).steps[0].value == Value(std::to_string(changed)));
+      REQUIRE(Hash(table, "k").fields() == model);
+      REQUIRE(table.size() == (model.empty() ? 0U : 1U));
+    }
+  }
+}
+
+TEST_CASE("a pop takes each member equally often") {
+  std::map<std::string, int> popped;
+  for (int seed = 0; seed < 900; ++seed) {
+    testing::FakeTable table;
+    table.transact({Edit(Kind::add_members, {"a", "b", "c"}).on("k")});
+    const auto result = table.transact({Edit(Kind::pop_members, {"1", std::to_string(seed)}).on("k")});
+    const std::set<std::string> members =
+        members_of(std::string(result.steps[0].value.value_or(Value()))).value_or(std::set<std::string>());
+    REQUIRE(members.size() == 1);
+    REQUIRE_FALSE(Set(table, "k").contains(*members.begin()));
+    ++popped[*members.begin()];
+  }
+  CHECK(std::min({popped["a"], popped["b"], popped["c"]}) > 250);
+}
+
+TEST_CASE("words that do not fit their kind change nothing") {
+  testing::FakeTable table;
+  for (const Edit& edit :
+       {Edit(Kind::put_fields, {"name"}), Edit(Kind::add_members, {}), Edit(Kind::add_to_field, {"a", "x"}),
+        Edit(Kind::add_to_field, {"a", "1", "b", "1"}), Edit(Kind::pop_members, {"-1", ""}),
+        Edit(Kind::overwrite, {"-1", "x"}), Edit(Kind::append, {"a", "b"}), Edit(Kind{99}, {"a"})})
+    CHECK(error_of(table, edit) == Errc::invalid_argument);
+  CHECK(table.size() == 0);
+}
+
+TEST_CASE("no edit turns a string into a hash") {
+  testing::FakeTable table;
+  Hash(table, "h").put("a", "1");
+  const std::string value = table.get("h")->value;
+  table.put("k", value.substr(0, 20));
+  CHECK(error_of(table, {Kind::append, {value.substr(20)}}) == Errc::invalid_argument);
+  CHECK(error_of(table, {Kind::overwrite, {"0", value}}) == Errc::invalid_argument);
+}
+
+TEST_CASE("a result has the limit of a value, but a larger value may shrink") {
+  testing::FakeTable table{{.max_value_bytes = 30}};
+  CHECK_FALSE(error_of(table, {Kind::append, {std::string(30, 'x')}}, "text"));
+  CHECK(error_of(table, {Kind::append, {"x"}}, "text") == Errc::too_large);
+  CHECK(error_of(table, {Kind::overwrite, {"9223372036854775807", "x"}}, "text") == Errc::too_large);
+  CHECK_FALSE(error_of(table, {Kind::add_members, {"abcd", "efgh"}}));
+  CHECK(error_of(table, {Kind::add_members, {""}}) == Errc::too_large);
+  const std::string_view member = "abcd";
+  CHECK(base::apply_edit(base::encode_edit(Kind::erase_members, {&member, 1}), std::string(table.get("k")->value), 1)
+            .is_change);
+}
+
+TEST_CASE("a transaction rewrites only so many bytes") {
+  testing::FakeTable table;
+  table.put("k", std::string(kDefaultMaxValueBytes, 'x'));
+  const Edit edit(Kind::overwrite, {"0", "y"});
+  std::error_code error;
+  const auto result = table.transact(std::vector(kMaxTransactionSteps, edit.on("k")), {}, error);
+  CHECK(error == Errc::too_large);
+  CHECK(result.failed_step == kMaxEditedBytes / kDefaultMaxValueBytes + 1);
+}
+
+}  // namespace
+}  // namespace dht::collections_test

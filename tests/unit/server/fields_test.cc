@@ -1,0 +1,75 @@
+// The fields of a hash and the members of a set over HTTP.
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include <dht/collections.h>
+
+#include "support/server_double.h"
+
+namespace dhtd::testing {
+namespace {
+
+struct ServerWithFields : ServerDouble {
+  std::string status(const std::string& request_line, std::string_view body = {}, const std::string& headers = {}) {
+    return std::string(status_of(exchange(http_request(request_line, body, headers))));
+  }
+  std::string body(const std::string& request_line) {
+    return std::string(body_of(exchange(http_request(request_line))));
+  }
+};
+
+TEST_CASE_FIXTURE(ServerWithFields, "a field is written, read, counted, listed and deleted") {
+  CHECK(status("PUT /kv/user?field=name&ttl=60", "Ann") == "201");
+  CHECK(status("PUT /kv/user?field=name", "Anna") == "200");
+  CHECK(status("PUT /kv/user?field=%FF", "\xff") == "201");
+  CHECK(body("POST /kv/user?field=visits&add=-2") == "-2");
+  CHECK(body("GET /kv/user?field=name") == "Anna");
+  CHECK(field_of(exchange(http_request("GET /kv/user?field=name")), "DHT-TTL") == "60");
+  CHECK(body("GET /kv/user?fields") == R"({"field":"name","value":"Anna"}
+{"field64":"/w==","value64":"/w=="}
+{"field":"visits","value":"-2"}
+)");
+  CHECK(status("DELETE /kv/user?field=name") == "204");
+  CHECK(contains(body("GET /kv/user?field=name"), "no_such_element"));
+  CHECK(contains(body("GET /kv/other?fields"), "no_such_key"));
+}
+
+TEST_CASE_FIXTURE(ServerWithFields, "a member is added, found, listed and deleted") {
+  CHECK(status("PUT /kv/tags?member=red") == "201");
+  CHECK(status("PUT /kv/tags?member=red") == "200");
+  CHECK(status("GET /kv/tags?member=red") == "200");
+  CHECK(status("GET /kv/tags?member=blue") == "404");
+  CHECK(body("GET /kv/tags?members") == "{\"member\":\"red\"}\n");
+  CHECK(status("DELETE /kv/tags?member=red") == "204");
+  CHECK(table.size() == 0);
+}
+
+TEST_CASE_FIXTURE(ServerWithFields,
+                  "conditions compare the version of the whole hash, whose bytes a plain put copies") {
+  dht::Hash(table, "a").put("x", "1");
+  const std::string tag = "\"" + std::to_string(table.get("a")->version) + "\"\r\n";
+  CHECK(status("GET /kv/a?field=x", {}, "If-None-Match: " + tag) == "304");
+  CHECK(status("PUT /kv/a?field=y", "2", "If-Match: " + tag) == "201");
+  CHECK(status("PUT /kv/a?field=y", "3", "If-Match: " + tag) == "412");
+  CHECK(status("PUT /kv/b", body("GET /kv/a")) == "201");
+  CHECK(body("GET /kv/b?field=y") == "2");
+}
+
+TEST_CASE_FIXTURE(ServerWithFields, "a wrong request for an element changes nothing") {
+  table.put("text", "v");
+  dht::Hash(table, "hash").put("name", "Anna");
+  for (const char* line :
+       {"GET /kv/text?fields", "PUT /kv/text?field=a", "DELETE /kv/hash?member=name", "POST /kv/hash?field=name&add=1"})
+    CHECK(status(line) == "409");
+  for (const char* line : {"DELETE /kv/hash?fields", "PUT /kv/hash?members", "DELETE /kv/hash?field=name&member=a",
+                           "DELETE /kv/hash?field=name&field=a", "GET /kv/hash?field=name&wait=1",
+                           "GET /kv/hash?fields=false", "POST /kv/new?member=a&add=1", "PUT /kv/hash?field=%x"})
+    CHECK(status(line) == "400");
+  CHECK(status("PUT /kv/new?member=a", "body") == "400");
+  CHECK(table.size() == 2);
+  CHECK(dht::Hash(table, "hash").get("name") == "Anna");
+}
+
+}  // namespace
+}  // namespace dhtd::testing
