@@ -17,6 +17,7 @@
 #include <utility>
 
 #include <dht/client.h>
+#include <dht/collections.h>
 #include <dht/gnutls.h>
 #include <dht/lock.h>
 #include <dht/mirror.h>
@@ -24,6 +25,7 @@
 #include <dht/prefixed_table.h>
 #include <dht/rocksdb.h>
 #include <dht/server.h>
+#include <dht/subscription.h>
 #include <dht/typed_table.h>
 #include <dht/watch.h>
 
@@ -268,6 +270,32 @@ void secure() {
   check(other.peers().size() == 2, "nodes with the same secret form a cluster");
 }
 
+void hashes_and_sets(dht::Table& table) {
+  const dht::Hash user{table, "user:7"};
+  user.put("name", "Anna");
+  const std::int64_t visits = user.increment("visits");
+  const std::optional<std::string> name = user.get("name");
+
+  const dht::Set tags{table, "tags:7"};
+  tags.add("new");
+
+  const dht::Edit rename{dht::Edit::Kind::put_fields, {"first", "Anna", "last", "Berg"}};
+  table.transact({rename.on("{8}user"), dht::TransactionStep::add("{8}changes", 1)});
+
+  check(visits == 1 && name == "Anna" && tags.contains("new"), "a hash and a set have their elements");
+  check(dht::Hash(table, "{8}user").fields().size() == 2, "an edit puts several fields");
+}
+
+void publish_and_subscribe(dht::Table& table) {
+  dht::Subscription news{table, {.channels = {"news"}, .patterns = {"log.*"}}};
+  const std::uint64_t receivers = table.publish("news", "hello");
+  const dht::ChannelMessage message = news.next();
+  std::cout << message.channel << ": " << message.payload << '\n';
+
+  check(receivers == 1 && message.payload == "hello", "a subscriber gets the message");
+  check(!news.next(1ms), "no other message comes");
+}
+
 void log_and_measure() {
   const dht::LogSink log = [](dht::LogLevel level, std::string_view line) {
     if (level >= dht::LogLevel::info) std::cerr << std::string(line) + '\n';
@@ -297,7 +325,7 @@ void serve_from_disk() {
 int main() try {
   dht::Node node{{.listen = "localhost:0"}};
   for (const auto section : {put_get_erase, handle_errors, update, typed_values, share_by_prefix, expire, count, lock,
-                             transact, list, wait_for_change, mirror, watch}) {
+                             transact, list, wait_for_change, mirror, watch, hashes_and_sets, publish_and_subscribe}) {
     section(node);
   }
   use_a_cluster();

@@ -34,4 +34,5 @@ failed=0
 upgrade memory &
 upgrade disk || failed=1
 wait $! || failed=1
+python3 -B "$root/tests/upgrade/mixed_features.py" "$old" "$new" || failed=1
 exit "$failed"

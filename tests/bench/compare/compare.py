@@ -19,6 +19,7 @@ import one_node
 import peers
 import redis_protocol
 import security
+import structures
 from mixed import MixedLoad, percentile
 from programs import Programs
 from servers import Failed
@@ -79,7 +80,7 @@ class Bench:
 
 
 PARTS = {name[5:].replace("_", "-"): part
-         for module in (one_node, durable, peers, moves, redis_protocol, ends, security, client)
+         for module in (one_node, durable, peers, moves, redis_protocol, structures, ends, security, client)
          for name, part in vars(module).items() if name.startswith("part_")}
 
 

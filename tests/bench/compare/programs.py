@@ -77,20 +77,20 @@ class Programs:
                                        *(keeping or ("--appendonly", "no"))])
 
     @contextlib.contextmanager
-    def redis_cluster(self, masters):
-        """`masters` masters and a replica of each. The first ports are those of the masters."""
+    def redis_cluster(self, masters, replicas=1):
+        """`masters` masters and by default a replica of each. The first ports are those of the masters."""
         with tempfile.TemporaryDirectory() as folder, contextlib.closing(Server()) as server:
-            for number in range(2 * masters):
+            for number in range((1 + replicas) * masters):
                 port = 16379 + number
                 server.run(self.redis_server, "--port", str(port), "--bind", "127.0.0.1", "--save", "",
                            "--appendonly", "no", "--dir", folder, "--cluster-enabled", "yes", "--cluster-config-file", f"{port}.conf",
                            "--repl-diskless-sync-delay", "0", port=port)
-            redis_cli("--cluster", "create", *(f"127.0.0.1:{port}" for port in server.ports), "--cluster-replicas", "1",
-                      "--cluster-yes")
+            redis_cli("--cluster", "create", *(f"127.0.0.1:{port}" for port in server.ports),
+                      "--cluster-replicas", str(replicas), "--cluster-yes")
             eventually(lambda: all("cluster_state:ok" in redis_cli("-p", str(port), "cluster", "info")
                                    for port in server.ports), "the Redis Cluster")
             eventually(lambda: all("state=online" in redis_cli("-p", str(port), "info", "replication")
-                                   for port in server.ports[:masters]), "the replicas of the Redis Cluster")
+                                   for port in server.ports[:masters * replicas]), "the replicas of the Redis Cluster")
             yield server
 
     @contextlib.contextmanager
