@@ -91,15 +91,13 @@ std::vector<TransactionStep> sample_steps() {
 
 std::vector<TransactionStep> sample_edits() {
   static const Edit edit(Edit::Kind::put_fields, {"name", kKey});
-  return {edit.on("hash", 41ms),
-          {.key = "a", .returns = TransactionStep::Returns::string_before},
-          {.key = "b", .returns = TransactionStep::Returns::string_after}};
+  return {edit.on("hash", 41ms), {.key = "a", .returns = TransactionStep::Returns::string_before}};
 }
 
 WireSample sample_publication() {
-  const pubsub::PublicationFrame frame{{71, 72},
-                                       pubsub::Message{pubsub::TopicKind::shard_channel, "channel", "payload"}};
-  return {encode_publication_head(frame.position, &*frame.message) + "payload",
+  const pubsub::PublicationFrame frame{
+      {71, 72}, 73, pubsub::Message{pubsub::TopicKind::shard_channel, "channel", "payload"}};
+  return {encode_publication_head(frame.position, frame.settled, &*frame.message) + "payload",
           [=](std::string_view bytes) { CHECK((pubsub::decode_publication(bytes) == frame)); }};
 }
 
@@ -239,17 +237,20 @@ void add_messages(WireSamples& all, MessageType type) {
       break;
     case MessageType::publication:
       add("publication", sample_publication(), Lane::replication);
-      all["publication.position"] = {pubsub::encode_publication_head({71, 72}, nullptr)};
+      all["publication.position"] = {pubsub::encode_publication_head({71, 72}, 73, nullptr)};
       break;
     case MessageType::publication_ack:
-      add("publication_ack", sample_of(pubsub::decode_ack, {{71, 72}, 73}), Lane::replication);
+      add("publication_ack", sample_of(pubsub::decode_ack, {{71, 72}, 73, 74}), Lane::replication);
       break;
     case MessageType::census:
       add("census", sample_of(pubsub::decode_census, {71, {pubsub::TopicKind::pattern, true, {"a"}}}),
           Lane::replication);
       break;
     case MessageType::census_reply:
-      add("census_reply", sample_of(pubsub::decode_census_reply, {71, true, {72, 73}, {{"a", 74}}}), Lane::replication);
+      add("census_reply",
+          sample_of(pubsub::decode_census_reply,
+                    {71, pubsub::CensusReplyFrame::Status::complete, {72, 73}, {{"a", 74}}}),
+          Lane::replication);
       break;
     case MessageType::publish:
     case MessageType::subscribe:
@@ -406,8 +407,9 @@ void add_enumerations(WireSamples& all) {
   }
   {
     using enum Edit::Kind;
-    all["enum.EditKind"] = numbers({put_fields, put_absent_fields, erase_fields, add_to_field, add_float_to_field,
-                                    add_members, erase_members, pop_members, append, overwrite});
+    all["enum.EditKind"] =
+        numbers({put_fields, put_absent_fields, erase_fields, add_to_field, add_float_to_field, add_members,
+                 erase_members, pop_members, append, overwrite, find_fields, find_members});
   }
   all["enum.MemberCondition"] = numbers({MemberCondition::normal, MemberCondition::silent});
   all["enum.Precondition"] = numbers({Precondition::Kind::absent});

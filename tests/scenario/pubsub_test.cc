@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <random>
 #include <string>
@@ -25,6 +26,8 @@ using namespace std::chrono_literals;
 using dht::Errc;
 using dht::Subscription;
 using dht::testing::Cluster;
+
+constexpr std::size_t kClient = SIZE_MAX;
 
 Subscription subscribe(dht::Table& table) { return {table, {.channels = {"news"}}}; }
 
@@ -63,13 +66,20 @@ class Audit {
       std::map<std::size_t, std::size_t> last_of;
       std::vector<bool> has(published_.size());
       for (const std::size_t number : listener.received) {
-        const auto [last, is_first] = last_of.try_emplace(published_[number].publisher, number);
-        REQUIRE((is_first || std::exchange(last->second, number) < number));
-        REQUIRE((!published_[number].error || published_[number].error == Errc::outcome_unknown));
+        CAPTURE(number);
+        const auto& [publisher, error] = published_[number];
+        REQUIRE((!error || error == Errc::outcome_unknown));
+        REQUIRE_FALSE(has[number]);
         has[number] = true;
+        // The server that a client has given up may still deliver.
+        if (publisher == kClient && error) continue;
+        const auto [last, is_first] = last_of.try_emplace(publisher, number);
+        REQUIRE((is_first || std::exchange(last->second, number) < number));
       }
       for (std::size_t number = listener.confirmed_at; number < published_.size(); ++number) {
-        const bool is_due = !listener.has_ended || number < last_of[published_[number].publisher];
+        // A client may change its server, and each server has a stream of its own.
+        const std::size_t publisher = published_[number].publisher;
+        const bool is_due = !listener.has_ended || (publisher != kClient && number < last_of[publisher]);
         if (is_due && !published_[number].error && !has[number]) FAIL("message ", number, " is missing");
       }
     }
@@ -191,10 +201,66 @@ TEST_CASE("a node that was marked down ends its subscriptions, although the publ
   Cluster cluster{{.nodes = 4, .durable = true}};
   Subscription subscription = subscribe(cluster.table(3));
   cluster.pause(3);
+  REQUIRE(cluster.run_until([&] { return is_down(cluster, 2, 3); }));
   CHECK(cluster.table(2).publish("news", "missed") == 0);
   cluster.crash(2);
   cluster.resume(3);
   CHECK_THROWS_AS(subscription.next(10s), std::system_error);
+}
+
+TEST_CASE("a member that returns ends no subscription of the others, although it has published in vain") {
+  Cluster cluster{{.durable = true}};
+  Subscription subscription = subscribe(cluster.table(1));
+  for (const std::size_t other : {0U, 1U})
+    cluster.network().cut(cluster.address(2), cluster.address(other));
+  CHECK_THROWS_AS(cluster.table(2).publish("news", "lost"), std::system_error);
+  cluster.run_for(5s);
+  cluster.network().heal();
+  cluster.run_for(5s);
+  CHECK(cluster.table(2).publish("news", "back") == 1);
+  CHECK(subscription.next().payload == "back");
+}
+
+TEST_CASE("a message that a new connection brings before the lost ones is no gap") {
+  Cluster cluster{{.nodes = 2}};
+  Subscription subscription = subscribe(cluster.table(1));
+  const auto ignore = [](std::error_code, std::uint64_t) {};
+  cluster.table(0).publish("news", "first");
+  cluster.table(0).publish("news", "second", {}, ignore);
+  cluster.network().break_connections(cluster.address(0), cluster.address(1));
+  cluster.table(0).publish("news", "third", {}, ignore);
+  for (const char* const payload : {"first", "second", "third"})
+    CHECK(subscription.next().payload == payload);
+}
+
+TEST_CASE("a client that publishes again from its handler finds another server") {
+  Cluster cluster;
+  dht::Table& client = cluster.add_client({.servers = dht::to_string(cluster.address(2))});
+  client.publish("news", "connects");
+  int attempts = 0;
+  bool is_done = false;
+  std::function<void()> publish = [&] {
+    REQUIRE(++attempts < 10);
+    client.publish("news", "again", {}, [&](std::error_code error, std::uint64_t) {
+      is_done = !error;
+      if (error) publish();
+    });
+  };
+  publish();
+  cluster.crash(2);
+  CHECK(cluster.run_until([&] { return is_done; }, 30s));
+}
+
+TEST_CASE("many subscriptions of one client get a large message") {
+  Cluster cluster;
+  dht::Table& client = cluster.add_client();
+  std::vector<Subscription> subscriptions(20);
+  for (Subscription& subscription : subscriptions)
+    subscription = subscribe(client);
+  const std::string payload(dht::kDefaultMaxValueBytes, 'x');
+  CHECK(client.publish("news", payload) == subscriptions.size());
+  for (Subscription& subscription : subscriptions)
+    CHECK((subscription.next().payload == payload));
 }
 
 TEST_CASE("subscriptions end with their node, its cluster, or their client's server") {
@@ -202,9 +268,9 @@ TEST_CASE("subscriptions end with their node, its cluster, or their client's ser
   Subscription leaving = subscribe(cluster.table(2));
   REQUIRE_FALSE(cluster.leave_and_wait(2));
   CHECK(end_of(leaving) == Errc::message_gap);
-  Subscription stopping = subscribe(cluster.table(2));
-  Subscription remote = subscribe(cluster.add_client({.servers = dht::to_string(cluster.address(2))}));
-  cluster.stop(2);
+  Subscription stopping = subscribe(cluster.table(1));
+  Subscription remote = subscribe(cluster.add_client({.servers = dht::to_string(cluster.address(1))}));
+  cluster.stop(1);
   CHECK(end_of(stopping) == Errc::stopped);
   CHECK(end_of(remote) == Errc::message_gap);
 }
@@ -214,7 +280,6 @@ TEST_CASE("pub/sub works among the upgraded members, and does not wait for the o
       {.on_new_process = old_transport_towards([](const dht::Peer& peer) { return peer.address.host == "node2"; })}};
   REQUIRE(cluster.address(2).host == "node2");
   Subscription subscription = subscribe(cluster.table(1));
-  Subscription never_reached = subscribe(cluster.table(2));
   CHECK(cluster.table(0).publish("news", "hello") == 1);
   CHECK(subscription.next().payload == "hello");
 }
@@ -285,7 +350,7 @@ TEST_CASE("under random faults no acknowledged message is missing, repeated or o
         const std::size_t node = faults.any_node();
         const bool is_awake = cluster.is_running(node) && !cluster.is_paused(node);
         if (is_awake) audit.publish(cluster.table(node), faults.publisher_of(node));
-        if (steps % 3 == 0) audit.publish(client, SIZE_MAX);
+        if (steps % 3 == 0) audit.publish(client, kClient);
         if (steps % 20 == 0) audit.listen(is_awake && steps % 60 != 0 ? cluster.table(node) : client);
         cluster.run_for(steps % 4 == 0 ? 150ms : 200us);
       }

@@ -53,6 +53,8 @@ struct NodeMetrics {
   DurationHistogram peer_round_trip{};
   /// Bytes of entries and digests that this node has sent to make new copies, or to bring old copies up to date.
   std::atomic<std::uint64_t> copied_bytes = 0;
+  std::atomic<std::uint64_t> published_messages = 0;  ///< by the clients of this node
+  std::atomic<std::uint64_t> message_gaps = 0;        ///< how often this node has ended all its subscriptions
 };
 
 }  // namespace dht

@@ -12,16 +12,11 @@ void ClientBroker::publish(pubsub::Message message, std::chrono::milliseconds de
   if (message.channel.size() > kMaxKeyBytes || message.payload.size() > kMaxValueBytes)
     return pubsub::RefusingBroker(Errc::too_large).publish({}, deadline, std::move(handler));
   Request request = make_body_request(
-      wire::MessageType::publish, pubsub::encode_publication_head({}, &message).append(message.payload), deadline,
+      wire::MessageType::publish, pubsub::encode_publication_head({}, 0, &message).append(message.payload), deadline,
       [handler = std::move(handler)](std::error_code error, std::string_view receivers) mutable {
         handler(error, static_cast<std::uint64_t>(base::parse_integer(receivers).value_or(0)));
       });
   request.may_write = true;
-  {
-    const std::lock_guard lock(mutex_);
-    request.affinity = publications_.lock();
-    if (!request.affinity) publications_ = request.affinity = std::make_shared<Affinity>();
-  }
   submit_(std::move(request));
 }
 
@@ -54,8 +49,8 @@ void ClientBroker::receive(const Remote& remote, const std::shared_ptr<pubsub::I
         for (pubsub::Delivery& delivery : std::move(deliveries).value_or(std::vector<pubsub::Delivery>()))
           is_open = inbox->add(std::move(delivery), effects);
         if (is_open) return receive(remote, inbox);
-        const bool is_own_cause = error == Errc::stopped || error == Errc::access_denied || error == Errc::overloaded;
-        inbox->close(is_own_cause ? error : Errc::message_gap, effects);
+        const bool is_told_as_is = error == Errc::stopped || error == Errc::access_denied || error == Errc::overloaded;
+        inbox->close(is_told_as_is ? error : Errc::message_gap, effects);
         unsubscribe(*inbox, {});
       });
   request.affinity = remote.affinity;

@@ -39,7 +39,6 @@ class ClientBroker final : public pubsub::Broker {
   std::mutex mutex_;  // guards the members below
   std::map<const pubsub::Inbox*, Remote> subscriptions_;
   std::uint64_t last_id_ = 0;
-  std::weak_ptr<Affinity> publications_;  ///< messages that are in flight together keep their order on one connection
 };
 
 }  // namespace dht::client

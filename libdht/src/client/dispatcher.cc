@@ -57,11 +57,7 @@ bool has_ceased_to_serve(const wire::ReplyHeader& header) {
          error == Errc::cancelled;
 }
 
-/// A publication that is the only one in flight has no order to keep.
-bool is_bound(const Request& request) {
-  const bool is_free = request.type == MessageType::publish && request.affinity.use_count() == 1;
-  return request.affinity && request.affinity->connection != 0 && !is_free;
-}
+bool is_bound(const Request& request) { return request.affinity && request.affinity->connection != 0; }
 
 /// True if the server has ended a waiting read before its time, because of one of its limits.
 bool must_wait_on(const Request& request, const wire::ReplyHeader& header, Instant now) {
@@ -83,11 +79,17 @@ OperationId Dispatcher::submit(Request&& request, Instant now) {
   request.deadline = now + std::clamp(request.time, milliseconds(0), base::kLongestTime);
   bytes_ += request.payload.size();
   wake_by(std::min(request.deadline, now + kCheckInterval));
+  if (request.type == MessageType::publish) publications_.insert(last_id_ + 1);
   route(requests_.emplace_hint(requests_.end(), ++last_id_, std::move(request)), now);
   return last_id_;
 }
 
-Link* Dispatcher::choose(const Request& request, Instant now) {
+Link* Dispatcher::choose(Position at, Instant now) {
+  const Request& request = at->second;
+  if (request.type == MessageType::publish && at->first != *publications_.begin()) {
+    Link* const link = requests_.at(*std::prev(publications_.find(at->first))).link;
+    return link != nullptr && link->state == Link::State::ready ? link : nullptr;
+  }
   if (!is_bound(request)) return pool_.choose(request.key, now);
   Link* const link = pool_.find(request.affinity->server);
   const bool is_same = link != nullptr && link->connection == request.affinity->connection;
@@ -97,7 +99,7 @@ Link* Dispatcher::choose(const Request& request, Instant now) {
 void Dispatcher::route(Position at, Instant now) {
   Request& request = at->second;
   if (now < request.resend_at) return wake_by(request.resend_at);
-  while (Link* const link = choose(request, now)) {
+  while (Link* const link = choose(at, now)) {
     if (request.payload.empty()) return end(at, {});
     ++request.attempt;
     wire::overwrite_header(request.payload, {wire_number(at->first, request), server_deadline_ms(request, now)});
@@ -269,6 +271,7 @@ void Dispatcher::take_off_link(Request& request) {
 Dispatcher::Requests::node_type Dispatcher::remove(Position at) {
   take_off_link(at->second);
   bytes_ -= at->second.payload.size();
+  publications_.erase(at->first);
   return requests_.extract(at);
 }
 

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <map>
+#include <set>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -48,8 +49,8 @@ class Dispatcher {
  private:
   using Position = Requests::iterator;
 
+  Link* choose(Position at, Instant now);
   /// Ends the request or sends it, if that is possible. Either way the caller must not use `at` again.
-  Link* choose(const Request& request, Instant now);
   void route(Position at, Instant now);
   /// Takes reads from links that are no longer ready, and routes all requests that are not in flight.
   void reroute(Instant now);
@@ -66,6 +67,8 @@ class Dispatcher {
   const ClientOptions& options_;
   ServerPool& pool_;
   Requests requests_;
+  /// To keep their order, each follows the one before it on its link, or waits until that one has ended.
+  std::set<OperationId> publications_;
   std::size_t bytes_ = 0;
   OperationId last_id_ = 0;
   std::vector<Ended> ended_;

@@ -26,6 +26,7 @@ std::size_t value_bytes(const ChangePage& page) {
     bytes += event.key.size() + event.entry.value.size();
   return bytes;
 }
+std::size_t value_bytes(const std::string& body) { return body.size(); }
 std::size_t value_bytes(const auto& /*other_result*/) { return 0; }
 
 bool waits_for_change(RequestKind kind) {
@@ -163,6 +164,8 @@ bool RequestServer::begin(Frame frame, const wire::RequestHeader& header) {
   }
 }
 
+bool RequestServer::has_room_for_messages() const noexcept { return output_.size() + woken_bytes_ < kMostWokenBytes; }
+
 /// Each counts as a write, because its reply must not be replaced by a refusal.
 bool RequestServer::begin_pubsub(Frame frame, const wire::RequestHeader& header) {
   const std::chrono::milliseconds deadline(header.deadline_ms);
@@ -189,14 +192,17 @@ bool RequestServer::begin_pubsub(Frame frame, const wire::RequestHeader& header)
   if (!request) return false;
   const std::uint64_t id = request->id;
   if (type == MessageType::receive)
-    return run(RequestKind::receive, [&](auto done) { subscriptions_.receive(id, std::move(done)); });
+    return run(RequestKind::receive,
+               [&](auto done) { subscriptions_.receive(id, std::move(done), has_room_for_messages()); });
   return run(RequestKind::subscribe, [&](auto done) {
     if (type == MessageType::unsubscribe) {
       subscriptions_.unsubscribe(id);
       return done({}, {});
     }
+    if (!host_.admit_memory(ServedSubscriptions::memory_bytes_of(request->topics))) return done(Errc::overloaded, {});
     const auto wake = [this, id, weak = std::weak_ptr(host_.share())] {
-      if (const auto host = weak.lock()) host->post([this, host, id] { subscriptions_.answer(id); });
+      if (const auto host = weak.lock())
+        host->post([this, host, id] { subscriptions_.answer(id, has_room_for_messages()); });
     };
     subscriptions_.subscribe(*std::move(request), host_.broker(), deadline, wake, std::move(done));
   });
@@ -213,7 +219,7 @@ void RequestServer::start(std::uint64_t request, OpenRequest open, RequestKind k
       return reply(request, *std::exchange(starting_, nullptr), error, std::move(result));
     // One write may wake many reads, and the host counts their replies only on its own thread.
     const std::size_t bytes = waits_for_change(kind) ? value_bytes(result) : 0;
-    if (woken_bytes_.fetch_add(bytes) > kMostWokenBytes && bytes > 0) {
+    if (woken_bytes_.fetch_add(bytes) > kMostWokenBytes && bytes > 0 && kind != RequestKind::receive) {
       error = kind == RequestKind::watch ? Errc::unchanged : Errc::overloaded;
       result = decltype(result)();
     }

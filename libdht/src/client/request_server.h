@@ -53,6 +53,7 @@ class RequestHost {
 
   // For limits and metrics.
   virtual bool admit_waiting_read() { return true; }
+  virtual bool admit_memory(std::size_t /*bytes*/) { return true; }
   /// Called for the reply of each operation. False replaces it by a refusal, which is possible only for a read.
   virtual bool admit_reply(std::size_t /*bytes*/, bool /*is_refusable*/) { return true; }
   virtual Admission note_begin(RequestKind kind) { return {kind}; }
@@ -97,6 +98,7 @@ class RequestServer {
 
   bool is_in_cluster();
   bool begin(Frame frame, const wire::RequestHeader& header);
+  bool has_room_for_messages() const noexcept;
   bool begin_pubsub(Frame frame, const wire::RequestHeader& header);
   template <typename Start>
   void start(std::uint64_t request, OpenRequest open, RequestKind kind, Start start_operation);

@@ -27,12 +27,15 @@ class ServedSubscriptions {
   ServedSubscriptions& operator=(const ServedSubscriptions&) = delete;
   ~ServedSubscriptions() { clear(); }
 
+  static std::size_t memory_bytes_of(std::span<const pubsub::Topic> topics) noexcept;
+
   /// `wake` is called on any thread. It must cause a call of `answer` on the connection's thread.
   void subscribe(pubsub::SubscriptionFrame request, std::shared_ptr<pubsub::Broker> broker,
                  std::chrono::milliseconds deadline, std::function<void()> wake, ReplyHandler handler);
-  /// Calls `handler` when there are messages, or when the subscription has ended.
-  void receive(std::uint64_t id, ReplyHandler handler);
-  void answer(std::uint64_t id);
+  /// Calls `handler` when there are messages, or when the subscription has ended. Without `has_room` the reply has no
+  /// messages, and the client asks again.
+  void receive(std::uint64_t id, ReplyHandler handler, bool has_room);
+  void answer(std::uint64_t id, bool has_room);
   void unsubscribe(std::uint64_t id);
   void clear();
 

@@ -19,7 +19,7 @@ void Census::ask(std::span<const Peer> members, Transport& transport) {
 bool Census::on_reply(NodeId member, const CensusReplyFrame& reply) {
   const auto asked = asked_.find(member);
   if (asked == asked_.end() || asked->second.has_answered) return false;
-  if (!reply.sends_to_asker) {
+  if (reply.status != CensusReplyFrame::Status::complete) {
     asked_.erase(asked);
     return false;
   }

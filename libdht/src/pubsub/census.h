@@ -28,6 +28,7 @@ class Census {
   bool on_reply(NodeId member, const CensusReplyFrame& reply);
   void on_broken(ConnectionId connection);
   bool is_complete(std::span<const Peer> members) const;
+  std::size_t request_bytes() const noexcept { return request_.size(); }
   SubscriberCounts& counts() noexcept { return counts_; }
 
  private:

@@ -19,6 +19,9 @@ using wire::MessageType;
 constexpr int kLeasesUntilIsolated = 5;
 /// The last messages of a member may arrive after its removal, so its position is kept for a while.
 constexpr std::size_t kMostFormerMembers = 64;
+/// For one question or answer, because replication shares the connection.
+constexpr std::size_t kMostCensusBytes = std::size_t{8} << 20U;
+constexpr std::size_t kMostCensuses = 1024;
 
 }  // namespace
 
@@ -29,9 +32,10 @@ void ClusterBroker::publish(Message message, std::chrono::milliseconds deadline,
   Effects effects;
   const std::lock_guard lock(mutex_);
   std::error_code error = begin_use(effects);
-  if (!error && !parts_.limits.allows(*shared)) error = Errc::too_large;
+  if (!error && is_too_large(*shared, parts_.max_payload_bytes)) error = Errc::too_large;
   RequestMemory::Reservation memory = error ? RequestMemory::Reservation() : parts_.memory.take(shared->memory_bytes());
   if (!memory) return effects.call(std::move(handler), error ? error : Errc::overloaded, std::uint64_t{0});
+  ++parts_.metrics.published_messages;
   outbox_.add({std::move(shared), deadline_after(deadline), std::move(handler), std::move(memory)}, effects);
   if (!members_.empty()) parts_.wake();
 }
@@ -41,7 +45,7 @@ void ClusterBroker::subscribe(const std::shared_ptr<Inbox>& inbox, std::span<con
   Effects effects;
   const std::lock_guard lock(mutex_);
   std::error_code error = begin_use(effects);
-  if (!error) error = subscribers_.add(inbox, topics, parts_.limits);
+  if (!error) error = subscribers_.add(inbox, topics);
   if (error || knows_positions_) return effects.call(std::move(handler), error);
   unconfirmed_.push_back({deadline_after(deadline), std::move(handler)});
   if (!position_census_)
@@ -59,10 +63,13 @@ void ClusterBroker::unsubscribe(const Inbox& inbox, std::span<const Topic> topic
 void ClusterBroker::count(TopicQuery query, std::chrono::milliseconds deadline, CountHandler handler) {
   Effects effects;
   const std::lock_guard lock(mutex_);
-  if (const std::error_code error = begin_use(effects))
-    return effects.call(std::move(handler), error, SubscriberCounts());
+  std::error_code error = begin_use(effects);
+  if (!error && censuses_.size() == kMostCensuses) error = Errc::overloaded;
+  if (error) return effects.call(std::move(handler), error, SubscriberCounts());
   SubscriberCounts own = subscribers_.count(query);
   Census census({++last_census_id_, std::move(query)}, std::move(own));
+  if (census.request_bytes() > kMostCensusBytes)
+    return effects.call(std::move(handler), make_error_code(Errc::too_large), SubscriberCounts());
   census.ask(members_, parts_.transport);
   censuses_.emplace(last_census_id_, OpenCensus{std::move(census), deadline_after(deadline), std::move(handler)});
   end_censuses(effects);
@@ -99,9 +106,7 @@ void ClusterBroker::set_view(ClusterMapPtr map, const std::set<NodeId>& excluded
   if (map_ && (!map || map->cluster != map_->cluster)) {
     end_all(Errc::not_applied, "this node has joined or left a cluster", effects);
     received_.clear();
-    members_.clear();
-    outbox_.begin_stream(0);
-    is_used_ = is_isolated_ = false;
+    is_isolated_ = false;
     lease_lost_at_.reset();
   }
   map_ = std::move(map);
@@ -150,11 +155,11 @@ void ClusterBroker::stop() {
 void ClusterBroker::update_members(Effects& effects) {
   members_.clear();
   for (const NodeRecord& node : map_->nodes) {
-    if (node.id == parts_.self || !cluster::is_member(&node) || excluded_.contains(node.id) || refusal()) continue;
+    if (node.id == parts_.self || !cluster::is_member(&node) || excluded_.contains(node.id)) continue;
     Peer peer{node.address, map_->cluster, node.id};
     if (parts_.transport.protocol_of(peer, kPubSubLane) != kBaseProtocol) members_.push_back(std::move(peer));
   }
-  outbox_.set_members(members_, effects);
+  outbox_.set_members(members_, map_->revision, effects);
   end_censuses(effects);
 }
 
@@ -175,7 +180,11 @@ void ClusterBroker::end_censuses(Effects& effects) {
   std::erase_if(censuses_, [](const auto& item) { return !item.second.handler; });
 }
 
+/// The next use begins a new stream, as after a crash. The former one would show a gap to members that have joined
+/// meanwhile.
 void ClusterBroker::end_all(std::error_code error, std::string_view cause, Effects& effects) {
+  is_used_ = false;
+  members_.clear();
   outbox_.fail_all(error, effects);
   for (Unconfirmed& waiting : std::exchange(unconfirmed_, {}))
     effects.call(std::move(waiting.handler), error);
@@ -187,7 +196,9 @@ void ClusterBroker::end_all(std::error_code error, std::string_view cause, Effec
 }
 
 void ClusterBroker::close_subscribers(std::error_code reason, std::string_view cause, Effects& effects) {
-  if (!subscribers_.empty() && !is_stopped_ && parts_.log) {
+  const bool is_gap = !subscribers_.empty() && !is_stopped_;
+  if (is_gap) ++parts_.metrics.message_gaps;
+  if (is_gap && parts_.log) {
     effects.call(parts_.log, LogLevel::warning,
                  fmt::format("ended the subscriptions on this node, which may miss messages, because {}. Their "
                              "clients must subscribe again",
@@ -219,15 +230,19 @@ bool ClusterBroker::receive(const LinkInfo& from, std::string_view payload, Effe
   if (!frame) return false;
   AckFrame ack{frame->position};
   if (map_ && from.cluster == map_->cluster) {
+    ack.map_revision = map_->revision;
     StreamPosition& last = received_[from.node];
     if (last.stream != frame->position.stream) last = {frame->position.stream, 0};
     const std::uint64_t number = frame->position.number;
-    if (knows_positions_ && number > last.number + (frame->message ? 1 : 0)) {
+    if (knows_positions_ && frame->settled > last.number) {
       const NodeRecord* const sender = map_->find(from.node);
       close_subscribers(
           Errc::message_gap,
           "messages of " + (sender != nullptr ? sender->name : to_string(from.node)) + " have not arrived", effects);
     }
+    last.number = std::max(last.number, frame->settled);
+    // After a new connection the sender begins again with the messages before this one.
+    if (knows_positions_ && number > last.number + 1) return true;
     if (frame->message && number > last.number && !subscribers_.empty())
       ack.receivers = subscribers_.deliver(std::make_shared<const Message>(*std::move(frame->message)), effects);
     last.number = std::max(last.number, number);
@@ -245,9 +260,11 @@ bool ClusterBroker::answer_census(const LinkInfo& from, std::string_view payload
     return member.node == from.node && member.cluster == from.cluster;
   };
   if (!begin_use(effects) && std::ranges::any_of(members_, is_asker))
-    reply = {census->id, true, outbox_.position(), subscribers_.count(census->query)};
-  static_cast<void>(
-      parts_.transport.reply(from.link, {static_cast<std::uint16_t>(MessageType::census_reply), encode(reply)}));
+    reply = {census->id, CensusReplyFrame::Status::complete, outbox_.position(), subscribers_.count(census->query)};
+  std::string bytes = encode(reply);
+  if (bytes.size() > kMostCensusBytes) bytes = encode(CensusReplyFrame{reply.id, CensusReplyFrame::Status::too_large});
+  if (!parts_.transport.has_room_for_reply(from.link, bytes.size())) bytes = encode(CensusReplyFrame{reply.id});
+  static_cast<void>(parts_.transport.reply(from.link, {static_cast<std::uint16_t>(MessageType::census_reply), bytes}));
   return true;
 }
 
@@ -263,7 +280,12 @@ void ClusterBroker::on_reply(const Peer& peer, Frame frame) {
 }
 
 void ClusterBroker::take_census_reply(NodeId member, const CensusReplyFrame& reply, Effects& effects) {
-  if (const auto open = censuses_.find(reply.id); open != censuses_.end()) open->second.census.on_reply(member, reply);
+  if (const auto open = censuses_.find(reply.id); open != censuses_.end()) {
+    open->second.census.on_reply(member, reply);
+    if (reply.status == CensusReplyFrame::Status::too_large)
+      effects.call(std::move(censuses_.extract(open).mapped().handler), make_error_code(Errc::too_large),
+                   SubscriberCounts());
+  }
   if (position_census_ && reply.id == position_census_id_ && position_census_->on_reply(member, reply)) {
     StreamPosition& last = received_[member];
     if (last.stream != reply.position.stream || last.number < reply.position.number) last = reply.position;

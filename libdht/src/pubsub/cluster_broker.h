@@ -17,6 +17,7 @@
 
 #include <dht/cluster_map.h>
 #include <dht/log.h>
+#include <dht/metrics.h>
 
 #include "pubsub/broker.h"
 #include "pubsub/census.h"
@@ -31,7 +32,8 @@ class ClusterBroker final : public Broker {
     Scheduler& scheduler;
     Transport& transport;
     RequestMemory& memory;
-    MessageLimits limits;
+    NodeMetrics& metrics;
+    std::size_t max_payload_bytes;
     LogSink log;
     std::function<void()> wake;  ///< makes the node call `run` soon; called under the broker's lock
   };

@@ -34,16 +34,17 @@ bool get_flag(FixedReader& in) { return in.get<std::uint8_t>() != 0; }
 
 }  // namespace
 
-std::string encode_publication_head(StreamPosition position, const Message* message) {
+std::string encode_publication_head(StreamPosition position, std::uint64_t settled, const Message* message) {
   return wire::encode_fixed([&](auto& out) {
     put_position(out, position);
+    out.put(settled);
     if (message != nullptr) put_message_head(out, *message);
   });
 }
 
 std::optional<PublicationFrame> decode_publication(std::string_view bytes) {
   FixedReader in(bytes);
-  PublicationFrame frame{get_position(in)};
+  PublicationFrame frame{get_position(in), in.get<std::uint64_t>()};
   if (in.left() > 0) frame.message = get_message(in);
   return wire::checked(std::move(frame), in);
 }
@@ -52,12 +53,13 @@ std::string encode(const AckFrame& ack) {
   return wire::encode_fixed([&](auto& out) {
     put_position(out, ack.position);
     out.put(ack.receivers);
+    out.put(ack.map_revision);
   });
 }
 
 std::optional<AckFrame> decode_ack(std::string_view bytes) {
   FixedReader in(bytes);
-  const AckFrame ack{get_position(in), in.get<std::uint64_t>()};
+  const AckFrame ack{get_position(in), in.get<std::uint64_t>(), in.get<std::uint64_t>()};
   return wire::checked(ack, in);
 }
 
@@ -82,7 +84,7 @@ std::optional<CensusFrame> decode_census(std::string_view bytes) {
 std::string encode(const CensusReplyFrame& reply) {
   return wire::encode_fixed([&](auto& out) {
     out.put(reply.id);
-    out.put(static_cast<std::uint8_t>(reply.sends_to_asker));
+    out.put(reply.status);
     put_position(out, reply.position);
     put_count(out, reply.counts);
     for (const auto& [name, count] : reply.counts) {
@@ -94,7 +96,7 @@ std::string encode(const CensusReplyFrame& reply) {
 
 std::optional<CensusReplyFrame> decode_census_reply(std::string_view bytes) {
   FixedReader in(bytes);
-  CensusReplyFrame reply{in.get<std::uint64_t>(), get_flag(in), get_position(in)};
+  CensusReplyFrame reply{in.get<std::uint64_t>(), in.get_enum(CensusReplyFrame::Status::too_large), get_position(in)};
   for (auto left = in.get<std::uint32_t>(); left > 0 && in.ok(); --left) {
     std::uint64_t& count = reply.counts[get_text(in)];
     count = in.get<std::uint64_t>();

@@ -25,17 +25,19 @@ struct StreamPosition {
 /// Without a message it only tells the number of the sender's last one.
 struct PublicationFrame {
   StreamPosition position{};
+  std::uint64_t settled = 0;  ///< the sender will send the receiver no message up to this number again
   std::optional<Message> message{};
 
   bool operator==(const PublicationFrame&) const = default;
 };
 /// The payload must follow these bytes. `message` may be null.
-std::string encode_publication_head(StreamPosition position, const Message* message);
+std::string encode_publication_head(StreamPosition position, std::uint64_t settled, const Message* message);
 std::optional<PublicationFrame> decode_publication(std::string_view bytes);
 
 struct AckFrame {
   StreamPosition position{};
   std::uint64_t receivers = 0;
+  std::uint64_t map_revision = 0;  ///< of the receiver
 
   bool operator==(const AckFrame&) const = default;
 };
@@ -52,8 +54,11 @@ std::string encode(const CensusFrame& census);
 std::optional<CensusFrame> decode_census(std::string_view bytes);
 
 struct CensusReplyFrame {
+  /// `complete`: the asker also gets every message after `position`.
+  enum class Status : std::uint8_t { ask_again, complete, too_large };
+
   std::uint64_t id = 0;
-  bool sends_to_asker = false;  ///< the asker gets every message after `position`
+  Status status = Status::ask_again;
   StreamPosition position{};
   SubscriberCounts counts{};
 

@@ -13,10 +13,12 @@ std::size_t share_of(const Delivery& delivery) noexcept {
 
 }  // namespace
 
-void Inbox::restrict(std::string prefix, std::shared_ptr<const std::atomic<bool>> is_revoked) {
+bool Inbox::restrict(std::string prefix, std::shared_ptr<const std::atomic<bool>> is_revoked) {
   const base::Lock lock(mutex_);
+  if (is_revoked_) return is_revoked_ == is_revoked;
   prefix_ = std::move(prefix);
   is_revoked_ = std::move(is_revoked);
+  return true;
 }
 
 bool Inbox::add(Delivery delivery, Effects& effects) {
@@ -59,7 +61,7 @@ std::optional<Delivery> Inbox::take() {
   return delivery;
 }
 
-std::error_code Inbox::end() const {
+std::error_code Inbox::closing_error() const {
   const base::Lock lock(mutex_);
   return deliveries_.empty() ? closure_ : std::error_code();
 }

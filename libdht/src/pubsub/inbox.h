@@ -24,8 +24,9 @@ class Inbox : public std::enable_shared_from_this<Inbox> {
   /// `wake` is called on any thread when an empty inbox gets a message, and when the inbox is closed.
   Inbox(std::size_t max_bytes, std::function<void()> wake) : max_bytes_(max_bytes), wake_(std::move(wake)) {}
 
-  /// From now on the inbox takes only channels with this prefix. A message closes it while `is_revoked` is true.
-  void restrict(std::string prefix, std::shared_ptr<const std::atomic<bool>> is_revoked);
+  /// From now on the inbox takes only channels with this prefix, and their next message closes it if `is_revoked` is
+  /// true. Returns false, and changes nothing, if the inbox has the rights of another token.
+  bool restrict(std::string prefix, std::shared_ptr<const std::atomic<bool>> is_revoked);
   /// Returns false if the subscriber does not get the message. At the limit all messages are dropped, and the inbox is
   /// closed with Errc::overloaded.
   bool add(Delivery delivery, Effects& effects);
@@ -33,7 +34,7 @@ class Inbox : public std::enable_shared_from_this<Inbox> {
 
   std::optional<Delivery> take();
   /// Why the inbox is closed. No error while it is open, or still has messages.
-  std::error_code end() const;
+  std::error_code closing_error() const;
   std::size_t size() const;
   /// Counts a message that several inboxes share only in part.
   std::size_t memory_bytes() const noexcept { return memory_bytes_.load(std::memory_order_relaxed); }

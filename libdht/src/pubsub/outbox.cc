@@ -21,10 +21,12 @@ void answer(Outbox::Publication& publication, std::error_code error, Effects& ef
 void Outbox::begin_stream(std::uint64_t id) {
   stream_ = id;
   finished_ = 0;
+  newest_map_revision_ = 0;
   members_.clear();
 }
 
-void Outbox::set_members(std::span<const Peer> members, Effects& effects) {
+void Outbox::set_members(std::span<const Peer> members, std::uint64_t map_revision, Effects& effects) {
+  map_revision_ = map_revision;
   std::map<NodeId, Member> former = std::exchange(members_, {});
   for (const Peer& peer : members) {
     auto known = former.extract(peer.node);
@@ -43,6 +45,7 @@ void Outbox::on_ack(NodeId member, const AckFrame& ack, Effects& effects) {
   const std::uint64_t number = ack.position.number;
   if (found == members_.end() || ack.position.stream != stream_ || number > position().number) return;
   found->second.acknowledged = std::max(found->second.acknowledged, number);
+  newest_map_revision_ = std::max(newest_map_revision_, ack.map_revision);
   if (number > finished_) in_flight_[number - finished_ - 1].receivers += ack.receivers;
   advance(effects);
 }
@@ -68,7 +71,7 @@ void Outbox::run(Instant now, Effects& effects) {
 }
 
 void Outbox::fail_all(std::error_code error, Effects& effects) {
-  finished_ = position().number;
+  begin_stream(0);
   in_flight_bytes_ = 0;
   for (Publication& publication : std::exchange(in_flight_, {}))
     answer(publication, Errc::outcome_unknown, effects);
@@ -82,7 +85,8 @@ bool Outbox::needs_run() const noexcept {
 }
 
 void Outbox::advance(Effects& effects) {
-  std::uint64_t acknowledged = UINT64_MAX;
+  // A newer map may have more members.
+  std::uint64_t acknowledged = map_revision_ < newest_map_revision_ ? 0 : UINT64_MAX;
   for (const auto& [id, member] : members_)
     acknowledged = std::min(acknowledged, member.acknowledged);
   for (;;) {
@@ -112,7 +116,8 @@ void Outbox::send_missing(Member& member) {
 }
 
 bool Outbox::send(Member& member, std::uint64_t number, const std::shared_ptr<const Message>& message) {
-  std::string head = encode_publication_head({stream_, number}, message.get());
+  std::string head =
+      encode_publication_head({stream_, number}, std::max(finished_, member.acknowledged), message.get());
   const SharedBytes payload{message, message ? std::string_view(message->payload) : std::string_view()};
   const bool is_shared = payload.bytes.size() >= kLeastSharedBytes;
   if (!is_shared) head.append(payload.bytes);
@@ -120,7 +125,7 @@ bool Outbox::send(Member& member, std::uint64_t number, const std::shared_ptr<co
       member.peer, kPubSubLane,
       {static_cast<std::uint16_t>(wire::MessageType::publication), head, is_shared ? &payload : nullptr});
   if (sent.error) return false;
-  // The former connection may have broken, although this node was not told yet. Then the member would see a gap.
+  // The former connection may have broken, although this node was not told yet. The member then ignores this frame.
   const bool is_new_connection = std::exchange(member.connection, sent.connection) != sent.connection;
   member.sent = is_new_connection && member.sent > member.acknowledged ? member.acknowledged : number;
   return true;

@@ -43,14 +43,14 @@ class Outbox {
   /// Call this only while no message waits.
   void begin_stream(std::uint64_t id);
   StreamPosition position() const noexcept { return {stream_, finished_ + in_flight_.size()}; }
-  void set_members(std::span<const Peer> members, Effects& effects);
+  void set_members(std::span<const Peer> members, std::uint64_t map_revision, Effects& effects);
 
   void add(Publication publication, Effects& effects);
   void on_ack(NodeId member, const AckFrame& ack, Effects& effects);
   void on_broken(NodeId member, ConnectionId connection);
   /// Ends the messages whose deadline has passed, and sends what a member lacks.
   void run(Instant now, Effects& effects);
-  /// A message that was sent already fails with Errc::outcome_unknown.
+  /// Ends the stream. A message that was sent already fails with Errc::outcome_unknown.
   void fail_all(std::error_code error, Effects& effects);
   bool needs_run() const noexcept;
 
@@ -70,6 +70,8 @@ class Outbox {
   Transport& transport_;
   SubscriberTable& subscribers_;
   std::map<NodeId, Member> members_;
+  std::uint64_t map_revision_ = 0;         ///< `members_` are those of this map
+  std::uint64_t newest_map_revision_ = 0;  ///< the highest in an acknowledgement
   std::uint64_t stream_ = 0;
   std::uint64_t finished_ = 0;  ///< the number of the last message before `in_flight_`
   std::deque<Publication> in_flight_;

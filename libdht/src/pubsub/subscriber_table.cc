@@ -8,10 +8,9 @@
 
 namespace dht::pubsub {
 
-std::error_code SubscriberTable::add(const std::shared_ptr<Inbox>& inbox, std::span<const Topic> topics,
-                                     const MessageLimits& limits) try {
+std::error_code SubscriberTable::add(const std::shared_ptr<Inbox>& inbox, std::span<const Topic> topics) try {
   for (const Topic& topic : topics) {
-    if (topic.name.size() > limits.max_key_bytes) return Errc::too_large;
+    if (topic.name.size() > kMaxChannelBytes) return Errc::too_large;
     Topics& known = topics_of(topic.kind);
     if (topic.kind == TopicKind::pattern && !known.contains(topic.name)) {
       known.emplace(topic.name, Subscribers{.pattern = std::make_shared<const std::string>(topic.name),

@@ -20,20 +20,17 @@
 
 namespace dht::pubsub {
 
-/// The limit of a key holds for a channel, and that of a value for a payload.
-struct MessageLimits {
-  std::size_t max_key_bytes = 0;
-  std::size_t max_value_bytes = 0;
+/// For a channel or pattern. Every pattern is matched against the whole channel of each message.
+inline constexpr std::size_t kMaxChannelBytes = 1024;
 
-  bool allows(const Message& message) const noexcept {
-    return message.channel.size() <= max_key_bytes && message.payload.size() <= max_value_bytes;
-  }
-};
+inline bool is_too_large(const Message& message, std::size_t max_payload_bytes) noexcept {
+  return message.channel.size() > kMaxChannelBytes || message.payload.size() > max_payload_bytes;
+}
 
 class SubscriberTable {
  public:
   /// After an error the inbox may have some of the topics.
-  std::error_code add(const std::shared_ptr<Inbox>& inbox, std::span<const Topic> topics, const MessageLimits& limits);
+  std::error_code add(const std::shared_ptr<Inbox>& inbox, std::span<const Topic> topics);
   void remove(const Inbox& inbox, std::span<const Topic> topics);
   /// Returns how often the message was put into an inbox.
   std::uint64_t deliver(const std::shared_ptr<const Message>& message, Effects& effects);

@@ -33,6 +33,13 @@ ChannelMessage copy_of(const pubsub::Delivery& delivery) {
           delivery.pattern ? std::optional(*delivery.pattern) : std::nullopt};
 }
 
+[[noreturn]] void throw_subscription_error(std::error_code error) {
+  throw std::system_error(error,
+                          error == Errc::overloaded
+                              ? "the subscription has ended, because its unread messages were over max_unread_bytes"
+                              : "subscription");
+}
+
 }  // namespace
 
 class Subscription::Impl {
@@ -67,7 +74,8 @@ class Subscription::Impl {
     if (!handler_) return;
     if (const std::optional<pubsub::Delivery> delivery = inbox_->take())
       return effects.call(std::move(handler_), std::error_code(), copy_of(*delivery));
-    if (const std::error_code error = inbox_->end()) effects.call(std::move(handler_), error, ChannelMessage());
+    if (const std::error_code error = inbox_->closing_error())
+      effects.call(std::move(handler_), error, ChannelMessage());
   }
 
   void interrupt(std::error_code error, std::optional<std::uint64_t> only_call = {}) {
@@ -167,7 +175,7 @@ ChannelMessage Subscription::next(std::error_code& error) { return await_message
 ChannelMessage Subscription::next() {
   std::error_code error;
   ChannelMessage message = next(error);
-  if (error) throw std::system_error(error, "subscription");
+  if (error) throw_subscription_error(error);
   return message;
 }
 
@@ -175,7 +183,7 @@ std::optional<ChannelMessage> Subscription::next(std::chrono::milliseconds time)
   std::error_code error;
   ChannelMessage message = await_message(time, error);
   if (error == Errc::unchanged) return std::nullopt;
-  if (error) throw std::system_error(error, "subscription");
+  if (error) throw_subscription_error(error);
   return message;
 }
 
@@ -213,7 +221,10 @@ std::uint64_t Table::publish(std::string_view channel, std::string_view payload,
 std::uint64_t Table::publish(std::string_view channel, std::string_view payload, const PublishOptions& options) {
   std::error_code error;
   const std::uint64_t receivers = publish(channel, payload, options, error);
-  if (error) throw_table_error(*this, error, "publishing", {});
+  const bool is_unknown = error == Errc::outcome_unknown;
+  if (error)
+    throw_table_error(*this, error, is_unknown ? "publishing, which may have reached some subscribers" : "publishing",
+                      {});
   return receivers;
 }
 

@@ -14,12 +14,12 @@ namespace dht::testing {
 
 class FakeBroker final : public pubsub::Broker {
  public:
-  explicit FakeBroker(pubsub::MessageLimits limits) noexcept : limits_(limits) {}
+  explicit FakeBroker(std::size_t max_payload_bytes) noexcept : max_payload_bytes_(max_payload_bytes) {}
 
   void publish(pubsub::Message message, std::chrono::milliseconds /*deadline*/, PublishHandler handler) override {
     pubsub::Effects effects;
     const std::lock_guard lock(mutex_);
-    if (!limits_.allows(message))
+    if (is_too_large(message, max_payload_bytes_))
       return effects.call(std::move(handler), make_error_code(Errc::too_large), std::uint64_t{0});
     const std::uint64_t receivers =
         subscribers_.deliver(std::make_shared<const pubsub::Message>(std::move(message)), effects);
@@ -29,7 +29,7 @@ class FakeBroker final : public pubsub::Broker {
                  std::chrono::milliseconds /*deadline*/, pubsub::ConfirmHandler handler) override {
     pubsub::Effects effects;
     const std::lock_guard lock(mutex_);
-    effects.call(std::move(handler), subscribers_.add(inbox, topics, limits_));
+    effects.call(std::move(handler), subscribers_.add(inbox, topics));
   }
   void unsubscribe(const pubsub::Inbox& inbox, std::span<const pubsub::Topic> topics) override {
     const std::lock_guard lock(mutex_);
@@ -48,7 +48,7 @@ class FakeBroker final : public pubsub::Broker {
   }
 
  private:
-  const pubsub::MessageLimits limits_;
+  const std::size_t max_payload_bytes_;
   std::mutex mutex_;
   pubsub::SubscriberTable subscribers_;
 };

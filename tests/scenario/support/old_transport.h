@@ -31,7 +31,7 @@ class OldTransport final : public dht::Transport {
   dht::SendResult send(const dht::Peer& peer, dht::Lane lane, dht::Frame frame) override {
     if (is_old_(peer) && dht::wire::MessageType{frame.type} == dht::wire::MessageType::transact) {
       const auto steps = dht::wire::decode_steps(frame.payload.substr(dht::wire::kRequestHeaderBytes));
-      CHECK((steps && std::ranges::none_of(*steps, dht::base::checks_type)));
+      CHECK((steps && std::ranges::none_of(*steps, dht::base::needs_protocol_3)));
     }
     return inner_.send(peer, lane, frame);
   }

@@ -111,7 +111,7 @@ if get_option('unity') == 'on'
   dht_by_file = static_library('dht_by_file',
     dht_base_sources, dht_codec_sources, dht_map_sources, dht_wire_sources, dht_agreement_sources,
     dht_lease_sources, dht_plan_sources, dht_leader_sources, dht_membership_sources, dht_replica_sources,
-    dht_storage_sources, dht_net_sources, dht_node_sources, dht_client_sources,
+    dht_storage_sources, dht_pubsub_sources, dht_net_sources, dht_node_sources, dht_client_sources,
     include_directories: [dht_include, dht_src], dependencies: [fmt_dep, asio_dep], build_by_default: false,
     cpp_args: dht_node_args, override_options: ['unity=off', 'optimization=0'])
 endif

@@ -68,10 +68,10 @@ TEST_CASE("a gap ends a subscription after its messages, and the limit ends it a
 }
 
 TEST_CASE("a subscription that is refused keeps no channel") {
-  testing::FakeTable table{{.max_key_bytes = 1000}};
+  testing::FakeTable table;
   CHECK(error_of_opening(table, {}) == Errc::invalid_argument);
   CHECK(error_of_opening(table, {.channels = {"a"}, .patterns = {std::string(300, '?')}}) == Errc::invalid_argument);
-  CHECK(error_of_opening(table, {.channels = {"a", std::string(1001, 'b')}}) == Errc::too_large);
+  CHECK(error_of_opening(table, {.channels = {"a", std::string(1025, 'b')}}) == Errc::too_large);
   CHECK(table.publish("a", "") == 0);
 }
 
@@ -87,11 +87,12 @@ TEST_CASE("each frame of pub/sub is read back, and no part of it is taken for a 
     const auto text = [&] { return std::string(random() % 20, static_cast<char>(random())); };
     const pubsub::StreamPosition position{random(), random()};
     const pubsub::Message message{pubsub::TopicKind::shard_channel, text(), text()};
-    check(pubsub::decode_publication, encode_publication_head(position, &message) + message.payload,
-          pubsub::PublicationFrame{position, message});
+    check(pubsub::decode_publication, encode_publication_head(position, seed, &message) + message.payload,
+          pubsub::PublicationFrame{position, seed, message});
     const pubsub::CensusFrame census{random(), {pubsub::TopicKind::pattern, true, {text(), text()}}};
     check(pubsub::decode_census, encode(census), census);
-    const pubsub::CensusReplyFrame reply{random(), true, position, {{text(), random()}, {text(), random()}}};
+    const pubsub::CensusReplyFrame reply{
+        random(), pubsub::CensusReplyFrame::Status::complete, position, {{text(), random()}, {text(), random()}}};
     check(pubsub::decode_census_reply, encode(reply), reply);
     const pubsub::SubscriptionFrame subscription{random(), {{pubsub::TopicKind::pattern, text()}}};
     check(pubsub::decode_subscription, encode(subscription), subscription);

@@ -151,6 +151,10 @@ void write_room(PageWriter& page, const MetricsSources& sources) {
       .value(sources.node.expired.load());
   page.counter("dhtd_evicted_total", "Entries that this node has evicted as their primary.")
       .value(sources.node.evicted.load());
+  page.counter("dhtd_published_messages_total", "Messages that the clients of this node have published.")
+      .value(sources.node.published_messages.load());
+  page.counter("dhtd_message_gaps_total", "How often this node has ended its subscriptions, which may miss messages.")
+      .value(sources.node.message_gaps.load());
   if (sources.storage_free_bytes)
     page.gauge("dhtd_storage_free_bytes", "Free space on the disk of --data-dir.").value(*sources.storage_free_bytes);
 }
