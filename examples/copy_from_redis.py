@@ -117,15 +117,22 @@ class Copier:
         # The time left does not depend on the clocks of the servers. It is read last, so that it is fresh.
         times_left = self._ask_source("PTTL", keys)
         pipeline = self._target.pipeline(transaction=False)
+        sent = []
         for key, value, left_ms in zip(keys, values, times_left):
             if value is not None and (left_ms > 0 or left_ms == PTTL_NO_END):
+                sent.append(key)
                 pipeline.set(key, value, px=left_ms if left_ms > 0 else None, nx=self._keeps_existing)
             else:
                 self.done["ended meanwhile"] += 1
         with errors_of("dhtd"):
             # The library's own exception would quote the value, which may be large or secret.
             replies = pipeline.execute(raise_on_error=False)
-            errors = [reply for reply in replies if isinstance(reply, Exception)]
+            errors = []
+            for key, reply in zip(sent, replies):
+                if "would look like a hash or set" in str(reply):
+                    self._leave_out(key, "a string that dhtd would take for a hash or set")
+                elif isinstance(reply, Exception):
+                    errors.append(reply)
             self.done["copied"] += replies.count(True)
             if self._keeps_existing:
                 self.done["kept in dhtd"] += replies.count(None)

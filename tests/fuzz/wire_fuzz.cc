@@ -156,7 +156,8 @@ void fuzz_pubsub(std::string_view bytes) {
   require_stable(pubsub::decode_census_reply, bytes);
   require_stable(pubsub::decode_subscription, bytes);
   if (const auto frame = pubsub::decode_publication(bytes); frame && frame->message)
-    require(encode_publication_head(frame->position, &*frame->message) + frame->message->payload == bytes);
+    require(encode_publication_head(frame->position, frame->settled, &*frame->message) + frame->message->payload ==
+            bytes);
   if (const auto deliveries = pubsub::decode_deliveries(bytes))
     require(pubsub::encode_deliveries(*deliveries).size() == bytes.size());
 }

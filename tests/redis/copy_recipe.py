@@ -17,6 +17,7 @@ RECIPE = pathlib.Path(__file__).resolve().parents[2] / "examples" / "copy_from_r
 RECIPE_OF_0_2_0 = pathlib.Path(__file__).resolve().parents[1] / "compatibility" / "0.2.0" / "examples" / RECIPE.name
 MIB = 1024 * 1024
 HOUR_MS = 3_600_000
+FORGED = b"\377dht-members/set\000\027\327\244\034"
 # More keys than one SCAN returns, and more bytes than one batch takes.
 STRINGS = {bytes(range(256)): b"\0\xff\r\n", b"empty": b"", b"k" * 65536: b"longest key",
            **{b"key%d" % i: b"%d" % i for i in range(1500)}, **{b"large%d" % i: b"v" * MIB for i in range(9)}}
@@ -59,8 +60,9 @@ def check_left_out_keys(source, target, ports):
     source.mset({"": "1", "k" * 65537: "1", "huge": "v" * (MIB + 1), "small": "1"})
     source.rpush(b"queue\xff", "job")
     source.zadd("ranks", {"anna": 1})
+    source.set("forged", FORGED)
     copy(*ports, code=3, says=["1 copied", "1 left out: type zset", r"Left out 'queue\xff': type list",
-                               "2 left out: key empty", "1 left out: value over"])
+                               "Left out 'forged': a string", "2 left out: key empty", "1 left out: value over"])
     require(target.keys() == [b"small"], "other keys than the small string were copied")
     copy(*ports, f"--max-value-bytes={2 * MIB}", code=1, says=["Stopped by dhtd", "over a limit"])
 

@@ -68,6 +68,7 @@ TEST_CASE("edits give the same results at old and new primaries") {
     CHECK(user.increment("visits", 5) == 5);
     CHECK(user.fields() == std::map<std::string, std::string>{{"name", "Anna"}, {"visits", "5"}});
     CHECK((table.get("{a}user")->ttl > 49s && table.get("{a}user")->ttl < 51s));
+    CHECK((user.get("name") == "Anna" && !user.get("absent")));
     const dht::Version version = table.get("{a}user")->version;
     CHECK_FALSE(user.erase("absent"));
 

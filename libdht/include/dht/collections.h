@@ -6,7 +6,7 @@
 //   user.increment("visits");
 //
 // The primary applies each change, so clients that change one entry at the same time need no retry. A change rewrites
-// the whole entry, and a read fetches the whole entry.
+// the whole entry.
 //
 // Errors: those of Table, and wrong_type.
 //
@@ -37,7 +37,7 @@ std::optional<std::map<std::string, std::string>> fields_of(std::string_view val
 /// Returns nullopt if the value is no set.
 std::optional<std::set<std::string>> members_of(std::string_view value);
 
-/// A change of a part of a value, for a transaction or a call that does not block:
+/// A change of a part of a value, or a search in it, for a transaction or a call that does not block:
 ///
 ///   table.transact({Edit(Edit::Kind::put_fields, {"name", "Anna"}).on("{7}user"), TransactionStep::add("{7}n", 1)});
 ///
@@ -61,6 +61,8 @@ class Edit {
     pop_members,         ///< count, random seed: the erased members as a set, or nullopt if there are none
     append,              ///< bytes: the new size of the string
     overwrite,           ///< offset, bytes: the new size of the string. Zero bytes fill a gap
+    find_fields,         ///< names: those of the fields that exist, as a hash, or nullopt. Changes nothing
+    find_members,        ///< members: the same, as a set
   };
 
   Edit(Kind kind, std::span<const std::string_view> words);

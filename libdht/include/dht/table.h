@@ -205,8 +205,8 @@ class Table {
     return do_read_changes(query, std::move(handler));
   }
   /// Sends a message to the subscribers of `channel` on all members (dht/subscription.h). Gives `handler` their number
-  /// once every member that is not down has the message. The limits are those of a key and a value. Cannot be
-  /// cancelled. After Errc::outcome_unknown some subscribers may have the message.
+  /// once every member that is not down has the message. A channel has at most 1 KiB, and a payload the
+  /// limit of a value. Cannot be cancelled. After Errc::outcome_unknown some subscribers may have the message.
   void publish(std::string_view channel, std::string_view payload, const PublishOptions& options,
                PublishHandler handler);
   /// A hint: the next operations use these keys, in this order. A table in memory can then load all their entries into

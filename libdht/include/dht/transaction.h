@@ -31,8 +31,9 @@ inline constexpr std::size_t kMaxTransactionSteps = 1024;
 /// the steps, for the values that they read, for the values in the result, and for the changed entries. Above it the
 /// error is Errc::too_large.
 inline constexpr std::size_t kMaxTransactionBytes = 8 * 1024 * 1024;
-/// A transaction fails with Errc::too_large if its edits rewrite more than this many bytes before the last one.
-inline constexpr std::size_t kMaxEditedBytes = 128 * 1024 * 1024;
+/// A transaction fails with Errc::too_large if its edits work on more than this many bytes of values before the last
+/// one.
+inline constexpr std::size_t kMaxEditedBytes = 64 * 1024 * 1024;
 
 /// The views need to be valid only during the call that takes the step.
 struct TransactionStep {
@@ -44,13 +45,13 @@ struct TransactionStep {
     /// its end; `ttl` is only for a new entry.
     add,
     expire,  ///< sets or removes the end of the entry, as `ttl` says; the entry gets a new version
-    edit,    ///< changes a part of a hash, a set or a string; `Edit::on` (dht/collections.h) makes such a step
+    edit,    ///< changes or reads a part of a value; `Edit::on` (dht/collections.h) makes such a step
   };
   /// For `expire`: the step is skipped unless this holds. `later` and `earlier` compare the new end with the present
   /// end. An entry without an end counts as ending last.
   enum class OnlyIf : std::uint8_t { always, has_no_ttl, has_ttl, later, earlier };
-  /// `string_before` and `string_after` also make the step fail with Errc::wrong_type if the value is a hash or set.
-  enum class Returns : std::uint8_t { nothing, value_before, value_after, string_before, string_after };
+  /// `string_before` is `value_before`, but makes the step fail with Errc::wrong_type if the value is a hash or set.
+  enum class Returns : std::uint8_t { nothing, value_before, value_after, string_before };
 
   Action action = Action::read;
   std::string_view key{};

@@ -29,7 +29,14 @@ inline void append_item(std::string& out, std::string_view item) {
 /// Removes the first item from `bytes`. Returns nullopt if there is no complete one.
 inline std::optional<std::string_view> take_item(std::string_view& bytes) noexcept {
   std::uint64_t size = 0;
-  if (!wire::take_varint(bytes, size) || size > bytes.size()) return std::nullopt;
+  // Most items are short, and every use of a collection walks over all of them.
+  if (!bytes.empty() && static_cast<std::uint8_t>(bytes.front()) < 0x80) {
+    size = static_cast<std::uint8_t>(bytes.front());
+    bytes.remove_prefix(1);
+  } else if (!wire::take_varint(bytes, size)) {
+    return std::nullopt;
+  }
+  if (size > bytes.size()) return std::nullopt;
   const std::string_view item(bytes.data(), size);
   bytes.remove_prefix(size);
   return item;

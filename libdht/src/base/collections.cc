@@ -27,6 +27,13 @@ std::int64_t edit_for_number(Table& table, const std::string& key, const Edit& e
   return *number;
 }
 
+std::optional<std::string> find_element(Table& table, const std::string& key, Edit::Kind kind, std::string_view name) {
+  const TransactionResult result = table.transact({Edit(kind, {name}).on(key)});
+  const std::optional<Value>& answer = result.steps.at(0).value;
+  const auto found = answer ? base::Collection::in(answer->view()) : std::nullopt;
+  return found ? std::optional<std::string>(found->find(name)) : std::nullopt;
+}
+
 std::map<std::string, std::string> copy_fields(const base::Collection& hash) {
   std::map<std::string, std::string> fields;
   for (const base::Element& field : hash)
@@ -61,8 +68,7 @@ std::optional<std::set<std::string>> members_of(std::string_view value) {
 Edit::Edit(Kind kind, std::span<const std::string_view> words) : bytes_(base::encode_edit(kind, words)) {}
 
 std::optional<std::string> Hash::get(std::string_view name) const {
-  return read_collection(*table_, key_, ValueType::hash,
-                         [name](const base::Collection& hash) { return std::optional<std::string>(hash.find(name)); });
+  return find_element(*table_, key_, Edit::Kind::find_fields, name);
 }
 
 std::map<std::string, std::string> Hash::fields() const {
@@ -82,8 +88,7 @@ std::int64_t Hash::increment(std::string_view name, std::int64_t amount) const {
 }
 
 bool Set::contains(std::string_view member) const {
-  return read_collection(*table_, key_, ValueType::set,
-                         [member](const base::Collection& set) { return set.find(member).has_value(); });
+  return find_element(*table_, key_, Edit::Kind::find_members, member).has_value();
 }
 
 std::set<std::string> Set::members() const { return read_collection(*table_, key_, ValueType::set, copy_members); }

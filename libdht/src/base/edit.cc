@@ -139,10 +139,27 @@ EditResult edit_collection(EditKind kind, std::string_view words, const Collecti
   return apply(before, named.front().name, named.front().value);
 }
 
+EditResult find_elements(const Collection& collection, std::vector<NamedElement> named) {
+  if (named.empty()) return {Errc::invalid_argument};
+  sort_by_name(named);
+  CollectionWriter found(collection.type());
+  std::size_t missing = named.size();
+  for (const Element& element : collection) {
+    if (find_sorted(named, element.name) == nullptr) continue;
+    found.add_items(element.bytes);
+    if (--missing == 0) break;
+  }
+  return {.answer = std::move(found).finish()};
+}
+
+/// Negative if the word is missing or no offset.
+std::int64_t take_offset(std::string_view& words) noexcept {
+  return parse_integer(take_item(words).value_or("")).value_or(-1);
+}
+
 EditResult edit_string(EditKind kind, std::string_view words, std::string_view before, std::size_t max_value_bytes) {
   if (Collection::in(before)) return {Errc::wrong_type};
-  const std::int64_t offset =
-      kind == EditKind::append ? std::ssize(before) : parse_integer(take_item(words).value_or("")).value_or(-1);
+  const std::int64_t offset = kind == EditKind::append ? std::ssize(before) : take_offset(words);
   const std::optional<std::string_view> bytes = take_item(words);
   if (offset < 0 || !bytes || !words.empty()) return {Errc::invalid_argument};
   const auto at = static_cast<std::uint64_t>(offset);
@@ -175,18 +192,31 @@ std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words
   return bytes;
 }
 
-bool may_grow(std::string_view edit) noexcept {
+bool is_search(std::string_view edit) noexcept {
+  return kind_of(edit) == EditKind::find_fields || kind_of(edit) == EditKind::find_members;
+}
+
+std::uint64_t most_growth(std::string_view edit) noexcept {
   const EditKind kind = kind_of(edit);
-  return kind != EditKind::erase_fields && kind != EditKind::erase_members && kind != EditKind::pop_members;
+  if (kind == EditKind::erase_fields || kind == EditKind::erase_members || kind == EditKind::pop_members ||
+      is_search(edit))
+    return 0;
+  if (kind != EditKind::overwrite) return edit.size();
+  std::string_view words = edit.substr(1);
+  const auto offset = static_cast<std::uint64_t>(take_offset(words));
+  return edit.size() + (offset <= kMaxValueBytes ? offset : 0);
 }
 
 EditResult apply_edit(std::string_view edit, std::optional<std::string_view> value, std::size_t max_value_bytes) {
   const EditKind kind = kind_of(edit);
-  if (kind > EditKind::overwrite) return {Errc::invalid_argument};
+  if (kind > EditKind::find_members) return {Errc::invalid_argument};
   const std::string_view words = edit.substr(1);
-  if (kind >= EditKind::append) return edit_string(kind, words, value.value_or(""), max_value_bytes);
-  const auto before = Collection::in(value, kind < EditKind::add_members ? ValueType::hash : ValueType::set);
+  if (kind == EditKind::append || kind == EditKind::overwrite)
+    return edit_string(kind, words, value.value_or(""), max_value_bytes);
+  const bool is_for_hash = kind < EditKind::add_members || kind == EditKind::find_fields;
+  const auto before = Collection::in(value, is_for_hash ? ValueType::hash : ValueType::set);
   if (!before) return {Errc::wrong_type};
+  if (is_search(edit)) return find_elements(*before, elements_in(words, /*has_values=*/false));
   EditResult result = edit_collection(kind, words, *before);
   if (result.value && result.value->size() > std::max(max_value_bytes, value.value_or("").size()))
     return {Errc::too_large};

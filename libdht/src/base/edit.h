@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -25,8 +26,10 @@ struct EditResult {
 };
 
 std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words);
-/// False for an edit that only erases, which must work when memory is full.
-bool may_grow(std::string_view edit) noexcept;
+/// True for the kinds that change nothing.
+bool is_search(std::string_view edit) noexcept;
+/// About the most bytes that the edit adds. Zero if it only erases, which must work when memory is full.
+std::uint64_t most_growth(std::string_view edit) noexcept;
 /// `edit` may be malformed. A value that is over the limit already may still shrink.
 EditResult apply_edit(std::string_view edit, std::optional<std::string_view> value, std::size_t max_value_bytes);
 

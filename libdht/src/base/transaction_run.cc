@@ -161,9 +161,12 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
                                          std::uint64_t now_ms, Function<Version()>& next_version) {
   std::optional<StoredEntry>& entry = state.entry;
   result.existed = entry.has_value();
-  if (step.action == Action::edit && edited_bytes_ > kMaxEditedBytes) return Errc::too_large;
-  if (step.returns >= Returns::string_before && entry && Collection::in(entry->value.view()))
-    result.error = Errc::wrong_type;
+  if (needs_protocol_3(step)) {
+    if (edited_bytes_ > kMaxEditedBytes) return Errc::too_large;
+    const std::string_view value = entry ? entry->value.view() : "";
+    edited_bytes_ += value.size();
+    if (step.returns == Returns::string_before && Collection::in(value)) result.error = Errc::wrong_type;
+  }
   const Returns returns = result.error || step.action == Action::edit ? Returns::nothing : step.returns;
   if ((returns == Returns::value_before || returns == Returns::string_before) && entry) result.value = entry->value;
   const bool holds = entry ? step.condition.holds(entry->version, entry->value.view()) : step.condition.holds(0);
@@ -206,14 +209,13 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   if (!entry) return {};
   result.version = entry->version;
   result.ttl = ttl_at(now_ms, entry->expires_at_ms);
-  if (returns == Returns::value_after || returns == Returns::string_after) result.value = entry->value;
+  if (returns == Returns::value_after) result.value = entry->value;
   return {};
 }
 
 /// Returns true if the entry has changed.
 bool TransactionRun::edit(const TransactionStep& step, std::optional<StoredEntry>& entry, StepResult& result,
                           std::uint64_t now_ms) {
-  if (entry) edited_bytes_ += entry->value.size();
   EditResult edited =
       apply_edit(step.value, entry ? std::optional(entry->value.view()) : std::nullopt, max_value_bytes_);
   result.error = edited.error;

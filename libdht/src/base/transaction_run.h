@@ -19,6 +19,8 @@
 #include <dht/table.h>
 #include <dht/transaction.h>
 
+#include "base/edit.h"
+
 namespace dht::base {
 
 /// Returns the time left until `expires_at_ms`, never below zero. Returns nullopt if `expires_at_ms` is zero, which
@@ -36,13 +38,15 @@ inline std::error_code check_key(std::string_view key, std::size_t max_key_bytes
 std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,
                             std::size_t max_value_bytes) noexcept;
 
-inline bool only_reads(std::span<const TransactionStep> steps) noexcept {
-  return std::ranges::count(steps, TransactionStep::Action::read, &TransactionStep::action) == std::ssize(steps);
+inline bool is_read(const TransactionStep& step) noexcept {
+  return step.action == TransactionStep::Action::read ||
+         (step.action == TransactionStep::Action::edit && is_search(step.value));
 }
 
-/// True for the steps that protocol version 2 lacks.
-inline bool checks_type(const TransactionStep& step) noexcept {
-  return step.action == TransactionStep::Action::edit || step.returns >= TransactionStep::Returns::string_before;
+inline bool only_reads(std::span<const TransactionStep> steps) noexcept { return std::ranges::all_of(steps, is_read); }
+
+inline bool needs_protocol_3(const TransactionStep& step) noexcept {
+  return step.action == TransactionStep::Action::edit || step.returns == TransactionStep::Returns::string_before;
 }
 
 /// Zero means that the key is absent.

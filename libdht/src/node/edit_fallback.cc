@@ -12,11 +12,6 @@ namespace {
 /// Stands for the version that the primary will give.
 constexpr Version kPendingVersion = UINT64_MAX;
 
-/// An addition to a hash or set fails at every primary. Only the error differs.
-bool is_checked_addition(const TransactionStep& step) noexcept {
-  return step.action == TransactionStep::Action::add && step.returns == TransactionStep::Returns::string_after;
-}
-
 /// The step that turns the entry that was read into `state`.
 TransactionStep storing_step(const base::TransactionRun::KeyState& state, std::uint64_t expiry_before_ms) {
   const Precondition unchanged = base::has_version(state.version_before);
@@ -44,18 +39,6 @@ void EditFallback::run(OperationId id) {
   });
   if (!is_in_flight) return;
   attempt->steps = wire::decode_steps(attempt->body).value_or(std::vector<TransactionStep>());
-  const auto needs_read = [](const TransactionStep& step) {
-    return base::checks_type(step) && !is_checked_addition(step);
-  };
-  if (std::ranges::any_of(attempt->steps, needs_read)) return read(attempt);
-  for (TransactionStep& step : attempt->steps) {
-    if (is_checked_addition(step)) step.returns = TransactionStep::Returns::value_after;
-  }
-  write(*attempt, attempt->steps,
-        [this, id](std::error_code error, TransactionResult result) { answer(id, error, std::move(result)); });
-}
-
-void EditFallback::read(const std::shared_ptr<Attempt>& attempt) {
   attempt->run = std::make_unique<base::TransactionRun>(attempt->steps);
   std::vector<TransactionStep> reads;
   for (const base::TransactionRun::KeyState& state : attempt->run->keys())
@@ -79,14 +62,13 @@ void EditFallback::decide(const std::shared_ptr<Attempt>& attempt, TransactionRe
   std::vector<TransactionStep> writes;
   for (std::size_t i = 0; i < run.keys().size(); ++i)
     writes.push_back(storing_step(run.keys()[i], expiries_ms[i]));
-  write(*attempt, writes, [this, attempt](std::error_code failure, const TransactionResult& written) {
-    end_write(*attempt, failure, written);
-  });
-}
-
-void EditFallback::write(const Attempt& attempt, std::span<const TransactionStep> steps, TransactionHandler handler) {
-  if (parts_.operations.visit(attempt.id, [](Operation& operation) { operation.state = Operation::State::in_replica; }))
-    parts_.transact(steps, time_left(attempt), std::move(handler));
+  if (!parts_.operations.visit(attempt->id,
+                               [](Operation& operation) { operation.state = Operation::State::in_replica; }))
+    return;
+  parts_.transact(writes, time_left(*attempt),
+                  [this, attempt](std::error_code failure, const TransactionResult& written) {
+                    end_write(*attempt, failure, written);
+                  });
 }
 
 void EditFallback::end_write(Attempt& attempt, std::error_code error, const TransactionResult& written) {

@@ -1,4 +1,4 @@
-// EditFallback: applies a transaction with edits although its primary speaks only protocol version 2. It reads the
+// EditFallback: applies a transaction with edits although its primary may speak only protocol version 2. It reads the
 // entries, runs the steps on this node, and writes the changed entries if no other client has changed them. Otherwise
 // the transaction is routed again.
 //
@@ -37,9 +37,7 @@ class EditFallback {
  private:
   struct Attempt;
 
-  void read(const std::shared_ptr<Attempt>& attempt);
   void decide(const std::shared_ptr<Attempt>& attempt, TransactionResult read);
-  void write(const Attempt& attempt, std::span<const TransactionStep> steps, TransactionHandler handler);
   void end_write(Attempt& attempt, std::error_code error, const TransactionResult& written);
   void answer(OperationId id, std::error_code error, TransactionResult result = {});
   TransactionOptions time_left(const Attempt& attempt) const;

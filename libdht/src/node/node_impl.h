@@ -111,7 +111,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
 
   // node::SessionHost
   void route_in_current_session(OperationId id) override { current()->requests().route(id); }
-  void edit_without_primary(OperationId id) override { edit_fallback_.run(id); }
+  void run_edit_fallback(OperationId id) override { edit_fallback_.run(id); }
   void wake_housekeeping() override;
   void wake_eviction() override;
   void wake_copies() override { copies_.wake(); }
@@ -168,13 +168,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
                                      std::bind_front(&Impl::transact, this),
                                      std::bind_front(&Impl::route_in_current_session, this)}};
   const std::shared_ptr<pubsub::ClusterBroker> broker_ = std::make_shared<pubsub::ClusterBroker>(
-      pubsub::ClusterBroker::Parts{id_,
-                                   strand_,
-                                   *parts_.transport,
-                                   *request_memory_,
-                                   {options_.max_key_bytes, options_.max_value_bytes},
-                                   options_.log,
-                                   [this] { wake_housekeeping(); }});
+      pubsub::ClusterBroker::Parts{id_, strand_, *parts_.transport, *request_memory_, metrics_,
+                                   options_.max_value_bytes, options_.log, [this] { wake_housekeeping(); }});
 
   mutable std::mutex sessions_mutex_;
   SessionPtr session_;

@@ -59,7 +59,7 @@ TransactionStep get_step(FixedReader& in) {
   step.condition.kind = in.get_enum(Precondition::Kind::value);
   step.skips = in.get<std::uint8_t>() != 0;
   step.only_if = in.get_enum(TransactionStep::OnlyIf::earlier);
-  step.returns = in.get_enum(TransactionStep::Returns::string_after);
+  step.returns = in.get_enum(TransactionStep::Returns::string_before);
   step.condition.version = in.get<std::uint64_t>();
   step.amount = in.get<std::int64_t>();
   step.ttl = get_ttl(in);

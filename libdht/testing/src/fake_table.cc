@@ -49,7 +49,7 @@ FakeTable::~FakeTable() {
 }
 
 std::shared_ptr<FakeBroker> FakeTable::make_broker() const {
-  return std::make_shared<FakeBroker>(pubsub::MessageLimits{limits_.max_key_bytes, limits_.max_value_bytes});
+  return std::make_shared<FakeBroker>(limits_.max_value_bytes);
 }
 
 void FakeTable::advance_time(std::chrono::milliseconds time) {

@@ -76,6 +76,7 @@ def check():
         lock.reacquire()
         expect(0 < client.ttl(lock.name) <= 1000, True)
     expect(lock.locked(), False)
+    expect(client.publish(f"py-{PORT}", "nobody listens"), 0)
     if not IS_CLUSTER:
         check_watch()
 

@@ -27,6 +27,20 @@ TEST_CASE("a token's prefix limits channels, patterns and counts") {
   CHECK(server.wire.ask("PUBSUB CHANNELS\nPUBSUB NUMSUB salary") == "*0\r\n*2\r\n$6\r\nsalary\r\n:0\r\n");
 }
 
+TEST_CASE("a subscription with another token ends those of the first one") {
+  FakeService server{.options = kWithTokens};
+  server.wire.ask("HELLO 3 AUTH write write\nSUBSCRIBE news\nAUTH shop");
+  CHECK(server.wire.ask("SUBSCRIBE shop/news").starts_with("-NOPERM"));
+  CHECK(server.wire.session().end() == listener::SessionEnd::close);
+}
+
+TEST_CASE_FIXTURE(FakeService, "a transaction reads many fields of a large hash") {
+  dht::Hash(table, "h").put("large", std::string(60'000, 'v'));
+  dht::Hash(table, "h").put("small", "1");
+  CHECK(wire.ask("MULTI" + repeated("\nHGET h small", 1000) + "\nEXEC")
+            .ends_with("*1000\r\n" + repeated("$1\r\n1\r\n", 1000)));
+}
+
 TEST_CASE("a subscriber whose token is removed gets no further message") {
   FakeService server{.options = kWithTokens};
   server.wire.ask("AUTH write\nSUBSCRIBE news");
@@ -117,6 +131,24 @@ TEST_CASE_FIXTURE(FakeService, "no command on strings forges a hash") {
     CHECK(wire.receive().starts_with("-ERR nothing was changed, because this string would look like a hash"));
   }
   CHECK(table.size() == 3);
+}
+
+TEST_CASE_FIXTURE(FakeService, "a command combines only so many members") {
+  std::string command = "SADD s";
+  for (int member = 0; member < 1000; ++member)
+    command += ' ' + std::to_string(member);
+  wire.ask(command);
+  CHECK(wire.ask("SINTERCARD 500" + repeated(" s", 500)) == ":1000\r\n");
+  CHECK(wire.ask("SINTERCARD 501" + repeated(" s", 501)).find("at most 500,000 members") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(FakeService, "a pipeline of slow commands lets other connections take their turn") {
+  dht::Instant now;
+  service.now = [&] { return now = now + std::chrono::milliseconds(10); };
+  wire.session().take(repeated("PING\n", 30));
+  wire.session().resume();
+  CHECK(wire.session().output() == repeated("+PONG\r\n", 16));
+  CHECK(wire.receive() == repeated("+PONG\r\n", 30));
 }
 
 TEST_CASE("a reply that repeats fields has the limit of a batch") {

@@ -35,7 +35,9 @@ TEST_CASE_FIXTURE(BatchInFlight, "after a definite failure the commands of a bat
   CHECK(table.transactions.size() == 2);
   CHECK(answer({}, {.steps = {{.is_done = true}}}) == "+OK\r\n");
   CHECK(answer({}, {.steps = {{.value = dht::Value("x")}}}) == "$1\r\nx\r\n");
-  CHECK(answer(dht::Errc::not_an_integer).starts_with("-ERR value is not an integer"));
+  CHECK(answer(dht::Errc::not_an_integer).empty());
+  table.answer(0, "x");  // a hash or set would be another error
+  CHECK(wire.receive().starts_with("-ERR value is not an integer"));
   CHECK(table.transactions.size() == 4);
 }
 

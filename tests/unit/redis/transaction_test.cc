@@ -42,7 +42,7 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "EXEC changes nothing") {
     CHECK(wire.ask("EXEC").starts_with("*1026\r\n-ERR "));
   }
   SUBCASE("with too many steps after a command on the whole table") {
-    wire.ask("MULTI\nINCR b\nDBSIZE" + repeated("\nAPPEND a x", 1024));
+    wire.ask("MULTI\nINCR b\nDBSIZE" + repeated("\nSETBIT a 1 1", 1024));
     CHECK(wire.ask("EXEC").starts_with("*1026\r\n-ERR "));
   }
   SUBCASE("with too many bytes in one slot") {
@@ -68,8 +68,8 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "DEL takes more keys of one slot than 
 }
 
 TEST_CASE_FIXTURE(ServiceOver<HeldTable>,
-                  "APPEND is repeated after another client's write, never after an unknown outcome") {
-  wire.ask("APPEND a x");
+                  "SETBIT is repeated after another client's write, never after an unknown outcome") {
+  wire.ask("SETBIT a 1 1");
   for (const dht::Errc error : {dht::Errc::precondition_failed, dht::Errc::outcome_unknown}) {
     table.transactions.back()({}, {.steps = {dht::StepResult{}}});
     wire.run();

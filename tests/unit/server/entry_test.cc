@@ -160,7 +160,7 @@ TEST_CASE("each wrong parameter of an entry is refused with a sentence about it"
 TEST_CASE("/kv refuses parameters that it does not know, and /db ignores them") {
   check_refused(http_request("PUT /kv/k?tll=5", "v"), "'tll', and takes only: ttl, keep-ttl");
   check_refused(http_request("PUT /kv/k?add=5", "v"), "'add', and takes only: ttl, keep-ttl");
-  check_refused(http_request("DELETE /kv/k?ttl=5"), "takes no parameters");
+  check_refused(http_request("DELETE /kv/k?ttl=5"), "takes only: field, member");
   ServerDouble server;
   CHECK(status_of(server.exchange(http_request("PUT /db/k?tll=5&x", "v"))) == "200");
 }

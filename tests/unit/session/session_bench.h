@@ -90,7 +90,7 @@ struct SessionBench final : node::SessionHost {
   }
 
   void route_in_current_session(OperationId id) override { routed_elsewhere.push_back(id); }
-  void edit_without_primary(OperationId /*id*/) override {}
+  void run_edit_fallback(OperationId /*id*/) override {}
   void wake_housekeeping() override {}
   void wake_eviction() override {}
   void wake_copies() override {}

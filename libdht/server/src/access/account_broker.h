@@ -28,7 +28,11 @@ class AccountBroker final : public dht::pubsub::Broker {
       return account_.authorize(Role::read, topic.kind == dht::pubsub::TopicKind::pattern ? prefix : topic.name);
     };
     if (!std::ranges::all_of(topics, is_allowed)) return handler(dht::Errc::access_denied);
-    inbox->restrict(prefix, account_.revocation());
+    if (!inbox->restrict(prefix, account_.revocation())) {
+      dht::pubsub::Effects effects;
+      inbox->close(dht::Errc::access_denied, effects);
+      return handler(dht::Errc::access_denied);
+    }
     inner_->subscribe(inbox, topics, deadline, std::move(handler));
   }
   void unsubscribe(const dht::pubsub::Inbox& inbox, std::span<const dht::pubsub::Topic> topics) override {

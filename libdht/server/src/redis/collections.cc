@@ -133,7 +133,7 @@ Translation count_elements(const CommandCall& call, ValueType type) {
 }
 
 Translation has_element(const CommandCall& call, ValueType type) {
-  return read_collection(call.key(), type, [name = std::string(call[2])](ReplyWriter& out, const Collection& all) {
+  return read_named(call, type, [name = std::string(call[2])](ReplyWriter& out, const Collection& all) {
     out.integer(all.find(name) ? 1 : 0);
   });
 }

@@ -1,4 +1,5 @@
-// What the commands on hashes and on sets have in common. A read fetches the whole entry, and a change is an edit.
+// What the commands on hashes and on sets have in common. A change, and a read of named elements, is an edit. Other
+// reads fetch the whole entry.
 //
 // Thread rule: called on the connection's thread. The reply functions may run on any thread.
 #pragma once
@@ -31,16 +32,35 @@ inline std::optional<Collection> collection_in(const dht::StepResult& read, Valu
   return Collection::in(read.value ? std::optional(read.value->view()) : std::nullopt, type);
 }
 
-/// Calls `reply` with the ReplyWriter and the Collection, unless the value has another type.
+/// Returns true after it has answered an edit that has failed.
+bool reply_if_failed(ReplyWriter& out, const dht::StepResult& edited);
+
+/// Calls `reply` with the ReplyWriter and the Collection that the step has given, unless the value has another type.
+template <typename Reply>
+ReplyFunction reply_with_collection(ValueType type, Reply reply) {
+  return [type, reply = std::move(reply)](ReplyWriter& out, StepResults results) {
+    if (reply_if_failed(out, results[0])) return;
+    if (const std::optional<Collection> collection = collection_in(results[0], type)) {
+      reply(out, *collection);
+    } else {
+      out.error(kWrongType);
+    }
+  };
+}
+
 template <typename Reply>
 Translation read_collection(std::string_view key, ValueType type, Reply reply) {
-  return {{Step::read(key)}, [type, reply = std::move(reply)](ReplyWriter& out, StepResults results) {
-            if (const std::optional<Collection> collection = collection_in(results[0], type)) {
-              reply(out, *collection);
-            } else {
-              out.error(kWrongType);
-            }
-          }};
+  return {{Step::read(key)}, reply_with_collection(type, std::move(reply))};
+}
+
+/// Like `read_collection`, but the Collection may have only the elements that the words after the key name.
+template <typename Reply>
+Translation read_named(const CommandCall& call, ValueType type, Reply reply) {
+  Translation translation =
+      edit_value(call.key(), type == ValueType::hash ? EditKind::find_fields : EditKind::find_members,
+                 call.arguments.subspan(2), reply_with_collection(type, std::move(reply)));
+  if (translation.value->size() > call.service.limits.max_value_bytes) translation.steps = {Step::read(call.key())};
+  return translation;
 }
 
 /// The elements in the order of Redis, which sorts a small set of integers.
@@ -49,8 +69,6 @@ std::vector<Element> elements_of(const Collection& collection);
 std::vector<std::optional<std::string_view>> find_each(const Collection& collection, Arguments names);
 std::string new_random_seed(const CommandCall& call);
 
-/// Returns true after it has answered an edit that has failed.
-bool reply_if_failed(ReplyWriter& out, const dht::StepResult& edited);
 /// Answers the integer that an edit has computed.
 void reply_edit_number(ReplyWriter& out, StepResults results);
 /// An edit with the words after the key.

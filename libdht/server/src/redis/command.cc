@@ -16,12 +16,20 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
     Translation translation = checked_translation(call);
     const std::size_t steps = translation.steps.size();
     if (!translation.decide && steps > 0 && steps <= dht::kMaxTransactionSteps) {
-      call.table().transact(translation.steps, {kDeadline},
-                            [replier = std::move(replier), reply = std::move(translation.reply)](
-                                std::error_code error, const dht::TransactionResult& result) mutable {
-                              if (error) return replier.send_error(error);
-                              replier.send([&](ReplyWriter& out) { reply(out, result.steps); });
-                            });
+      const Step& first = translation.steps.front();
+      std::string counter(first.action == Step::Action::add ? first.key : "");
+      call.table().transact(
+          translation.steps, {kDeadline},
+          [&table = call.table(), counter = std::move(counter), replier = std::move(replier),
+           reply = std::move(translation.reply)](std::error_code error, const dht::TransactionResult& result) mutable {
+            if (error == dht::Errc::not_an_integer) {
+              return find_addition_error(table, counter, [late = std::move(replier)](std::error_code cause) mutable {
+                late.send_error(cause);
+              });
+            }
+            if (error) return replier.send_error(error);
+            replier.send([&](ReplyWriter& out) { reply(out, result.steps); });
+          });
       return;
     }
   }
@@ -116,6 +124,14 @@ Translation checked_translation(const CommandCall& call) {
   return translation;
 }
 
+void find_addition_error(dht::Table& table, std::string_view key, dht::Function<void(std::error_code)> handler) {
+  table.get(key, {kDeadline},
+            [handler = std::move(handler)](std::error_code /*error*/, const std::optional<dht::Entry>& entry) mutable {
+              handler(entry && dht::base::Collection::in(entry->value.view()) ? dht::Errc::wrong_type
+                                                                              : dht::Errc::not_an_integer);
+            });
+}
+
 void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
   const Command& command = call.command;
   try {
@@ -127,9 +143,9 @@ void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
   if (command.run != nullptr && command.run(call, replier)) return;
   if (command.translate != nullptr) return run_on_keys(call, slots, replier);
   if (command.answer != nullptr) return replier.send([&](ReplyWriter& out) { command.answer(call, out); });
-  if (command.ask != nullptr)
-    return command.ask(call,
-                       [replier = std::move(replier)](const std::string& reply) mutable { replier.send_raw(reply); });
+  if (command.call_broker != nullptr)
+    return command.call_broker(
+        call, [replier = std::move(replier)](const std::string& reply) mutable { replier.send_raw(reply); });
   run_walk(*command.walk(call), replier);
 }
 

@@ -58,7 +58,7 @@ struct Command {
   void (*answer)(const CommandCall&, ReplyWriter&) = nullptr;        ///< for a command that needs no entry
   std::shared_ptr<TableWalk> (*walk)(const CommandCall&) = nullptr;  ///< for a command on the whole table
   /// For a command of pub/sub. In a transaction it runs last, so that a subscriber finds all its changes.
-  void (*ask)(const CommandCall&, ReplyHandler) = nullptr;
+  void (*call_broker)(const CommandCall&, ReplyHandler) = nullptr;
   /// Optional, and tried first: a fast path, or a command that needs the Replier itself. Returns false, and leaves the
   /// Replier untouched, if one of the functions above must do the work. Never called for a queued command.
   bool (*run)(const CommandCall&, Replier&) = nullptr;
@@ -70,6 +70,7 @@ struct Command {
 
   /// The role that a client needs for this command.
   access::Role role() const noexcept { return access == Access::writes ? access::Role::write : least_role; }
+  bool is_of_pubsub() const noexcept { return call_broker != nullptr || (is_for_subscribers && run != nullptr); }
   bool is_subcommand() const noexcept { return name.find('|') != std::string_view::npos; }
   /// Empty unless this is a subcommand.
   std::string_view parent_name() const noexcept { return name.substr(0, is_subcommand() ? name.find('|') : 0); }
@@ -87,8 +88,8 @@ struct QueuedCommands {
   std::size_t keys = 0;
   std::size_t without_keys = 0;  ///< the number of commands that have no keys, plus their size in KiB
   bool writes = false;
-  bool publishes = false;  ///< see `Command::ask`
-  bool has_error = false;  ///< a command was refused, so EXEC must fail
+  bool calls_broker = false;  ///< see `Command::call_broker`
+  bool has_error = false;     ///< a command was refused, so EXEC must fail
 };
 
 /// What a connection remembers between its commands.
@@ -158,6 +159,9 @@ void check_entry(const listener::ConnectionLimits& limits, std::string_view key,
 /// Calls the command's `translate`. Throws CommandError if the table would refuse a step, so that a command on several
 /// slots is refused as a whole.
 Translation checked_translation(const CommandCall& call);
+/// A table fails an addition to a hash or set with Errc::not_an_integer. This reads the entry, and gives `handler` that
+/// error or Errc::wrong_type.
+void find_addition_error(dht::Table& table, std::string_view key, dht::Function<void(std::error_code)> handler);
 /// Carries out a command that is not queued, and sends its reply. After a CommandError the Replier is unused.
 void run_command(const CommandCall& call, SlotUse slots, Replier& replier);
 void run_walk(TableWalk& walk, Replier& replier);

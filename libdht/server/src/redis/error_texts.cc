@@ -68,7 +68,9 @@ std::string message_error_text(std::error_code error) {
   if (error == Errc::access_denied)
     return "NOPERM the command was not carried out: a channel is outside the token's prefix.";
   if (error == Errc::too_large)
-    return limit_text("a channel has at most --max-key-bytes, and a message --max-value-bytes");
+    return limit_text(
+        "a channel has at most 1 KiB, a message --max-value-bytes, and the channels of one node in PUBSUB 8 "
+        "MiB");
   if (error == Errc::invalid_argument)
     return limit_text("at most 255 characters follow the first wildcard of a pattern");
   return error_text(error);

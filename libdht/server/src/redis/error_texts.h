@@ -24,7 +24,8 @@ std::string message_error_text(std::error_code error);
 inline constexpr std::string_view kStepsLimit =
     "a transaction has at most 1024 steps and watched keys in one hash slot";
 inline constexpr std::string_view kTransactionBytesLimit =
-    "a transaction reads or writes at most 8 MiB, and rewrites at most 128 MiB, in one hash slot";
+    "a transaction reads or writes at most 8 MiB, and works on at most 64 MiB of hashes, sets and strings, in one "
+    "hash slot";
 inline constexpr std::string_view kReplyLimit = "the reply would be larger than --max-batch-bytes";
 /// `what` is "key" or "value".
 std::string size_limit(std::string_view what, std::size_t limit_bytes);

@@ -1,5 +1,6 @@
 #include "redis/redis_session.h"
 
+#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
@@ -14,6 +15,9 @@ namespace {
 constexpr std::size_t kCommandsTogether = 32;
 /// After this many commands the other connections of the worker get their turn.
 constexpr std::uint64_t kCommandsInARow = 512;
+/// The same after this time, because a small command may work on a large entry.
+constexpr std::chrono::milliseconds kLongestTurn{5};
+constexpr std::uint64_t kCommandsPerClockReading = 8;
 /// An incomplete command makes progress each time this many more bytes have arrived.
 constexpr std::size_t kProgressBytes = 1024;
 /// EXEC answers all commands without keys in one step, and INFO or COMMAND take long.
@@ -156,10 +160,13 @@ void RedisSession::resume() {
   write_messages();
   if (refusal_ && !is_closing_) return continue_refusing();
   std::uint64_t begun = 0;
+  dht::Instant end_of_turn{};
   while (!is_closing_ && read_commands()) {
     waits_for_room_ = !replies_.has_room();
     if (waits_for_room_) break;
-    if (begun == kCommandsInARow) {
+    if (begun == kCommandsPerClockReading) end_of_turn = service_.now() + kLongestTurn;
+    const bool reads_clock = begun > kCommandsPerClockReading && begun % kCommandsPerClockReading == 0;
+    if (begun == kCommandsInARow || (reads_clock && service_.now() > end_of_turn)) {
       host_.resume_later();
       break;
     }
@@ -300,7 +307,7 @@ void RedisSession::queue(const Command& command, Arguments arguments, SlotUse sl
     queued.bytes += bytes;
     if (command.translate == nullptr) queued.without_keys += 1 + bytes / 1024;
     if (command.access == Access::writes) queued.writes = true;
-    if (command.ask != nullptr) queued.writes = queued.publishes = true;
+    if (command.call_broker != nullptr) queued.writes = queued.calls_broker = true;
     if (queued.bytes > service_.limits.max_batch_bytes) {
       return refuse_command(arguments,
                             "ERR the transaction is too large (option --max-batch-bytes), so EXEC will change nothing. "

@@ -48,8 +48,12 @@ class SentBatch : public std::enable_shared_from_this<SentBatch> {
 
  private:
   void take(std::size_t count, std::error_code error, StepResults results) {
+    if (error && error != dht::Errc::outcome_unknown && count > 1) return send(1);
+    error == dht::Errc::not_an_integer ? explain_addition() : answer(count, error, results);
+  }
+
+  void answer(std::size_t count, std::error_code error, StepResults results) {
     const bool is_unknown = error == dht::Errc::outcome_unknown;
-    if (error && !is_unknown && count > 1) return send(1);
     for (SlotBatch::Member& member : std::span(members_).subspan(next_, count)) {
       if (error) {
         member.replier.send_error(is_unknown && !member.writes ? dht::Errc::not_applied : error);
@@ -61,6 +65,13 @@ class SentBatch : public std::enable_shared_from_this<SentBatch> {
     }
     next_ += count;
     if (next_ < members_.size()) send(1);
+  }
+
+  /// The next command waits for the answer, because it may change the type.
+  void explain_addition() {
+    find_addition_error(table_, steps_.get()[next_step_].key, [self = shared_from_this()](std::error_code error) {
+      self->members_[self->next_].replier.host().post([self, error] { self->answer(1, error, {}); });
+    });
   }
 
   dht::Table& table_;

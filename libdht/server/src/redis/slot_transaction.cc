@@ -30,8 +30,13 @@ class EntryCopies {
     for (std::size_t i = 0; i < transaction.keys().size(); ++i)
       transaction.set_entry(i, entries_[transaction.keys()[i].key]);
     // No command looks at versions, so any version will do.
-    if (const auto error = transaction.run(dht::base::kCopyTimeMs, max_value_bytes_, [] { return dht::Version{1}; }))
-      throw CommandError(error_text(error));
+    const auto error = transaction.run(dht::base::kCopyTimeMs, max_value_bytes_, [] { return dht::Version{1}; });
+    if (error == dht::Errc::not_an_integer) {
+      const auto& entry =
+          transaction.keys()[transaction.key_of_step(transaction.result().failed_step.value_or(0))].entry;
+      if (entry && dht::base::Collection::in(entry->value.view())) throw CommandError(kWrongType);
+    }
+    if (error) throw CommandError(error_text(error));
     for (auto& state : transaction.keys())
       entries_[state.key] = std::move(state.entry);
     return std::move(transaction.result().steps);
@@ -85,9 +90,7 @@ SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::Tran
   return Progress::done;
 }
 
-bool SlotTransaction::writes() const noexcept {
-  return std::ranges::any_of(steps_, [](const Step& step) { return step.action != Step::Action::read; });
-}
+bool SlotTransaction::writes() const noexcept { return !dht::base::only_reads(steps_); }
 
 std::set<std::string_view> SlotTransaction::keys() const {
   std::set<std::string_view> all;

@@ -118,7 +118,7 @@ std::error_code Subscriber::write_messages(ReplyQueue& replies, RespVersion vers
   for (end_pending_reply(); inbox_ && (!pending_ || pending_->earlier_messages > 0); end_pending_reply()) {
     const std::optional<dht::pubsub::Delivery> delivery =
         replies.has_room_for_message() ? inbox_->take() : std::nullopt;
-    if (!delivery) return inbox_->end();
+    if (!delivery) return inbox_->closing_error();
     write_message(*delivery, replies, version);
     if (pending_) --pending_->earlier_messages;
   }

@@ -31,6 +31,8 @@ constexpr CommandFamily kMissingFamilies[] = {
      "zunionstore "},
     {"streams",
      " xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim "},
+    {"TTLs of fields",
+     " hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl "},
     {"HyperLogLogs", " pfadd pfcount pfmerge "},
     {"geospatial indexes",
      " geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch "

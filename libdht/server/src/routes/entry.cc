@@ -49,7 +49,11 @@ std::optional<http::HttpFailure> read_parameters(const http::Request& request, b
     if (keeps_ttl) parameters.ttl = dht::Ttl::keep();
   }
   if (request.method == Method::post) parameters.add = reader.integer("add", Integer::min(), Integer::max());
-  if (is_strict) reader.refuse_others();
+  if (!is_strict) return reader.failure();
+  // A request with one of these does not come here, but the message for a misspelt one should name them.
+  for (const std::string_view name : {"field", "member"})
+    reader.text(name);
+  reader.refuse_others();
   return reader.failure();
 }
 

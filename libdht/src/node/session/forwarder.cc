@@ -91,7 +91,7 @@ bool Forwarder::add_and_send(const Destination& way, OperationPtr& operation) {
 
 std::error_code Forwarder::send_under_lock(const Destination& way, Operation& operation) {
   if (is_cut_off(way.peer.node)) return Errc::not_applied;
-  if (operation.checks_types && way.least_protocol == kBaseProtocol &&
+  if (operation.needs_protocol_3 && way.least_protocol == kBaseProtocol &&
       parts_.transport.protocol_of(way.peer, Lane::request) <= kBaseProtocol)
     return Errc::incompatible;
   const wire::RequestHeader header{operation.id, milliseconds_left(way.now, operation.deadline), operation.partition,
@@ -123,7 +123,7 @@ bool Forwarder::is_cut_off(NodeId node) const {
 }
 
 void Forwarder::end_unsent(NodeId primary, OperationId id, std::error_code error) {
-  if (error == Errc::incompatible) return parts_.host.edit_without_primary(id);
+  if (error == Errc::incompatible) return parts_.host.run_edit_fallback(id);
   if (error != Errc::unreachable) {
     if (auto operation = parts_.operations.take(id)) operation->fail(error);
     return;

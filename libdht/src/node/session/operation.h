@@ -59,7 +59,7 @@ struct Operation : DeadlineWheel::Link {
   Ttl ttl{};                                          ///< write
   std::string body{};                                 ///< transact, list, poll, hold: the encoded request
   bool only_reads = false;                            ///< transact
-  bool checks_types = false;                          ///< transact: see `base::checks_type`
+  bool needs_protocol_3 = false;                      ///< transact
   PartitionId partition = 0;                          ///< for an operation with a key the router sets it
   std::optional<wire::MergeBatch> batch{};            ///< merge
   ClusterId cluster{};                                ///< drop_copies

@@ -50,9 +50,10 @@ wire::PartitionPage page_of(ScanChunk chunk, const wire::ListRequest& request, s
 std::uint64_t bytes_added_by(std::span<const TransactionStep> steps) noexcept {
   std::uint64_t bytes = 0;
   for (const TransactionStep& step : steps) {
-    const bool stores = step.action == TransactionStep::Action::put || step.action == TransactionStep::Action::add ||
-                        (step.action == TransactionStep::Action::edit && base::may_grow(step.value));
+    const bool stores = step.action == TransactionStep::Action::put || step.action == TransactionStep::Action::add;
     if (stores) bytes += MemoryLimit::bytes_of_entry(step.key, step.value);
+    const std::uint64_t growth = step.action == TransactionStep::Action::edit ? base::most_growth(step.value) : 0;
+    if (growth != 0) bytes += MemoryLimit::bytes_of_entry(step.key, {}) + growth;
   }
   return bytes;
 }

@@ -81,7 +81,7 @@ struct RequestRouter::Transact {
   void keep(Operation& operation) const {
     operation.key = key;
     operation.body = wire::encode(steps);
-    operation.checks_types = std::ranges::any_of(steps, base::checks_type);
+    operation.needs_protocol_3 = std::ranges::any_of(steps, base::needs_protocol_3);
   }
   auto run(Primary& primary, TransactionHandler& later) const { return primary.transact(steps, later); }
   void answer(replica::TransactionOutcome&& outcome) const { handler(outcome.error, std::move(outcome.result)); }

@@ -27,7 +27,7 @@ class SessionHost {
   /// Routes an operation in the node's current session, which may have replaced the caller's.
   virtual void route_in_current_session(OperationId id) = 0;
   /// Passes a parked transaction to the EditFallback.
-  virtual void edit_without_primary(OperationId id) = 0;
+  virtual void run_edit_fallback(OperationId id) = 0;
   /// Makes the node call the session's regular methods soon.
   virtual void wake_housekeeping() = 0;
   /// Makes the node call `Evictor::evict` soon, and regularly until no member must evict.

@@ -15,9 +15,9 @@ namespace {
 void write_field(ReplyWriter& out, std::optional<std::string_view> value) { value ? out.bulk(*value) : out.null(); }
 
 Translation hget(const CommandCall& call) {
-  return read_collection(
-      call.key(), ValueType::hash,
-      [name = std::string(call[2])](ReplyWriter& out, const Collection& hash) { write_field(out, hash.find(name)); });
+  return read_named(call, ValueType::hash, [name = std::string(call[2])](ReplyWriter& out, const Collection& hash) {
+    write_field(out, hash.find(name));
+  });
 }
 
 bool run_hget(const CommandCall& call, Replier& replier) {
@@ -34,21 +34,21 @@ bool run_hget(const CommandCall& call, Replier& replier) {
 }
 
 Translation hmget(const CommandCall& call) {
-  return read_collection(call.key(), ValueType::hash,
-                         [names = OwnedArguments(call.arguments.subspan(2)),
-                          limit = call.service.limits.max_batch_bytes](ReplyWriter& out, const Collection& hash) {
-                           const auto values = find_each(hash, names.get());
-                           std::size_t bytes = 0;
-                           for (const auto& value : values)
-                             bytes += value.value_or("").size();
-                           if (bytes > std::max(limit, hash.items().size())) {
-                             out.error(limit_text(kReplyLimit));
-                             return;
-                           }
-                           out.array(values.size());
-                           for (const auto& value : values)
-                             write_field(out, value);
-                         });
+  return read_named(call, ValueType::hash,
+                    [names = OwnedArguments(call.arguments.subspan(2)), limit = call.service.limits.max_batch_bytes](
+                        ReplyWriter& out, const Collection& hash) {
+                      const auto values = find_each(hash, names.get());
+                      std::size_t bytes = 0;
+                      for (const auto& value : values)
+                        bytes += value.value_or("").size();
+                      if (bytes > std::max(limit, hash.items().size())) {
+                        out.error(limit_text(kReplyLimit));
+                        return;
+                      }
+                      out.array(values.size());
+                      for (const auto& value : values)
+                        write_field(out, value);
+                    });
 }
 
 Translation hgetall(const CommandCall& call) {
@@ -69,10 +69,9 @@ Translation list_parts(const CommandCall& call) {
 }
 
 Translation hstrlen(const CommandCall& call) {
-  return read_collection(call.key(), ValueType::hash,
-                         [name = std::string(call[2])](ReplyWriter& out, const Collection& hash) {
-                           out.integer(hash.find(name).value_or("").size());
-                         });
+  return read_named(call, ValueType::hash, [name = std::string(call[2])](ReplyWriter& out, const Collection& hash) {
+    out.integer(hash.find(name).value_or("").size());
+  });
 }
 
 Translation hexists(const CommandCall& call) { return has_element(call, ValueType::hash); }

@@ -27,6 +27,8 @@ void describe(const Command& command, ReplyWriter& out) {
   out.array(10).bulk(command.name).integer(command.arity);
   if (command.keys.count_at != 0) {
     out.set(1).status("movablekeys");
+  } else if (command.is_of_pubsub()) {
+    out.set(1).status("pubsub");
   } else if (command.access != Access::none) {
     out.set(1).status(command.access == Access::writes ? "write" : "readonly");
   } else {

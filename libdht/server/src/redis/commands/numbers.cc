@@ -10,10 +10,7 @@ namespace dhtd::redis {
 namespace {
 
 Translation add_amount(const CommandCall& call, std::int64_t amount) {
-  Step step = Step::add(call.key(), amount);
-  step.returns = Step::Returns::string_after;
-  step.skips = true;
-  return {{step}, reply_sum};
+  return {{Step::add(call.key(), amount)}, reply_sum};
 }
 
 Translation incr(const CommandCall& call) { return add_amount(call, 1); }

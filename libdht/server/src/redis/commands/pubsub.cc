@@ -115,9 +115,15 @@ constexpr Command subscription_command(std::string_view name, int arity, bool (*
           .is_for_subscribers = true};
 }
 
-constexpr Command broker_command(std::string_view name, int arity, void (*ask)(const CommandCall&, ReplyHandler),
+constexpr Command broker_command(std::string_view name, int arity,
+                                 void (*call_broker)(const CommandCall&, ReplyHandler),
                                  access::Role role = access::Role::read, KeyPositions keys = {}) {
-  return {.name = name, .arity = arity, .keys = keys, .ask = ask, .slots = follows_writes, .least_role = role};
+  return {.name = name,
+          .arity = arity,
+          .keys = keys,
+          .call_broker = call_broker,
+          .slots = follows_writes,
+          .least_role = role};
 }
 
 constexpr Command kPubSubCommands[] = {

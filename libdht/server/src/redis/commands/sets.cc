@@ -8,6 +8,7 @@
 #include "base/edit.h"
 #include "redis/collections.h"
 #include "redis/command_table.h"
+#include "redis/error_texts.h"
 
 namespace dhtd::redis {
 namespace {
@@ -29,12 +30,12 @@ Translation srandmember(const CommandCall& call) { return pick_elements(call, Va
 Translation sscan(const CommandCall& call) { return scan_elements(call, ValueType::set); }
 
 Translation smismember(const CommandCall& call) {
-  return read_collection(call.key(), ValueType::set,
-                         [names = OwnedArguments(call.arguments.subspan(2))](ReplyWriter& out, const Collection& set) {
-                           out.array(names.get().size());
-                           for (const auto& found : find_each(set, names.get()))
-                             out.integer(found ? 1 : 0);
-                         });
+  return read_named(call, ValueType::set,
+                    [names = OwnedArguments(call.arguments.subspan(2))](ReplyWriter& out, const Collection& set) {
+                      out.array(names.get().size());
+                      for (const auto& found : find_each(set, names.get()))
+                        out.integer(found ? 1 : 0);
+                    });
 }
 
 Translation spop(const CommandCall& call) {
@@ -44,13 +45,10 @@ Translation spop(const CommandCall& call) {
   if (has_count && to_integer(call[2], kBadCount) < 0) throw CommandError(kBadCount);
   const std::string seed = new_random_seed(call);
   return edit_value(call.key(), EditKind::pop_members, std::array<std::string_view, 2>{has_count ? call[2] : "1", seed},
-                    [has_count](ReplyWriter& out, StepResults results) {
-                      if (reply_if_failed(out, results[0])) return;
-                      const Collection popped =
-                          collection_in(results[0], ValueType::set).value_or(Collection(ValueType::set));
+                    reply_with_collection(ValueType::set, [has_count](ReplyWriter& out, const Collection& popped) {
                       if (has_count) return write_members(out, popped);
                       popped.size() == 0 ? out.null() : out.bulk((*popped.begin()).name);
-                    });
+                    }));
 }
 
 // Several sets.
@@ -66,12 +64,17 @@ SortedNames sorted_names(const Collection& set) {
   return names;
 }
 
-/// Throws CommandError if a value is no set.
+/// Throws CommandError if a value is no set, or if the sets are too large.
 SortedNames combine(SetOperation operation, StepResults reads) {
+  // The event loop that sorts them also serves other clients, and sends heartbeats.
+  constexpr std::size_t kMostMembers = 500'000;
+  std::size_t members = 0;
   SortedNames result;
   for (const dht::StepResult& read : reads) {
     const std::optional<Collection> set = collection_in(read, ValueType::set);
     if (!set) throw CommandError(kWrongType);
+    members += set->size();
+    if (members > kMostMembers) throw CommandError(limit_text("the sets of one command have at most 500,000 members"));
     const SortedNames names = sorted_names(*set);
     if (operation == SetOperation::union_of_all || &read == reads.data()) {
       result.insert(result.end(), names.begin(), names.end());

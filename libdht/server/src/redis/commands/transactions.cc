@@ -67,7 +67,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     enter_database(call);
     if (call.command.translate != nullptr) return add(checked_translation(call));
     if (call.command.walk != nullptr) return stages_.push_back({.walk = call.command.walk(call)});
-    if (call.command.ask != nullptr) return defer(call);
+    if (call.command.call_broker != nullptr) return defer(call);
     std::string reply;
     ReplyWriter out(reply, replier_.version());
     call.command.answer(call, out);
@@ -87,7 +87,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     if (deferred_.empty()) return replier_.send_raw(result_.replies);
     missing_replies_ = deferred_.size();
     for (Deferred& deferred : deferred_) {
-      deferred.call.command.ask(deferred.call, [self = shared_from_this(), &deferred](std::string reply) {
+      deferred.call.command.call_broker(deferred.call, [self = shared_from_this(), &deferred](std::string reply) {
         deferred.reply = std::move(reply);
         self->context_.host.post([self] { self->end_deferred(); });
       });
@@ -169,7 +169,7 @@ SlotUse slots_of_keys(const CommandCall& call) {
 
 /// A transaction that publishes runs alone, so that the messages of the connection keep their order.
 SlotUse slots_of_exec(const CommandCall& call) {
-  return call.client.queued && call.client.queued->publishes ? SlotUse::several() : slots_of_keys(call);
+  return call.client.queued && call.client.queued->calls_broker ? SlotUse::several() : slots_of_keys(call);
 }
 
 /// The hash slots of a transaction are found while it is queued, so it must stay in one database.
