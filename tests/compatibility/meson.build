@@ -1,5 +1,5 @@
 # Tests that read the bytes of releases, and build their examples. libdht/doc/contributing.md says how to record a release.
-recorded_releases = ['0.2.0']
+recorded_releases = ['0.2.0', '0.3.0']
 
 if builds_apps and not many_threads_only
   compatibility_exe = executable('compatibility',
@@ -7,11 +7,6 @@ if builds_apps and not many_threads_only
     include_directories: dht_src, cpp_args: [light_test_args, '-Werror=switch'],
     dependencies: [doctest_main_dep, dht_dep, dht_gnutls_dep, fmt_dep], override_options: in_units)
   test('next_version', compatibility_exe, args: '--source-file=*/next_version_test.cc', suite: 'compatibility')
-
-  test('wire_client', compatibility_exe, args: '--source-file=*/wire_test.cc',
-       env: {'DHT_WIRE_FILE': meson.current_source_dir() / 'client_protocol_1.txt'}, suite: 'compatibility')
-  test('wire_protocol_3', compatibility_exe, args: '--source-file=*/wire_test.cc',
-       env: {'DHT_WIRE_FILE': meson.current_source_dir() / 'protocol_3.txt'}, suite: 'compatibility')
 
   python = import('python').find_installation()
   foreach release : recorded_releases

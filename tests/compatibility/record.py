@@ -35,6 +35,14 @@ class Recorder:
         if ttl:
             self.entries[key]["end"] = round(time.time() + ttl, 3)
 
+    def put_element(self, node, key, query, value):
+        """Notes the stored bytes of the hash or set, and what a request for the element answers."""
+        key = urllib.parse.quote(key)
+        require(request(node, "PUT", key, value, query).status == 201, f"the put of {key}{query} failed")
+        stored = request(node, "GET", key)
+        self.entries[key] = {"key": key, "value": urllib.parse.quote(stored.body), "version": stored.version,
+                             "element": {"query": query, "value": urllib.parse.quote(value)}}
+
     def delete(self, node, key):
         key = urllib.parse.quote(key)
         require(request(node, "DELETE", key).status == 204, f"the delete of {key} failed")
@@ -48,6 +56,9 @@ class Recorder:
         self.put(node, prefix + b"empty", b"")
         self.put(node, prefix + b"compressible", b"abc" * 100)
         self.put(node, prefix + b"ends-late", b"alive", ttl=NINETY_YEARS)
+        self.put_element(node, prefix + b"hash", "?field=name", b"Anna")
+        self.put_element(node, prefix + b"hash", "?field=%FF", b"long" * 50)
+        self.put_element(node, prefix + b"set", "?member=red", b"")
 
 
 def archived(member):

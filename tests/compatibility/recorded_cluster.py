@@ -47,6 +47,10 @@ def is_served(node, entry, compares_version):
     left = entry["end"] - time.time() if "end" in entry else None
     if "value" not in entry or (left is not None and left <= 0):
         return response.status == 404
+    if element := entry.get("element"):
+        found = request(node, "GET", entry["key"], query=element["query"])
+        if (found.status, found.body) != (200, urllib.parse.unquote_to_bytes(element["value"])):
+            return False
     if left is None:
         has_same_end = response.ttl is None
     else:
