@@ -105,7 +105,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
         fail(dht::Errc::conflict);
         break;
       case SlotTransaction::Progress::done:
-        result_.has_written |= transaction.writes();
+        result_.has_written |= transaction.has_written();
         collect(bytes);
         break;
       case SlotTransaction::Progress::watched_key_changed:

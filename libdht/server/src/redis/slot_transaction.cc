@@ -81,7 +81,9 @@ SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::Tran
   }
   if (error) return Progress::failed;
   if (is_reading_) return decide(std::move(result.steps));
+  has_written_ = !dht::base::only_reads(steps_);
   std::size_t next = steps_.size() - sent_.size();
+  steps_.clear();  // they refer to the values that are freed below
   for (const auto& [command, index] : sent_) {
     command->results.resize(command->effective().steps.size());
     command->results[index] = std::move(result.steps[next++]);
@@ -89,8 +91,6 @@ SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::Tran
   }
   return Progress::done;
 }
-
-bool SlotTransaction::writes() const noexcept { return !dht::base::only_reads(steps_); }
 
 std::set<std::string_view> SlotTransaction::keys() const {
   std::set<std::string_view> all;

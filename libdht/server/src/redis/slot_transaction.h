@@ -51,8 +51,8 @@ class SlotTransaction {
   std::span<const Step> steps();
   /// After `done` the commands have their results. After `failed`, `error` is the outcome of the transaction.
   Progress take(std::error_code error, dht::TransactionResult result);
-  /// True if one of the steps that were sent last is not a read. A skipped step counts, too.
-  bool writes() const noexcept;
+  /// True after `done` if one of the steps was not a read. A skipped step counts, too.
+  bool has_written() const noexcept { return has_written_; }
 
  private:
   struct CommandStep {
@@ -69,6 +69,7 @@ class SlotTransaction {
   const std::size_t max_value_bytes_;
   std::vector<CommandStep> added_;
   bool is_reading_ = false;
+  bool has_written_ = false;
   std::vector<Step> steps_;  ///< the reads; or version checks of watched and read keys, then the steps of `sent_`
   std::vector<CommandStep> sent_;
 };
