@@ -73,7 +73,8 @@ class RequestServer {
   /// Answers a request that is not passed to `handle`.
   void refuse(std::uint64_t request, Errc error);
   /// Ends the waiting reads, and refuses all further requests. The last reply is followed by a goodbye, which tells the
-  /// client that its other requests are not applied. Afterwards the server does not use the host's node.
+  /// client that its other requests are not applied. Afterwards the server does not use the host's node. The host must
+  /// call this when the connection ends, because a waiting subscription keeps the host alive.
   void stop();
 
   bool has_said_goodbye() const noexcept { return has_said_goodbye_; }

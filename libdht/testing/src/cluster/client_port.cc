@@ -52,6 +52,13 @@ class ClientPort::Connection final : public client::RequestHost, public std::ena
   client::RequestServer server_{*this, output_};
 };
 
+void ClientPort::stop() {
+  inner_->stop();
+  // A subscription's waiting request keeps its connection alive until it is closed.
+  for (const auto& [link, connection] : std::exchange(connections_, {}))
+    connection->on_closed();
+}
+
 void ClientPort::on_request(const LinkInfo& from, Frame frame) {
   if (from.cluster || from.lane != Lane::request) return receiver_->on_request(from, frame);
   std::shared_ptr<Connection>& known = connections_[from.link];

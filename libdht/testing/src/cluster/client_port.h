@@ -33,7 +33,7 @@ class ClientPort final : public Transport, private TransportReceiver {
   void disconnect(const Peer& peer) override { inner_->disconnect(peer); }
   void close_link(LinkId link) override { inner_->close_link(link); }
   void resolve(const Address& name, ResolveHandler handler) override { inner_->resolve(name, std::move(handler)); }
-  void stop() override { inner_->stop(); }
+  void stop() override;
 
  private:
   class Connection;
