@@ -65,11 +65,20 @@ TEST_CASE("a successor whose clock is behind hides no change") {
   watcher.pause();
   cluster.run_for(15s);
   cluster.crash(primary);
-  cluster.run_for(5s);
-  cluster.table((primary + 1) % 3).put("{t}/k", "v");
+  // The successor's first sweep moves its stamps on, too. So writes must be waiting when it takes over.
+  std::vector<std::string> written;
+  for (int i = 0; i < 500; ++i) {
+    const std::string key = "{t}/" + std::to_string(i);
+    cluster.table((primary + 1 + i % 2) % 3).put(key, "v", [&written, key](std::error_code error, dht::WriteResult) {
+      if (!error) written.push_back(key);
+    });
+    cluster.run_for(10ms);
+  }
   watcher.resume();
   cluster.run_for(10s);
-  CHECK(watcher.history_of("{t}/k") == std::vector<std::string>{"v"});
+  REQUIRE(!written.empty());
+  for (const std::string& key : written)
+    CHECK(watcher.history_of(key) == std::vector<std::string>{"v"});
   CHECK(watcher.count(Kind::reset) == 0);
 }
 
