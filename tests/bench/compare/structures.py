@@ -78,11 +78,12 @@ def message_cost(server: Server, ports: Sequence[int], together: int, rounds: in
             drain([one.socket for one in subscribers], len(encode("message", "news", PAYLOAD)) * together)
             for _ in range(together):
                 publisher.read_raw()
-        return float(server.cpu_seconds() - before) / (rounds * together) * 1e6
+        seconds = float(server.cpu_seconds() - before)
+    return seconds / (rounds * together) * 1e6
 
 
 def part_pubsub(bench: Any) -> None:
-    """One publisher and 100 subscribers on three nodes, and on three primaries without replicas. 100 bytes a message."""
+    """One publisher and 100 subscribers on three nodes, and on three primaries without replicas. 100-byte messages."""
     with bench.programs.nodes(3, copies=2) as nodes, bench.programs.redis_cluster(3, replicas=0) as redis:
         for together in (1, 16):
             rounds = bench.redis_requests // 100
