@@ -67,7 +67,7 @@ TEST_CASE("a successor whose clock is behind hides no change") {
   cluster.crash(primary);
   // The successor's first sweep moves its stamps on, too. So writes must be waiting when it takes over.
   std::vector<std::string> written;
-  for (int i = 0; i < 500; ++i) {
+  for (std::size_t i = 0; i < 500; ++i) {
     const std::string key = "{t}/" + std::to_string(i);
     cluster.table((primary + 1 + i % 2) % 3).put(key, "v", [&written, key](std::error_code error, dht::WriteResult) {
       if (!error) written.push_back(key);
