@@ -57,9 +57,7 @@ TEST_CASE("a successor whose clock is behind hides no change") {
   Cluster cluster{{.node = {.partitions = 4}}};
   Watcher watcher{cluster.add_client(), {.prefix = "{t}/"}};
   cluster.run_for(1s);
-  std::size_t primary = 0;
-  while (!is_primary(cluster, primary, "{t}/"))
-    ++primary;
+  const std::size_t primary = primary_of(cluster, "{t}/");
   // Polls move the primary's stamps on, and its backup hears nothing of that.
   cluster.run_for(20s);
   watcher.pause();

@@ -29,13 +29,6 @@ using dht::testing::Cluster;
 using Kind = dht::WatchEvent::Kind;
 using Values = std::vector<std::string>;
 
-std::size_t primary_of(Cluster& cluster, const std::string& key) {
-  std::size_t node = 0;
-  while (!cluster.is_running(node) || !is_primary(cluster, node, key))
-    ++node;
-  return node;
-}
-
 TEST_CASE("a watch delivers the present entries, and then each change with its cause") {
   Cluster cluster;
   dht::Table& table = cluster.table(0);

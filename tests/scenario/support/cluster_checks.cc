@@ -42,6 +42,13 @@ bool is_primary(dht::testing::Cluster& cluster, std::size_t node, std::string_vi
   return is_primary(cluster, node, cluster.node(node).id(), key);
 }
 
+std::size_t primary_of(dht::testing::Cluster& cluster, std::string_view key) {
+  std::size_t node = 0;
+  while (!cluster.is_running(node) || !is_primary(cluster, node, key))
+    ++node;
+  return node;
+}
+
 std::size_t leader_of(dht::testing::Cluster& cluster, std::size_t seen_by) {
   const dht::ClusterMapPtr map = cluster.node(seen_by).status().map;
   for (std::size_t i = 0; i < cluster.size(); ++i) {

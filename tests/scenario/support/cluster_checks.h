@@ -27,6 +27,8 @@ std::vector<std::string> listed_keys(dht::testing::Cluster& cluster, std::size_t
 bool is_primary(dht::testing::Cluster& cluster, std::size_t seen_by, dht::NodeId node, std::string_view key);
 /// Whether the running node is primary for the key, by its own map.
 bool is_primary(dht::testing::Cluster& cluster, std::size_t node, std::string_view key);
+/// The running node that is primary for the key, by its own map. There must be one.
+std::size_t primary_of(dht::testing::Cluster& cluster, std::string_view key);
 
 /// The running node that leads according to the map of `seen_by`; the number of nodes if there is none.
 std::size_t leader_of(dht::testing::Cluster& cluster, std::size_t seen_by);
