@@ -32,7 +32,8 @@ provide_ruff() {
   echo "Using $(ruff --version). CI uses $ruff_version, whose findings may differ."
 }
 
-install_packages clang-tidy git mypy python3 shellcheck || exit 1
+# clang-tidy also reads the benchmark that a build without hiredis leaves out.
+install_packages clang-tidy git libhiredis-dev mypy python3 shellcheck || exit 1
 # The version of eslint must run on the Node.js 18 of Debian 12.
 install_npm_packages "$root/tests/lint" "$tools" || exit 1
 provide_ruff || exit 1
