@@ -29,13 +29,16 @@
 #   rocksdb     runs the tests of the durable storage with other versions of RocksDB; needs micromamba
 #
 # Everything is built under build/. The last line says how many tests passed and failed. The exit code is 0 if none
-# failed. A step that does not run Meson tests counts as one test.
+# failed. A step that does not run Meson tests counts as one test. The failures are repeated before the last line.
 set -u
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/.." && pwd)
 cd "$root" || exit 1
 . tests/install.sh
 passed=0
 failed=0
+failures=
+last_output=$(mktemp) || exit 1
+trap 'rm -f "$last_output" "$last_output.code"' EXIT
 
 say() { printf '\n== %s\n' "$*"; }
 
@@ -46,7 +49,28 @@ count() {
   else
     failed=$((failed + 1))
     echo "FAILED: $1"
+    note_failure "FAILED: $1"
   fi
+}
+
+# Keeps text for the end of the run, which is all that some CI services show.
+note_failure() { failures=$(printf '%s\n%s' "$failures" "$1"); }
+
+# Runs a command. If it fails, notes the errors in its output, or else the last lines.
+noting_errors() {
+  { "$@" 2>&1 </dev/null; echo $? >"$last_output.code"; } | tee "$last_output"
+  [ "$(cat "$last_output.code")" -ne 0 ] || return 0
+  note_failure "$({ grep -awE -B3 -A4 'FAIL|FAILED|ERROR|TIMEOUT|UNEXPECTEDPASS' "$last_output" ||
+    tail -n 30 "$last_output"; } | head -n 50 | cut -c1-200)"
+  return 1
+}
+
+# check NAME COMMAND...: runs a command, and counts it as one test.
+check() {
+  name=$1
+  shift
+  noting_errors "$@"
+  count "$name" $?
 }
 
 # Adds up the results that Meson wrote for one build directory; a time-out or a crash is a failure too.
@@ -56,6 +80,8 @@ count_meson_tests() {
   bad=$(grep -cvE '"result": "(OK|EXPECTEDFAIL|SKIP)"' "$log" 2>/dev/null) || bad=0
   passed=$((passed + good))
   failed=$((failed + bad))
+  [ "$bad" -eq 0 ] || note_failure "$(grep -vE '"result": "(OK|EXPECTEDFAIL|SKIP)"' "$log" |
+    cut -d'"' -f4 | sed "s|^|FAILED in $1: |")"
   [ $((good + bad)) -gt 0 ] || count "no test ran in $1" 1
 }
 
@@ -97,7 +123,7 @@ run_tests() {
   started=$(date +%s)
   rm -f "$1/meson-logs/testlog.json"
   # shellcheck disable=SC2086
-  meson test -C "$1" --print-errorlogs $2 </dev/null
+  noting_errors meson test -C "$1" --print-errorlogs $2
   echo "Built and tested in $(($(date +%s) - started)) s"
   count_meson_tests "$1"
 }
@@ -195,70 +221,60 @@ step_bench() {
 
 step_lint() {
   [ -f build/release/compile_commands.json ] || step_release
-  sh tests/lint/check.sh </dev/null
-  count 'lint' $?
+  check 'lint' sh tests/lint/check.sh
 }
 
 step_docs() {
   needs "$packages_for_docs" || return
   [ -x build/release/apps/dhtd/dhtd ] || step_release
-  PYTHONPATH=tests python3 -B tests/docs/check_commands.py libdht/doc/tutorial.md build/release </dev/null
-  count 'the commands of the tutorial' $?
+  check 'the commands of the tutorial' \
+    env PYTHONPATH=tests python3 -B tests/docs/check_commands.py libdht/doc/tutorial.md build/release
   doxygen libdht/doc/Doxyfile && [ -n "$(find build/api -name 'classdht_1_1*erver.html')" ]
   count 'the API reference' $?
 }
 
 step_rocksdb() {
   [ -x build/release/apps/dhtd/dhtd ] || step_release
-  sh tests/systems/rocksdb.sh </dev/null
-  count 'other versions of RocksDB' $?
+  check 'other versions of RocksDB' sh tests/systems/rocksdb.sh
 }
 
 step_deploy() {
   [ -x build/release/apps/dhtd/dhtd ] || step_release
-  sh tests/deploy/check.sh </dev/null
-  count 'deploy' $?
+  check 'deploy' sh tests/deploy/check.sh
 }
 
 step_redis() {
   [ -x build/release/apps/dhtd/dhtd ] || step_release
-  sh tests/redis/check.sh </dev/null
-  count 'redis' $?
+  check 'redis' sh tests/redis/check.sh
 }
 
 step_security() {
   [ -x build/release/apps/dhtd/dhtd ] || step_release
-  sh tests/security/check.sh </dev/null
-  count 'security' $?
+  check 'security' sh tests/security/check.sh
 }
 
 step_ui() {
   [ -x build/release/apps/dhtd/dhtd ] || step_release
-  sh tests/ui/check.sh </dev/null
-  count 'ui' $?
+  check 'ui' sh tests/ui/check.sh
 }
 
 step_chaos() {
   [ -x build/release/apps/dhtd/dhtd ] || step_release
-  sh tests/chaos/check.sh </dev/null
-  count 'chaos' $?
+  check 'chaos' sh tests/chaos/check.sh
 }
 
 step_upgrade() {
   [ -x build/release/apps/dhtd/dhtd ] || step_release
-  sh tests/upgrade/check.sh </dev/null
-  count 'upgrade' $?
+  check 'upgrade' sh tests/upgrade/check.sh
 }
 
 step_package() {
   [ -x build/release/apps/dhtd/dhtd ] || step_release
-  sh tests/package/check.sh libraries </dev/null
-  count 'package' $?
+  check 'package' sh tests/package/check.sh libraries
 }
 
 step_debian() {
-  sh tests/package/check.sh debian </dev/null
-  count 'debian' $?
+  check 'debian' sh tests/package/check.sh debian
 }
 
 step_quickstart() {
@@ -270,8 +286,8 @@ step_quickstart() {
   fi
   quietly build/quickstart.log sh apps/quickstart.sh
   count 'quickstart' $?
-  PYTHONPATH=tests python3 -B tests/docs/check_commands.py README.md "${DHT_QUICKSTART_BUILD:-build/quick}" build/quickstart.log </dev/null
-  count 'the commands of the README' $?
+  check 'the commands of the README' env PYTHONPATH=tests python3 -B tests/docs/check_commands.py README.md \
+    "${DHT_QUICKSTART_BUILD:-build/quick}" build/quickstart.log
   sh apps/quickstart.sh </dev/null >build/quickstart-again.log 2>&1 &&
     [ "$(grep -c 'is already running' build/quickstart-again.log)" -eq 3 ]
   count 'quickstart where it runs already' $?
@@ -281,8 +297,7 @@ step_quickstart() {
 
 step_debian13() {
   # -O0 halves the time of the build, and shows as well that the code compiles and runs there.
-  CXXFLAGS=-O0 sh tests/systems/debian13.sh </dev/null
-  count 'debian13' $?
+  check 'debian13' env CXXFLAGS=-O0 sh tests/systems/debian13.sh
 }
 
 step_planted() {
@@ -330,6 +345,7 @@ for step in "$@"; do
   step_times="$step_times $step $(($(date +%s) - step_started)) s,"
   echo "Step $step took $(($(date +%s) - step_started)) s"
 done
+[ "$failed" -eq 0 ] || say "Failures$failures"
 say "All steps done:${step_times%,}"
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]
