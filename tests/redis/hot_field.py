@@ -1,6 +1,9 @@
-"""Twenty clients on three nodes increment one field. The sum is exact, and the clients of no node are starved.
+"""Twenty clients on three nodes increment one field. The sum is exact.
 
     hot_field.py DHTD
+
+Each node's share of the increments is only printed, because it depends on the machine: clients of the primary save a
+hop. scenario/edit_test.cc requires, in virtual time, that no node gets less than half of its share.
 """
 import collections
 import concurrent.futures
@@ -40,7 +43,6 @@ def main(dhtd):
         counts[port] += len(sums)
     shares = [counts[port] / len(all_sums) / (ports.count(port) / CLIENTS) for port in counts]
     print("Each node has this part of its share:", *(f"{share:.2f}" for share in shares))
-    require(min(shares) >= 0.5, "a node has less than half of its share")
 
 
 if __name__ == "__main__":
