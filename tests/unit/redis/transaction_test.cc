@@ -1,6 +1,11 @@
 // Commands that need several operations of the table: while the table fails, and while other clients write.
+#include <algorithm>
+#include <string>
+#include <string_view>
+
 #include <doctest/doctest.h>
 
+#include <dht/subscription.h>
 #include <dht/testing/fake_table.h>
 
 #include "support/held_table.h"
@@ -60,6 +65,95 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "EXEC changes nothing") {
   }
   CHECK(table.size() == 0);
   CHECK(wire.ask("MULTI\nINCR a\nEXEC") == "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n");
+}
+
+/// Each value, and the reply to each single command of the tests, is far below the limit.
+struct SmallReplyLimit : ServiceOver<FakeTable> {
+  SmallReplyLimit() {
+    limits.max_batch_bytes = 100'000;
+    const std::string text(100, 'x');
+    wire.ask("SADD set " + text + "\nHSET hash f " + repeated(text, 10) + "\nSET string " + repeated(text, 50));
+  }
+
+  /// Returns the reply to EXEC.
+  std::string exec(const std::string& commands) {
+    wire.ask("MULTI" + commands);
+    return wire.ask("EXEC");
+  }
+  /// Checks that each command has the same error, which names the limit.
+  void check_refused(const std::string& commands, std::string_view begin) {
+    const std::string reply = exec(commands);
+    const auto count = static_cast<std::size_t>(std::ranges::count(commands, '\n'));
+    const std::string error =
+        std::string(begin) + "it is over a limit: the reply would be larger than --max-batch-bytes.\r\n";
+    const bool is_refused = reply == '*' + std::to_string(count) + "\r\n" + repeated(error, count);
+    CHECK_MESSAGE(is_refused, reply.substr(0, 200));
+  }
+
+  static constexpr std::string_view kNotApplied = "-ERR the command was not carried out: ";
+  static constexpr std::string_view kPartlyApplied =
+      "-OUTCOMEUNKNOWN the write was done at least in part, so read the keys. Then the command failed: ";
+  static constexpr std::string_view kApplied =
+      "-OUTCOMEUNKNOWN all commands have run, so do not repeat them. Only their replies were dropped: ";
+  const std::string picks = repeated("\nSRANDMEMBER set -250", 10);
+};
+
+TEST_CASE_FIXTURE(SmallReplyLimit, "the reply limit counts all replies of an EXEC together") {
+  for (int member = 0; member < 500; ++member)
+    wire.ask("SADD numbers " + std::to_string(member));
+  wire.ask("SET " + std::string(1000, 'k') + " 1");
+  for (const std::string& commands :
+       {picks, repeated("\nHRANDFIELD hash -50 WITHVALUES", 10), repeated("\nHMGET hash" + repeated(" f", 30), 10),
+        repeated("\nGET string", 20), repeated("\nMGET string string", 10), repeated("\nGETRANGE string 0 -1", 20),
+        repeated("\nSMEMBERS numbers", 30), repeated("\nSUNION numbers absent", 30), repeated("\nKEYS k*", 99),
+        repeated("\nSRANDMEMBER set -250\nDBSIZE", 3) + "\nSRANDMEMBER set -250"}) {
+    CAPTURE(commands.substr(1, 20));
+    check_refused(commands, kNotApplied);
+  }
+}
+
+TEST_CASE_FIXTURE(SmallReplyLimit, "an EXEC over the reply limit tells which writes were applied") {
+  SUBCASE("all") {
+    check_refused("\nINCR a" + picks + "\nINCR a", kApplied);
+    CHECK(wire.ask("GET a") == "$1\r\n2\r\n");
+  }
+  SUBCASE("all, with too many bytes of values") {
+    check_refused("\nINCR {string}a" + repeated("\nGET string", 30), kApplied);
+    CHECK(wire.ask("GET {string}a") == "$1\r\n1\r\n");
+  }
+  SUBCASE("not those of a later slot") {
+    check_refused("\nINCR {string}a" + repeated("\nGET string", 70) + "\nINCR b", kPartlyApplied);
+    CHECK(wire.ask("MGET {string}a b") == "*2\r\n$1\r\n1\r\n$-1\r\n");
+  }
+  SUBCASE("not those after a command on the whole table") {
+    check_refused("\nINCR a" + picks + "\nDBSIZE\nINCR a", kPartlyApplied);
+    CHECK(wire.ask("GET a") == "$1\r\n1\r\n");
+  }
+  SUBCASE("no PUBLISH") { check_refused("\nINCR a\nPUBLISH news 1" + picks, kPartlyApplied); }
+  SUBCASE("none") {
+    check_refused(picks + "\nDBSIZE\nINCR a", kNotApplied);
+    CHECK_FALSE(table.get("a"));
+  }
+}
+
+TEST_CASE_FIXTURE(SmallReplyLimit, "an EXEC may reply exactly as many bytes as the limit") {
+  const std::string picked = "*6000\r\n" + repeated("$100\r\n" + std::string(100, 'x') + "\r\n", 6000);
+  const std::string commands = "\nEXISTS set" + repeated("\nSRANDMEMBER set -6000\nPUBLISH news 1", 3);
+  const std::string expected = "*7\r\n:1\r\n" + repeated(picked + ":0\r\n", 3);
+  limits.max_batch_bytes = expected.size();
+  CHECK((exec(commands) == expected));
+  limits.max_batch_bytes = std::string_view("*3\r\n").size() + 3 * picked.size();
+  CHECK(exec(repeated("\nSRANDMEMBER set -6000", 3)).size() == limits.max_batch_bytes);
+  --limits.max_batch_bytes;
+  check_refused(repeated("\nSRANDMEMBER set -6000", 3), kNotApplied);
+}
+
+TEST_CASE_FIXTURE(SmallReplyLimit, "PUBSUB fails in an EXEC that has no room for its reply, and PUBLISH does not") {
+  const dht::Subscription subscription{table, {.channels = {"news", std::string(1000, 'c')}}};
+  const std::string reply = exec(repeated("\nPUBSUB CHANNELS", 300) + "\nPUBLISH news 1");
+  CHECK(reply.starts_with("*301\r\n*2\r\n"));
+  CHECK(reply.ends_with("--max-batch-bytes.\r\n:1\r\n"));
+  CHECK(reply.size() < 2 * limits.max_batch_bytes);
 }
 
 TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "DEL takes more keys of one slot than a transaction has steps") {

@@ -16,6 +16,8 @@ constexpr std::size_t kLargestSmallHash = 128;
 constexpr std::size_t kLongestItemOfSmallHash = 64;
 /// Up to this many names are searched one by one.
 constexpr std::size_t kFewNames = 16;
+/// Added to the size of each random element. Larger than its framing, so that it also limits the number of draws.
+constexpr std::size_t kPickOverheadBytes = 48;
 
 void write_scan_reply(ReplyWriter& out, const Collection& collection, const GlobPattern& pattern) {
   std::vector<Element> elements = elements_of(collection);
@@ -40,23 +42,38 @@ struct RandomPick {
       all.empty() ? out.null() : out.bulk(all[random() % all.size()].name);
       return;
     }
+    if (*count < 0 && !all.empty()) return write_with_repeats(out, all, random);
     std::vector<Element> picked;
     if (*count > 0) std::ranges::sample(all, std::back_inserter(picked), *count, random);
-    std::size_t bytes = 0;
-    for (std::int64_t left = all.empty() ? 0 : *count; left < 0 && bytes <= max_reply_bytes; ++left) {
-      const Element& element = picked.emplace_back(all[random() % all.size()]);
-      bytes += sizeof(Element) + element.name.size() + (with_values ? element.value.size() : 0);
-    }
-    bytes > max_reply_bytes ? out.error(limit_text(kReplyLimit)) : write(out, picked);
+    write_head(out, picked.size());
+    for (const Element& element : picked)
+      write(out, element);
   }
 
-  ReplyWriter& write(ReplyWriter& out, const std::vector<Element>& picked) const {
-    out.array(picked.size() * (with_values && !out.is_resp3() ? 2 : 1));
-    for (const Element& element : picked) {
-      if (with_values && out.is_resp3()) out.array(2);
-      with_values ? out.bulk(element.name).bulk(element.value) : out.bulk(element.name);
+  /// Draws the same elements twice, because the reply must be measured without memory for each element.
+  void write_with_repeats(ReplyWriter& out, const std::vector<Element>& all, std::minstd_rand random) const {
+    std::minstd_rand trial = random;
+    std::size_t bytes = 0;
+    for (std::int64_t left = *count; left < 0 && bytes <= max_reply_bytes; ++left) {
+      const Element& element = all[trial() % all.size()];
+      bytes += kPickOverheadBytes + element.name.size() + (with_values ? element.value.size() : 0);
     }
-    return out;
+    if (bytes > max_reply_bytes) {
+      out.error(limit_text(kReplyLimit));
+      return;
+    }
+    write_head(out, static_cast<std::size_t>(-*count));
+    for (std::int64_t left = *count; left < 0; ++left)
+      write(out, all[random() % all.size()]);
+  }
+
+  void write_head(ReplyWriter& out, std::size_t elements) const {
+    out.array(elements * (with_values && !out.is_resp3() ? 2 : 1));
+  }
+
+  void write(ReplyWriter& out, const Element& element) const {
+    if (with_values && out.is_resp3()) out.array(2);
+    with_values ? out.bulk(element.name).bulk(element.value) : out.bulk(element.name);
   }
 };
 

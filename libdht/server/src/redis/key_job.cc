@@ -1,6 +1,7 @@
 #include "redis/key_job.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <deque>
 #include <memory>
 #include <unordered_map>
@@ -18,6 +19,9 @@ static_assert(kStepWindow <= dht::kMaxTransactionSteps);
 
 /// The same for the bytes of results that have arrived and are not counted in the MemoryShare yet.
 constexpr std::size_t kResultWindowBytes = 1024 * 1024;
+
+/// Replies are built at once up to this size. Larger ones are measured first, which costs a second pass.
+constexpr std::size_t kUnmeasuredReplyBytes = 1024 * 1024;
 
 std::size_t value_bytes_in(const dht::TransactionResult& result) noexcept {
   std::size_t bytes = 0;
@@ -106,6 +110,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
         break;
       case SlotTransaction::Progress::done:
         result_.has_written |= transaction.has_written();
+        ++done_;
         collect(bytes);
         break;
       case SlotTransaction::Progress::watched_key_changed:
@@ -132,12 +137,32 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
 
   void finish() {
     context_.host.memory().release_collected(returned_bytes_);
-    if (!result_.error && !result_.has_watched_key_changed) {
-      ReplyWriter out(result_.replies, job_.version);
-      for (TranslatedCommand& command : job_.commands)
-        command.effective().reply(out, command.results);
-    }
+    if (!result_.error && !result_.has_watched_key_changed) build_replies();
+    result_.is_only_reply_dropped = result_.limit == kReplyLimit && done_ == transactions_.size();
     handler_(std::move(result_));
+  }
+
+  /// The size of the results does not bound the replies: SRANDMEMBER, HRANDFIELD and HMGET may repeat an element.
+  void build_replies() {
+    const std::size_t size = write_replies(job_.max_reply_bytes ? kUnmeasuredReplyBytes : SIZE_MAX);
+    if (size > job_.max_reply_bytes.value_or(SIZE_MAX)) {
+      result_.replies.clear();
+      return fail(dht::Errc::too_large, kReplyLimit);
+    }
+    if (size == result_.replies.size()) return;
+    result_.replies.clear();
+    result_.replies.reserve(size);
+    write_replies(SIZE_MAX);
+  }
+
+  /// Keeps at most `capacity` bytes, and returns the full size. Stops after the command that exceeds the job's limit.
+  std::size_t write_replies(std::size_t capacity) {
+    ReplyWriter out(result_.replies, job_.version, capacity);
+    for (TranslatedCommand& command : job_.commands) {
+      command.effective().reply(out, command.results);
+      if (out.size() > job_.max_reply_bytes.value_or(SIZE_MAX)) break;
+    }
+    return out.size();
   }
 
   const JobContext context_;
@@ -145,6 +170,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   JobHandler handler_;
   std::deque<SlotTransaction> transactions_;
   std::size_t next_ = 0;  ///< index of the first transaction that has not begun
+  std::size_t done_ = 0;  ///< the number of transactions that have succeeded
   std::size_t steps_under_way_ = 0;
   std::atomic<std::size_t> arrived_bytes_ = 0;
   std::size_t returned_bytes_ = 0;
@@ -159,6 +185,7 @@ std::string_view KeyJob::exceeded_limit(const JobContext& context) {
 
 std::string JobResult::to_reply(const ClusterAdmin& admin) && {
   if (!error) return std::move(replies);
+  if (has_written && is_only_reply_dropped) return error_reply(dropped_reply_text());
   if (!limit.empty()) return error_reply(limit_text(limit, has_written));
   return error_reply(has_written ? error_text_after_changes(error) : error_text(error, admin));
 }

@@ -4,6 +4,8 @@
 // Thread rule: called on the connection's thread. The handler is called there, too, in a later task.
 #pragma once
 
+#include <cstddef>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <vector>
@@ -30,6 +32,8 @@ struct KeyJob {
   WatchedVersions watched{};  ///< if not empty, these keys and the commands' keys must be in one slot
   /// True: a slot with too many steps for one transaction gets several transactions. False: the job fails.
   bool may_split_slots = false;
+  /// If all replies together are larger, the job fails with kReplyLimit after its transactions, and builds no reply.
+  std::optional<std::size_t> max_reply_bytes{};
 
   /// See SlotTransaction::exceeded_limit.
   std::string_view exceeded_limit(const JobContext& context);
@@ -40,6 +44,7 @@ struct JobResult {
   std::error_code error{};
   std::string_view limit{};  ///< if the error is too_large: the limit that was hit, where it is known
   bool has_written = false;  ///< true if a transaction with a writing step has succeeded, even if another one failed
+  bool is_only_reply_dropped = false;  ///< true if all commands were applied, and the error is about their replies
   bool has_watched_key_changed = false;
   std::string replies{};  ///< without an error: one reply for each command
 

@@ -22,6 +22,7 @@ ReplyWriter& ReplyWriter::signed_head(char type, std::int64_t number) {
 
 /// A line break in `text` becomes a blank. The text may quote a client, and must not look like two replies.
 ReplyWriter& ReplyWriter::line(char type, std::string_view text) {
+  if (!admit(1 + text.size())) return raw("\r\n");
   out_ += type;
   for (const char c : text)
     out_ += c == '\r' || c == '\n' ? ' ' : c;

@@ -19,10 +19,13 @@ enum class RespVersion : std::uint8_t { two = 2, three = 3 };
 class ReplyWriter {
  public:
   ReplyWriter(std::string& out, RespVersion version) noexcept : out_(out), version_(version) {}
+  /// A writer that measures: `out` grows to at most `capacity` bytes, and the rest is only counted.
+  ReplyWriter(std::string& out, RespVersion version, std::size_t capacity) noexcept
+      : out_(out), version_(version), capacity_(capacity) {}
   void set_version(RespVersion version) noexcept { version_ = version; }
   bool is_resp3() const noexcept { return version_ == RespVersion::three; }
-  /// The size of the whole text.
-  std::size_t size() const noexcept { return out_.size(); }
+  /// The size of the whole text, including the bytes that were only counted.
+  std::size_t size() const noexcept { return out_.size() + dropped_bytes_; }
 
   ReplyWriter& ok() { return raw("+OK\r\n"); }
   ReplyWriter& status(std::string_view text) { return line('+', text); }
@@ -51,11 +54,17 @@ class ReplyWriter {
 
   /// Appends bytes that are in the form of a reply already.
   ReplyWriter& raw(std::string_view bytes) {
-    out_.append(bytes);
+    if (admit(bytes.size())) out_.append(bytes);
     return *this;
   }
 
  private:
+  /// Returns false after it has counted bytes that must not be appended.
+  bool admit(std::size_t bytes) noexcept {
+    if (size() + bytes <= capacity_) return true;
+    dropped_bytes_ += bytes;
+    return false;
+  }
   ReplyWriter& head(char type, std::integral auto number) {
     return signed_head(type, static_cast<std::int64_t>(number));
   }
@@ -64,6 +73,8 @@ class ReplyWriter {
 
   std::string& out_;
   RespVersion version_;
+  std::size_t capacity_ = SIZE_MAX;
+  std::size_t dropped_bytes_ = 0;
 };
 
 /// Returns the bytes of an error reply, which are the same in both versions.

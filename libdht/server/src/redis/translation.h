@@ -28,7 +28,8 @@ using ReplyFunction = dht::Function<void(ReplyWriter&, StepResults)>;
 struct Translation {
   /// The views refer to the command's arguments or to `value`. A step with a condition must set `skips`.
   std::vector<Step> steps{};
-  /// Gets one result for each step. Must not refer to the command's arguments, which may be gone by then.
+  /// Gets one result for each step. Must not refer to the command's arguments, which may be gone by then. May be
+  /// called twice, to measure the reply and to build it.
   ReplyFunction reply{};
   /// Replaces `reply` if steps alone cannot express the command, as for RENAME. `steps` then only read, in one hash
   /// slot. `decide` gets their results, and returns the steps that write. These steps take effect only if the entries

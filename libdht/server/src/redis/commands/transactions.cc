@@ -54,6 +54,9 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     CommandCall call;
     std::size_t offset = 0;
     std::string reply{};
+
+    /// True for PUBSUB, false for PUBLISH.
+    bool is_query() const noexcept { return call.command.role() == access::Role::read; }
   };
 
   Stage& add_stage() { return stages_.emplace_back(Stage{.job = {.version = replier_.version()}}); }
@@ -85,13 +88,37 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
 
   void run_deferred() {
     if (deferred_.empty()) return replier_.send_raw(result_.replies);
-    missing_replies_ = deferred_.size();
+    missing_replies_ = 1;  // for all queries together
     for (Deferred& deferred : deferred_) {
-      deferred.call.command.call_broker(deferred.call, [self = shared_from_this(), &deferred](std::string reply) {
-        deferred.reply = std::move(reply);
-        self->context_.host.post([self] { self->end_deferred(); });
-      });
+      if (deferred.is_query()) continue;
+      ++missing_replies_;
+      call_broker(deferred, [this] { end_deferred(); });
     }
+    run_queries(deferred_.begin(), reply_room());
+  }
+
+  /// Runs one query at a time, because each may collect all channels of the cluster. From the first reply that does not
+  /// fit into `room` on, the queries fail. The other commands keep their replies, which tell what was applied.
+  void run_queries(std::deque<Deferred>::iterator next, std::size_t room) {
+    for (; next != deferred_.end(); ++next) {
+      if (!next->is_query()) continue;
+      if (room > 0) break;
+      next->reply = error_reply(limit_text(kReplyLimit));
+    }
+    if (next == deferred_.end()) return end_deferred();
+    call_broker(*next, [this, next, room] {
+      if (next->reply.size() > room) return run_queries(next, 0);
+      run_queries(next + 1, room - next->reply.size());
+    });
+  }
+
+  /// Stores the reply, and then calls `done` on the connection's thread.
+  void call_broker(Deferred& deferred, dht::Function<void()> done) {
+    deferred.call.command.call_broker(
+        deferred.call, [self = shared_from_this(), &deferred, done = std::move(done)](std::string reply) mutable {
+          deferred.reply = std::move(reply);
+          self->context_.host.post([self, done = std::move(done)]() mutable { done(); });
+        });
   }
 
   void end_deferred() {
@@ -110,22 +137,30 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   void run_next_stage() {
     Stage stage = std::move(stages_.front());
     stages_.pop_front();
-    JobHandler handler = [self = shared_from_this()](const JobResult& result) { self->take(result); };
+    JobHandler handler = [self = shared_from_this()](JobResult result) { self->take(std::move(result)); };
     if (stage.walk) return stage.walk->start(std::move(handler));
+    stage.job.max_reply_bytes = reply_room();
     run_key_job(context_, std::move(stage.job), std::move(handler));
   }
 
-  void take(const JobResult& stage) {
+  /// The bytes that the remaining commands may reply.
+  std::size_t reply_room() const noexcept {
+    const std::size_t limit = context_.service.limits.max_batch_bytes;
+    return limit - std::min(limit, result_.replies.size());
+  }
+
+  void take(JobResult stage) {
     if (stage.has_watched_key_changed) return replier_.send([](ReplyWriter& out) { out.null_array(); });
-    result_.has_written |= stage.has_written;
-    result_.replies += stage.replies;
-    result_.error = stage.error;
-    result_.limit = stage.limit;
-    if (!stages_.empty() && result_.replies.size() > context_.service.limits.max_batch_bytes) {
-      result_.error = dht::Errc::too_large;
-      result_.limit = kReplyLimit;
+    stage.has_written |= result_.has_written;
+    if (!stage.error && stage.replies.size() > reply_room()) {  // a TableWalk does not know the room
+      stage.error = dht::Errc::too_large;
+      stage.limit = kReplyLimit;
+      stage.is_only_reply_dropped = true;
     }
-    if (result_.error) return fail(std::move(result_).to_reply(replier_.admin()));
+    if (!stages_.empty() || !deferred_.empty()) stage.is_only_reply_dropped = false;
+    if (stage.error) return fail(std::move(stage).to_reply(replier_.admin()));
+    result_.has_written = stage.has_written;
+    result_.replies += std::exchange(stage.replies, {});
     stages_.empty() ? run_deferred() : run_next_stage();
   }
 
