@@ -338,6 +338,7 @@ void ToolParser::finish_server_options() {
   if (const std::string fault = check_address(server.address); !fault.empty())
     throw CommandError(ExitCode::bad_usage, fault + ". Check --server and DHT_SERVER.");
   server.address = to_string(*dht::parse_address(server.address));
+  call_.peer_has_https = CLI::detail::to_lower(call_.peer).starts_with("https://");
   if (!call_.peer.empty()) call_.peer = to_string(*dht::parse_address(call_.peer));
   server.token = read_token(token_file_);
 }

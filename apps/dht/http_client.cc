@@ -128,8 +128,8 @@ CommandError HttpClient::describe_failure(CURLcode code, const char* detail, con
                         detail)};
   if (code == CURLE_SSL_CONNECT_ERROR)
     return {ExitCode::unavailable,
-            fmt::format("No TLS connection to {} ({}). If the node has no TLS, use --server http://{}.", node, detail,
-                        node)};
+            fmt::format("No TLS connection to {} ({}). If the node has no TLS, give its address as http://{}.", node,
+                        detail, node)};
   const char* const reason = code == CURLE_ABORTED_BY_CALLBACK ? "--timeout is over" : curl_easy_strerror(code);
   long sent_bytes = 0;
   curl_easy_getinfo(curl_.get(), CURLINFO_REQUEST_SIZE, &sent_bytes);

@@ -54,7 +54,8 @@ struct Invocation {
   std::string wait;
   std::uint32_t least_members = 1;
   std::optional<double> started_before_s;  ///< since 1970
-  std::string peer;
+  std::string peer;                        ///< HOST:PORT, without a scheme
+  bool peer_has_https = false;
   std::string zone;
   std::optional<std::string> name;
   std::vector<std::string> names;
@@ -65,6 +66,13 @@ struct Invocation {
   bool only_check = false;
   bool restart_ttl = false;
   bool no_checksum = false;
+
+  /// The options for requests to `peer`. They carry the token, so they use TLS if either address asks for it.
+  ServerOptions at_peer() const {
+    ServerOptions options = server.at(peer);
+    options.uses_tls = server.uses_tls || peer_has_https;
+    return options;
+  }
 };
 
 }  // namespace dht_tool

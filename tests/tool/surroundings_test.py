@@ -11,7 +11,7 @@ from unittest import mock
 
 from harness import HOST, free_port
 from harness.resp import Connection, encode
-from tool_case import BAD_FILE, DHTD, NODE_OPTIONS, ToolTest, address
+from tool_case import BAD_FILE, DHTD, NODE_OPTIONS, UNAVAILABLE, ToolTest, address
 
 
 def peak_bytes(node):
@@ -50,6 +50,11 @@ class Surroundings(ToolTest):
             self.assertIn(b"31m", output)
             self.assertNotRegex(output.decode(), "[\u009b\u202e]")
         self.assertEqual(self.json(node, "ls")["key"], text)
+
+    def test_a_peer_with_https_gets_no_plaintext_from_the_tool(self):
+        node, peer = self.node(), self.node()
+        self.dht(node, "plan", "join", f"HTTPS://{address(peer)}", code=UNAVAILABLE, says="TLS")
+        self.dht(node, "join", f"https://{address(peer)}", says="does not require TLS")
 
     def test_a_misspelled_variable_gets_a_warning(self):
         with mock.patch.dict(os.environ, {"DHTD_MAXMEMORY": "1G"}):

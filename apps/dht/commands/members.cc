@@ -69,12 +69,18 @@ void run_join(const Invocation& call) {
   HttpClient client(call.server);
   const ClusterStatus status = ClusterStatus::fetch(client);
   const std::string name = status.name();
-  if (status.members().size() > 1 && !call.force && !is_in_cluster(call.server.at(call.peer), status)) {
+  if (status.members().size() > 1 && !call.force && !is_in_cluster(call.at_peer(), status)) {
     throw CommandError(
         ExitCode::refused,
         fmt::format("Nothing was changed: \"{0}\" would leave its cluster of {1} members. Give the new node as "
                     "--server, and a member as PEER. To move \"{0}\" into the other cluster, add --force.",
                     name, status.members().size()));
+  }
+  if (call.peer_has_https && !call.server.uses_tls) {
+    print_notice(
+        fmt::format("Warning: PEER has https://, but \"{}\" does not require TLS, so it may send its entries "
+                    "unencrypted. Its option --tls decides, and not the scheme.",
+                    name));
   }
   post_with_progress(client, call.server, "/dht/join", call.peer, ProgressBar("Joining", "partitions", call.quiet));
   if (!call.quiet)

@@ -141,7 +141,7 @@ void add_new_nodes(MovePlan& plan, const Invocation& call) {
 }  // namespace
 
 void run_plan_join(const Invocation& call) {
-  MovePlan plan(call.peer.empty() ? call.server : call.server.at(call.peer));
+  MovePlan plan(call.peer.empty() ? call.server : call.at_peer());
   if (call.peer.empty()) {
     add_new_nodes(plan, call);
   } else {
