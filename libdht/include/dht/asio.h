@@ -131,7 +131,7 @@ class TcpTransport : public Transport {
 std::unique_ptr<TcpTransport> make_tcp_transport(std::vector<asio::io_context*> loops, TcpTransportOptions options);
 
 /// Makes the transport of a Client that runs on the program's own loop. It uses the token and the TLS of `options`.
-/// Throws std::invalid_argument for an impossible token.
+/// Throws std::invalid_argument for an impossible token, and for a server with "https://" if there is no TLS.
 std::unique_ptr<Transport> make_client_transport(asio::io_context& loop, const ClientOptions& options);
 
 // Operations with completion tokens. The handler is posted to its associated executor (by default Asio's system

@@ -39,7 +39,8 @@ struct ClientOptions {
   /// Some members of the cluster, or a load balancer in front of it: a list as for `parse_peer_list`.
   std::string servers = "localhost:" + std::to_string(kDefaultPort);
   std::string token{};  ///< from `dhtd make-token`; empty if the servers have no tokens
-  /// If this is set, all connections use TLS: see `make_client_tls_context` in dht/gnutls.h.
+  /// If this is set, all connections use TLS: see `make_client_tls_context` in dht/gnutls.h. A server with
+  /// "https://" needs it.
   std::shared_ptr<const TlsContext> tls{};
   /// False: the client connects only to `servers`, which costs most requests a second hop. For members whose advertised
   /// addresses mean other machines here, because these would get the token.

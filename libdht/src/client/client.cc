@@ -11,6 +11,7 @@
 #include "base/handler_scope.h"
 #include "base/transaction_run.h"
 #include "client/client_broker.h"
+#include "client/client_transport.h"
 #include "client/dispatcher.h"
 #include "net/own_threads.h"
 
@@ -45,6 +46,7 @@ class Client::Impl final : private TransportReceiver {
         transport_(parts.transport != nullptr ? *parts.transport : *own_transport_),
         pool_(options_, transport_, parts.partitioner != nullptr ? *parts.partitioner : hash_slots_,
               scheduler_.random()) {
+    client::check_schemes(options_.servers, transport_);
     transport_.start({}, *this);
     thread_.start();
   }

@@ -1,13 +1,17 @@
 // The Transport of a client over TCP: at most one connection to each address. It accepts none.
+#include "client/client_transport.h"
+
 #include <map>
 #include <memory>
 #include <mutex>
 #include <random>
+#include <stdexcept>
 #include <utility>
 
 #include <dht/asio.h>
 #include <dht/client.h>
 
+#include "base/url_scheme.h"
 #include "client/client_connection.h"
 #include "client/upgrade.h"
 
@@ -27,6 +31,8 @@ class ClientTransport final : public Transport {
   ~ClientTransport() override { stop(); }
   ClientTransport(const ClientTransport&) = delete;
   ClientTransport& operator=(const ClientTransport&) = delete;
+
+  bool has_tls() const noexcept { return context_->tls != nullptr; }
 
   void start(const LocalIdentity& /*identity*/, TransportReceiver& receiver) override { context_->gate.open(receiver); }
 
@@ -74,10 +80,22 @@ class ClientTransport final : public Transport {
 };
 
 }  // namespace
+
+void check_schemes(std::string_view servers, const Transport& transport) {
+  const auto* const tcp = dynamic_cast<const ClientTransport*>(&transport);
+  if (tcp == nullptr || tcp->has_tls() || !base::has_https_scheme(servers)) return;
+  throw std::invalid_argument(
+      "ClientOptions::servers has an address with https://, but the client's transport has no TLS; nothing was sent. "
+      "Set ClientOptions::tls (see make_client_tls_context in dht/gnutls.h), or remove https:// to send the token and "
+      "the entries unencrypted");
+}
+
 }  // namespace client
 
 std::unique_ptr<Transport> make_client_transport(asio::io_context& loop, const ClientOptions& options) {
-  return std::make_unique<client::ClientTransport>(loop, options);
+  auto transport = std::make_unique<client::ClientTransport>(loop, options);
+  client::check_schemes(options.servers, *transport);
+  return transport;
 }
 
 }  // namespace dht

@@ -19,6 +19,7 @@
 #include <dht/client.h>
 #include <dht/gnutls.h>
 #include <dht/lock.h>
+#include <dht/node.h>
 
 #include "../../temp_directory.h"
 #include "access/token.h"
@@ -255,6 +256,39 @@ TEST_CASE("another program, a silent port, no server and a wrong list each name 
     CHECK_THROWS_WITH(dht::Client({.servers = "db1"}), doctest::Contains("\"db1\" in ClientOptions::servers"));
     CHECK_THROWS_AS(dht::Client({.servers = ""}), std::invalid_argument);
   }
+}
+
+TEST_CASE("a client without TLS refuses a server with https://") {
+  asio::io_context loop;
+  const auto plaintext = dht::make_client_transport(loop, {});
+  for (const char* servers : {"https://127.0.0.1:1", "HTTPS://127.0.0.1:1/", "127.0.0.1:2, https://a:127.0.0.1:1"}) {
+    CAPTURE(servers);
+    const dht::ClientOptions options{.servers = servers, .token = "token"};
+    const doctest::Contains advice("nothing was sent. Set ClientOptions::tls");
+    CHECK_THROWS_WITH_AS(dht::Client{options}, advice, std::invalid_argument);
+    CHECK_THROWS_WITH_AS(dht::make_client_transport(loop, options), advice, std::invalid_argument);
+    CHECK_THROWS_WITH_AS(dht::Client(options, {.transport = plaintext.get()}), advice, std::invalid_argument);
+  }
+  for (const char* servers : {"rediss://127.0.0.1:1", "a:https://127.0.0.1:1"})
+    CHECK_THROWS_AS(dht::Client({.servers = servers}), std::invalid_argument);
+  CHECK_NOTHROW(dht::Client({.servers = "http://127.0.0.1:1"}));
+
+  const auto tls = dht::make_client_tls_context(dht::make_development_certificate({"127.0.0.1"}).authorities);
+  CHECK_NOTHROW(dht::Client({.servers = "https://127.0.0.1:1", .tls = tls}));
+  const auto encrypted = dht::make_client_transport(loop, {.tls = tls});
+  CHECK_NOTHROW(dht::Client({.servers = "https://127.0.0.1:1"}, {.transport = encrypted.get()}));
+}
+
+TEST_CASE("a node without TLS refuses an address with https://") {
+  const doctest::Contains advice("Set NodeOptions::security.tls");
+  CHECK_THROWS_WITH(dht::Node({.listen = "https://127.0.0.1:0"}), advice);
+  CHECK_THROWS_WITH(dht::Node({.listen = "127.0.0.1:0", .advertise = "https://127.0.0.1:1"}), advice);
+  CHECK_THROWS_WITH(dht::Node({.listen = "127.0.0.1:0", .join = "127.0.0.1:2,HTTPS://127.0.0.1:1"}), advice);
+
+  std::promise<dht::Status> joined;
+  dht::Node node{{.listen = "127.0.0.1:0", .partitions = 16}};
+  node.join("https://127.0.0.1:1", [&](dht::Status status) { joined.set_value(std::move(status)); });
+  check_failure(joined.get_future().get(), Errc::invalid_argument, "Set NodeOptions::security.tls");
 }
 
 TEST_CASE("a lock is renewed in real time on a server's table, on a client, and on a table without timers") {

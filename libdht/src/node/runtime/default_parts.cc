@@ -6,6 +6,8 @@
 #include <asio/ip/address.hpp>
 #include <fmt/format.h>
 
+#include "base/url_scheme.h"
+
 namespace dht::node {
 
 Address parse_listen_address(std::string_view text) {
@@ -29,10 +31,16 @@ bool is_wildcard(const Address& address) {
   return not_numeric ? address.host == "*" || address.host == "0" : ip.is_unspecified();
 }
 
-DefaultParts::DefaultParts(const NodeOptions& options, const NodeParts& given) {
+DefaultParts::DefaultParts(const NodeOptions& options, const NodeParts& given)
+    : is_plaintext_(given.transport == nullptr && !options.security.tls) {
   if (options.threads == 0 || options.threads > kMostThreads) {
     throw std::invalid_argument(
         fmt::format("threads cannot be {}; it must be from 1 to {}", options.threads, kMostThreads));
+  }
+  for (const std::string& error :
+       {scheme_error("NodeOptions::listen", options.listen), scheme_error("NodeOptions::advertise", options.advertise),
+        scheme_error("NodeOptions::join", options.join)}) {
+    if (!error.empty()) throw std::invalid_argument(error);
   }
   if (given.scheduler == nullptr || given.transport == nullptr)
     threads_ = std::make_unique<net::OwnThreads>(options.threads);
@@ -69,6 +77,14 @@ Address DefaultParts::advertised(const NodeOptions& options) const {
     if (auto address = transport_->listening()) return *address;
   }
   return parse_listen_address(options.listen);
+}
+
+std::string DefaultParts::scheme_error(std::string_view subject, std::string_view addresses) const {
+  if (!is_plaintext_ || !base::has_https_scheme(addresses)) return {};
+  return fmt::format(
+      "{} has an address with https://, but this node has no TLS; nothing was changed. Set NodeOptions::security.tls, "
+      "or remove https:// to send the entries unencrypted",
+      subject);
 }
 
 void DefaultParts::start() {

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <memory>
+#include <string>
+#include <string_view>
 
 #include <dht/asio.h>
 #include <dht/node.h>
@@ -22,11 +24,15 @@ class DefaultParts {
   NodeParts parts(const NodeParts& given) const;
   /// Returns the address for other nodes: `options.advertise` or, if that is empty, where this node listens.
   Address advertised(const NodeOptions& options) const;
+  /// Returns an error message if one of the addresses has "https://", and the node's own transport has no TLS.
+  /// Otherwise returns an empty text. `subject` names the addresses in the message.
+  std::string scheme_error(std::string_view subject, std::string_view addresses) const;
 
   void start();
   void stop();
 
  private:
+  const bool is_plaintext_;  ///< false for an injected transport, whose encryption is unknown
   std::unique_ptr<net::OwnThreads> threads_;
   std::unique_ptr<AsioScheduler> scheduler_;
   std::unique_ptr<TcpTransport> transport_;
