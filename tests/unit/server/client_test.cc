@@ -291,6 +291,24 @@ TEST_CASE("a node without TLS refuses an address with https://") {
   check_failure(joined.get_future().get(), Errc::invalid_argument, "Set NodeOptions::security.tls");
 }
 
+TEST_CASE("a server without TLS warns of an address with https://") {
+  std::atomic<int> warnings = 0;
+  dht::ServerOptions options = small_server();
+  options.log = [&](dht::LogLevel level, std::string_view line) {
+    if (level == dht::LogLevel::warning && line.find("--tls decides") != std::string_view::npos) ++warnings;
+  };
+  SUBCASE("in a request to join") {
+    const RunningServer member;
+    const RunningServer server{options};
+    CHECK(fetch(server, "POST /dht/join", "https://" + member.where()).starts_with("HTTP/1.1 200"));
+  }
+  SUBCASE("in its options") {
+    options.advertise = "https://127.0.0.1:1";
+    const RunningServer server{options};
+  }
+  CHECK(warnings == 1);
+}
+
 TEST_CASE("a lock is renewed in real time on a server's table, on a client, and on a table without timers") {
   RunningServer server;
   dht::Client client{{.servers = server.where()}};

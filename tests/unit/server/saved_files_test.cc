@@ -82,6 +82,11 @@ TEST_CASE_FIXTURE(Home, "a doubtful value keeps working, with a warning") {
   CHECK(warns("port = 1\nport = 2", "earlier line is ignored"));
   CHECK(read("maxmemory = 1G").err.find("Did you mean 'max-memory'") != std::string::npos);
   CHECK(read("join = https://a:1").err.find("no TLS") != std::string::npos);
+  CHECK(read("join = b:2, HTTPS://a:1").err.find("no TLS") != std::string::npos);
+  CHECK(warns("advertise = HTTPS://a:1", "this node has no TLS"));
+  const std::string with_certificate = "advertise = https://a:1\ntls-certificate = c\ntls-key = k\n";
+  CHECK(warns(with_certificate + "tls = optional", "TLS is optional"));
+  CHECK(read(with_certificate).warnings.empty());
   CHECK(read(std::string(2 << 20, '\n')).err.find("larger than 1 MiB") != std::string::npos);
 }
 

@@ -4,8 +4,10 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "admin/cluster_admin.h"
@@ -16,11 +18,14 @@ namespace dhtd {
 class NodeClusterAdmin final : public ClusterAdmin {
  public:
   /// The node must outlive this object. If `why_no_join` is not empty, every join is refused with this sentence.
-  NodeClusterAdmin(dht::Node& node, std::string why_no_join) noexcept
-      : node_(node), why_no_join_(std::move(why_no_join)) {}
+  /// Otherwise `before_join` gets the list of peers.
+  NodeClusterAdmin(dht::Node& node, std::string why_no_join,
+                   std::function<void(std::string_view)> before_join = {}) noexcept
+      : node_(node), why_no_join_(std::move(why_no_join)), before_join_(std::move(before_join)) {}
 
   void join(std::string_view peers, dht::JoinGoal goal, dht::StatusHandler handler) override {
     if (!why_no_join_.empty()) return handler({dht::Errc::conflict, why_no_join_});
+    if (before_join_) before_join_(peers);
     node_.join(peers, goal, std::move(handler));
   }
   void leave(dht::StatusHandler handler) override { node_.leave(std::move(handler)); }
@@ -45,6 +50,7 @@ class NodeClusterAdmin final : public ClusterAdmin {
  private:
   dht::Node& node_;
   std::string why_no_join_;
+  std::function<void(std::string_view)> before_join_;
   mutable StatusCache status_cache_;
 };
 

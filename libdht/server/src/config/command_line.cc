@@ -463,6 +463,10 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
     warnings.push_back(source_of(option, sources) +
                        " has no effect without --data-dir: this node keeps its entries in memory");
   }
+  for (const std::string& option : values_.https_options()) {
+    if (std::string warning = warning_for_https(source_of(option, sources), tls_mode_of(options)); !warning.empty())
+      warnings.push_back(std::move(warning));
+  }
   const std::vector<std::string> ineffective = check_together(options, sources);
   warnings.insert(warnings.end(), ineffective.begin(), ineffective.end());
   return {.options = std::move(options),

@@ -9,9 +9,9 @@
 
 #include <dht/node.h>
 
+#include "base/url_scheme.h"
 #include "config/container_limits.h"
 #include "http/allowed_hosts.h"
-#include "http/text.h"
 
 namespace dhtd {
 namespace {
@@ -41,8 +41,7 @@ void check_security(const dht::ServerOptions& options, std::vector<std::string>&
     warnings.push_back("--insecure has no effect with --tokens and --cluster-secret-file: both are checked");
   const bool names_tls_file =
       !(options.tls_certificate_file + options.tls_key_file + options.tls_authority_file).empty();
-  if ((options.tls == dht::TlsMode::off || !names_tls_file) &&
-      http::to_lower(options.join).find("https://") != std::string::npos)
+  if ((options.tls == dht::TlsMode::off || !names_tls_file) && dht::base::has_https_scheme(options.join))
     throw std::invalid_argument("--join has an address with https://, but this node has no TLS (option --tls)");
   if (options.tls == dht::TlsMode::off) {
     if (names_tls_file) warnings.push_back("the files of TLS have no effect with --tls off");
@@ -93,6 +92,20 @@ std::string source_of(const std::string& option, const OptionSources& sources) {
   return found == sources.end() ? option : found->second;
 }
 
+dht::TlsMode tls_mode_of(const dht::ServerOptions& options) noexcept {
+  return options.tls.value_or(options.tls_certificate_file.empty() ? dht::TlsMode::off : dht::TlsMode::required);
+}
+
+std::string warning_for_https(std::string_view subject, dht::TlsMode tls) {
+  if (tls == dht::TlsMode::required) return {};
+  return fmt::format(
+      "{} has an address with https://, but {}: --tls decides, and not the scheme. Use --tls required with "
+      "--tls-certificate and --tls-key, or remove https://",
+      subject,
+      tls == dht::TlsMode::off ? "this node has no TLS, so its connections are unencrypted"
+                               : "TLS is optional on this node, so its connections may be unencrypted");
+}
+
 std::vector<std::string> check_together(const dht::ServerOptions& options, const OptionSources& sources) {
   const auto called = [&](const std::string& option) { return source_of(option, sources); };
   if (options.expect != 0 && options.join.empty()) {
@@ -138,7 +151,7 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
 dht::ServerOptions completed(dht::ServerOptions options) {
   check_ranges(options);
   check_together(options, {});
-  if (!options.tls) options.tls = options.tls_certificate_file.empty() ? dht::TlsMode::off : dht::TlsMode::required;
+  options.tls = tls_mode_of(options);
   if (options.threads == 0) options.threads = default_threads(read_container_limits());
   if (options.max_request_memory_bytes == 0) options.max_request_memory_bytes = default_request_memory(options);
   if (!options.log) options.log = [](dht::LogLevel, std::string_view) {};

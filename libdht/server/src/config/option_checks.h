@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <dht/server_options.h>
@@ -28,6 +29,12 @@ using OptionSources = std::map<std::string, std::string>;
 
 /// Returns the source of `option`, or else its name.
 std::string source_of(const std::string& option, const OptionSources& sources);
+
+/// `options.tls`, or its default.
+dht::TlsMode tls_mode_of(const dht::ServerOptions& options) noexcept;
+
+/// The warning for an address with "https://" in `subject`. Empty if TLS is required, as the scheme suggests.
+std::string warning_for_https(std::string_view subject, dht::TlsMode tls);
 
 /// Throws for options that exclude or need one another. Returns a warning for each option that has no effect.
 std::vector<std::string> check_together(const dht::ServerOptions& options, const OptionSources& sources);

@@ -12,6 +12,7 @@
 #include <dht/types.h>
 #include <dht/units.h>
 
+#include "base/url_scheme.h"
 #include "http/text.h"
 
 namespace dhtd {
@@ -55,6 +56,7 @@ std::string OptionValues::normalize(std::string_view option, std::string_view va
   if (value_name == "MICROS") return normalize_duration(text, std::chrono::microseconds(1));
   if (value_name == "HOST:PORT") {
     const auto address = text.find('/') == std::string::npos ? std::nullopt : dht::parse_address(text);
+    if (address && dht::base::has_https_scheme(text)) https_options_.emplace_back(option);
     if (address) text = to_string(*address);
   } else if (value_name != "NAME" && value_name != "HOST" && value_name != "LIST") {
     text = http::to_lower(http::trim(text));

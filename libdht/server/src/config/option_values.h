@@ -25,6 +25,8 @@ class OptionValues {
   std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
   /// True if --lease has a leading zero, which made it an octal number in release 0.2.0.
   bool was_lease_octal() const noexcept { return was_lease_octal_; }
+  /// The options from whose values `normalize` has removed "https://".
+  const std::vector<std::string>& https_options() const noexcept { return https_options_; }
 
  private:
   std::string normalize_count(std::string_view option, std::string& text);
@@ -34,6 +36,7 @@ class OptionValues {
 
   std::optional<std::string> home_;
   std::vector<std::string> warnings_;
+  std::vector<std::string> https_options_;
   bool was_lease_octal_ = false;
 };
 

@@ -16,7 +16,9 @@
 #include <dht/types.h>
 
 #include "base/handler_scope.h"
+#include "base/url_scheme.h"
 #include "config/container_limits.h"
+#include "config/option_checks.h"
 #include "http/http_protocol.h"
 #include "metrics/metrics_page.h"
 #include "native/native_protocol.h"
@@ -103,6 +105,12 @@ std::string_view warning_for_public_address(const dht::ServerOptions& options) {
                                              : "but their clients are refused. Start with --tokens, or with --insecure";
 }
 
+void warn_of_https(const dht::ServerOptions& options, std::string_view subject, std::string_view addresses) {
+  if (!dht::base::has_https_scheme(addresses)) return;
+  if (const std::string warning = warning_for_https(subject, tls_mode_of(options)); !warning.empty())
+    options.log(dht::LogLevel::warning, warning);
+}
+
 /// Where clients reach the cluster port. An empty host is the advertised one; port zero means that there is no port.
 dht::Address cluster_address(const dht::ServerOptions& options) {
   return dht::parse_address(options.advertise_redis_cluster)
@@ -152,7 +160,9 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                                                      .storage = storage_,
                                                                      .partitioner = parts.partitioner,
                                                                      .request_memory = request_memory_});
-  admin_ = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound));
+  admin_ = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound), [this](std::string_view peers) {
+    warn_of_https(options_, "the request to join", peers);
+  });
   table_ = std::make_unique<ClosableTable>(*node_, *admin_, state_);
   program_table_ =
       std::make_unique<ClosableTable>(*node_, *admin_, state_, std::bind_front(&dht::Node::has_left, node_.get()));
@@ -379,6 +389,9 @@ void Service::announce(const listener::ListeningSockets& bound) const {
   if (const std::string_view warning = warning_for_public_address(options_); public_address && !warning.empty()) {
     log_(dht::LogLevel::warning, fmt::format("other machines may reach {}, {}", options_.host, warning));
   }
+  warn_of_https(options_, "--join", options_.join);
+  warn_of_https(options_, "--advertise", options_.advertise);
+  warn_of_https(options_, "--advertise-redis-cluster", options_.advertise_redis_cluster);
   log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"",
                                         to_string(dht::Address{bare_host(options_.host), bound.port}), node_->name()));
 }
