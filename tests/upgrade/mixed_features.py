@@ -1,4 +1,4 @@
-"""Hashes, sets and pub/sub work through the new nodes while one member still runs the old release.
+"""Hashes, sets and pub/sub work through the new nodes while one member still runs release 0.2.0.
 
     mixed_features.py OLD_DHTD NEW_DHTD
 """
@@ -8,6 +8,7 @@ import sys
 from harness import free_port, require
 from harness.nodes import Servers
 from harness.resp import Connection, error_code, parse
+from old_programs import skip_unless_built
 
 OPTIONS = ("--partitions=16", "--lease=10000")
 # Enough for every member to be the primary of some.
@@ -43,6 +44,7 @@ def check_messages(publishing, subscribing):
 
 
 def main(old_dhtd, new_dhtd):
+    skip_unless_built(old_dhtd)
     with Servers(old_dhtd) as old_servers, Servers(new_dhtd) as servers:
         old = old_servers.launch_node("old", free_port(), *OPTIONS)
         old_servers.wait_for("the old node is ready", old.is_ready)

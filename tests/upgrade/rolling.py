@@ -1,0 +1,109 @@
+"""Takes a cluster of three under load through all mixes of an old and a new version."""
+import contextlib
+import os
+import re
+
+import processes
+from harness import free_ports, require, wait_for
+from helpers import say
+from old_programs import skip_unless_built
+from probe import Probe, is_steady
+from workload import Workload
+
+LEASE_S = 2
+# Few, because moves are throttled under load.
+PARTITIONS = 64
+CLIENT_PAUSE_S = 0.05
+MISUNDERSTANDING = re.compile(r".*(malformed|versions? .*of the protocol|reads format|[Dd]amaged).*")
+FIRST_PROTOCOL, WATCH_PROTOCOL = 2, 3
+
+
+class Cluster:
+    """`programs` has the dhtd of the versions "old" and "new"."""
+
+    def __init__(self, nodes, programs):
+        self.nodes = nodes
+        self.programs = programs
+
+    def upgrade_and_go_back(self, check_mix, before_crash=lambda: None):
+        """Calls `check_mix` after each step, and `before_crash` while the versions are mixed."""
+        first, second, third = self.nodes
+        # The leader's version is in the majority, so the two survivors have different versions.
+        for node, majority in (first, "old"), (second, "new"):
+            self.restart(node, "new")
+            self._check(check_mix)
+            leader = wait_for(f"a node of the {majority} version leads",
+                              lambda version=majority: self._leader_with(version, check_mix))
+            before_crash()
+            self._crash(leader, majority)
+            self._check(check_mix)
+        for node, version in (third, "new"), (first, "old"), (second, "old"), (third, "old"):
+            self.restart(node, version)
+            self._check(check_mix)
+
+    def restart(self, node, version):
+        say(f"restart {node} with the {version} version")
+        node.stop()
+        say(f"{node} has stopped")
+        self.start(node, version)
+
+    def start(self, node, version):
+        node.start(self.programs[version])
+        self.wait_until_safe()
+
+    def wait_until_safe(self):
+        wait_for("all nodes are safe to stop",
+                 lambda: all(n.get("/dht/safe-to-stop") for n in self.nodes) and processes.is_healthy(self.nodes))
+
+    def wait_for_protocol(self, protocol):
+        wait_for(f"all nodes have protocol {protocol}",
+                 lambda: all(node.status().get("protocol") == protocol for node in self.nodes))
+
+    @contextlib.contextmanager
+    def under_load(self):
+        """Fails in the end if a client got a wrong answer, or if a node could not read a message or a file."""
+        workload = Workload(self.nodes, seed=1, pause_s=CLIENT_PAUSE_S)
+        workload.start()
+        yield
+        errors = workload.finish()
+        errors += [f"{node} logs: {match[0]}" for node in self.nodes for match in MISUNDERSTANDING.finditer(node.log())]
+        require_none(errors)
+
+    def _check(self, check_mix):
+        check_mix()
+        self.wait_until_safe()
+
+    def _leader_with(self, version, check_mix):
+        """Returns the leader if it has this version. Otherwise restarts it, so that another node takes over."""
+        leader = processes.leader_of(self.nodes)
+        if leader and leader.program != self.programs[version]:
+            self.restart(leader, "new" if version == "old" else "old")
+            self._check(check_mix)
+            return None
+        return leader
+
+    def _crash(self, leader, version):
+        say(f"kill -9 the leader {leader}, which has the {version} version")
+        leader.kill()
+        survivors = [node for node in self.nodes if node is not leader]
+        with contextlib.closing(Probe(survivors, len(self.nodes), LEASE_S)) as probe:
+            wait_for(f"{survivors} serve all keys", lambda: all(map(is_steady, probe.rounds.values())))
+        self.start(leader, version)
+
+
+def require_none(errors):
+    require(not errors, "\n  ".join([f"{len(errors)} errors", *errors[:12]]))
+
+
+@contextlib.contextmanager
+def old_cluster(old_dhtd, new_dhtd, on_disk):
+    """Yields a healthy cluster of the old version."""
+    skip_unless_built(old_dhtd)
+    require(not os.path.samefile(old_dhtd, new_dhtd), "the old and the new dhtd are the same file")
+    with processes.running([("127.0.0.1", port) for port in free_ports(3)], "abc") as nodes:
+        processes.configure(nodes, LEASE_S * 1000, PARTITIONS, on_disk)
+        for node in nodes:
+            node.start(old_dhtd)
+        cluster = Cluster(nodes, {"old": old_dhtd, "new": new_dhtd})
+        cluster.wait_until_safe()
+        yield cluster
