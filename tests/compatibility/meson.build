@@ -1,5 +1,7 @@
 # Tests that read the bytes of releases, and build their examples. libdht/doc/contributing.md says how to record a release.
 recorded_releases = ['0.2.0', '0.3.0']
+# The folders with data directories and an export, and the protocol of each cluster.
+recorded_clusters = {'0.2.0': '2', '0.3.0': '2', '0.3.0/raised': '3'}
 
 if builds_apps and not many_threads_only
   compatibility_exe = executable('compatibility',
@@ -10,13 +12,16 @@ if builds_apps and not many_threads_only
 
   python = import('python').find_installation()
   foreach release : recorded_releases
-    recorded = meson.current_source_dir() / release
     test('wire_' + release, compatibility_exe, args: '--source-file=*/wire_test.cc',
-         env: {'DHT_WIRE_FILE': recorded / 'wire.txt'}, suite: 'compatibility')
-    test('export_' + release, python, args: ['-B', files('export_test.py'), recorded, dhtd_exe, dht_exe],
+         env: {'DHT_WIRE_FILE': meson.current_source_dir() / release / 'wire.txt'}, suite: 'compatibility')
+  endforeach
+  foreach folder, protocol : recorded_clusters
+    recorded = meson.current_source_dir() / folder
+    name = folder.replace('/', '_')
+    test('export_' + name, python, args: ['-B', files('export_test.py'), recorded, dhtd_exe, dht_exe],
          env: harness_env, suite: 'compatibility', timeout: 120)
     if dht_rocksdb_dep.found()
-      test('disk_' + release, python, args: ['-B', files('disk_test.py'), recorded, dhtd_exe],
+      test('disk_' + name, python, args: ['-B', files('disk_test.py'), recorded, dhtd_exe, protocol],
            env: harness_env, suite: 'compatibility', timeout: 120)
     endif
   endforeach
@@ -27,28 +32,64 @@ foreach release : recorded_releases
        suite: 'compatibility')
 endforeach
 
-# The examples of 0.2.0 compile and run with the present library. Sanitizers make no difference to that.
-if get_option('b_sanitize') == 'none'
-  # These files never change, so a warning of a newer compiler must not fail the build.
-  frozen_options = ['optimization=0', 'werror=false']
+# The examples of each release compile and run with the present library. Sanitizers make no difference to that.
+if get_option('b_sanitize') != 'none'
+  subdir_done()
+endif
 
-  # Each of these has a `main`, so they cannot share a unity file.
-  frozen_examples = ['three_lines', 'expiry_counter_lock', 'callbacks', 'futures', 'own_loop']
-  frozen_examples += dht_rocksdb_dep.found() ? ['on_disk'] : []
-  foreach name : frozen_examples
-    frozen_exe = executable(name + '_0_2_0', '0.2.0' / 'examples' / name + '.cc', override_options: frozen_options,
-                            dependencies: name == 'on_disk' ? dht_rocksdb_dep : dht_dep)
-    # The present example on_disk may run at the same time, and uses the same relative path.
-    test(name + '_0.2.0', frozen_exe, workdir: meson.current_build_dir(), suite: 'compatibility', timeout: 60)
+# These files never change, so a warning of a newer compiler must not fail the build.
+frozen_options = ['optimization=0', 'werror=false']
+
+# A release lists only the files that differ from those of the earlier releases.
+frozen_programs = {
+  '0.2.0': {'three_lines': [dht_dep], 'expiry_counter_lock': [dht_dep], 'callbacks': [dht_dep], 'futures': [dht_dep],
+            'own_loop': [dht_dep], 'on_disk': [dht_rocksdb_dep]},
+  '0.3.0': {'expiry_counter_lock': [dht_dep], 'callbacks': [dht_dep], 'four_parts': [dht_dep],
+            'small_server': [dht_server_dep]}
+           + (has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {}),
+}
+frozen_class_tests = {
+  '0.2.0': ['rate_limiter', 'session_store', 'leader_election', 'job_queue'],
+  '0.3.0': ['live_config', 'service_registry', 'manual_testing'],
+}
+
+# Each of these has a `main`, so they cannot share a unity file.
+foreach release, programs : frozen_programs
+  foreach name, libraries : programs
+    has_libraries = true
+    foreach needed : libraries
+      has_libraries = has_libraries and needed.found()
+    endforeach
+    if has_libraries
+      frozen_exe = executable(name + '_' + release.underscorify(), release / 'examples' / name + '.cc',
+                              dependencies: libraries, override_options: frozen_options)
+      # The present example may run at the same time, and uses the same relative path.
+      test(name + '_' + release, frozen_exe, workdir: meson.current_build_dir(), suite: 'compatibility', timeout: 60)
+    endif
   endforeach
+endforeach
 
-  # These must share one unity file, because each test defines doctest's `main`. interfaces.cc comes last, so that its
-  # includes cannot hide a missing one.
-  frozen_exe = executable('classes_0_2_0',
-    files('0.2.0/examples/rate_limiter_test.cc', '0.2.0/examples/session_store_test.cc',
-          '0.2.0/examples/leader_election_test.cc', '0.2.0/examples/job_queue_test.cc', '0.2.0/interfaces.cc'),
-    include_directories: include_directories('../../libdht/gnutls/include', '../../libdht/rocksdb/include'),
-    dependencies: [dht_testing_dep, dependency('doctest')],
+# These must share one unity file, because each test defines doctest's `main`. interfaces.cc comes last, so that its
+# includes cannot hide a missing one.
+foreach release, names : frozen_class_tests
+  frozen_sources = []
+  foreach name : names
+    frozen_sources += release / 'examples' / name + '_test.cc'
+  endforeach
+  frozen_exe = executable('classes_' + release.underscorify(), frozen_sources, release / 'interfaces.cc',
+    include_directories: include_directories('../../libdht/gnutls/include', '../../libdht/rocksdb/include',
+                                             '../../libdht/server/include'),
+    dependencies: [dht_testing_dep, doctest_header_dep],
     override_options: frozen_options + ['unity=on', 'unity_size=8'])
-  test('classes_0.2.0', frozen_exe, suite: 'compatibility', timeout: 60)
+  test('classes_' + release, frozen_exe, suite: 'compatibility', timeout: 60)
+endforeach
+
+if dht_server_dep.found()
+  frozen_server = executable('embedded_server_0_3_0', '0.3.0/examples/embedded_server.cc',
+                             dependencies: dht_server_dep, override_options: frozen_options)
+  frozen_client = executable('client_0_3_0', '0.3.0/examples/client.cc',
+                             dependencies: dht_dep, override_options: frozen_options)
+  test('server_and_client_0.3.0', find_program('python3'),
+       args: ['-B', files('server_and_client_test.py'), frozen_server, frozen_client],
+       env: harness_env, suite: 'compatibility', timeout: 120)
 endif

@@ -1,4 +1,5 @@
 """Records the bytes of a release, in a new folder beside this file. The folder has the version of dhtd as its name.
+Its subfolder `raised` has the data of a second cluster, whose protocol and disk format were raised.
 
     python3 -B tests/compatibility/record.py build/release
 """
@@ -14,11 +15,12 @@ import urllib.parse
 
 from harness import require
 from harness.nodes import Servers
-from recorded_cluster import NAMES, request, start_durable_cluster
+from recorded_cluster import NAMES, call_in_database, request, start_durable_cluster
 
 # Restored nodes also call their recorded addresses. No test listens on this host.
 RECORDED_HOST = "127.0.99.1"
 NINETY_YEARS = 90 * 365 * 24 * 3600
+DATABASE = 3
 
 
 class Recorder:
@@ -39,9 +41,19 @@ class Recorder:
         """Notes the stored bytes of the hash or set, and what a request for the element answers."""
         key = urllib.parse.quote(key)
         require(request(node, "PUT", key, value, query).status == 201, f"the put of {key}{query} failed")
+        self.note_stored(node, key, element={"query": query, "value": urllib.parse.quote(value)})
+
+    def put_in_database(self, node, write, read):
+        """Notes the stored entry of a Redis key, and the reply to the command `read`."""
+        call_in_database(node, DATABASE, write)
+        self.note_stored(node, f"%FFdht-database-{DATABASE:02}{write[1]}",
+                         redis={"database": DATABASE, "command": read, "reply": call_in_database(node, DATABASE, read)})
+        self.note_stored(node, "%FFdht-database-in-use")
+
+    def note_stored(self, node, key, **checks):
         stored = request(node, "GET", key)
-        self.entries[key] = {"key": key, "value": urllib.parse.quote(stored.body), "version": stored.version,
-                             "element": {"query": query, "value": urllib.parse.quote(value)}}
+        require(stored.status == 200, f"the get of {key} got {stored}")
+        self.entries[key] = {"key": key, "value": urllib.parse.quote(stored.body), "version": stored.version, **checks}
 
     def delete(self, node, key):
         key = urllib.parse.quote(key)
@@ -59,6 +71,11 @@ class Recorder:
         self.put_element(node, prefix + b"hash", "?field=name", b"Anna")
         self.put_element(node, prefix + b"hash", "?field=%FF", b"long" * 50)
         self.put_element(node, prefix + b"set", "?member=red", b"")
+        # Database 0 has other values under the same keys.
+        string, hash_, set_ = (prefix.decode() + name for name in ("2", "hash", "set"))
+        self.put_in_database(node, ["SET", string, "other"], ["GET", string])
+        self.put_in_database(node, ["HSET", hash_, "name", "Berta"], ["HGETALL", hash_])
+        self.put_in_database(node, ["SADD", set_, "green"], ["SMEMBERS", set_])
 
 
 def archived(member):
@@ -68,9 +85,11 @@ def archived(member):
     return None if pathlib.Path(member.name).name.startswith(("reserve.", "LOG")) else member
 
 
-def record_cluster(servers, dht, folder):
+def record_cluster(servers, dht, folder, raises_protocol):
     recorder = Recorder()
     nodes = start_durable_cluster(servers, "--partitions=8", host=RECORDED_HOST)
+    if raises_protocol:
+        subprocess.run([dht, "raise-protocol", "--server", f"{nodes[0].host}:{nodes[0].port}"], check=True)
     recorder.put_each_kind(nodes[0], b"table/")
     # A restart moves these entries into RocksDB's table files. Later entries stay in its write-ahead log.
     for node in nodes:
@@ -93,18 +112,20 @@ def record_cluster(servers, dht, folder):
 
 
 def main(build):
-    dhtd = build / "apps/dhtd/dhtd"
+    dhtd, dht = build / "apps/dhtd/dhtd", build / "apps/dht/dht"
     version = subprocess.check_output([dhtd, "--version"], text=True).split()[1]
     release = pathlib.Path(__file__).parent / version
     require(not release.exists(), f"{release} exists, and was not changed. Set a new version in meson.build.")
     with Servers(dhtd) as servers:
         folder = servers.directory / "recorded"
-        folder.mkdir()
+        (folder / "raised").mkdir(parents=True)
         subprocess.run([build / "tests/compatibility/compatibility", "--test-case=record", "--no-skip", "--minimal"],
                        env={**os.environ, "DHT_WIRE_FILE": folder / "wire.txt"}, check=True)
-        record_cluster(servers, build / "apps/dht/dht", folder)
+        record_cluster(servers, dht, folder, raises_protocol=False)
+        with Servers(dhtd) as raised_servers:
+            record_cluster(raised_servers, dht, folder / "raised", raises_protocol=True)
         shutil.move(folder, release)
-    print(f"Recorded {release}. Add '{version}' to recorded_releases in tests/compatibility/meson.build.")
+    print(f"Recorded {release}. Add it to recorded_releases and recorded_clusters in tests/compatibility/meson.build.")
 
 
 if __name__ == "__main__":

@@ -3,10 +3,11 @@ import collections
 import contextlib
 import http.client
 import json
+import socket
 import time
 import urllib.parse
 
-from harness import HOST, PATIENCE, free_port, require
+from harness import HOST, PATIENCE, free_port, require, resp, wait_for
 
 NAMES = ("a", "b", "c")
 # A node stores the cluster time with an error of up to one second, and a busy machine delays the answer.
@@ -37,6 +38,21 @@ def request(node, method, key, body=None, query=""):
                 return Response(response.status, version, response.getheader("DHT-TTL"), response.read())
 
 
+def call_in_database(node, database, command):
+    """Returns the bytes of the reply as a text. Repeats a command that was not applied."""
+    def call():
+        with socket.create_connection((node.host, node.port), PATIENCE) as connection:
+            connection.sendall(resp.encode("SELECT", database) + resp.encode(*command) + resp.encode("QUIT"))
+            with connection.makefile("rb") as stream:
+                require(resp.read(stream) == "OK", f"SELECT {database} failed")
+                reply = stream.read().removesuffix(b"+OK\r\n").decode()
+        return not reply.startswith("-TRYAGAIN") and reply
+
+    reply = wait_for(f"{node.name} answers {command}", call)
+    require(not reply.startswith("-"), f"{command} got {reply}")
+    return reply
+
+
 def read_entries(release):
     """Keys and values are percent-encoded. `end` is in seconds since 1970. A deleted entry has only its key."""
     return [json.loads(line) for line in (release / "entries.jsonl").read_text(encoding="ascii").splitlines()]
@@ -51,6 +67,8 @@ def is_served(node, entry, compares_version):
         found = request(node, "GET", entry["key"], query=element["query"])
         if (found.status, found.body) != (200, urllib.parse.unquote_to_bytes(element["value"])):
             return False
+    if (redis := entry.get("redis")) and call_in_database(node, redis["database"], redis["command"]) != redis["reply"]:
+        return False
     if left is None:
         has_same_end = response.ttl is None
     else:
