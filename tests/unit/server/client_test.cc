@@ -279,16 +279,20 @@ TEST_CASE("a client without TLS refuses a server with https://") {
   CHECK_NOTHROW(dht::Client({.servers = "https://127.0.0.1:1"}, {.transport = encrypted.get()}));
 }
 
-TEST_CASE("a node without TLS refuses an address with https://") {
-  const doctest::Contains advice("Set NodeOptions::security.tls");
-  CHECK_THROWS_WITH(dht::Node({.listen = "https://127.0.0.1:0"}), advice);
-  CHECK_THROWS_WITH(dht::Node({.listen = "127.0.0.1:0", .advertise = "https://127.0.0.1:1"}), advice);
-  CHECK_THROWS_WITH(dht::Node({.listen = "127.0.0.1:0", .join = "127.0.0.1:2,HTTPS://127.0.0.1:1"}), advice);
+TEST_CASE("a node without TLS warns of an address with https://") {
+  std::atomic<int> warnings = 0;
+  const auto log = [&](dht::LogLevel level, std::string_view line) {
+    if (level == dht::LogLevel::warning && line.find("Set NodeOptions::security.tls") != std::string_view::npos)
+      ++warnings;
+  };
+  const dht::Node member{{.listen = "HTTPS://127.0.0.1:0", .partitions = 16, .log = log}};
+  CHECK(warnings == 1);
 
   std::promise<dht::Status> joined;
-  dht::Node node{{.listen = "127.0.0.1:0", .partitions = 16}};
-  node.join("https://127.0.0.1:1", [&](dht::Status status) { joined.set_value(std::move(status)); });
-  check_failure(joined.get_future().get(), Errc::invalid_argument, "Set NodeOptions::security.tls");
+  dht::Node node{{.listen = "127.0.0.1:0", .partitions = 16, .log = log}};
+  node.join("https://" + to_string(member.address()), [&](dht::Status status) { joined.set_value(std::move(status)); });
+  CHECK_FALSE(joined.get_future().get());
+  CHECK(warnings == 2);
 }
 
 TEST_CASE("a server without TLS warns of an address with https://") {

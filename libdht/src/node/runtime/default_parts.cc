@@ -37,11 +37,9 @@ DefaultParts::DefaultParts(const NodeOptions& options, const NodeParts& given)
     throw std::invalid_argument(
         fmt::format("threads cannot be {}; it must be from 1 to {}", options.threads, kMostThreads));
   }
-  for (const std::string& error :
-       {scheme_error("NodeOptions::listen", options.listen), scheme_error("NodeOptions::advertise", options.advertise),
-        scheme_error("NodeOptions::join", options.join)}) {
-    if (!error.empty()) throw std::invalid_argument(error);
-  }
+  warn_of_https(options, "NodeOptions::listen", options.listen);
+  warn_of_https(options, "NodeOptions::advertise", options.advertise);
+  warn_of_https(options, "NodeOptions::join", options.join);
   if (given.scheduler == nullptr || given.transport == nullptr)
     threads_ = std::make_unique<net::OwnThreads>(options.threads);
   if (given.scheduler == nullptr) scheduler_ = std::make_unique<AsioScheduler>(*threads_->loops().front());
@@ -79,12 +77,13 @@ Address DefaultParts::advertised(const NodeOptions& options) const {
   return parse_listen_address(options.listen);
 }
 
-std::string DefaultParts::scheme_error(std::string_view subject, std::string_view addresses) const {
-  if (!is_plaintext_ || !base::has_https_scheme(addresses)) return {};
-  return fmt::format(
-      "{} has an address with https://, but this node has no TLS; nothing was changed. Set NodeOptions::security.tls, "
-      "or remove https:// to send the entries unencrypted",
-      subject);
+void DefaultParts::warn_of_https(const NodeOptions& options, std::string_view subject,
+                                 std::string_view addresses) const {
+  if (!is_plaintext_ || !options.log || !base::has_https_scheme(addresses)) return;
+  options.log(LogLevel::warning,
+              fmt::format("{} has an address with https://, but this node has no TLS, so its connections are "
+                          "unencrypted. Set NodeOptions::security.tls, or remove https://",
+                          subject));
 }
 
 void DefaultParts::start() {

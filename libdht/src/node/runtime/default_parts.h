@@ -4,7 +4,6 @@
 #pragma once
 
 #include <memory>
-#include <string>
 #include <string_view>
 
 #include <dht/asio.h>
@@ -24,9 +23,9 @@ class DefaultParts {
   NodeParts parts(const NodeParts& given) const;
   /// Returns the address for other nodes: `options.advertise` or, if that is empty, where this node listens.
   Address advertised(const NodeOptions& options) const;
-  /// Returns an error message if one of the addresses has "https://", and the node's own transport has no TLS.
-  /// Otherwise returns an empty text. `subject` names the addresses in the message.
-  std::string scheme_error(std::string_view subject, std::string_view addresses) const;
+  /// Logs a warning if one of the addresses has "https://", and the node's own transport has no TLS. `subject` names
+  /// the addresses in the message.
+  void warn_of_https(const NodeOptions& options, std::string_view subject, std::string_view addresses) const;
 
   void start();
   void stop();
