@@ -5,7 +5,8 @@
 #
 # Debian's tools want debian/ at the top of the sources, so the sources are copied into a scratch tree.
 # DEB_BUILD_OPTIONS has its usual meaning, such as "noopt parallel=1". "nopgo" leaves out profile-guided
-# optimization, which halves the time of the build.
+# optimization, which halves the time of the build. DHTD_BUILD may name a finished Meson build of this tree with
+# --prefix=/usr, by its absolute path. Its programs are then packaged as they are.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../../.." && pwd)
 output=$(realpath -m -- "${1:-$root/build/debian}")
