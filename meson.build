@@ -65,7 +65,7 @@ if builds_tests
 endif
 
 # Most of the time of a compilation goes into headers, so most targets are compiled several files at a time. libdht
-# itself is not, because the simulator of a planted bug replaces one of its object files. `-Dunity=on` overrides this.
+# itself is not, so that a change of one file compiles only that file. `-Dunity=on` overrides this.
 in_units = get_option('unity') == 'off' ? ['unity=on', 'unity_size=8'] : []
 
 # For code that would take longer to optimize fully than the optimizer saves.

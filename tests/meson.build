@@ -19,7 +19,10 @@ many_threads_only = get_option('b_sanitize').contains('thread')
 
 # For tests in Python, which import tests/harness.
 harness_env = {'PYTHONPATH': meson.current_source_dir()}
+python = import('python').find_installation()
+sh = find_program('sh')
 
+subdir('runner')
 subdir('unit')
 if not many_threads_only
   subdir('scenario')
@@ -34,3 +37,20 @@ subdir('consumer')
 subdir('structure')
 subdir('docs')
 subdir('systems')
+
+# The suites of these folders are steps of tests/run.sh, which installs what they need.
+if get_option('all_checks')
+  assert(builds_apps and dht_rocksdb_dep.found() and has_tls and get_option('b_sanitize') == 'none',
+         '-Dall_checks=true needs the programs, RocksDB and TLS, and no sanitizer')
+  # Debian's Python modules, such as redis and yaml, are for this interpreter.
+  system_python = find_program('/usr/bin/python3', 'python3')
+  subdir('sim/planted')
+  subdir('chaos')
+  subdir('deploy')
+  subdir('lint')
+  subdir('package')
+  subdir('redis')
+  subdir('security')
+  subdir('ui')
+  subdir('upgrade')
+endif

@@ -3,8 +3,7 @@ bench_table = executable('bench_table', 'table_bench.cc', dependencies: [dht_dep
 benchmark('table', bench_table, args: '--brief', timeout: 300)
 
 # Three durable nodes through restarts, a kill, a join, a leave and an export. Needs no benchmark library.
-python = find_program('python3', required: false)
-if builds_apps and dht_rocksdb_dep.found() and python.found()
+if builds_apps and dht_rocksdb_dep.found()
   benchmark('real_size', python, env: harness_env, timeout: 600,
             args: ['-B', files('real_size/run.py'), dhtd_exe, dht_exe, '--brief'])
 endif
@@ -15,6 +14,7 @@ endif
 
 # Microbenchmarks. As tests they only show that they run, and those named "large..." are left out. For figures build
 # with --buildtype=release and run them by hand.
+hiredis_dep = dependency('hiredis', required: false, include_type: 'system')
 benchmark_dep = dependency('benchmark', required: get_option('bench'))
 
 if benchmark_dep.found()
@@ -53,24 +53,21 @@ if benchmark_dep.found()
     # The programs that compare.sh measures with. The short run here only shows that they work.
     bench_ruler = executable('bench_ruler', 'compare/ruler.cc')
     bench_mixed_load = executable('bench_mixed_load', 'compare/mixed_load/mixed_load.cc', 'compare/mixed_load/speech.cc')
-    hiredis_dep = dependency('hiredis', required: false, include_type: 'system')
     bench_client = hiredis_dep.found() ? executable('bench_client', 'client_bench.cc',
                                                     dependencies: [dht_dep, fmt_dep, hiredis_dep]) : []
-    if python.found()
-      brief_parts = ['single', 'forwarded', 'copies', 'connections', 'threads', 'idle', 'start', 'tail', 'move', 'growth',
-                     'redis', 'redis-cluster', 'ends']
-      if dht_rocksdb_dep.found()
-        brief_parts += 'disk'
-      endif
-      if hiredis_dep.found()
-        brief_parts += 'client'
-      endif
-      benchmark('export_import', python, env: harness_env, depends: [dhtd_exe, dht_exe], timeout: 120,
-                args: ['-B', files('export_import.py'), meson.project_build_root(), '100000'])
-      benchmark('watch', python, env: harness_env, timeout: 300,
-                args: ['-B', files('watch/run.py'), dhtd_exe, '--dht', dht_exe, '--quick', 'watchers', 'rate', 'export'])
-      benchmark('compare', python, env: harness_env, depends: [dhtd_exe, bench_ruler, bench_mixed_load, bench_client],
-                timeout: 300, args: [files('compare/compare.py'), meson.project_build_root(), '--brief', brief_parts])
+    brief_parts = ['single', 'forwarded', 'copies', 'connections', 'threads', 'idle', 'start', 'tail', 'move', 'growth',
+                   'redis', 'redis-cluster', 'ends']
+    if dht_rocksdb_dep.found()
+      brief_parts += 'disk'
     endif
+    if hiredis_dep.found()
+      brief_parts += 'client'
+    endif
+    benchmark('export_import', python, env: harness_env, depends: [dhtd_exe, dht_exe], timeout: 120,
+              args: ['-B', files('export_import.py'), meson.project_build_root(), '100000'])
+    benchmark('watch', python, env: harness_env, timeout: 300,
+              args: ['-B', files('watch/run.py'), dhtd_exe, '--dht', dht_exe, '--quick', 'watchers', 'rate', 'export'])
+    benchmark('compare', python, env: harness_env, depends: [dhtd_exe, bench_ruler, bench_mixed_load, bench_client],
+              timeout: 300, args: [files('compare/compare.py'), meson.project_build_root(), '--brief', brief_parts])
   endif
 endif

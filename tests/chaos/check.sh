@@ -8,7 +8,8 @@
 #   sh tests/chaos/check.sh --false-alarm load --minutes 30    no member may be excluded; also: loss
 #   sh tests/chaos/check.sh --help                             all options and faults
 #
-# DHTD names the server to use; by default that of the release build. The exit code is 0 if all checks passed.
+# DHTD names the server to use; by default that of the release build. The exit code is 0 if all checks passed,
+# and 77 if none could run.
 set -u
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 dhtd=$(realpath -m -- "${DHTD:-$root/build/release/apps/dhtd/dhtd}")
@@ -19,14 +20,13 @@ PATH=$PATH:/usr/sbin:/sbin
 
 in_private_network() { unshare --user --map-root-user --net "$@"; }
 
-[ -x "$dhtd" ] || { echo "There is no $dhtd. Build it first: sh tests/run.sh release" >&2; exit 1; }
+[ -x "$dhtd" ] || { echo "There is no $dhtd. Build it first: sh tests/run.sh" >&2; exit 1; }
 # shellcheck disable=SC2086
-install_packages gcc libc6-dev python3 $packages_to_break || exit 1
-[ $# -gt 0 ] || python3 -B "$here/history_test.py" || exit 1
+install_packages $packages_to_break || exit 1
 
 if ! reason=$(in_private_network python3 -B "$here/network.py" 2>&1); then
-  echo 'No fault was injected, because this system allows no network namespaces, or no nftables on a bridge:'
+  echo 'SKIPPED: no fault was injected, because this system allows no network namespaces, or no nftables on a bridge:'
   echo "$reason"
-  exit 0
+  exit 77
 fi
 in_private_network python3 -B "$here/chaos.py" --dhtd "$dhtd" "$@"

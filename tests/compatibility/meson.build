@@ -10,7 +10,6 @@ if builds_apps and not many_threads_only
     dependencies: [doctest_main_dep, dht_dep, dht_gnutls_dep, fmt_dep], override_options: in_units)
   test('next_version', compatibility_exe, args: '--source-file=*/next_version_test.cc', suite: 'compatibility')
 
-  python = import('python').find_installation()
   foreach release : recorded_releases
     test('wire_' + release, compatibility_exe, args: '--source-file=*/wire_test.cc',
          env: {'DHT_WIRE_FILE': meson.current_source_dir() / release / 'wire.txt'}, suite: 'compatibility')
@@ -28,7 +27,7 @@ if builds_apps and not many_threads_only
 endif
 
 foreach release : recorded_releases
-  test('frozen_' + release, find_program('sh'), args: [files('frozen_test.sh'), meson.current_source_dir() / release],
+  test('frozen_' + release, sh, args: [files('frozen_test.sh'), meson.current_source_dir() / release],
        suite: 'compatibility')
 endforeach
 
@@ -89,7 +88,7 @@ if dht_server_dep.found()
                              dependencies: dht_server_dep, override_options: frozen_options)
   frozen_client = executable('client_0_3_0', '0.3.0/examples/client.cc',
                              dependencies: dht_dep, override_options: frozen_options)
-  test('server_and_client_0.3.0', find_program('python3'),
+  test('server_and_client_0.3.0', python,
        args: ['-B', files('server_and_client_test.py'), frozen_server, frozen_client],
        env: harness_env, suite: 'compatibility', timeout: 120)
 endif

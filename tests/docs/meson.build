@@ -1,9 +1,17 @@
-# Checks of the manual. The step `docs` of tests/run.sh also runs its commands.
+# Checks of the manual.
 if get_option('b_sanitize') == 'none'
-  python = import('python').find_installation()
   test('docs_pages', python, args: ['-B', files('check_pages.py'), meson.project_source_root()], suite: 'docs')
   if builds_apps
     test('docs_configuration', python, suite: 'docs',
          args: ['-B', files('configuration.py'), dhtd_exe, files('../../libdht/doc/configuration.md')])
   endif
+endif
+
+if get_option('all_checks')
+  test('tutorial', python, env: harness_env, depends: [dhtd_exe, dht_exe], suite: 'manual', timeout: 300,
+       args: ['-B', files('check_commands.py', '../../libdht/doc/tutorial.md'), meson.project_build_root()])
+  test('quickstart', sh, args: [files('quickstart.sh'), meson.project_build_root()], env: harness_env,
+       depends: [dhtd_exe, dht_exe], suite: 'manual', timeout: 300)
+  test('api_reference', sh, workdir: meson.project_source_root(), suite: 'manual', timeout: 300,
+       args: ['-c', 'rm -rf build/api && doxygen libdht/doc/Doxyfile && ls build/api/classdht_1_1*erver.html'])
 endif

@@ -6,8 +6,6 @@ if get_option('fuzz')
     error('The fuzz targets need clang (libFuzzer): set CC=clang and CXX=clang++')
   endif
   fuzz_flags = ['-fsanitize=fuzzer,address,undefined', '-fno-sanitize-recover=all', '-g1', '-O1']
-  fuzz_seconds = 10
-  fuzz_limits = ['-max_total_time=@0@'.format(fuzz_seconds), '-timeout=10', '-rss_limit_mb=2048']
 
   fuzzed_libs = []
   foreach name, sources : {'base': dht_base_sources, 'codec': dht_codec_sources, 'map': dht_map_sources,
@@ -19,7 +17,7 @@ if get_option('fuzz')
   fuzz_wire = executable('fuzz_wire', 'wire_fuzz.cc',
     cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: fuzzed_libs,
     include_directories: [dht_include, dht_src], dependencies: fmt_dep)
-  test('fuzz_wire', fuzz_wire, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
+  fuzzers = {'wire': fuzz_wire}
 
   if builds_apps
     fuzzed_table_lib = static_library('fuzzed_table', server_common_sources,
@@ -37,7 +35,7 @@ if get_option('fuzz')
       files('../../libdht/server/src/config/config_file.cc'),
       cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: [fuzzed_table_lib, fuzzed_libs],
       include_directories: [server_include, dht_tool_include], dependencies: [crypto_dep, fmt_dep, simdjson_dep])
-    test('fuzz_files', fuzz_files, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
+    fuzzers += {'files': fuzz_files}
     client_sources = server_native_sources + files('../../libdht/src/client/request_server.cc',
                                                    '../../libdht/src/client/served_subscriptions.cc',
                                                    '../../libdht/src/client/upgrade.cc')
@@ -49,7 +47,16 @@ if get_option('fuzz')
         include_directories: [server_include, dht_testing_include,
                               include_directories('../unit/server', '../unit/redis')],
         dependencies: [llhttp_dep, json_dep, crypto_dep, fmt_dep, threads_dep])
-      test('fuzz_' + name, fuzzer, args: fuzz_limits, suite: 'fuzz', timeout: 10 * fuzz_seconds)
+      fuzzers += {name: fuzzer}
     endforeach
   endif
+
+  # With a fixed seed and number of inputs, the speed of the machine does not decide what is tried.
+  fuzz_inputs = {'client': 20000, 'files': 20000, 'http': 20000, 'redis': 20000, 'wire': 20000}
+  fuzz_limits = ['-timeout=10', '-rss_limit_mb=2048']
+  foreach name, fuzzer : fuzzers
+    test('fuzz_' + name, fuzzer, args: [fuzz_limits, '-seed=1', '-runs=@0@'.format(fuzz_inputs[name])], suite: 'fuzz',
+         timeout: 100)
+    test('fuzz_long_' + name, fuzzer, args: [fuzz_limits, '-max_total_time=60'], suite: 'fuzz_long', timeout: 100)
+  endforeach
 endif

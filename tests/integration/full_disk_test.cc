@@ -24,7 +24,7 @@ constexpr std::size_t kValueBytes = 20'000;
 class SmallDisk {
  public:
   SmallDisk() : is_there_(mount("dht-test", folder_.path().c_str(), "tmpfs", 0, "size=96m") == 0) {
-    if (!is_there_) MESSAGE("no disk can be made here");
+    if (!is_there_) MESSAGE("SKIPPED: no disk can be made here");
   }
   ~SmallDisk() {
     if (is_there_) umount2(folder_.path().c_str(), MNT_DETACH);

@@ -67,7 +67,7 @@ if builds_apps
 
   # Tests that check times, or have very short leases, run alone: they could fail on a busy machine.
   alone = ['crash', 'failover', 'join', 'large_value'] + durable_names
-  # Long tests that run alone. tests/run.sh leaves them to its step `long`.
+  # tests/run.sh leaves these to its step `long`.
   long_names = ['descriptors', 'disk_trouble', 'durable_storm', 'full_disk', 'kill_all', 'large_value', 'maintenance',
                 'power_cut']
   foreach name : integration_names

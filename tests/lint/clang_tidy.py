@@ -79,7 +79,7 @@ def check(root: Path, build: Path, names: list[str]) -> str:
     """Returns the findings, or an empty string."""
     database = build / "compile_commands.json"
     if not database.is_file():
-        return f"{database} is missing, and clang-tidy needs it. Build first: sh tests/run.sh release\n"
+        return f"{database} is missing, and clang-tidy needs it. Build first: sh tests/run.sh\n"
     targets = read_targets(database)
     groups: dict[Target, list[Path]] = {}
     for name in names:

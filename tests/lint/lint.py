@@ -23,7 +23,7 @@ FROZEN = re.compile(r"tests/compatibility/\d+\.\d+\.\d+/")
 # The folders of .gitignore, for a source tree without git.
 IGNORED_FOLDER = re.compile(r"build[^/]*|subprojects/(?!packagefiles$)[^/]+|(.*/)?\.(cache|git)")
 # Python files in the other folders of tests/ are tests, which need no type annotations.
-TOOL_FOLDERS = ("tests/bench/", "tests/lint/")
+TOOL_FOLDERS = ("tests/bench/", "tests/lint/", "tests/runner/", "tests/sim/planted/")
 
 
 def walk(folder: Path) -> Iterator[str]:

@@ -14,7 +14,7 @@ from harness import HOST, PATIENCE, free_port, require
 from harness.nodes import Servers
 
 RECIPE = pathlib.Path(__file__).resolve().parents[2] / "examples" / "copy_from_redis.py"
-RECIPE_OF_0_2_0 = pathlib.Path(__file__).resolve().parents[1] / "compatibility" / "0.2.0" / "examples" / RECIPE.name
+RELEASED_RECIPES = sorted(pathlib.Path(__file__).resolve().parents[1].glob(f"compatibility/*/examples/{RECIPE.name}"))
 MIB = 1024 * 1024
 HOUR_MS = 3_600_000
 FORGED = b"\377dht-members/set\000\027\327\244\034"
@@ -43,8 +43,12 @@ def check_strings_and_ends(source, target, ports, recipe=RECIPE):
     require(source.dbsize() == target.dbsize() == len(STRINGS), "the numbers of keys differ")
 
 
-def check_recipe_of_0_2_0(source, target, ports):
-    check_strings_and_ends(source, target, ports, RECIPE_OF_0_2_0)
+def check_released_recipes(source, target, ports):
+    require(len(RELEASED_RECIPES) >= 2, "the recipe of a release is missing")
+    for recipe in RELEASED_RECIPES:
+        source.flushall()
+        target.flushall()
+        check_strings_and_ends(source, target, ports, recipe)
 
 
 def check_repetition(source, target, ports):
@@ -103,7 +107,7 @@ def main(dhtd):
     with Servers(dhtd) as servers:
         ports = servers.start_redis().port, servers.start_cluster(2, "--partitions=16")[0].port
         source, target = (redis.Redis(HOST, port) for port in ports)
-        for check in (check_strings_and_ends, check_recipe_of_0_2_0, check_repetition, check_left_out_keys,
+        for check in (check_strings_and_ends, check_released_recipes, check_repetition, check_left_out_keys,
                       check_hashes_and_sets, check_other_database, check_errors):
             source.flushall()
             target.flushall()

@@ -17,7 +17,7 @@ import sys
 from workloads import Batches, Benchmark, Counters, Locks, Messages, Values
 
 SOURCES = pathlib.Path(__file__).resolve().parent / "clients"
-BUILT = SOURCES.parents[2] / "build" / "redis"
+BUILD = SOURCES.parents[2] / "build"
 INTERPRETERS = {".py": [sys.executable, "-B"], ".js": ["node"], ".rb": ["ruby"], ".php": ["php"]}
 
 
@@ -37,11 +37,12 @@ class Program:
     def start(self, node, other_node):
         file, *arguments = self.command.split()
         source = SOURCES / file
-        command = [BUILT / source.stem] if source.suffix == ".c" else [*INTERPRETERS[source.suffix], source]
+        compiled = BUILD / "release/tests/redis" / source.stem
+        command = [compiled] if source.suffix == ".c" else [*INTERPRETERS[source.suffix], source]
         # nice: many interpreters that start together must not cost a node its lease.
         return subprocess.Popen(["nice", "-n5", *command, str(getattr(node, self.port)), *arguments], text=True,
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                env={**os.environ, "NODE_PATH": str(BUILT / "node_modules"),
+                                env={**os.environ, "NODE_PATH": str(BUILD / "redis/node_modules"),
                                      "OTHER_PORT": str(other_node.port)})
 
 

@@ -1,13 +1,18 @@
 # Checks that each public header compiles alone, and that each part of the source includes only the parts that it may.
 # Sanitizers make no difference to that, so these tests run only in builds without them.
 if get_option('b_sanitize') == 'none'
-  python = import('python').find_installation()
   test('public_headers', python,
        args: [files('check_headers.py'), meson.project_source_root() / 'libdht' / 'include',
               meson.project_source_root() / 'libdht' / 'rocksdb' / 'include',
               meson.project_source_root() / 'libdht' / 'gnutls' / 'include',
               meson.project_source_root() / 'libdht' / 'server' / 'include',
               meson.project_source_root() / 'libdht' / 'testing' / 'include', '--', cpp.cmd_array()],
-       suite: ['structure', 'files'], timeout: 300)
+       suite: ['structure', 'headers'], timeout: 300)
   test('include_arrows', python, args: [files('check_includes.py'), meson.project_source_root()], suite: 'structure')
+endif
+
+# The other builds compile many files together, which hides a missing include.
+if get_option('all_checks')
+  test('files', sh, args: [files('check_files.sh'), meson.current_build_dir() / 'by_file'], suite: 'files',
+       timeout: 3600, priority: 10)
 endif

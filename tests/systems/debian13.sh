@@ -4,7 +4,7 @@
 #   sh tests/systems/debian13.sh
 #
 # CXXFLAGS is passed to the build.
-# Without root the check is skipped. The system is in build/debian13, and is removed when the check has passed.
+# Without root the check is skipped (exit code 77). The system is in build/debian13, and is removed when the check has passed.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 cd "$root"
@@ -73,8 +73,8 @@ check() {
 }
 
 if [ "$(id -u)" -ne 0 ] || ! unshare --mount --net true 2>/dev/null; then
-  echo 'debian13: skipped, because a bare system needs root, with the right to make namespaces.'
-  exit 0
+  echo 'SKIPPED: a bare system needs root, with the right to make namespaces.'
+  exit 77
 fi
 # shellcheck disable=SC2086,SC2154  # a list from tests/install.sh
 install_packages $packages_to_bootstrap

@@ -7,8 +7,8 @@
 set -eu
 cd "$(dirname -- "$0")/../.."
 command -v micromamba >/dev/null || {
-  echo 'tests/systems/rocksdb.sh: micromamba is missing. Install it from https://mamba.readthedocs.io' >&2
-  exit 1
+  echo 'SKIPPED: micromamba is missing. Install it from https://mamba.readthedocs.io'
+  exit 77
 }
 [ $# -gt 0 ] || set -- 9.10 newest
 release=build/release

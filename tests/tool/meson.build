@@ -6,14 +6,14 @@ endif
 tool_env = harness_env + {'DHT': dht_exe.full_path(), 'DHTD': dhtd_exe.full_path(),
                           'HAS_ROCKSDB': dht_rocksdb_dep.found() ? 'yes' : ''}
 foreach name : ['cluster', 'command_line', 'entries', 'export', 'surroundings', 'symptoms', 'watch']
-  test('tool_' + name, find_program('python3'), args: ['-B', files(name + '_test.py')], env: tool_env,
+  test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach
 if builds_examples
-  test('tool_client', find_program('python3'), args: ['-B', files('client_test.py')],
+  test('tool_client', python, args: ['-B', files('client_test.py')],
        env: tool_env + {'CLIENT_EXAMPLE': client_example_exe.full_path()}, depends: [dhtd_exe, client_example_exe],
        suite: 'tool', timeout: 300)
-  test('tool_embedded', find_program('python3'), args: ['-B', files('embedded_test.py')],
+  test('tool_embedded', python, args: ['-B', files('embedded_test.py')],
        env: tool_env + {'EMBEDDED_SERVER': embedded_server_exe.full_path()}, depends: [dht_exe, embedded_server_exe],
        suite: 'tool', timeout: 300)
 endif

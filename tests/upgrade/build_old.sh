@@ -1,6 +1,6 @@
 #!/bin/sh
-# Builds dhtd of an earlier commit from the history of this repository, with one compile job. With a third argument it
-# also links line_client.cc with the library of this commit.
+# Builds dhtd of an earlier commit from the history of this repository. With a third argument it also links
+# line_client.cc with the library of this commit.
 #
 #   sh tests/upgrade/build_old.sh COMMIT DHTD_OUTPUT [CLIENT_OUTPUT]
 set -u
@@ -28,7 +28,7 @@ build() {
     meson setup "$directory/objects" "$directory/source" --buildtype=plain -Doptimization=0 -Dwarning_level=0 \
       -Dunity=on -Dunity_size=200 -Dtests=false -Dtesting_library=false -Dexamples=false -Dbench=disabled \
       -Drocksdb=enabled -Dtls=disabled -Djemalloc=disabled &&
-    ninja -C "$directory/objects" -j1 apps/dhtd/dhtd ${client:+line_client} &&
+    ninja -C "$directory/objects" -j "$(nproc)" apps/dhtd/dhtd ${client:+line_client} &&
     { [ -z "$client" ] || mv "$directory/objects/line_client" "$client"; } &&
     mv "$directory/objects/apps/dhtd/dhtd" "$dhtd"
 }

@@ -8,7 +8,6 @@ import sys
 from harness import free_port, require
 from harness.nodes import Servers
 from harness.resp import Connection, error_code, parse
-from old_programs import skip_unless_built
 
 OPTIONS = ("--partitions=16", "--lease=10000")
 # Enough for every member to be the primary of some.
@@ -44,7 +43,6 @@ def check_messages(publishing, subscribing):
 
 
 def main(old_dhtd, new_dhtd):
-    skip_unless_built(old_dhtd)
     with Servers(old_dhtd) as old_servers, Servers(new_dhtd) as servers:
         old = old_servers.launch_node("old", free_port(), *OPTIONS)
         old_servers.wait_for("the old node is ready", old.is_ready)

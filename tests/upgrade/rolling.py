@@ -6,7 +6,6 @@ import re
 import processes
 from harness import free_ports, require, wait_for
 from helpers import say
-from old_programs import skip_unless_built
 from probe import Probe, is_steady
 from workload import Workload
 
@@ -98,7 +97,6 @@ def require_none(errors):
 @contextlib.contextmanager
 def old_cluster(old_dhtd, new_dhtd, on_disk):
     """Yields a healthy cluster of the old version."""
-    skip_unless_built(old_dhtd)
     require(not os.path.samefile(old_dhtd, new_dhtd), "the old and the new dhtd are the same file")
     with processes.running([("127.0.0.1", port) for port in free_ports(3)], "abc") as nodes:
         processes.configure(nodes, LEASE_S * 1000, PARTITIONS, on_disk)

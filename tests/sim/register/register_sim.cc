@@ -3,6 +3,7 @@
 //   register_sim [--runs K] [--first N]     seeds N to N + K - 1, by default 1000 from 1 on
 //   register_sim --seed N                   one seed, with a trace
 //
+// A campaign always ends at the first failure. A last argument --until-failure is accepted, as by sim.
 // Exit code: 0 no failure, 1 a wrong answer, 2 an operation that did not end, 64 wrong usage.
 #include <charconv>
 #include <cstdint>
@@ -36,6 +37,7 @@ bool parse(std::string_view text, std::uint64_t& number) {
 
 std::optional<Options> parse(int argc, char** argv) {
   Options options;
+  if (std::string_view(argv[argc - 1]) == "--until-failure") --argc;
   for (int i = 1; i + 1 < argc; i += 2) {
     const std::string_view name = argv[i];
     std::uint64_t number = 0;

@@ -1,0 +1,25 @@
+# The recipes in examples/deploy, as far as they can be checked without Docker, Kubernetes and a running systemd.
+deploy_env = environment(harness_env)
+deploy_env.append('PATH', meson.project_source_root() / 'build/unpacked/usr/bin', '/usr/sbin')
+deploy_test = {'env': deploy_env, 'workdir': meson.project_source_root(), 'suite': 'deploy', 'timeout': 300}
+
+test('deploy_alerts', sh, args: ['-c', 'promtool test rules tests/deploy/alerts_test.yaml'], kwargs: deploy_test)
+test('deploy_compose', sh, args: ['-c', 'docker-compose -f examples/deploy/compose.yaml config -q'], kwargs: deploy_test)
+
+# systemd checks that the program exists.
+service_file = configure_file(input: '../../apps/dhtd/dhtd.service.in', output: 'dhtd.service',
+                              configuration: {'bindir': meson.project_build_root() / 'apps' / 'dhtd'})
+test('deploy_service', sh, args: ['-c', 'systemd-analyze verify --man=no "$0"', service_file], depends: dhtd_exe,
+     kwargs: deploy_test)
+
+foreach name : ['check_recipes', 'founding']
+  test('deploy_' + name, sh, args: [only_isolated, system_python.full_path(), '-B', files(name + '.py'), dhtd_exe],
+       kwargs: deploy_test)
+endforeach
+foreach name : ['monitoring', 'proxied_requests', 'zones']
+  test('deploy_' + name, system_python, args: ['-B', files(name + '.py'), dhtd_exe], kwargs: deploy_test)
+endforeach
+foreach storage : ['memory', 'disk']
+  test('deploy_rolling_restart_' + storage, system_python, args: ['-B', files('rolling_restart.py'), dhtd_exe, storage],
+       kwargs: deploy_test)
+endforeach

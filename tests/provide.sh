@@ -1,0 +1,64 @@
+#!/bin/sh
+# Installs what steps of tests/run.sh need, where it is missing. The tests themselves have no network.
+#
+#   sh tests/provide.sh STEP...
+#
+# Debian's packages are installed in the system, all others under build/.
+# shellcheck disable=SC2086,SC2154  # the lists of tests/install.sh
+set -u
+root=$(CDPATH='' cd -- "$(dirname -- "$0")/.." && pwd)
+cd "$root" || exit 1
+. tests/install.sh
+ruff_version=0.16.9
+
+# Debian has no ruff. Prefers the pinned version, because another version may have other findings.
+provide_ruff() {
+  prefix=$root/build/lint/ruff
+  PATH=$prefix/bin:$PATH
+  [ "$(ruff --version 2>/dev/null)" != "ruff $ruff_version" ] || return 0
+  if command -v micromamba >/dev/null; then
+    echo "Installing with micromamba into $prefix: ruff $ruff_version"
+    rm -rf "$prefix"
+    # The program ruff does not need the Python that its package depends on.
+    micromamba create --quiet --yes --prefix "$prefix" --override-channels --channel conda-forge --no-deps \
+      "ruff=$ruff_version" </dev/null && return 0
+    echo "micromamba could not install ruff $ruff_version from conda-forge." >&2
+  fi
+  if ! command -v ruff >/dev/null; then
+    echo "ruff is missing, and Debian 12 has no package of it. Put ruff $ruff_version into the PATH" \
+      "(pipx install ruff==$ruff_version), or install micromamba, with which this script installs ruff." >&2
+    return 1
+  fi
+  echo "Using $(ruff --version). CI uses $ruff_version, whose findings may differ."
+}
+
+[ "$(id -u)" -eq 0 ] || packages_to_boot='' packages_to_bootstrap=''
+packages="$packages_to_build $packages_to_test"
+for step in "$@"; do
+  case $step in
+    asan | fuzz | fuzz_long) more=$packages_for_clang ;;
+    benchmarks) more=$packages_to_load ;;
+    chaos) more=$packages_to_break ;;
+    debian13) more=$packages_to_bootstrap ;;
+    deploy) more=$packages_to_deploy ;;
+    lint) more=$packages_to_lint ;;
+    manual) more=$packages_for_docs ;;
+    package | pgo | subproject) more="$packages_for_clang $packages_to_consume $packages_to_package $packages_to_boot" ;;
+    redis) more=$packages_for_redis ;;
+    security) more=$packages_for_security ;;
+    ui) if [ -n "${CHROMIUM:-}" ]; then more=; else more=$packages_for_ui; fi ;;
+    *) more= ;;
+  esac
+  packages="$packages $more"
+done
+install_packages $packages || exit 1
+
+# The versions of the npm packages must run on the Node.js 18 of Debian 12.
+for step in "$@"; do
+  case $step in
+    deploy) unpack_packages "$root/build/unpacked" $packages_to_monitor ;;
+    lint) install_npm_packages tests/lint build/lint && provide_ruff ;;
+    redis) install_npm_packages tests/redis/clients build/redis ;;
+    ui) install_npm_packages tests/ui build/ui ;;
+  esac || exit 1
+done

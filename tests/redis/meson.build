@@ -1,0 +1,15 @@
+# dhtd's Redis protocol: against the answers of redis-server, and with real clients.
+redis_test = {'env': harness_env, 'workdir': meson.project_source_root(), 'suite': 'redis', 'timeout': 300}
+foreach name : ['compare_answers', 'copy_recipe', 'cut_connection', 'hot_field']
+  test('redis_' + name, system_python, args: ['-B', files(name + '.py'), dhtd_exe], kwargs: redis_test)
+endforeach
+
+# Its many interpreters need the whole machine.
+if hiredis_dep.found()
+  use_hiredis = executable('use_hiredis', 'clients/use_hiredis.c', dependencies: hiredis_dep,
+                           override_options: ['c_std=gnu11', 'unity=off'])
+  test('redis_run_clients', system_python, args: ['-B', files('run_clients.py'), dhtd_exe], depends: use_hiredis,
+       is_parallel: false, kwargs: redis_test)
+else
+  test('redis_run_clients', sh, args: ['-c', 'echo "SKIPPED: hiredis is missing"; exit 77'], kwargs: redis_test)
+endif

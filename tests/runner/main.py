@@ -1,0 +1,121 @@
+"""Builds and runs the tests. Whole logs are in build/logs and build/*/meson-logs."""
+import argparse
+import concurrent.futures
+import os
+import signal
+import sys
+import time
+from collections.abc import Sequence
+from pathlib import Path
+
+import steps
+from batches import Batch, batches_of, read_tests
+from commands import AT_IDLE_PRIORITY, Commands
+from report import Report, Result, Verdict, results_of
+from steps import Build, Step
+
+LOGS = Path("build/logs")
+EXIT_INTERRUPTED = 130
+
+
+class Run:
+    """One thread builds the batches in order, on idle CPU time. The calling thread tests each built batch."""
+
+    def __init__(self, chosen: Sequence[Step], report: Report) -> None:
+        self._chosen = chosen
+        self._report = report
+        self._commands = Commands()
+        self._cores = len(os.sched_getaffinity(0))
+
+    def run(self) -> None:
+        builder = concurrent.futures.ThreadPoolExecutor(max_workers=1)
+        try:
+            if not self._prepare("install", ["sh", "tests/provide.sh", *(step.name for step in self._chosen)],
+                                 is_interactive=True):
+                return
+            batches = self._find_batches()
+            builds = [builder.submit(self._build, batch, is_first=batch is batches[0]) for batch in batches]
+            for batch, is_built in zip(batches, builds, strict=True):
+                if is_built.result():
+                    self._test(batch)
+                else:
+                    self._report.add(Result(test.step.name, test.name, Verdict.SKIPPED, "SKIPPED: its build failed")
+                                     for test in batch.tests)
+        finally:
+            self._commands.stop()
+            builder.shutdown(cancel_futures=True)
+
+    def _prepare(self, name: str, command: Sequence[str], *, is_interactive: bool = False) -> bool:
+        """Runs a command that is no test. Only its failure counts."""
+        log = LOGS / f"{name.replace(' ', '-')}.log"
+        print(f"== {name}; the log is {log}", flush=True)
+        finished = self._commands.run(command, log, is_interactive=is_interactive)
+        self._report.add_time(name, finished.wall_s, finished.cpu_s)
+        if finished.exit_code != 0:
+            text = log.read_text(encoding="utf-8", errors="replace") if log.exists() else ""
+            self._report.add([Result("preparation", name, Verdict.FAILED, text)])
+        return finished.exit_code == 0
+
+    def _set_up(self, build: Build) -> bool:
+        """Configures the build anew, so that it finds new packages and tests. Objects are kept."""
+        directory = Path(build.directory)
+        options_file = directory / "options.txt"
+        options = " ".join(build.options)
+        is_set_up = (directory / "build.ninja").exists()
+        if is_set_up and options_file.exists() and options_file.read_text(encoding="utf-8") == options:
+            # With options, Meson 1.0 would reset the optimization to that of the build type.
+            return self._prepare(f"setup {build.name}", ["meson", "setup", "--reconfigure", build.directory])
+        if not self._prepare(f"setup {build.name}",
+                             ["meson", "setup", *(["--wipe"] if is_set_up else []), build.directory, *build.options]):
+            return False
+        options_file.write_text(options, encoding="utf-8")
+        return True
+
+    def _find_batches(self) -> list[Batch]:
+        builds = [build for build in steps.BUILDS
+                  if any(step.build == build for step in self._chosen) and self._set_up(build)]
+        tests = [test for build in builds for test in read_tests(build) if test.step in self._chosen]
+        self._report.add(Result(step.name, step.name, Verdict.SKIPPED, "SKIPPED: the build has no test of this step")
+                         for step in self._chosen if not any(test.step == step for test in tests))
+        return batches_of(tests, builds)
+
+    def _build(self, batch: Batch, *, is_first: bool) -> bool:
+        priority = () if is_first else AT_IDLE_PRIORITY
+        return self._prepare(f"build {batch.name}", [*priority, *batch.build_command(self._cores)])
+
+    def _test(self, batch: Batch) -> None:
+        print(f"== test {batch.name}", flush=True)
+        batch.result_file.unlink(missing_ok=True)
+        self._commands.run(batch.test_command(self._cores))
+        log = batch.result_file.read_text(encoding="utf-8") if batch.result_file.exists() else ""
+        self._report.add(results_of(log, {test.name: test.step.name for test in batch.tests}))
+
+
+def main() -> int:
+    choices: dict[str, Sequence[Step]] = {**steps.GROUPS, **{step.name: [step] for step in steps.STEPS}}
+    parser = argparse.ArgumentParser(prog="sh tests/run.sh", description=__doc__, epilog=steps.describe(),
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="STEP", help="steps, 'all' or 'prerelease'; by default basic")
+    names = parser.parse_args().names or [steps.BASIC.name]
+    if unknown := [name for name in names if name not in choices]:
+        parser.error(f"'{unknown[0]}' is not a step. Nothing was run. Steps: {' '.join(choices)}")
+
+    LOGS.mkdir(parents=True, exist_ok=True)
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.default_int_handler)
+    started = time.monotonic()
+    report = Report()
+    try:
+        Run(list(dict.fromkeys(step for name in names for step in choices[name])), report).run()
+    except KeyboardInterrupt:
+        report.add([Result("preparation", "run", Verdict.FAILED, "Interrupted. The remaining tests did not run.")])
+        print(report.text(time.monotonic() - started))
+        return EXIT_INTERRUPTED
+    # Root can run every check, so a gate that skips one is broken.
+    may_skip = os.geteuid() != 0 or not set(names) & set(steps.GROUPS)
+    print(report.text(time.monotonic() - started))
+    return 1 if report.having(Verdict.FAILED) or (report.having(Verdict.SKIPPED) and not may_skip) else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,93 @@
+"""The steps of tests/run.sh, and the builds that they use. A step is a choice of Meson tests."""
+import dataclasses
+
+# All builds compile many files together, which takes half the time.
+COMMON = ("-Dwerror=true", "-Dunity=on", "-Dunity_size=40", "-Dtests=true")
+# -O1: as the sanitizers' manuals recommend. -g1, below: a report needs no more than line numbers.
+SANITIZED = (*COMMON, "--buildtype=plain", "-Doptimization=1", "-Dexamples=false", "-Dbench=disabled")
+
+
+@dataclasses.dataclass(frozen=True)
+class Build:
+    name: str
+    options: tuple[str, ...]
+    timeout_multiplier: int
+
+    @property
+    def directory(self) -> str:
+        return f"build/{self.name}"
+
+
+# The Debian package is made from this build, so it has Debian's prefix.
+RELEASE = Build("release", (*COMMON, "--buildtype=release", "--prefix=/usr", "-Dexamples=true",
+                            "-Dall_checks=true"), 2)
+# Built by clang, so that both compilers see every file. Undefined behaviour must end the program, or the test would
+# pass. The check vptr opens pipes, and so reports false errors in the test that runs out of file descriptors.
+ASAN = Build("asan", (*SANITIZED, "--native-file=tests/clang.ini", "-Db_sanitize=address,undefined", "-Db_lundef=false",
+                      "-Dcpp_args=-g1 -fno-sanitize=vptr -fno-sanitize-recover=all", "-Dfuzz=true"), 8)
+TSAN = Build("tsan", (*SANITIZED, "-Db_sanitize=thread", "-Dcpp_args=-g1"), 8)
+BUILDS = (RELEASE, ASAN, TSAN)
+
+
+@dataclasses.dataclass(frozen=True)
+class Step:
+    """The tests of the Meson suite with the step's name. The first step of a build takes those of no other step."""
+    name: str
+    summary: str
+    build: Build = RELEASE
+    # Tests outside this suite are not run.
+    within: str | None = None
+
+
+BASIC = Step("basic", "g++, warnings as errors: the tests, the examples and a program against the installed library")
+BENCHMARKS = Step("benchmarks", "the benchmarks of real processes, briefly, one at a time")
+
+EACH_CHANGE = (
+    BASIC,
+    Step("long", "long tests of real processes and disks"),
+    Step("planted", "each planted bug must be found, with its expected finding"),
+    Step("lint", "clang-format on all files; clang-tidy, shellcheck, ruff, eslint and mypy on new ones"),
+    Step("headers", "each public header compiles by itself"),
+    Step("manual", "the quickstart, the commands of the README and the tutorial, and the API reference"),
+    Step("deploy", "the recipes in examples/deploy, the metrics, and restarts behind HAProxy"),
+    Step("redis", "answers compared with redis-server, and real Redis clients"),
+    Step("security", "credentials, attacks and overload, on real nodes"),
+    Step("ui", "the page at /ui/ in Chromium"),
+    Step("chaos", "broken links, disks and processes in real clusters"),
+    Step("upgrade", "a cluster of the last release, upgraded node by node"),
+    Step("package", "programs with the installed static libraries; as root, a cluster from the Debian package"),
+    Step("bench", "each microbenchmark, briefly"),
+    Step("asan", "the tests under the address and undefined behaviour sanitizers, built by clang", ASAN),
+    Step("fuzz", "each fuzz target, for a fixed number of inputs", ASAN),
+    Step("tsan", "the tests with several threads, under the thread sanitizer", TSAN, within="threads"),
+)
+BEFORE_A_RELEASE = (
+    Step("campaign", "long campaigns of the simulator"),
+    Step("fuzz_long", "each fuzz target for a minute, with a new seed", ASAN),
+    Step("files", "each file of libdht compiles by itself, as in a build with default options"),
+    Step("subproject", "libdht as a Meson subproject and by FetchContent, built by clang; the shared libraries"),
+    Step("pgo", "the profile-guided Debian package; as root, a cluster from it"),
+    Step("debian13", "as root, the quickstart in a bare Debian 13"),
+    Step("rocksdb", "the durable storage with other versions of RocksDB; needs micromamba"),
+    Step("upgrade_oldest", "a cluster of 0.2.0, upgraded node by node"),
+    BENCHMARKS,
+)
+STEPS = (*EACH_CHANGE, *BEFORE_A_RELEASE)
+GROUPS = {"all": EACH_CHANGE, "prerelease": BEFORE_A_RELEASE}
+
+# The tests of these suites run real processes, and mostly wait for them.
+WAITING_SUITES = frozenset({"integration", "tool", "deploy", "redis", "security", "ui", "chaos", "upgrade",
+                            "upgrade_oldest", "debian"})
+
+
+def step_of(build: Build, suites: frozenset[str]) -> Step | None:
+    """Returns the one step that runs a test, so a test with a new suite cannot be forgotten."""
+    first, *others = (step for step in STEPS if step.build == build)
+    step = next((step for step in others if step.name in suites), first)
+    return step if step.within is None or step.within in suites else None
+
+
+def describe() -> str:
+    width = max(len(step.name) for step in STEPS)
+    return "\n\n".join(f"steps of '{group}':\n" + "\n".join(f"  {step.name:{width}}  {step.summary}" for step in steps)
+                       for group, steps in GROUPS.items())
