@@ -121,7 +121,7 @@ rocksdb::Status Database::write(rocksdb::WriteBatch& batch) {
   const WithoutPerfCounters uncounted;
   rocksdb::Status status = rocks_->Write(options, &batch);
   if (status.ok()) {
-    written_.fetch_add(1, std::memory_order_acq_rel);
+    progress_.note_write();
   } else if (!status.IsIncomplete()) {
     failure_.fail(status, "cannot write to the log");
   }
@@ -130,8 +130,7 @@ rocksdb::Status Database::write(rocksdb::WriteBatch& batch) {
 
 bool Database::sync() {
   using Clock = std::chrono::steady_clock;
-  // Read the number before the sync: a write that returns during the sync may not be part of it.
-  const std::uint64_t written = this->written();
+  progress_.begin_sync();
   const Clock::time_point began = Clock::now();
   rocksdb::WriteBatch batch;
   batch.Put(slice_of(kSyncKey), number_value(mark_ + 1));
@@ -148,7 +147,7 @@ bool Database::sync() {
   if (failure_.failed()) return false;
   if (marked.ok()) sync_file_->write(++mark_);
   if (sync_durations_ != nullptr) sync_durations_->add(Clock::now() - began);
-  synced_.store(written, std::memory_order_release);
+  progress_.end_sync();
   return true;
 }
 

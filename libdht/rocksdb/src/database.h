@@ -3,7 +3,6 @@
 // Thread rule: may be used from any thread. Only one thread at a time may call `sync`.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -24,6 +23,7 @@
 #include "layout.h"
 #include "opening.h"
 #include "range_scan.h"
+#include "storage/log_progress.h"
 #include "sync_number_file.h"
 #include "tuning.h"
 
@@ -71,9 +71,9 @@ class Database {
   /// Makes all finished writes durable. Returns false if the storage has failed.
   bool sync();
   /// The number of the last finished write. The first write has number one.
-  std::uint64_t written() const noexcept { return written_.load(std::memory_order_acquire); }
+  std::uint64_t written() const noexcept { return progress_.written(); }
   /// All writes up to this number are durable.
-  std::uint64_t synced() const noexcept { return synced_.load(std::memory_order_acquire); }
+  std::uint64_t synced() const noexcept { return progress_.synced(); }
 
  private:
   void open(const RocksdbOptions& options, const Tuning& tuning);
@@ -91,8 +91,7 @@ class Database {
   std::unique_ptr<rocksdb::DB> rocks_;
   std::optional<SyncNumberFile> sync_file_;
   std::uint64_t mark_ = 0;
-  std::atomic<std::uint64_t> written_ = 0;
-  std::atomic<std::uint64_t> synced_ = 0;
+  storage::LogProgress progress_;
 };
 
 }  // namespace dht::rocks

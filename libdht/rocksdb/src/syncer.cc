@@ -1,7 +1,6 @@
 #include "syncer.h"
 
-#include <algorithm>
-#include <iterator>
+#include <system_error>
 #include <utility>
 
 namespace dht::rocks {
@@ -21,20 +20,19 @@ Syncer::~Syncer() {
 void Syncer::submit(OpenBatch::Number batch, Done done) {
   {
     const std::lock_guard lock(mutex_);
-    waiting_.push_back({batch, std::move(done)});
+    waiting_.add(batch, std::move(done));
   }
   changed_.notify_all();
 }
 
 void Syncer::run() {
-  std::vector<Request> requests;
+  storage::SyncQueue requests;
   std::unique_lock lock(mutex_);
   for (;;) {
     const auto has_news = [this] { return stopping_ || !waiting_.empty(); };
     requests.empty() ? changed_.wait(lock, has_news) : void(changed_.wait_for(lock, kTryWriteAgainAfter, has_news));
     if (stopping_) return;
-    std::ranges::move(waiting_, std::back_inserter(requests));
-    waiting_.clear();
+    requests.take_all_from(waiting_);
     lock.unlock();
     serve(requests);
     lock.lock();
@@ -42,17 +40,11 @@ void Syncer::run() {
 }
 
 /// Leaves the requests whose batch RocksDB does not take yet. They must not delay the others.
-void Syncer::serve(std::vector<Request>& requests) {
+void Syncer::serve(storage::SyncQueue& requests) {
   batches_.write_all();
   if (!database_.failure().failed() && database_.synced() < database_.written()) database_.sync();
   const std::error_code error = database_.failure().failed() ? database_.failure().code() : std::error_code();
-  const auto is_over = [&, synced = database_.synced()](const Request& request) {
-    return error || request.batch <= synced;
-  };
-  for (Request& request : requests) {
-    if (is_over(request)) request.done(error);
-  }
-  std::erase_if(requests, is_over);
+  requests.complete(database_.synced(), error);
 }
 
 }  // namespace dht::rocks

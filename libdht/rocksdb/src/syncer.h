@@ -6,20 +6,17 @@
 
 #include <condition_variable>
 #include <mutex>
-#include <system_error>
 #include <thread>
-#include <vector>
-
-#include <dht/function.h>
 
 #include "database.h"
 #include "open_batch.h"
+#include "storage/sync_queue.h"
 
 namespace dht::rocks {
 
 class Syncer {
  public:
-  using Done = Function<void(std::error_code)>;
+  using Done = storage::SyncQueue::Done;
 
   Syncer(Database& database, OpenBatch& batches);
   /// Waits for a running sync. Drops requests for the next sync, without calling `done`.
@@ -31,19 +28,14 @@ class Syncer {
   void submit(OpenBatch::Number batch, Done done);
 
  private:
-  struct Request {
-    OpenBatch::Number batch = 0;
-    Done done;
-  };
-
   void run();
-  void serve(std::vector<Request>& requests);
+  void serve(storage::SyncQueue& requests);
 
   Database& database_;
   OpenBatch& batches_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::vector<Request> waiting_;
+  storage::SyncQueue waiting_;
   bool stopping_ = false;
   std::thread thread_;
 };

@@ -3,9 +3,11 @@ dht_storage_sources = files(
   'expiry_tree.cc',
   'index.cc',
   'leaf.cc',
+  'log_progress.cc',
   'memory_partition.cc',
   'memory_storage.cc',
   'record.cc',
+  'sync_queue.cc',
 )
 dht_storage_lib = static_library('dht_storage', dht_storage_sources,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])
