@@ -78,6 +78,11 @@ TEST_CASE("a simulated disk") {
   SUBCASE("slow") {
     run_storage_checks([&] { return std::make_unique<DiskSubject>(slow); }, true);
   }
+  SUBCASE("with group commit") {
+    DiskTimes batched = slow;
+    batched.group_commit = true;
+    run_storage_checks([&] { return std::make_unique<DiskSubject>(batched); }, true);
+  }
   SUBCASE("that answers before it has synced") {
     run_storage_checks([&] { return std::make_unique<DiskSubject>(careless); }, true);
   }

@@ -1,17 +1,27 @@
 #include <algorithm>
+#include <list>
 #include <map>
 #include <random>
 #include <set>
+#include <system_error>
 #include <utility>
 #include <vector>
 
 #include <dht/testing/simulated_disk.h>
 
 #include "base/assert.h"
+#include "disk_log.h"
 #include "disk_partition.h"
 #include "late_calls.h"
+#include "simulated_syncer.h"
 
 namespace dht::testing {
+namespace {
+
+/// With group commit, about one call in this many writes the open batch: the batch is full, or a read misses the cache.
+constexpr std::uint64_t kCallsPerEarlyWrite = 4;
+
+}  // namespace
 
 struct SimulatedDisk::Contents {
   struct Delay {
@@ -28,8 +38,25 @@ struct SimulatedDisk::Contents {
     if (!place) place = std::make_unique<Partition>();
     return *place;
   }
+  void sync_batches(storage::BatchNumber batch) {
+    for (const StoredPartitionId& name : log.sync(batch)) {
+      Partition& partition = at(name);
+      partition.sync(partition.position() - partition.unsynced() + 1);
+    }
+  }
+  void lose_unsynced() {
+    if (log.newest() != 0) {
+      for (const StoredPartitionId& name : log.lose_tail(random()))
+        at(name).undo(1);
+      return;
+    }
+    for (auto& [name, partition] : partitions)
+      partition->undo(draw(partition->unsynced()));
+  }
   /// Makes everything durable, and forgets empty partitions.
   void settle() {
+    log = {};
+    fails_next_sync = false;
     for (auto& [name, partition] : partitions)
       partition->sync(partition->position());
     std::erase_if(partitions, [](const auto& item) { return item.second->is_empty(); });
@@ -40,23 +67,40 @@ struct SimulatedDisk::Contents {
   std::uint64_t use = 0;  ///< grows with each open and crash; older storages then do nothing
   Delay delay{};
   std::vector<LateCalls*> hanging;  ///< the calls of the open partitions that wait for `resume`
+  DiskLog log{};                    ///< empty without group commit
+  bool fails_next_sync = false;
+  std::uint64_t premature_syncs = 0;
 };
 
 /// The storage of one process.
-class SimulatedDisk::Opened final : public Storage {
+class SimulatedDisk::Opened final : public Storage, private SimulatedSyncer::Device {
  public:
   Opened(std::shared_ptr<Contents> contents, Scheduler& scheduler, const DiskTimes& times)
-      : contents_(std::move(contents)), scheduler_(scheduler), times_(times), use_(contents_->use) {
+      : contents_(std::move(contents)),
+        scheduler_(scheduler),
+        times_(times),
+        use_(contents_->use),
+        flushes_(scheduler),
+        syncer_(contents_->log, *this, scheduler) {
     for (const auto& [name, partition] : contents_->partitions)
       stored_.push_back(name);
   }
-  ~Opened() override { DHT_ASSERT(open_.empty()); }
+  ~Opened() override {
+    DHT_ASSERT(open_.empty());
+    std::erase(contents_->hanging, &flushes_);
+  }
 
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId& partition, const PartitionOptions& options) override;
   bool is_durable() const noexcept override { return true; }
   std::vector<StoredPartitionId> stored() const override { return stored_; }
+  void on_failure(Function<void(std::string)> handler) override {
+    on_failure_ = std::move(handler);
+    if (failure_) report_failure();
+  }
 
-  bool is_in_use() const noexcept { return contents_->use == use_; }
+  std::error_code failure() const noexcept { return failure_; }
+  SimulatedSyncer& syncer() noexcept { return syncer_; }
+  bool is_in_use() const noexcept override { return contents_->use == use_; }
   Contents& contents() noexcept { return *contents_; }
   std::set<StoredPartitionId>& open_ones() noexcept { return open_; }
   const DiskTimes& times() const noexcept { return times_; }
@@ -83,12 +127,33 @@ class SimulatedDisk::Opened final : public Storage {
   }
 
  private:
+  void flush(storage::BatchNumber batch, storage::SyncQueue::Done done) override {
+    Function<std::error_code()> outcome = [this, batch] {
+      contents_->fails_next_sync ? fail() : contents_->sync_batches(batch);
+      return failure_;
+    };
+    const Duration time = std::max(Duration{1}, flushes_.draw(times_.sync_min, times_.sync_max));
+    after(time, /*is_sync=*/true, std::move(outcome), std::move(done), flushes_);
+  }
+  void fail() {
+    failure_ = std::make_error_code(std::errc::io_error);
+    contents_->lose_unsynced();
+    flushes_.answer_after(Duration{0}, [this] { report_failure(); });
+  }
+  void report_failure() {
+    if (on_failure_ && is_in_use()) std::exchange(on_failure_, nullptr)("the simulated disk cannot sync its log");
+  }
+
   std::shared_ptr<Contents> contents_;
   Scheduler& scheduler_;
   const DiskTimes times_;
   const std::uint64_t use_;
   std::vector<StoredPartitionId> stored_;
   std::set<StoredPartitionId> open_;
+  std::error_code failure_;
+  Function<void(std::string)> on_failure_;
+  LateCalls flushes_;
+  SimulatedSyncer syncer_;
 };
 
 /// A call takes effect when it is made; only its answer comes later.
@@ -99,6 +164,7 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
     content().set_scan_seed(options.scan_seed);
     const bool is_new = owner_.open_ones().insert(name_).second;
     DHT_ASSERT(is_new);
+    if (content().unsynced() != 0) last_batch_ = owner_.contents().log.newest();
   }
   ~OpenedPartition() override {
     owner_.open_ones().erase(name_);
@@ -106,16 +172,22 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
   }
 
   std::optional<StorageReadResult> get(std::string_view key, StorageReadHandler later) override {
+    if (writes_early()) write_own_changes();
     return answer<StorageReadResult>({.entry = content().get(key)}, std::move(later));
   }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later) override {
     if (!owner_.is_in_use()) return std::nullopt;
+    if (owner_.failure()) return StorageWriteResult{owner_.failure()};
     const StorageWriteResult written = content().apply(changes, state);
-    return written.error ? written : answer<StorageWriteResult>(written, std::move(later));
+    if (written.error) return written;
+    add_to_batch();
+    return answer<StorageWriteResult>(written, std::move(later));
   }
   std::optional<StorageWriteResult> sync(SyncPurpose purpose, StorageWriteHandler later) override {
+    if (owner_.failure()) return StorageWriteResult{owner_.failure()};
     if (purpose == SyncPurpose::answer && !owner_.times().syncs_answers) return StorageWriteResult{};
+    if (owner_.times().group_commit) return sync_batch(std::move(later));
     Function<StorageWriteResult()> settle = [this, position = content().position()] {
       content().sync(position);
       return StorageWriteResult{};
@@ -124,16 +196,21 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
     return owner_.after(time, /*is_sync=*/true, std::move(settle), std::move(later), calls_);
   }
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later) override {
+    write_own_changes();
     return answer<StorageScanResult>({.chunk = content().scan(from, max_bytes)}, std::move(later));
   }
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                 StorageScanHandler later) override {
+    write_own_changes();
     return answer<StorageScanResult>({.chunk = content().scan_expired(up_to_ms, most)}, std::move(later));
   }
   std::uint64_t next_expiry_ms() const noexcept override { return content().next_expiry_ms(); }
   std::optional<StorageWriteResult> drop(StorageWriteHandler later) override {
     if (!owner_.is_in_use()) return std::nullopt;
-    return answer<StorageWriteResult>(content().drop(), std::move(later));
+    if (owner_.failure()) return StorageWriteResult{owner_.failure()};
+    const StorageWriteResult dropped = content().drop();
+    add_to_batch();
+    return answer<StorageWriteResult>(dropped, std::move(later));
   }
   StorageStatistics statistics() const override { return content().statistics(); }
   bool is_durable() const noexcept override { return true; }
@@ -141,8 +218,38 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
 
  private:
   Partition& content() const { return owner_.contents().at(name_); }
+  bool writes_early() { return owner_.times().group_commit && owner_.contents().draw(kCallsPerEarlyWrite - 1) == 0; }
+  void write_own_changes() {
+    if (owner_.is_in_use() && !owner_.syncer().is_written(last_batch_)) owner_.syncer().write_batch();
+  }
+  void add_to_batch() {
+    if (!owner_.times().group_commit) return;
+    last_batch_ = owner_.contents().log.add(name_);
+    if (!owner_.times().syncs_answers || writes_early()) write_own_changes();
+  }
+  std::optional<StorageWriteResult> sync_batch(StorageWriteHandler later) {
+    if (!owner_.is_in_use()) return std::nullopt;
+    if (owner_.syncer().is_synced(last_batch_)) return end_sync(last_batch_, {});
+    const auto handler = syncs_.insert(syncs_.end(), std::move(later));
+    owner_.syncer().submit(
+        last_batch_, [this, handler, batch = last_batch_, alive = std::weak_ptr(lifetime_)](std::error_code error) {
+          if (alive.expired()) return;
+          // In a task of its own, because the handler may destroy the storage.
+          calls_.answer_after(Duration{0}, [this, handler, result = end_sync(batch, error)] {
+            StorageWriteHandler done = std::move(*handler);
+            syncs_.erase(handler);
+            if (owner_.is_in_use()) done(result);
+          });
+        });
+    return std::nullopt;
+  }
+  StorageWriteResult end_sync(storage::BatchNumber batch, std::error_code error) {
+    if (!error && batch > owner_.contents().log.durable()) ++owner_.contents().premature_syncs;
+    return {error};
+  }
   template <typename Result>
   std::optional<Result> answer(Result result, Function<void(Result)> later) {
+    if (owner_.failure()) return Result{.error = owner_.failure()};
     const Duration time = calls_.draw(owner_.times().call_min, owner_.times().call_max);
     Function<Result()> given = [result = std::move(result)]() mutable { return std::move(result); };
     return owner_.after(time, /*is_sync=*/false, std::move(given), std::move(later), calls_);
@@ -151,6 +258,9 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
   Opened& owner_;
   const StoredPartitionId name_;
   LateCalls calls_;
+  std::list<StorageWriteHandler> syncs_;  ///< of the requests that wait for the syncer
+  storage::BatchNumber last_batch_ = 0;   ///< no later batch has a change of this partition
+  std::shared_ptr<void> lifetime_ = std::make_shared<bool>();
 };
 
 std::unique_ptr<PartitionStorage> SimulatedDisk::Opened::open(const StoredPartitionId& partition,
@@ -169,8 +279,7 @@ std::unique_ptr<Storage> SimulatedDisk::open(Scheduler& scheduler, const DiskTim
 
 void SimulatedDisk::crash() {
   ++contents_->use;
-  for (auto& [name, partition] : contents_->partitions)
-    partition->undo(contents_->draw(partition->unsynced()));
+  contents_->lose_unsynced();
   contents_->settle();
 }
 
@@ -178,18 +287,25 @@ void SimulatedDisk::slow_down(Duration extra, DiskCalls calls) { contents_->dela
 
 void SimulatedDisk::hang(DiskCalls calls) { contents_->delay = {.calls = calls, .hangs = true}; }
 
+void SimulatedDisk::fail_next_sync() { contents_->fails_next_sync = true; }
+
 void SimulatedDisk::resume() {
+  contents_->fails_next_sync = false;
   contents_->delay = {};
   for (LateCalls* const calls : std::exchange(contents_->hanging, {}))
     calls->release();
 }
 
-void SimulatedDisk::wipe() { contents_->partitions.clear(); }
+void SimulatedDisk::wipe() {
+  contents_->partitions.clear();
+  contents_->log.wipe();
+}
 
 void SimulatedDisk::copy_from(const SimulatedDisk& source) {
   contents_->partitions.clear();
   for (const auto& [name, partition] : source.contents_->partitions)
     contents_->partitions.emplace(name, std::make_unique<Partition>(*partition));
+  contents_->log = source.contents_->log;
   crash();
 }
 
@@ -204,6 +320,8 @@ std::string SimulatedDisk::synced_state(const StoredPartitionId& of) const {
   const auto found = contents_->partitions.find(of);
   return found == contents_->partitions.end() ? std::string() : found->second->synced_state();
 }
+
+std::uint64_t SimulatedDisk::premature_syncs() const noexcept { return contents_->premature_syncs; }
 
 bool SimulatedDisk::is_empty() const {
   return std::ranges::all_of(contents_->partitions, [](const auto& item) { return item.second->is_empty(); });

@@ -13,6 +13,7 @@ constexpr Duration kWallOffsetMax = 5s;
 constexpr unsigned kLeaderPercent = 30;
 /// The share of crashed processes that a supervisor soon restarts.
 constexpr unsigned kSupervisedPercent = 40;
+constexpr unsigned kFailedSyncPercent = 30;
 
 }  // namespace
 
@@ -51,7 +52,10 @@ bool ProcessFaults::may_crash(std::size_t place) {
 bool ProcessFaults::crash(MemoryNetwork::Crash kind) {
   const auto place = draw_running();
   if (!place || !may_crash(*place)) return false;
-  if (kind == MemoryNetwork::Crash::process && dice_.percent(30)) {
+  if (kind == MemoryNetwork::Crash::process && setting_.group_commit && dice_.percent(kFailedSyncPercent)) {
+    trace_.line("fault: the next sync of {} fails, which ends its process", world_.name(*place));
+    world_.cluster().disk(*place).fail_next_sync();
+  } else if (kind == MemoryNetwork::Crash::process && dice_.percent(30)) {
     trace_.line("fault: {} ends without leaving", world_.name(*place));
     lifecycle_.stop(*place);
   } else {

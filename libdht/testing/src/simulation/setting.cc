@@ -212,9 +212,9 @@ std::string describe(const Setting& setting) {
       ms(setting.network.latency_min), ms(setting.network.latency_max), ms(setting.network.connect_timeout),
       ms(setting.network.patience), ms(setting.network.backoff), ms(setting.storage_delay),
       ms(setting.storage_delay_max),
-      setting.durable
-          ? fmt::format(", synced in {:.3f} to {:.3f} ms", ms(setting.sync_delay), ms(setting.sync_delay_max))
-          : "",
+      setting.durable ? fmt::format(", synced in {:.3f} to {:.3f} ms{}", ms(setting.sync_delay),
+                                    ms(setting.sync_delay_max), setting.group_commit ? " in batches" : "")
+                      : "",
       *setting.node.lease, setting.node.join_step_timeout, setting.clients, setting.hot_keys, ms(setting.rest),
       setting.deadline, setting.ballast ? ", ballast" : "", ms(setting.duration) / 1000, ms(setting.pace),
       setting.chase_percent, setting.haste_percent,

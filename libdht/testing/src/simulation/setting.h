@@ -24,7 +24,8 @@ struct Setting {
   MemoryNetworkOptions network{};
   Duration storage_delay{0};  ///< the least time that a storage call takes
   Duration storage_delay_max{0};
-  bool durable = false;  ///< nodes keep what they have on disk
+  bool durable = false;       ///< nodes keep what they have on disk
+  bool group_commit = false;  ///< see DiskTimes
   Duration sync_delay{0};
   Duration sync_delay_max{0};
   std::int64_t drift = 0;  ///< millionths that a clock gains or loses at most

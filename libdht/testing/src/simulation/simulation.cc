@@ -21,6 +21,8 @@ namespace {
 
 constexpr unsigned kLivenessPercent = 20;
 constexpr unsigned kDefaultSizesPercent = 1;
+/// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
+constexpr unsigned kGroupCommitPercent = 50;
 
 /// Combines the user's hook with the watches. The StorageWatch is destroyed first, since it may use the user's storage.
 ProcessHook hook_of(const SimulationOptions& options, StorageWatch& storage_watch, LogWatch& log_watch) {
@@ -74,6 +76,7 @@ class Run {
     for (const std::size_t place : world_.running())
       lifecycle_.stop(place);
     judge_answers(recorder_);
+    if (setting_.group_commit) judge_syncs(world_, findings_);
     const std::size_t undecided = judge_histories(recorder_.ledger(), findings_);
     workload_.judge();  // last: a history explains more
     return report_of(recorder_, undecided, faults_.counts());
@@ -101,7 +104,8 @@ class Run {
 SimulationReport simulate_chaos(const SimulationOptions& options, bool has_default_sizes) {
   if (const SimulationReport founding = simulate_founding(options); founding.ending != Ending::clean) return founding;
   Dice dice(options.seed);
-  const Setting setting = draw_setting(dice, options.faults, options.nodes, has_default_sizes);
+  Setting setting = draw_setting(dice, options.faults, options.nodes, has_default_sizes);
+  setting.group_commit = setting.durable && Dice(options.seed ^ (std::uint64_t{1} << 63U)).percent(kGroupCommitPercent);
   if (options.trace) options.trace(describe(setting));
   return Run(options, dice, setting).run();
 }

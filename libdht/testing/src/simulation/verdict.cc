@@ -24,6 +24,15 @@ void judge_answers(OperationRecorder& recorder) {
     recorder.findings().add({Ending::stall, "answered once", std::move(*unanswered), {}});
 }
 
+void judge_syncs(World& world, Findings& findings) {
+  for (std::size_t place = 0; place < world.size(); ++place) {
+    if (const std::uint64_t count = world.cluster().disk(place).premature_syncs()) {
+      findings.add("durable syncs", fmt::format("{} syncs of {} have completed before their batch was durable", count,
+                                                world.name(place)));
+    }
+  }
+}
+
 std::size_t judge_histories(const Ledger& ledger, Findings& findings) {
   std::size_t undecided = 0;
   for (const auto& [key, history] : ledger.histories()) {

@@ -16,6 +16,9 @@ namespace dht::testing::simulation {
 /// Call this after all processes have ended. Adds a finding if they have left an operation unanswered.
 void judge_answers(OperationRecorder& recorder);
 
+/// Adds a finding if a disk has completed a sync too early. The nodes must have disks.
+void judge_syncs(World& world, Findings& findings);
+
 /// Adds a finding for the first history that is not linearizable. Returns the number of undecided histories.
 std::size_t judge_histories(const Ledger& ledger, Findings& findings);
 

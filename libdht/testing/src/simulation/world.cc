@@ -6,6 +6,12 @@
 #include <fmt/format.h>
 
 namespace dht::testing::simulation {
+namespace {
+
+/// With group commit a request may wait for two syncs, and the timers of the setting leave room for one.
+Duration time_of_one_sync(const Setting& setting, Duration delay) { return setting.group_commit ? delay / 2 : delay; }
+
+}  // namespace
 
 World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook)
     : clock_limits_(setting),
@@ -16,11 +22,12 @@ World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook)
                 .storage_delay = setting.storage_delay,
                 .storage_delay_max = setting.storage_delay_max,
                 .durable = setting.durable,
-                .sync_delay = setting.sync_delay,
-                .sync_delay_max = setting.sync_delay_max,
+                .sync_delay = time_of_one_sync(setting, setting.sync_delay),
+                .sync_delay_max = time_of_one_sync(setting, setting.sync_delay_max),
                 .clock_offset_max = std::chrono::hours(1),
                 .clock_drift_max = setting.drift,
-                .on_new_process = listening(setting, std::move(hook))}),
+                .on_new_process = listening(setting, std::move(hook)),
+                .group_commit = setting.group_commit}),
       home_(cluster_.node(0).map()->cluster),
       places_(setting.first_members, Place{.standing = Standing::member}) {
   // Wait until the founding is durable: if the first node crashed before, it could not come back to its cluster.

@@ -64,6 +64,8 @@ struct ClusterOptions {
   Duration clock_offset_max{0};
   std::int64_t clock_drift_max = 0;
   ProcessHook on_new_process{};
+  /// With `durable`: see `DiskTimes::group_commit`.
+  bool group_commit = false;
 };
 
 /// A request that a method of Cluster has started. Copies refer to the same request.

@@ -7,7 +7,8 @@
 //   auto again = disk.open(other_scheduler, {}); // for the next process
 //
 // A crash undoes the last calls of `apply` and `drop` on each partition, but none that was synced. The seed decides how
-// many.
+// many. With `DiskTimes::group_commit` the partitions share one log, as in RocksDB, and a crash undoes its last
+// batches.
 //
 // Opening a partition that is open already ends the test's process.
 //
@@ -34,6 +35,9 @@ struct DiskTimes {
   Duration sync_max{0};
   /// False: a sync for `SyncPurpose::answer` does nothing, as with `--sync=none`.
   bool syncs_answers = true;
+  /// True: the changes of all partitions form batches, and one sync at a time serves all requests that wait. So a sync
+  /// may take twice its time, and completes inline if the partition has no unsynced change.
+  bool group_commit = false;
 };
 
 /// The calls that a fault of a disk delays.
@@ -63,6 +67,9 @@ class SimulatedDisk {
   void slow_down(Duration extra, DiskCalls calls = DiskCalls::syncs);
   /// New calls do not complete. A sync that hangs makes nothing durable.
   void hang(DiskCalls calls = DiskCalls::syncs);
+  /// Only with `DiskTimes::group_commit`, and only for the present process: the next sync of the log fails, and with it
+  /// all requests that wait and the whole storage. Unsynced batches are lost as in a crash.
+  void fail_next_sync();
   /// Ends the fault. Calls that hang complete as soon as time runs. Slow calls keep their time.
   void resume();
 
@@ -71,6 +78,9 @@ class SimulatedDisk {
   std::map<std::pair<ClusterId, PartitionId>, Entries> entries() const;
   /// The partition's state without the changes that are not synced.
   std::string synced_state(const StoredPartitionId& of) const;
+  /// How many syncs have completed before their batch was durable. The library's own code decides when a sync of
+  /// `DiskTimes::group_commit` completes, so a number above zero shows a defect there.
+  std::uint64_t premature_syncs() const noexcept;
 
  private:
   class Partition;

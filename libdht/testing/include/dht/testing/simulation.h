@@ -20,6 +20,7 @@
 //   no needless reset    no watch is reset unless a node with a disk restarts, or entries are lost
 //   equal mirrors        at rest a mirror has exactly the entries of the table
 //   consistent exports   an export has each transaction whole, and no write of a client without its earlier ones
+//   durable syncs        with group commit a sync completes only when its batch is on the disk
 //   growing tokens       each holder of a lock has a higher version than the earlier ones, even after a loss of data
 //   grace                a node that begins to serve ends no older entry for two leases
 //   bounded expiry       no entry is read or listed five leases after its expiry, also after an outage of minutes
