@@ -33,6 +33,8 @@ if not many_threads_only
       'simulation/endurance_test.cc',
       'simulation/faults_test.cc',
       'simulation/properties/answers_test.cc',
+      'simulation/properties/delivered_messages_test.cc',
+      'simulation/properties/exact_edits_test.cc',
       'simulation/properties/map_chain_test.cc',
       'simulation/properties/no_lease_while_down_test.cc',
       'simulation/properties/one_primary_test.cc',

@@ -25,7 +25,7 @@ MemberClient::MemberClient(OperationRecorder& recorder, const Losses& losses, co
       scheduler_(recorder.world().timeline(), seed) {}
 
 void MemberClient::start() {
-  if (!std::exchange(running_, true) && !is_busy_) rest();
+  if (!std::exchange(running_, true) && open_calls_ == 0) rest();
 }
 
 void MemberClient::stop() {
@@ -33,30 +33,36 @@ void MemberClient::stop() {
   next_.reset();
 }
 
+std::vector<std::size_t> MemberClient::serving_members() const {
+  World& world = recorder_.world();
+  std::vector<std::size_t> members = world.all(Standing::member);
+  std::erase_if(members, [&](std::size_t place) {
+    return world.cluster().is_paused(place) || !world.is_at_home(place) || !world.cluster().node(place).is_ready();
+  });
+  return members;
+}
+
 void MemberClient::rest() {
   next_ = scheduler_.call_later(dice_.between(Duration{1}, rest_ * 2), [this] {
-    World& world = recorder_.world();
-    std::vector<std::size_t> members = world.all(Standing::member);
-    std::erase_if(members, [&](std::size_t place) {
-      return world.cluster().is_paused(place) || !world.is_at_home(place) || !world.cluster().node(place).is_ready();
-    });
+    const std::vector<std::size_t> members = serving_members();
     if (!members.empty()) act(dice_.pick(members));
-    if (running_ && !is_busy_) rest();
+    if (running_ && open_calls_ == 0) rest();
   });
 }
 
 MemberClient::Call MemberClient::begin(std::size_t place, std::string_view what) {
-  is_busy_ = true;
-  return {place, recorder_.begin_call(place, fmt::format("{} on {}", what, recorder_.world().name(place)))};
+  ++open_calls_;
+  const std::string through = place == kRemote ? "a dht::Client" : recorder_.world().name(place);
+  return {place, recorder_.begin_call(place, fmt::format("{} on {}", what, through))};
 }
 
 bool MemberClient::end(const Call& call, std::error_code error) {
   if (!recorder_.end_call(call.place, call.ticket)) return false;
-  is_busy_ = false;
+  --open_calls_;
   // Continue later: the operation may be answered inside the call that began it.
-  if (running_) next_ = scheduler_.call_later(Duration{1}, [this] { rest(); });
+  if (running_ && open_calls_ == 0) next_ = scheduler_.call_later(Duration{1}, [this] { rest(); });
   World& world = recorder_.world();
-  const bool is_elsewhere = world.is_running(call.place) && !world.is_at_home(call.place);
+  const bool is_elsewhere = call.place != kRemote && world.is_running(call.place) && !world.is_at_home(call.place);
   if (is_elsewhere && !error) is_spoiled_ = true;
   return !error && !is_elsewhere;
 }

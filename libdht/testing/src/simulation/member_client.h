@@ -1,5 +1,5 @@
-// MemberClient makes one operation after the other, each through any member of the home cluster that serves. Its
-// operations are in no key's history: the derived classes check them exactly.
+// MemberClient makes operations through the members of the home cluster that serve, and rests when all are answered.
+// Its operations are in no key's history: the derived classes check them exactly.
 //
 // Thread rule: that of the timeline.
 #pragma once
@@ -41,14 +41,16 @@ class MemberClient {
  protected:
   MemberClient(OperationRecorder& recorder, const Losses& losses, const Setting& setting, std::uint64_t seed);
 
-  /// Begins one operation through the node at `place`, or none.
+  /// Begins any number of operations. The node at `place` is one of the `serving_members`.
   virtual void act(std::size_t place) = 0;
+  std::vector<std::size_t> serving_members() const;
 
   /// An operation under way.
   struct Call {
     std::size_t place = 0;
     HandlerCalls::Ticket ticket = 0;
   };
+  /// `place` may be kRemote.
   Call begin(std::size_t place, std::string_view what);
   /// Returns true if the home cluster has carried out the operation. Otherwise `error` may leave that open.
   bool end(const Call& call, std::error_code error);
@@ -74,7 +76,7 @@ class MemberClient {
   ManualScheduler scheduler_;
   std::unique_ptr<Scheduler::Timer> next_;
   bool running_ = false;
-  bool is_busy_ = false;
+  std::size_t open_calls_ = 0;
   /// A node that was given up has carried out an operation in a cluster of its own, and may bring the result back.
   bool is_spoiled_ = false;
   std::vector<Suspicion> suspicions_;

@@ -5,9 +5,11 @@
 
 #include <fmt/format.h>
 
+#include "edit_client.h"
 #include "expiry_client.h"
 #include "listing_client.h"
 #include "lock_client.h"
+#include "pubsub_client.h"
 #include "watch_client.h"
 
 namespace dht::testing::simulation {
@@ -17,6 +19,8 @@ constexpr std::size_t kContestedKeys = 2;
 constexpr std::size_t kPrivateKeys = 2;  ///< of each kind
 constexpr int kSlower = 10;
 constexpr unsigned kWatchPercent = 33;
+constexpr unsigned kEditPercent = 33;
+constexpr unsigned kPubSubPercent = 33;
 /// Two clients use each counter and the token.
 constexpr std::size_t kTogether = 2;
 constexpr std::size_t kBallastEntries = 5;
@@ -37,12 +41,21 @@ Workload::Workload(OperationRecorder& recorder, const Losses& losses, const Sett
   add_member_clients(losses);
   for (Table* const table : remote_.tables())
     add_remote_client(*table);
+  // Only some runs have edits and pub/sub, because they cost time.
+  Dice share_dice(seed + 2);
+  if (share_dice.percent(kEditPercent))
+    member_clients_.push_back(
+        std::make_unique<EditClient>(recorder, losses, setting, remote_.tables(), share_dice.roll()));
   // Only some runs have watches, because a cluster without them takes other paths.
   Dice watch_dice(seed + 1);
   if (watch_dice.percent(kWatchPercent) && !remote_.tables().empty() && !setting.is_large() &&
       !setting.has_default_sizes) {
     member_clients_.push_back(std::make_unique<WatchClient>(recorder, losses, setting,
                                                             *watch_dice.pick(remote_.tables()), watch_dice.roll()));
+  }
+  if (share_dice.percent(kPubSubPercent) && !setting.is_large()) {
+    member_clients_.push_back(
+        std::make_unique<PubSubClient>(recorder, losses, setting, remote_.tables(), share_dice.roll()));
   }
 }
 

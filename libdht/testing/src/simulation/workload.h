@@ -8,7 +8,7 @@
 // failed one.
 //
 // Further clients use keys of their own, which are checked exactly (MemberClient): counters, a token that transactions
-// move, a lock, listings, and watches.
+// move, a lock, listings, watches, and edits of hashes and sets. One more client publishes and subscribes.
 //
 // Thread rule: that of the timeline.
 #pragma once

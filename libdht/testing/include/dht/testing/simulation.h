@@ -15,11 +15,15 @@
 //   linearizable         every key's history is linearizable, also if entries end
 //   exact counters       the results of a counter's increments differ and grow, and no acknowledged increment is lost
 //   whole transactions   a token that transactions move between keys is in exactly one place at each moment
+//   exact edits          edits of hashes and sets are linearizable, and answer as a model does
 //   whole listings       an entry that nobody changes is listed exactly once, even if its partition moves
 //   gapless watches      a watch delivers each committed change once and in order, or a reset
 //   no needless reset    no watch is reset unless a node with a disk restarts, or entries are lost
 //   equal mirrors        at rest a mirror has exactly the entries of the table
 //   consistent exports   an export has each transaction whole, and no write of a client without its earlier ones
+//   delivered messages   no message arrives twice, or after it was refused; a subscription gets each later acknowledged
+//                        message in its publisher's order, or ends
+//   no needless gap      without a fault no subscription ends
 //   durable syncs        with group commit a sync completes only when its batch is on the disk
 //   growing tokens       each holder of a lock has a higher version than the earlier ones, even after a loss of data
 //   grace                a node that begins to serve ends no older entry for two leases
