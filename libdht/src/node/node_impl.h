@@ -89,7 +89,12 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   NodeReport report() const override;
   void on_view(const MembershipView& view) override;
   void on_leader_answer(Duration round_trip) override;
-  std::vector<NodeId> unresponsive_peers() override { return current()->unresponsive_peers(strand_.now()); }
+  std::vector<NodeId> unresponsive_peers() override {
+    const Instant now = strand_.now();
+    std::set<NodeId> peers = current()->unresponsive_peers(now);
+    broker_->add_unresponsive_peers(now, peers);
+    return {peers.begin(), peers.end()};
+  }
   bool is_table_whole() const override { return current()->table().serves_all(); }
   void copy_into(ClusterMapPtr target, const JoinCopyOptions& options, StatusHandler done) override;
   void on_target_map(ClusterMapPtr map) override;

@@ -36,10 +36,19 @@ void Census::on_broken(ConnectionId connection) {
 }
 
 bool Census::is_complete(std::span<const Peer> members) const {
-  return std::ranges::all_of(members, [this](const Peer& member) {
-    const auto asked = asked_.find(member.node);
-    return asked != asked_.end() && asked->second.has_answered;
-  });
+  return std::ranges::all_of(members, [this](const Peer& member) { return has_answered(member.node); });
+}
+
+void Census::add_members_silent_since(Instant time, std::span<const Peer> members, std::set<NodeId>& silent) const {
+  if (began_at_ > time) return;
+  for (const Peer& member : members) {
+    if (!has_answered(member.node)) silent.insert(member.node);
+  }
+}
+
+bool Census::has_answered(NodeId member) const {
+  const auto asked = asked_.find(member);
+  return asked != asked_.end() && asked->second.has_answered;
 }
 
 }  // namespace dht::pubsub

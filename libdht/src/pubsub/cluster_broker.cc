@@ -49,7 +49,8 @@ void ClusterBroker::subscribe(const std::shared_ptr<Inbox>& inbox, std::span<con
   if (error || knows_positions_) return effects.call(std::move(handler), error);
   unconfirmed_.push_back({deadline_after(deadline), std::move(handler)});
   if (!position_census_)
-    position_census_.emplace(CensusFrame{position_census_id_ = ++last_census_id_}, SubscriberCounts());
+    position_census_.emplace(CensusFrame{position_census_id_ = ++last_census_id_}, SubscriberCounts(),
+                             parts_.scheduler.now());
   position_census_->ask(members_, parts_.transport);
   end_censuses(effects);
   parts_.wake();
@@ -67,7 +68,7 @@ void ClusterBroker::count(TopicQuery query, std::chrono::milliseconds deadline, 
   if (!error && censuses_.size() == kMostCensuses) error = Errc::overloaded;
   if (error) return effects.call(std::move(handler), error, SubscriberCounts());
   SubscriberCounts own = subscribers_.count(query);
-  Census census({++last_census_id_, std::move(query)}, std::move(own));
+  Census census({++last_census_id_, std::move(query)}, std::move(own), parts_.scheduler.now());
   if (census.request_bytes() > kMostCensusBytes)
     return effects.call(std::move(handler), make_error_code(Errc::too_large), SubscriberCounts());
   census.ask(members_, parts_.transport);
@@ -142,6 +143,16 @@ void ClusterBroker::run(bool holds_lease) {
 bool ClusterBroker::needs_run() const {
   const std::lock_guard lock(mutex_);
   return !unconfirmed_.empty() || !censuses_.empty() || outbox_.needs_run();
+}
+
+void ClusterBroker::add_unresponsive_peers(Instant now, std::set<NodeId>& peers) const {
+  const std::lock_guard lock(mutex_);
+  if (is_stopped_ || !is_used_) return;
+  const Instant since = now - Duration(std::chrono::milliseconds(map_->settings.lease_ms)) / 4;
+  outbox_.add_members_silent_since(since, peers);
+  if (position_census_) position_census_->add_members_silent_since(since, members_, peers);
+  for (const auto& [id, open] : censuses_)
+    open.census.add_members_silent_since(since, members_, peers);
 }
 
 void ClusterBroker::stop() {

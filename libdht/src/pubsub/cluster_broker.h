@@ -51,6 +51,8 @@ class ClusterBroker final : public Broker {
   /// Call this at least once a second, and often while `needs_run`.
   void run(bool holds_lease);
   bool needs_run() const;
+  /// See `MembershipCallbacks::unresponsive_peers`. A link between members without partitions has no other traffic.
+  void add_unresponsive_peers(Instant now, std::set<NodeId>& peers) const;
   void stop();
 
   /// True for the frames that the next two methods take.

@@ -44,6 +44,7 @@ void Outbox::on_ack(NodeId member, const AckFrame& ack, Effects& effects) {
   const auto found = members_.find(member);
   const std::uint64_t number = ack.position.number;
   if (found == members_.end() || ack.position.stream != stream_ || number > position().number) return;
+  found->second.silent_since.reset();
   found->second.acknowledged = std::max(found->second.acknowledged, number);
   newest_map_revision_ = std::max(newest_map_revision_, ack.map_revision);
   if (number > finished_) in_flight_[number - finished_ - 1].receivers += ack.receivers;
@@ -65,8 +66,10 @@ void Outbox::run(Instant now, Effects& effects) {
     if (publication.deadline <= now) answer(publication, Errc::not_applied, effects);
   }
   std::erase_if(waiting_, [](const Publication& publication) { return !publication.handler; });
-  for (auto& [id, member] : members_)
+  for (auto& [id, member] : members_) {
     member.is_paused = false;
+    if (!member.silent_since && member.acknowledged < position().number) member.silent_since = now;
+  }
   advance(effects);
 }
 
@@ -82,6 +85,12 @@ void Outbox::fail_all(std::error_code error, Effects& effects) {
 bool Outbox::needs_run() const noexcept {
   const auto lags = [last = position().number](const auto& item) { return item.second.acknowledged < last; };
   return !in_flight_.empty() || std::ranges::any_of(members_, lags);
+}
+
+void Outbox::add_members_silent_since(Instant time, std::set<NodeId>& members) const {
+  for (const auto& [id, member] : members_) {
+    if (member.silent_since && *member.silent_since <= time) members.insert(id);
+  }
 }
 
 void Outbox::advance(Effects& effects) {

@@ -10,6 +10,8 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <span>
 #include <system_error>
 
@@ -53,6 +55,8 @@ class Outbox {
   /// Ends the stream. A message that was sent already fails with Errc::outcome_unknown.
   void fail_all(std::error_code error, Effects& effects);
   bool needs_run() const noexcept;
+  /// Adds the members that have owed an acknowledgement since `time`, and have sent none.
+  void add_members_silent_since(Instant time, std::set<NodeId>& members) const;
 
  private:
   struct Member {
@@ -60,7 +64,8 @@ class Outbox {
     ConnectionId connection = 0;
     std::uint64_t sent = 0;
     std::uint64_t acknowledged = 0;
-    bool is_paused = false;  ///< a send has failed; `run` tries again
+    bool is_paused = false;                 ///< a send has failed; `run` tries again
+    std::optional<Instant> silent_since{};  ///< set by `run`, cleared by an acknowledgement
   };
 
   void advance(Effects& effects);

@@ -1,6 +1,7 @@
 // The way of a request: PartitionTable, RequestRouter, Forwarder and PeerServer. Node 1 is the primary of partition 0,
 // and node 2 of partition 1.
 #include <chrono>
+#include <set>
 
 #include <doctest/doctest.h>
 
@@ -81,7 +82,7 @@ TEST_CASE("Forwarder: a peer that is out of reach is reported, and tried again a
   SessionBench one(1, even_map(2, 2));
   one.transport.is_unreachable = true;
   one.put(one.key_in(1));
-  CHECK(one.session.unresponsive_peers(one.scheduler.now()) == std::vector<NodeId>{NodeId{2}});
+  CHECK(one.session.unresponsive_peers(one.scheduler.now()) == std::set<NodeId>{NodeId{2}});
   one.transport.is_unreachable = false;
   one.put(one.key_in(1));
   CHECK(one.transport.sent.empty());

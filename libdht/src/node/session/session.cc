@@ -147,10 +147,10 @@ NodeReport ClusterSession::report() {
   return report;
 }
 
-std::vector<NodeId> ClusterSession::unresponsive_peers(Instant now) {
+std::set<NodeId> ClusterSession::unresponsive_peers(Instant now) {
   std::set<NodeId> peers = streams_.silent_followers();
   forwarder_.add_unresponsive_peers(now, peers);
-  return {peers.begin(), peers.end()};
+  return peers;
 }
 
 void ClusterSession::log_merge_doubts() {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "node/session/copy_sender.h"
@@ -54,7 +55,7 @@ class ClusterSession final : private EffectRunner {
   bool has_put_off() const;
   NodeReport report();
   /// See `MembershipCallbacks::unresponsive_peers`.
-  std::vector<NodeId> unresponsive_peers(Instant now);
+  std::set<NodeId> unresponsive_peers(Instant now);
   /// Logs how many conflicts in joins could not be decided for certain, because a clock was wrong. Does nothing while
   /// their number still grows.
   void log_merge_doubts();
