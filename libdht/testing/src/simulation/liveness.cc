@@ -114,6 +114,8 @@ class LivenessRun {
     trace_.line("fault: {}", fault.text);
     if (plan_.fault != FrozenFault::none) log_watch_.expect_faults();
     watch_.on_fault(std::move(fault), *before);
+    // Only a link with traffic is probed.
+    if (has_only_idle_links(*before, watch_.sickness())) probes_.add_publisher(place_of(watch_.sickness().hub));
     // A leader that resumes early meets the copies that its absence has started.
     if (plan_.fault == FrozenFault::paused_leader && dice_.percent(40))
       return run_for(dice_.between(plan_.lease(), plan_.lease() * 5));

@@ -57,7 +57,7 @@ void LivenessWatch::look() {
     if (reads_symptoms) look_at_symptoms(place);
   }
   for (const Probe& probe : probes_.all()) {
-    if (!probe.waits_since || excused_.contains(probe.partition)) continue;
+    if (!probe.waits_since || (!probe.is_publisher && excused_.contains(probe.partition))) continue;
     if (sickness().dead.contains(world_.id(probe.place))) continue;
     look_at_request(probe);
     look_at_service(probe);

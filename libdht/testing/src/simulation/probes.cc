@@ -38,12 +38,17 @@ std::string constant_key(const std::string& tag) { return tag + "constant"; }
 /// The key that only the writer at `place` writes.
 std::string written_key(const std::string& tag, std::size_t place) { return fmt::format("{}of-node{}", tag, place); }
 
+std::string request_of(const Probe& probe) {
+  if (probe.is_publisher) return fmt::format("the message through node{}", probe.place);
+  return fmt::format("the {} of {} (partition {}) through node{}", probe.is_writer ? "put" : "get", probe.key,
+                     probe.partition, probe.place);
+}
+
 }  // namespace
 
 std::string describe(const Probe& probe) {
-  return fmt::format("the {} of {} (partition {}) through node{}, last sent at {} and {}, after {} failures",
-                     probe.is_writer ? "put" : "get", probe.key, probe.partition, probe.place,
-                     in_seconds(probe.asked_at), probe.asked_primary ? "unanswered" : "failed", probe.failures);
+  return fmt::format("{}, last sent at {} and {}, after {} failures", request_of(probe), in_seconds(probe.asked_at),
+                     probe.is_in_flight ? "unanswered" : "failed", probe.failures);
 }
 
 Probes::Probes(OperationRecorder& recorder, Duration lease, bool reads_written_keys, const Trace& trace,
@@ -69,6 +74,10 @@ void Probes::start(const ClusterMap& map) {
   }
   for (Probe& probe : probes_)
     ask_after(dice_.between(Duration{1}, lease_), probe);
+}
+
+void Probes::add_publisher(std::size_t place) {
+  ask_after(dice_.between(Duration{1}, lease_), probes_.emplace_back(Probe{.place = place, .is_publisher = true}));
 }
 
 void Probes::stop() {
@@ -100,12 +109,25 @@ void Probes::ask(Probe& probe) {
     probe.waits_since.reset();
     return ask_after(lease_, probe);
   }
+  probe.is_in_flight = true;
+  probe.asked_at = world_.timeline().now();
+  if (!probe.waits_since) probe.waits_since = probe.asked_at;
+  if (probe.is_publisher) return publish(probe);
   const Question question = next_question(probe);
   probe.key = question.key;
-  probe.asked_at = world_.timeline().now();
   probe.asked_primary = world_.cluster().node(probe.place).map()->partitions[probe.partition].primary;
-  if (!probe.waits_since) probe.waits_since = probe.asked_at;
-  recorder_.ask(question, [this, &probe](const Operation& answered) { on_answer(probe, answered); });
+  recorder_.ask(question, [this, &probe](const Operation& answered) {
+    on_answer(probe, answered.outcome == Operation::Outcome::done ? "" : to_string(answered));
+  });
+}
+
+void Probes::publish(Probe& probe) {
+  world_.cluster()
+      .table(probe.place)
+      .publish("probes", std::string(kLargePutBytes, 'x'), {.deadline = deadline()},
+               [this, &probe](std::error_code error, std::uint64_t /*receivers*/) {
+                 on_answer(probe, error ? error.message() : "");
+               });
 }
 
 Question Probes::next_question(Probe& probe) {
@@ -124,16 +146,15 @@ Question Probes::next_question(Probe& probe) {
   return question;
 }
 
-void Probes::on_answer(Probe& probe, const Operation& answered) {
+void Probes::on_answer(Probe& probe, const std::string& failure) {
+  probe.is_in_flight = false;
   probe.asked_primary.reset();
-  if (answered.outcome != Operation::Outcome::done) {
-    if (probe.failures++ == 0 && trace_.is_on()) trace_.line("{}: {}", describe(probe), to_string(answered));
+  if (!failure.empty()) {
+    if (probe.failures++ == 0 && trace_.is_on()) trace_.line("{}: {}", describe(probe), failure);
     return ask_after(lease_ / 10, probe);
   }
-  if (probe.waits_since && world_.timeline().now() - *probe.waits_since > lease_) {
-    trace_.line("{} of {} (partition {}) through node{} succeeds, first sent at {}", probe.is_writer ? "put" : "get",
-                probe.key, probe.partition, probe.place, in_seconds(*probe.waits_since));
-  }
+  if (probe.waits_since && world_.timeline().now() - *probe.waits_since > lease_)
+    trace_.line("{} succeeds, first sent at {}", request_of(probe), in_seconds(*probe.waits_since));
   probe.waits_since.reset();
   probe.failures = 0;
   ask_after(dice_.between(Duration{1}, lease_ * 2), probe);

@@ -1,6 +1,7 @@
 // Probes: the clients of a liveness run. They use one partition for each pair of a primary and a backup. For each of
 // these partitions and each member, one probe puts and another one gets. A probe has one operation in flight, with a
-// deadline that hides no stuck request, and repeats it soon after a failure.
+// deadline that hides no stuck request, and repeats it soon after a failure. A publisher sends pub/sub messages in
+// the same way.
 //
 // Thread rule: that of the timeline.
 #pragma once
@@ -8,9 +9,9 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include <dht/cluster_map.h>
 
@@ -25,14 +26,16 @@ struct Probe {
   PartitionId partition = 0;
   std::size_t place = 0;  ///< of the member through which the probe asks
   bool is_writer = false;
-  std::string tag{};  ///< the hash tag of the partition's keys
+  bool is_publisher = false;  ///< then it has no partition and no key
+  std::string tag{};          ///< the hash tag of the partition's keys
   std::uint64_t attempts = 0;
 
   std::optional<Instant> waits_since{};   ///< the start of the first attempt since the last success
   std::string key{};                      ///< of the last attempt
   Instant asked_at{};                     ///< of the last attempt
   std::optional<NodeId> asked_primary{};  ///< by the member's map at `asked_at`; empty if no attempt is in flight
-  std::uint64_t failures = 0;             ///< since the last success
+  bool is_in_flight = false;
+  std::uint64_t failures = 0;  ///< since the last success
 };
 
 /// The probe and its last attempt, for people.
@@ -45,18 +48,22 @@ class Probes {
 
   /// Chooses the partitions by `map`, and starts the probes.
   void start(const ClusterMap& map);
+  /// Starts a probe that publishes through the member at `place`.
+  void add_publisher(std::size_t place);
   /// No further attempt begins.
   void stop();
   /// Gets every key once. Adds a finding for each get that fails.
   void read_all_keys();
 
-  const std::vector<Probe>& all() const noexcept { return probes_; }
+  const std::deque<Probe>& all() const noexcept { return probes_; }
 
  private:
   void ask_after(Duration delay, Probe& probe);
   void ask(Probe& probe);
+  void publish(Probe& probe);
   Question next_question(Probe& probe);
-  void on_answer(Probe& probe, const Operation& answered);
+  /// `failure` is empty after a success.
+  void on_answer(Probe& probe, const std::string& failure);
   std::chrono::milliseconds deadline() const;
 
   OperationRecorder& recorder_;
@@ -66,7 +73,7 @@ class Probes {
   const Trace& trace_;
   Dice dice_;
   PlannedTasks planned_;
-  std::vector<Probe> probes_;  ///< does not change its size after `start`, because tasks refer to the elements
+  std::deque<Probe> probes_;  ///< tasks refer to the elements
   bool is_stopped_ = false;
 };
 

@@ -48,6 +48,12 @@ bool survives_crash(const ClusterMap& map, Sickness sickness, NodeId victim) {
   return map.next_voters.empty() && 2 * count_usable(map, map.voters, sickness) > map.voters.size();
 }
 
+bool has_only_idle_links(const ClusterMap& map, const Sickness& sickness) {
+  return !sickness.peers.empty() && std::ranges::none_of(map.partitions, [&](const PartitionRecord& record) {
+    return record.primary == sickness.hub || sickness.peers.contains(record.primary);
+  });
+}
+
 bool is_true(const Symptom& symptom, const Sickness& sickness) {
   const bool is_damaged = sickness.has_damaged_link(symptom.node, symptom.peer);
   switch (symptom.kind) {

@@ -43,6 +43,9 @@ std::optional<std::string> missing_copy(const ClusterMap& map, const Sickness& s
 /// True if every partition keeps a usable copy, and the voters a healthy majority, after `victim` has crashed, too.
 bool survives_crash(const ClusterMap& map, Sickness sickness, NodeId victim);
 
+/// True if links are damaged, and none of their ends is a primary. Then only pub/sub uses these links.
+bool has_only_idle_links(const ClusterMap& map, const Sickness& sickness);
+
 /// False if the symptom blames a member, link or disk that has no such fault.
 bool is_true(const Symptom& symptom, const Sickness& sickness);
 
