@@ -87,7 +87,10 @@ MoveDriver::PartitionStatus MoveDriver::look_at(PartitionId p, const PartitionRe
     // If the primary has stopped, keep only learners that have every change: they can take over even if the primary
     // dies. Otherwise keep learners as long as the primary is alive, because it sends them the copy.
     const bool can_go_on = at.has_stopped ? is_level : at.is_served;
-    if (is_lost || !can_go_on || !is_target(map, learner.node, inputs)) continue;
+    // A stalled copy would keep an excluded primary in service until the learner's long timeout.
+    const bool is_cut_off = !is_level && inputs.exclusions.is_drained(at.record.primary) &&
+                            inputs.exclusions.links().is_broken(at.record.primary, learner.node);
+    if (is_lost || is_cut_off || !can_go_on || !is_target(map, learner.node, inputs)) continue;
     at.staying.push_back(learner);
     if (is_level) at.level.push_back(learner);
   }
@@ -258,7 +261,8 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
   for (const PartitionId p : plan_.unsettled()) {
     const PartitionRecord& record = change.map().partitions[p];
     if (!is_alive(change.map(), record.primary, inputs)) continue;
-    if (const auto until = awaited.until(p, record)) {
+    // The partitions of an excluded primary wait for no absent member, because its fault delays their requests.
+    if (const auto until = awaited.until(p, record); until && !inputs.exclusions.is_drained(record.primary)) {
       retry_at_ = std::min(retry_at_.value_or(*until), *until);
       continue;
     }
