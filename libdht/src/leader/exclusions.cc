@@ -33,6 +33,13 @@ bool is_ready_to_leave(NodeId node, const LeaderContext& at) {
 
 }  // namespace
 
+void Exclusions::inherit(const std::vector<Symptom>& told, const ClusterMap& map, Instant now) {
+  for (const Symptom& symptom : told) {
+    if (symptom.kind == Symptom::Kind::excluded && symptom.peer && is_down(map, symptom.node))
+      excluded_[symptom.node] = {.peer = symptom.peer, .since = now, .last_cause_at = now};
+  }
+}
+
 bool Exclusions::update(const LeaderContext& at) {
   const bool was_busy = !excluded_.empty() || !links_.links().empty();
   links_.update(at);
@@ -127,9 +134,10 @@ void Exclusions::exclude(const Culprits& culprits, const LeaderContext& at) {
 
 void Exclusions::end_expired(const LeaderContext& at) {
   // While this leader was paused or had no lease, it could not see whether a fault went on.
-  if (at.now - std::exchange(updated_at_, at.now) > lease_) {
-    for (auto& [node, exclusion] : excluded_)
-      exclusion.last_cause_at = at.now;
+  const bool was_blind = at.now - std::exchange(updated_at_, at.now) > lease_;
+  for (auto& [node, exclusion] : excluded_) {
+    if (was_blind) exclusion.last_cause_at = at.now;
+    if (exclusion.boot == 0) exclusion.boot = at.grants.boot_of(node);
   }
   std::erase_if(former_, [&at](const auto& item) { return at.now - item.second.ended_at > kRelapseWindow; });
   std::erase_if(excluded_, [&](const auto& item) {

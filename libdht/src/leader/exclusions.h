@@ -9,7 +9,7 @@
 // If half of the members or more would have to go, the fault is general, and nobody is excluded.
 //
 // An exclusion ends two leases after its last cause. Each relapse within ten minutes doubles this time, because each
-// return may cost another failover. A new leader needs no history: the members repeat their reports.
+// return may cost another failover. A new leader needs little history, because the members repeat their reports.
 //
 // Thread rule: none of its own; use one object from one thread at a time.
 #pragma once
@@ -34,6 +34,9 @@ class Exclusions {
  public:
   explicit Exclusions(Duration lease) noexcept : lease_(lease), links_(lease) {}
 
+  /// Continues the exclusions for broken links that `told`, the former leader's list, names and `map` marks as down.
+  /// A link counts only when this leader has heard both ends, and until then the member would return.
+  void inherit(const std::vector<Symptom>& told, const ClusterMap& map, Instant now);
   /// Follows the members' newest reports. Returns true if the leader may have to change the map. Call this regularly,
   /// but only while the leader holds its lease.
   bool update(const LeaderContext& at);
@@ -61,7 +64,7 @@ class Exclusions {
 
   struct Exclusion {
     NodeId peer{};
-    std::uint64_t boot = 0;  ///< the excluded process; a restart ends the exclusion
+    std::uint64_t boot = 0;  ///< the excluded process, or zero until it is heard; a restart ends the exclusion
     Instant since{};
     Instant last_cause_at{};
     unsigned relapses = 0;

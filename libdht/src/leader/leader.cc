@@ -37,7 +37,7 @@ wire::Answer no_majority() {
 
 }  // namespace
 
-Leader::Leader(NodeId self, ClusterMapPtr map, LeaderOptions options, Instant now, Duration wait)
+Leader::Leader(NodeId self, ClusterMapPtr map, const LeaderOptions& options, Instant now, Duration wait)
     : self_(self),
       lease_(options.lease),
       return_patience_(options.return_patience),
@@ -51,6 +51,7 @@ Leader::Leader(NodeId self, ClusterMapPtr map, LeaderOptions options, Instant no
              options.lease) {
   DHT_ASSERT(map_->leader == self && !violation(*map_));
   DHT_ASSERT(options.lease > Duration{0} && options.max_moves_per_node != 0U);
+  exclusions_.inherit(options.symptoms, *map_, now);
   joins_.adopt(*map_, now);
   leaves_.adopt(*map_, now);
 }

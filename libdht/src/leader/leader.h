@@ -43,7 +43,7 @@ class Leader {
  public:
   /// `map` must name `self` as the leader. `now` is the time when this node knows that `map` is chosen. The leader
   /// marks no member as down until `wait` has passed (lease::wait_of_new_leader).
-  Leader(NodeId self, ClusterMapPtr map, LeaderOptions options, Instant now, Duration wait);
+  Leader(NodeId self, ClusterMapPtr map, const LeaderOptions& options, Instant now, Duration wait);
   ~Leader();
 
   const ClusterMapPtr& map() const noexcept;

@@ -8,6 +8,7 @@
 
 #include <dht/cluster_map.h>
 #include <dht/scheduler.h>
+#include <dht/symptom.h>
 
 #include "wire/control.h"
 
@@ -23,7 +24,8 @@ struct LeaderOptions {
   Duration return_patience{0};
   /// The leader refuses a joining node whose clock is further ahead than this: its entries would replace newer entries.
   std::uint64_t max_clock_skew_ms = 60'000;
-  std::uint64_t seed = 0;  ///< a new random number for each Leader
+  std::uint64_t seed = 0;           ///< a new random number for each Leader
+  std::vector<Symptom> symptoms{};  ///< the last list that this node has got from a former leader
 };
 
 struct LeaderActions {

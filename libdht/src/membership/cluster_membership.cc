@@ -155,7 +155,7 @@ void ClusterMembership::tick() {
   symptoms.on_tick();
   voter_.set_disk_allowances(symptoms.own_allowance(), symptoms.allowance());
   leader_.on_tick();
-  voter_.on_tick();
+  voter_.on_tick(symptoms.election_delay());
   roll_call_.on_tick();
   possible_loss_.update(heartbeats_.may_serve(member_.scheduler().now()));
   const Duration pause = std::min(kLongestTick, lease::tick_interval(member_.lease()));

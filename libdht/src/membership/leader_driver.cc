@@ -50,7 +50,8 @@ void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait) {
   const LeaderOptions options{.lease = member_.lease(),
                               .max_moves_per_node = member_.options().max_moves_per_node,
                               .return_patience = member_.options().return_patience,
-                              .seed = member_.scheduler().random()};
+                              .seed = member_.scheduler().random(),
+                              .symptoms = member_.view().symptoms};
   leads_since_ = now;
   is_looking_ = false;
   claimants_.clear();

@@ -35,6 +35,11 @@ class SymptomMonitor {
 
   /// True if the leader's last answer has named this node as excluded.
   bool is_excluded() const { return excluded_.contains(member_.id()); }
+  /// How much later than healthy voters this node stands for election. A leader at one end of a broken link cannot use
+  /// the other end, even for a last copy. The excluded end goes last, because the healthy end has partitions.
+  Duration election_delay() const {
+    return is_excluded() ? member_.lease() : is_accused_ ? member_.lease() / 2 : Duration{0};
+  }
   /// How much longer than usual this node's own disk may make it wait.
   Duration own_allowance() const { return lease::disk_allowance(disk_.recent(), member_.lease()); }
   /// How much longer than usual other members' disks may make this node wait. Without a leader, which knows these

@@ -183,14 +183,14 @@ wire::Answer VoterDriver::confirm(const wire::Call& call) {
   return answer;
 }
 
-void VoterDriver::on_tick() {
+void VoterDriver::on_tick(Duration delay) {
   const ClusterMapPtr map = member_.map();
   const Instant now = member_.scheduler().now();
   const bool leads = map->leader == member_.id() && !member_.names_former_process(*map);
   if (standing_in_ || leads || !may_lead(*map, member_.id())) return;
   // A winner leads only after a sync. So a voter with a slow disk lets the others go first, and if all disks are slow,
   // it does not begin an election while the last winner still waits for its disk.
-  if (!duty_.is_takeover_due(now - own_allowance_)) return;
+  if (!duty_.is_takeover_due(now - own_allowance_ - delay)) return;
   duty_.note_attempt(now, member_.scheduler().random());
   stand_for_election();
 }

@@ -38,8 +38,8 @@ class VoterDriver {
   using AnswerHandler = Function<void(std::error_code, wire::Answer)>;
   /// Asks a voter of `map`, which may be this node itself. `handler` is called later, at most once.
   void ask(const ClusterMap& map, NodeId voter, wire::Call call, AnswerHandler handler);
-  /// Stands for election if this node has heard of no leader for long enough.
-  void on_tick();
+  /// Stands for election if this node has heard of no leader for long enough. Other voters get a head start of `delay`.
+  void on_tick(Duration delay);
   /// Stretches the waits for slow disks: `own` for this node's disk, `others` for those of the other voters.
   void set_disk_allowances(Duration own, Duration others);
 
