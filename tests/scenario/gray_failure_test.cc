@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <iterator>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +17,7 @@
 #include <doctest/doctest.h>
 
 #include <dht/partitioner.h>
+#include <dht/subscription.h>
 #include <dht/symptom.h>
 #include <dht/testing/cluster.h>
 
@@ -39,9 +42,14 @@ class SickCluster {
 
   /// Puts all keys through `node` at once, and repeats each put that fails. Returns the time until all have succeeded.
   Duration time_to_put_all(std::size_t node) {
+    std::vector<int> numbers(kKeyCount);
+    std::iota(numbers.begin(), numbers.end(), 0);
+    return time_to_put(node, numbers);
+  }
+  Duration time_to_put(std::size_t node, const std::vector<int>& numbers) {
     const Instant start = cluster.timeline().now();
-    left_ = kKeyCount;
-    for (int i = 0; i < kKeyCount; ++i)
+    left_ = numbers.size();
+    for (const int i : numbers)
       put_until_done(node, i);
     REQUIRE(cluster.run_until([this] { return left_ == 0; }, 1min));
     return cluster.timeline().now() - start;
@@ -87,7 +95,7 @@ class SickCluster {
   }
 
   std::vector<std::string> log_;
-  int left_ = 0;
+  std::size_t left_ = 0;
 
  public:
   Cluster cluster;  ///< last: its nodes use the other fields
@@ -269,6 +277,103 @@ TEST_CASE("a member whose disk hangs stays down while the leader restarts") {
   cluster.restart(0);
   CHECK_FALSE(cluster.run_until([&] { return !scenario::is_down(cluster, 2, 1); }, 10s));
   CHECK(sick.time_to_put_all(2) < 1s);
+}
+
+TEST_CASE("a member with a broken link stays down when the leader crashes") {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    CAPTURE(seed);
+    // A durable member keeps its vote while it is down, so it could be elected.
+    SickCluster sick(durable(5, seed));
+    Cluster& cluster = sick.cluster;
+    sick.cut(1, 2);
+    sick.time_to_put_all(0);
+    cluster.run_for(3s);
+    const std::size_t excluded = sick.is_ready(1) ? 2 : 1;
+    REQUIRE(scenario::is_down(cluster, 4, excluded));
+    put_all(cluster, 0, 400, "all");  // these writes remove it as a backup, so the crash leaves it no last copy
+    // The next leader hears the healthy end last.
+    for (const std::size_t next : {3U, 4U})
+      cluster.network().slow_one_way(cluster.address(3 - excluded), cluster.address(next), 100ms);
+    cluster.crash(0);
+    CHECK_FALSE(cluster.run_until([&] { return !scenario::is_down(cluster, 4, excluded); }, 10s));
+    CHECK(scenario::leader_of(cluster, 4) > 2);
+    CHECK(sick.is_ready(3 - excluded));
+  }
+}
+
+TEST_CASE("the last copies of an excluded member move without waiting for a crashed member") {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    CAPTURE(seed);
+    ClusterOptions options = durable(5, seed);
+    options.node.partitions = 128;
+    SickCluster sick(std::move(options));
+    Cluster& cluster = sick.cluster;
+    sick.cut(1, 2);
+    // After reads alone the excluded member is still a backup.
+    for (int i = 0; i < SickCluster::kKeyCount; ++i)
+      cluster.table(2).get("key" + std::to_string(i), [](std::error_code, const std::optional<Entry>&) {});
+    cluster.run_for(3s);
+    const std::size_t excluded = sick.is_ready(1) ? 2 : 1;
+    REQUIRE(scenario::is_down(cluster, 0, excluded));
+    const std::size_t victim = seed % 2 == 0 ? 0 : 4;
+    const ClusterMapPtr map = cluster.node(0).map();
+    std::vector<int> keys;
+    for (int i = 0; i < 400; ++i) {
+      const PartitionRecord& record =
+          map->partitions[HashSlotPartitioner().partition_of("key" + std::to_string(i), 128)];
+      if (record.primary == cluster.node(victim).id() && record.has_backup(cluster.node(excluded).id()))
+        keys.push_back(i);
+    }
+    REQUIRE_FALSE(keys.empty());
+    cluster.crash(victim, MemoryNetwork::Crash::machine);
+    CHECK(sick.time_to_put(3 - excluded, keys) < (victim == 0 ? 5s : 3s));
+  }
+}
+
+TEST_CASE("an excluded member does not wait for a copy over a broken link") {
+  ClusterOptions options = in_memory(5);
+  options.node.replicas = 1;
+  options.network.patience = 1min;
+  SickCluster sick(std::move(options));
+  Cluster& cluster = sick.cluster;
+  sick.cut(1, 2);
+  for (int i = 0; i < SickCluster::kKeyCount; ++i)
+    cluster.table(2).get("key" + std::to_string(i), [](std::error_code, const std::optional<Entry>&) {});
+  REQUIRE(cluster.run_until([&] { return cluster.node(0).status().moving > 0; }, 5s));
+  const ClusterMapPtr map = cluster.node(0).map();
+  const auto moves = std::ranges::find_if(map->partitions, [](const auto& record) { return !record.learners.empty(); });
+  const std::size_t excluded = moves->primary == cluster.node(1).id() ? 1 : 2;
+  sick.cut(excluded, 3);
+  CHECK(cluster.run_until([&] { return scenario::is_down(cluster, 0, excluded); }, 5s));
+}
+
+TEST_CASE("a broken link that only pub/sub uses is found") {
+  ClusterOptions options = in_memory(5);
+  options.node.partitions = 1;
+  options.network.patience = 1min;
+  SickCluster sick(std::move(options));
+  Cluster& cluster = sick.cluster;
+  std::vector<std::size_t> idle;
+  for (std::size_t node = 1; node < 5; ++node) {
+    if (!cluster.node(0).map()->partitions[0].is_held_by(cluster.node(node).id())) idle.push_back(node);
+  }
+  cluster.table(idle[0]).publish("news", "opens the connections");
+  sick.cut(idle[0], idle[1]);
+  cluster.run_for(5s);
+  CHECK(sick.symptoms(0).empty());
+
+  const Instant start = cluster.timeline().now();
+  bool is_answered = false;
+  SUBCASE("by a message") {
+    cluster.table(idle[0]).publish("news", "text", {}, [&](std::error_code, std::uint64_t) { is_answered = true; });
+  }
+  SUBCASE("by a subscription") {
+    Subscription::open(cluster.table(idle[0]), {.channels = {"news"}},
+                       [&](std::error_code, const Subscription&) { is_answered = true; });
+  }
+  REQUIRE(cluster.run_until([&] { return is_answered; }, 10s));
+  CHECK(cluster.timeline().now() - start < 3s);
+  CHECK(sick.shows(0, "excluded: cannot reach"));
 }
 
 TEST_CASE("an excluded member can leave") {
