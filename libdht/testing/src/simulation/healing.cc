@@ -44,8 +44,6 @@ Healing::Healing(OperationRecorder& recorder, Workload& workload, Lifecycle& lif
 
 bool Healing::run() {
   workload_.slow_down();
-  // An attempt to connect that began during a cut hangs until its timeout. So a member may still be excluded for it.
-  if (!run_until([] { return false; }, setting_.network.connect_timeout + *setting_.node.lease)) return false;
   const bool is_at_rest = come_to_rest();
   if (!recorder_.findings().empty()) return false;
   end_clients();
