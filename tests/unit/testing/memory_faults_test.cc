@@ -211,6 +211,15 @@ TEST_CASE_FIXTURE(Fixture, "a frame above the limit blocks its connection, and n
   }
 }
 
+TEST_CASE_FIXTURE(Fixture, "a large control frame passes only a limit that its segments fit") {
+  for (const std::size_t limit : {1024U, 1023U}) {
+    network.limit_frames(a.address(), b.address(), limit);
+    a.send(b.peer(), std::string(5000, 'x'), Lane::control);
+    timeline.run_for(100ms);
+    CHECK(b.log.size() == 1);
+  }
+}
+
 TEST_CASE_FIXTURE(Fixture, "a frame limit blocks replies, too") {
   exchange();
   network.limit_frames(a.address(), b.address(), 4);

@@ -1,4 +1,6 @@
 // The faults that tests can order from a MemorySwitch, except pauses.
+#include <algorithm>
+#include <cstddef>
 #include <utility>
 #include <vector>
 
@@ -9,6 +11,14 @@
 #include "memory_transport.h"
 
 namespace dht::testing {
+namespace {
+
+/// The TCP transport sends the control frames of members in segments of this size, so that leases and maps pass a wrong
+/// MTU (doc/sick_members.md). `mtu_everywhere` in tests/chaos checks this over TCP. Chaos runs also set lower limits,
+/// which block control frames, too.
+constexpr std::size_t kControlSegmentBytes = 1024;
+
+}  // namespace
 
 void MemorySwitch::set_latency(Duration min, Duration max) {
   DHT_ASSERT(Duration::zero() <= min && min <= max);
@@ -36,10 +46,11 @@ bool MemorySwitch::is_blocked(const Connection& connection, Side to) const {
   const End& end = connection.at(to);
   if (is_blocked(from, end.address)) return true;
   if (max_frame_bytes_.empty() || end.incoming.packets.size() <= end.incoming.arrived) return false;
-  // As in the TCP transport, which sends these frames in small segments.
-  if (connection.info.lane == Lane::control && !connection.peer.is_guest()) return false;
   const auto limit = max_frame_bytes_.find({from, end.address});
-  return limit != max_frame_bytes_.end() && end.incoming.packets[end.incoming.arrived].payload.size() > limit->second;
+  if (limit == max_frame_bytes_.end()) return false;
+  const std::size_t bytes = end.incoming.packets[end.incoming.arrived].payload.size();
+  const bool is_segmented = connection.info.lane == Lane::control && !connection.peer.is_guest();
+  return (is_segmented ? std::min(bytes, kControlSegmentBytes) : bytes) > limit->second;
 }
 
 void MemorySwitch::limit_frames(const Address& a, const Address& b, std::size_t max_bytes) {

@@ -77,7 +77,8 @@ class MemoryNetwork {
   /// Messages from `from` to `to` take `extra` longer, until `heal`.
   void slow_one_way(const Address& from, const Address& to, Duration extra);
   /// Until `heal`, a frame between `a` and `b` with over `max_bytes` of payload blocks its direction of its connection,
-  /// as in an MTU black hole. Other connections go on. Control connections of members are exempt, as they are over TCP.
+  /// as in an MTU black hole. Other connections go on. The control frames of members pass a limit of 1024 bytes or
+  /// more, because the TCP transport sends them in segments of this size.
   void limit_frames(const Address& a, const Address& b, std::size_t max_bytes);
   /// New look-ups of `name` take `time`, until `heal()`. An attempt to connect to `name` waits for a look-up, and fails
   /// as unreachable if that takes `connect_timeout` or longer. Other names are not delayed.
