@@ -46,7 +46,7 @@ void ExpiryClient::put(std::size_t place) {
       [this, call, key, ttl, before = with_present_times({})](std::error_code error, WriteResult) {
         // The primary adds the uncertainty of its clock to the expiry: at most one lease.
         if (end(call, error))
-          gone_from_[key] = with_present_times(before).greatest + ttl + lease_ * (kOverdueLeases + 1);
+          gone_from_[key] = std::max(before.greatest, greatest_present_time()) + ttl + lease_ * (kOverdueLeases + 1);
       });
 }
 
@@ -96,6 +96,17 @@ ExpiryClient::TimeRange ExpiryClient::with_present_times(TimeRange range) {
     range = {.least = std::min(range.least, time), .greatest = std::max(range.greatest, time)};
   }
   return range;
+}
+
+std::chrono::milliseconds ExpiryClient::greatest_present_time() {
+  World& world = recorder_.world();
+  auto greatest = std::chrono::milliseconds::min();
+  for (const std::size_t place : world.running()) {
+    if (!world.is_at_home(place)) continue;
+    const NodeStatus status = world.cluster().node(place).status();
+    greatest = std::max(greatest, cluster_time_of(status, world.cluster().scheduler(place)));
+  }
+  return greatest;
 }
 
 void ExpiryClient::note_shown(const std::string& key, const TimeRange& before) {

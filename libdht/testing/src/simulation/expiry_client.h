@@ -34,6 +34,8 @@ class ExpiryClient final : public MemberClient {
   void list(std::size_t place);
   /// Extends `range` by the present cluster time of each member that has a lease.
   TimeRange with_present_times(TimeRange range);
+  /// The greatest cluster time of any member. The primary that has answered a put may have lost its lease since.
+  std::chrono::milliseconds greatest_present_time();
   /// An operation has shown `key`. `before` has the times at which the operation began.
   void note_shown(const std::string& key, const TimeRange& before);
 
