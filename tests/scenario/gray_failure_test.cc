@@ -125,6 +125,27 @@ TEST_CASE("one end of a broken link is excluded, its copies are replaced, and it
   CHECK(found(sick.cluster, 1, SickCluster::kKeyCount, "new") == SickCluster::kKeyCount);
 }
 
+TEST_CASE("a cut that is repaired at any moment delays no key by three leases, and excludes nobody for long") {
+  for (Duration cut_for = 100ms; cut_for < 2500ms; cut_for += 200ms) {
+    CAPTURE(cut_for.count());
+    SickCluster sick(in_memory(3));
+    Cluster& cluster = sick.cluster;
+    sick.cut(1, 2);
+    // The next requests open new connections, and these attempts outlast the cut.
+    cluster.network().break_connections(cluster.address(1), cluster.address(2));
+    for (int i = 0; i < SickCluster::kKeyCount; ++i)
+      cluster.table(1).put("key" + std::to_string(i), "cut", [](std::error_code, WriteResult) {});
+    cluster.run_for(cut_for);
+    cluster.network().heal();
+    const Instant repaired = cluster.timeline().now();
+    while (cluster.timeline().now() < repaired + 4s) {
+      CHECK(sick.time_to_put_all(0) < 3s);
+      cluster.run_for(250ms);
+    }
+    CHECK(cluster.timeline().now() - repaired + sick.time_to_heal() < 6s);
+  }
+}
+
 TEST_CASE("the member with the most broken links is excluded, and no other") {
   SickCluster sick(in_memory(5));
   sick.cut(1, 2);

@@ -44,6 +44,10 @@ Healing::Healing(OperationRecorder& recorder, Workload& workload, Lifecycle& lif
 
 bool Healing::run() {
   workload_.slow_down();
+  // An attempt to connect that began during a cut hangs until its timeout, so a member may be excluded just after a
+  // repair (doc/sick_members.md). Answers are judged during this wait, but not availability. The scenario "a cut that
+  // is repaired at any moment" in gray_failure_test.cc checks that.
+  if (!run_until([] { return false; }, setting_.network.connect_timeout + *setting_.node.lease)) return false;
   const bool is_at_rest = come_to_rest();
   if (!recorder_.findings().empty()) return false;
   end_clients();
@@ -262,8 +266,9 @@ void Healing::use(std::size_t place, const std::string& key, Operation operation
       must_ask = answered.changed_from && answered.outcome == Operation::Outcome::not_applied &&
                  world_.timeline().now() < give_up_at;
       if (answered.outcome == Operation::Outcome::unknown) must_ask = std::exchange(may_repeat, false);
-      if (answered.outcome != expected && !must_ask)
-        stall(fmt::format("at rest, and yet for {}: {}", key, to_string(answered)));
+      // A Client's write with an unknown outcome may still arrive, and end the wait. The history judges that answer.
+      const bool is_served = answered.outcome == expected || answered.outcome == Operation::Outcome::done;
+      if (!is_served && !must_ask) stall(fmt::format("at rest, and yet for {}: {}", key, to_string(answered)));
     });
     run_until([&] { return is_done; }, 1min);
     world_.cluster().run_for(1us);  // so that one operation ends before the next begins
