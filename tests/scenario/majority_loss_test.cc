@@ -181,6 +181,22 @@ TEST_CASE("two clusters of one origin both refuse requests until one of them is 
   CHECK(scenario::read(cluster, 1, "key") == "of the majority");
 }
 
+TEST_CASE("a restarted majority that reaches a survivor bootstraps no second cluster") {
+  dht::testing::Cluster cluster{{.nodes = 0}};
+  for (int i = 0; i < 5; ++i)
+    cluster.add_node({.join = "node0:9876,node1:9876,node2:9876,node3:9876,node4:9876", .partitions = 8});
+  cluster.run_for(20s);
+  REQUIRE(cluster.node(3).map()->voters.size() == 5);
+  cluster.crash(4);  // the survivor waits for this address, and so does not recover
+  for (std::size_t i = 0; i < 3; ++i) {
+    cluster.crash(i);
+    cluster.restart(i);
+  }
+  cluster.run_for(1min);
+  for (std::size_t i = 0; i < 3; ++i)
+    CHECK_FALSE(cluster.node(i).has_cluster());
+}
+
 TEST_CASE("a survivor does not merge its entries into a cluster that a restarted majority has founded") {
   SeededCluster three(0);
   auto& cluster = three.cluster;

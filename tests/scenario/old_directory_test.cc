@@ -64,6 +64,24 @@ TEST_CASE("a directory that was restored from a snapshot is recognized, and its 
   }
 }
 
+TEST_CASE("an old directory is recognized even if its node starts without contact to the others") {
+  Failures failures;
+  Cluster cluster(failures.watch(durable(3)));
+  SimulatedDisk snapshot(1);
+  snapshot.copy_from(cluster.disk(1));
+  put_all(cluster, 0, 60, "a");
+  cluster.run_for(5s);
+  cluster.crash(1);
+  cluster.disk(1).copy_from(snapshot);
+  cluster.network().cut(cluster.address(1), cluster.address(0));
+  cluster.network().cut(cluster.address(1), cluster.address(2));
+  cluster.restart(1);
+  cluster.run_for(5s);
+  cluster.network().heal();
+  REQUIRE(cluster.run_until([&] { return failures.of.contains(1); }, 30s));
+  CHECK_MESSAGE(failures.of[1].find("older than the last run of this node") != std::string::npos, failures.of[1]);
+}
+
 TEST_CASE("if the others were restored from a backup, a directory that is newer than the backup is refused") {
   Failures failures;
   Cluster cluster(failures.watch(durable(3)));

@@ -21,8 +21,8 @@ replaceable_lib = shared_library('dht_replaceable', link_whole: planted_parts,
                                  dependencies: [fmt_dep, rocksdb_dep, threads_dep])
 
 finders = []
-foreach program : [sim, register_sim, scenario_exe, unit_leader, unit_lease, unit_membership, unit_net, unit_replica,
-                   unit_rocksdb]
+foreach program : [sim, register_sim, scenario_exe, unit_agreement, unit_leader, unit_lease, unit_map, unit_membership,
+                   unit_net, unit_replica, unit_rocksdb]
   finders += executable(program.name(), objects: program.extract_all_objects(recursive: false),
                         link_with: [register_world, doctest_main, replaceable_lib, dht_gnutls_lib],
                         dependencies: [fmt_dep, rocksdb_dep, threads_dep], link_language: 'cpp')

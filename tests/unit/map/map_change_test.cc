@@ -356,6 +356,13 @@ TEST_CASE("a forced recovery keeps settings and former ids, and makes the surviv
   }
 }
 
+TEST_CASE("a forced recovery skips the terms that missing members may have used") {
+  const ClusterMap base = without_majority();
+  const ClusterMap next = recover_cluster(base, {88}, {2}, kWallMs);
+  for (PartitionId p = 0; p < base.partitions.size(); ++p)
+    CHECK(next.partitions[p].primary_term >= base.partitions[p].epoch + 1'000'000);
+}
+
 TEST_CASE("after a forced recovery all members but the survivor are down, and joining nodes are removed") {
   const ClusterMap next = recover_cluster(without_majority(), {88}, {2}, kWallMs);
   CHECK(next.nodes == std::vector<NodeRecord>{node_record(1, NodeState::down), node_record(2),
