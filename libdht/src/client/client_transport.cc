@@ -82,8 +82,9 @@ class ClientTransport final : public Transport {
 }  // namespace
 
 void check_schemes(std::string_view servers, const Transport& transport) {
+  if (!base::has_https_scheme(servers)) return;  // first, because a program's transport may lack RTTI
   const auto* const tcp = dynamic_cast<const ClientTransport*>(&transport);
-  if (tcp == nullptr || tcp->has_tls() || !base::has_https_scheme(servers)) return;
+  if (tcp == nullptr || tcp->has_tls()) return;
   throw std::invalid_argument(
       "ClientOptions::servers has an address with https://, but the client's transport has no TLS; nothing was sent. "
       "Set ClientOptions::tls (see make_client_tls_context in dht/gnutls.h), or remove https:// to send the token and "
