@@ -55,7 +55,8 @@ ALLOWED = {
     "rocksdb": {"base", "contracts", "storage"},
     "gnutls": {"contracts"},
     # The simulator reads what nodes have stored, and counts majorities, to know which faults the cluster must survive.
-    "testing": {"base", "contracts", "facade", "wire", "agreement", "membership", "pubsub", "client"},
+    # Its disk runs the group commit of `storage`.
+    "testing": {"base", "contracts", "facade", "wire", "agreement", "membership", "storage", "pubsub", "client"},
     "server": {"contracts", "facade"},
     "admin": {"contracts", "facade"},
     "access": {"base", "contracts", "pubsub", "gnutls", "server"},
@@ -65,7 +66,7 @@ ALLOWED = {
     "routes": {"base", "contracts", "facade", "wire", "client", "server", "admin", "access", "metrics", "listener", "http"},
     "redis": {"base", "contracts", "facade", "pubsub", "admin", "access", "metrics", "listener"},
     "native": {"base", "contracts", "facade", "wire", "client", "admin", "metrics", "listener"},
-    "config": {"contracts", "facade", "server", "access", "http"},
+    "config": {"base", "contracts", "facade", "server", "access", "http"},
     "lifecycle": {"base", "contracts", "asio", "facade", "rocksdb", "server", "pubsub", "net", "node",
                   *SERVER_PARTS},
     "tool": {"contracts"},
