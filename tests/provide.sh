@@ -51,7 +51,9 @@ for step in "$@"; do
   esac
   packages="$packages $more"
 done
-install_packages $packages || exit 1
+# One missing tool must not keep the other steps from running.
+failed=0
+install_packages $packages || { failed=1 && install_packages $packages_to_build $packages_to_test; }
 
 # The versions of the npm packages must run on the Node.js 18 of Debian 12.
 for step in "$@"; do
@@ -60,5 +62,6 @@ for step in "$@"; do
     lint) install_npm_packages tests/lint build/lint && provide_ruff ;;
     redis) install_npm_packages tests/redis/clients build/redis ;;
     ui) install_npm_packages tests/ui build/ui ;;
-  esac || exit 1
+  esac || failed=1
 done
+exit "$failed"

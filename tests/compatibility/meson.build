@@ -27,6 +27,7 @@ if builds_apps and not many_threads_only
 endif
 
 foreach release : recorded_releases
+  assert(release in recorded_clusters, 'recorded_clusters lacks ' + release)
   test('frozen_' + release, sh, args: [files('frozen_test.sh'), meson.current_source_dir() / release],
        suite: 'compatibility')
 endforeach

@@ -8,8 +8,9 @@ from typing import Any
 
 from steps import BENCHMARKS, WAITING_SUITES, Build, Step, step_of
 
-# Batches run in this order. Tests that wait come first, because the later batches are compiled meanwhile.
-KINDS = ("waiting", "computing", "benchmarks")
+# Batches run in this order. Tests that wait come first, because the later batches are compiled meanwhile. An
+# outdated planted bug fails its build, which must not keep other tests from running.
+KINDS = ("waiting", "computing", "planted", "benchmarks")
 # Runs each test through wrapper.sh.
 SETUP = "isolated"
 
@@ -62,8 +63,8 @@ def read_tests(build: Build) -> list[Test]:
     for test in introspect("tests"):
         suites = frozenset(suite.partition(":")[2] for suite in test["suite"])
         if step := step_of(build, suites):
-            tests.append(Test(test["name"], step, "waiting" if suites & WAITING_SUITES else "computing",
-                              targets_of(test)))
+            kind = "waiting" if suites & WAITING_SUITES else "planted" if "planted" in suites else "computing"
+            tests.append(Test(test["name"], step, kind, targets_of(test)))
     if build == BENCHMARKS.build:
         tests += [Test(test["name"], BENCHMARKS, "benchmarks", targets_of(test)) for test in introspect("benchmarks")]
     return tests

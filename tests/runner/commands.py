@@ -42,10 +42,17 @@ class Commands:
                 os.write(output.fileno() if output else 1, f"Cannot run {command[0]}: {error.strerror}\n".encode())
                 return Finished(127, 0, 0)
             self._running.add(process.pid)
-        _, status, usage = os.wait4(process.pid, 0)
+        try:
+            _, status, usage = os.wait4(process.pid, 0)
+        except KeyboardInterrupt:
+            # Meson writes its last results when it ends.
+            self.stop()
+            process.wait()
+            raise
+        finally:
+            with self._lock:
+                self._running.remove(process.pid)
         process.returncode = os.waitstatus_to_exitcode(status)
-        with self._lock:
-            self._running.remove(process.pid)
         return Finished(process.returncode, time.monotonic() - started, usage.ru_utime + usage.ru_stime)
 
     def stop(self) -> None:

@@ -30,9 +30,8 @@ class Run:
     def run(self) -> None:
         builder = concurrent.futures.ThreadPoolExecutor(max_workers=1)
         try:
-            if not self._prepare("install", ["sh", "tests/provide.sh", *(step.name for step in self._chosen)],
-                                 is_interactive=True):
-                return
+            self._prepare("install", ["sh", "tests/provide.sh", *(step.name for step in self._chosen)],
+                          is_interactive=True)
             batches = self._find_batches()
             builds = [builder.submit(self._build, batch, is_first=batch is batches[0]) for batch in batches]
             for batch, is_built in zip(batches, builds, strict=True):
@@ -75,8 +74,10 @@ class Run:
         builds = [build for build in steps.BUILDS
                   if any(step.build == build for step in self._chosen) and self._set_up(build)]
         tests = [test for build in builds for test in read_tests(build) if test.step in self._chosen]
-        self._report.add(Result(step.name, step.name, Verdict.SKIPPED, "SKIPPED: the build has no test of this step")
-                         for step in self._chosen if not any(test.step == step for test in tests))
+        for step in self._chosen:
+            if not any(test.step == step for test in tests):
+                reason = "its build has no such test" if step.build in builds else "its build could not be set up"
+                self._report.add([Result(step.name, step.name, Verdict.SKIPPED, f"SKIPPED: {reason}")])
         return batches_of(tests, builds)
 
     def _build(self, batch: Batch, *, is_first: bool) -> bool:
@@ -86,9 +87,14 @@ class Run:
     def _test(self, batch: Batch) -> None:
         print(f"== test {batch.name}", flush=True)
         batch.result_file.unlink(missing_ok=True)
-        self._commands.run(batch.test_command(self._cores))
-        log = batch.result_file.read_text(encoding="utf-8") if batch.result_file.exists() else ""
-        self._report.add(results_of(log, {test.name: test.step.name for test in batch.tests}))
+        steps_of_tests = {test.name: test.step.name for test in batch.tests}
+        if_missing = Verdict.SKIPPED  # after an interrupt
+        try:
+            self._commands.run(batch.test_command(self._cores))
+            if_missing = Verdict.FAILED
+        finally:
+            log = batch.result_file.read_text(encoding="utf-8") if batch.result_file.exists() else ""
+            self._report.add(results_of(log, steps_of_tests, if_missing))
 
 
 def main() -> int:

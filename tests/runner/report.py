@@ -30,19 +30,20 @@ class Result:
     cpu_s: float = 0
 
 
-def results_of(meson_log: str, steps: dict[str, str]) -> list[Result]:
-    """Returns a result for each test of `steps`, which maps names to steps. A test without a record has failed."""
+def results_of(meson_log: str, steps: dict[str, str], if_missing: Verdict = Verdict.FAILED) -> list[Result]:
+    """Returns a result for each test of `steps`, which maps names to steps, also if Meson has no record of it."""
     records = {}
     for line in meson_log.splitlines():
         try:
             record = json.loads(line)
         except ValueError:  # Meson was ended in the middle of a line
             continue
-        records[record["name"].rpartition(" / ")[2]] = record
+        # Meson writes "project:suite / name", or in later versions "suite - project:name".
+        records[re.split(" / |:", record["name"])[-1]] = record
     results = []
     for name, step in steps.items():
         if (record := records.get(name)) is None:
-            results.append(Result(step, name, Verdict.FAILED, "Meson has no result of this test."))
+            results.append(Result(step, name, if_missing, "Meson has no result of this test."))
             continue
         verdict = {"OK": Verdict.PASSED, "SKIP": Verdict.SKIPPED}.get(record["result"], Verdict.FAILED)
         log = record["stdout"] + record.get("stderr", "")

@@ -56,6 +56,10 @@ class ReportTest(unittest.TestCase):
         verdicts = [result.verdict.value for result in results_of(log, dict.fromkeys("abcdef", "basic"))]
         self.assertEqual(verdicts, ["passed", "skipped", "failed", "failed", "failed", "failed"])
 
+    def test_names_of_later_meson_versions(self):
+        [result] = results_of(record("a", "OK").replace("libdht:unit / a", "unit - libdht:a"), {"a": "basic"})
+        self.assertEqual(result.verdict, Verdict.PASSED)
+
     def test_output_ends_with_logs_names_and_counts(self):
         report = Report()
         report.add([Result("basic", "a", Verdict.PASSED, "fine"), Result("chaos", "b", Verdict.FAILED, "lost a write"),

@@ -113,7 +113,8 @@ StormReport run_storm(const StormSettings& settings) {
   StormReport report;
   StormNetwork network(settings.nodes);
   report.could_cut = network.can_cut();
-  if (!report.could_cut) fmt::print("SKIPPED: no right to make network namespaces: over loopback, and no links are cut\n");
+  if (!report.could_cut)
+    fmt::print("SKIPPED: no right to make network namespaces: over loopback, and no links are cut\n");
   WholeCluster cluster(settings.nodes, settings.replicas, network, settings.has_disks);
   if (!cluster.await_whole()) {
     report.troubles.push_back("the cluster does not become whole at the start:\n" + cluster.describe());

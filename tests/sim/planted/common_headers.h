@@ -9,10 +9,11 @@
 #include <unordered_map>
 #include <unordered_set>
 
+#include <fmt/format.h>
+
 #include <dht/membership.h>
 #include <dht/storage.h>
 #include <dht/table.h>
 #include <dht/transport.h>
-#include <fmt/format.h>
 
 #endif

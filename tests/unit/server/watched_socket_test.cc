@@ -210,7 +210,10 @@ TEST_CASE("an IPv6 socket recognizes loopback for clients of both families") {
   acceptor.open(tcp::v6(), error);
   if (!error) acceptor.set_option(asio::ip::v6_only(false), error);
   if (!error) acceptor.bind({asio::ip::address_v6::any(), 0}, error);
-  if (error) return;  // this machine has no IPv6
+  if (error) {
+    MESSAGE("SKIPPED: this machine has no IPv6");
+    return;
+  }
   acceptor.listen();
   tcp::socket client(loop);
   client.connect({asio::ip::address_v4::loopback(), acceptor.local_endpoint().port()});
