@@ -42,7 +42,9 @@ void check_security(const dht::ServerOptions& options, std::vector<std::string>&
   const bool names_tls_file =
       !(options.tls_certificate_file + options.tls_key_file + options.tls_authority_file).empty();
   if ((options.tls == dht::TlsMode::off || !names_tls_file) && dht::base::has_https_scheme(options.join))
-    throw std::invalid_argument("--join has an address with https://, but this node has no TLS (option --tls)");
+    throw std::invalid_argument(
+        "--join has an address with https://, but this node has no TLS (option --tls). Give it --tls-certificate and "
+        "--tls-key, or remove https://");
   if (options.tls == dht::TlsMode::off) {
     if (names_tls_file) warnings.push_back("the files of TLS have no effect with --tls off");
   } else if ((names_tls_file || options.tls) &&
