@@ -36,7 +36,7 @@ provide_ruff() {
 packages="$packages_to_build $packages_to_test"
 for step in "$@"; do
   case $step in
-    asan | fuzz | fuzz_long) more=$packages_for_clang ;;
+    asan | asan_long | fuzz | fuzz_long) more=$packages_for_clang ;;
     benchmarks) more=$packages_to_load ;;
     chaos) more=$packages_to_break ;;
     debian13) more=$packages_to_bootstrap ;;

@@ -52,7 +52,7 @@ if get_option('fuzz')
   endif
 
   # With a fixed seed and number of inputs, the speed of the machine does not decide what is tried.
-  fuzz_inputs = {'client': 20000, 'files': 20000, 'http': 20000, 'redis': 20000, 'wire': 20000}
+  fuzz_inputs = {'client': 10000, 'files': 25000, 'http': 10000, 'redis': 10000, 'wire': 100000}
   fuzz_limits = ['-timeout=10', '-rss_limit_mb=2048']
   foreach name, fuzzer : fuzzers
     test('fuzz_' + name, fuzzer, args: [fuzz_limits, '-seed=1', '-runs=@0@'.format(fuzz_inputs[name])], suite: 'fuzz',

@@ -77,7 +77,7 @@ class StepTest(unittest.TestCase):
     def test_each_test_has_one_step(self):
         for build, suites, name in [(steps.RELEASE, {"a new suite"}, "basic"),
                                     (steps.RELEASE, {"integration", "long"}, "long"),
-                                    (steps.ASAN, {"integration", "long"}, "asan"), (steps.ASAN, {"fuzz"}, "fuzz"),
+                                    (steps.ASAN, {"integration", "long"}, "asan_long"), (steps.ASAN, {"fuzz"}, "fuzz"),
                                     (steps.TSAN, {"unit", "threads"}, "tsan")]:
             self.assertEqual(steps.step_of(build, frozenset(suites)).name, name)
         self.assertIsNone(steps.step_of(steps.TSAN, frozenset({"unit"})))

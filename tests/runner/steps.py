@@ -37,6 +37,8 @@ class Step:
     build: Build = RELEASE
     # Tests outside this suite are not run.
     within: str | None = None
+    # Replaces the step's name as the name of its suite.
+    suite: str | None = None
 
 
 BASIC = Step("basic", "g++, warnings as errors: the tests, the examples and a program against the installed library")
@@ -47,7 +49,6 @@ EACH_CHANGE = (
     Step("long", "long tests of real processes and disks"),
     Step("planted", "each planted bug must be found, with its expected finding"),
     Step("lint", "clang-format on all files; clang-tidy, shellcheck, ruff, eslint and mypy on new ones"),
-    Step("headers", "each public header compiles by itself"),
     Step("manual", "the quickstart, the commands of the README and the tutorial, and the API reference"),
     Step("deploy", "the recipes in examples/deploy, the metrics, and restarts behind HAProxy"),
     Step("redis", "answers compared with redis-server, and real Redis clients"),
@@ -56,7 +57,6 @@ EACH_CHANGE = (
     Step("chaos", "broken links, disks and processes in real clusters"),
     Step("upgrade", "a cluster of the last release, upgraded node by node"),
     Step("package", "programs with the installed static libraries; as root, a cluster from the Debian package"),
-    Step("bench", "each microbenchmark, briefly"),
     Step("asan", "the tests under the address and undefined behaviour sanitizers, built by clang", ASAN),
     Step("fuzz", "each fuzz target, for a fixed number of inputs", ASAN),
     Step("tsan", "the tests with several threads, under the thread sanitizer", TSAN, within="threads"),
@@ -70,6 +70,9 @@ BEFORE_A_RELEASE = (
     Step("debian13", "as root, the quickstart in a bare Debian 13"),
     Step("rocksdb", "the durable storage with other versions of RocksDB; needs micromamba"),
     Step("upgrade_oldest", "a cluster of 0.2.0, upgraded node by node"),
+    Step("asan_long", "the long tests of real processes, as in the step asan", ASAN, suite="long"),
+    Step("headers", "each public header compiles by itself"),
+    Step("bench", "each microbenchmark, briefly"),
     BENCHMARKS,
 )
 STEPS = (*EACH_CHANGE, *BEFORE_A_RELEASE)
@@ -83,7 +86,7 @@ WAITING_SUITES = frozenset({"integration", "tool", "deploy", "redis", "security"
 def step_of(build: Build, suites: frozenset[str]) -> Step | None:
     """Returns the one step that runs a test, so a test with a new suite cannot be forgotten."""
     first, *others = (step for step in STEPS if step.build == build)
-    step = next((step for step in others if step.name in suites), first)
+    step = next((step for step in others if (step.suite or step.name) in suites), first)
     return step if step.within is None or step.within in suites else None
 
 
