@@ -17,6 +17,9 @@ using wire::MessageType;
 
 /// Longer than the election of a leader, during which no member has a lease.
 constexpr int kLeasesUntilIsolated = 5;
+/// A leader may fail before it has told a member of its exclusion. If a later lease still comes with the exclusion, the
+/// member has been told, or is marked down.
+constexpr int kLeasesUntilExclusionIsKnown = 2;
 /// The last messages of a member may arrive after its removal, so its position is kept for a while.
 constexpr std::size_t kMostFormerMembers = 64;
 /// For one question or answer, because replication shares the connection.
@@ -103,7 +106,8 @@ Instant ClusterBroker::deadline_after(std::chrono::milliseconds time) const {
 void ClusterBroker::set_view(ClusterMapPtr map, const std::set<NodeId>& excluded) {
   Effects effects;
   const std::lock_guard lock(mutex_);
-  if (is_stopped_ || (map == map_ && excluded == excluded_)) return;
+  if (is_stopped_ || (map == map_ && std::ranges::equal(excluded, excluded_, {}, {}, &Exclusions::value_type::first)))
+    return;
   if (map_ && (!map || map->cluster != map_->cluster)) {
     end_all(Errc::not_applied, "this node has joined or left a cluster", effects);
     received_.clear();
@@ -111,7 +115,9 @@ void ClusterBroker::set_view(ClusterMapPtr map, const std::set<NodeId>& excluded
     lease_lost_at_.reset();
   }
   map_ = std::move(map);
-  excluded_ = excluded;
+  std::erase_if(excluded_, [&](const auto& item) { return !excluded.contains(item.first); });
+  for (const NodeId node : excluded)
+    excluded_.try_emplace(node, parts_.scheduler.now());
   if (refusal()) end_all(Errc::not_applied, "this node is marked down, excluded or removed", effects);
   if (is_used_) update_members(effects);
   if (map_ && received_.size() > map_->nodes.size() + kMostFormerMembers)
@@ -123,6 +129,7 @@ void ClusterBroker::run(bool holds_lease) {
   const std::lock_guard lock(mutex_);
   if (is_stopped_ || !map_) return;
   const Instant now = parts_.scheduler.now();
+  if (holds_lease) lease_held_at_ = now;
   lease_lost_at_ = holds_lease ? std::nullopt : std::optional(lease_lost_at_.value_or(now));
   is_isolated_ =
       now - lease_lost_at_.value_or(now) > kLeasesUntilIsolated * std::chrono::milliseconds(map_->settings.lease_ms);
@@ -162,11 +169,17 @@ void ClusterBroker::stop() {
   end_all(Errc::stopped, {}, effects);
 }
 
+bool ClusterBroker::knows_its_exclusion(NodeId member) const {
+  const auto found = excluded_.find(member);
+  const std::chrono::milliseconds lease(map_->settings.lease_ms);
+  return found != excluded_.end() && lease_held_at_ - found->second >= kLeasesUntilExclusionIsKnown * lease;
+}
+
 /// A member of release 0.2.0 has no subscribers, and would never answer.
 void ClusterBroker::update_members(Effects& effects) {
   members_.clear();
   for (const NodeRecord& node : map_->nodes) {
-    if (node.id == parts_.self || !cluster::is_member(&node) || excluded_.contains(node.id)) continue;
+    if (node.id == parts_.self || !cluster::is_member(&node) || knows_its_exclusion(node.id)) continue;
     Peer peer{node.address, map_->cluster, node.id};
     if (parts_.transport.protocol_of(peer, kPubSubLane) != kBaseProtocol) members_.push_back(std::move(peer));
   }

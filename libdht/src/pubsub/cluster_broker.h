@@ -72,7 +72,10 @@ class ClusterBroker final : public Broker {
     ConfirmHandler handler;
   };
 
+  using Exclusions = std::map<NodeId, Instant>;  ///< since when this node knows of each
+
   std::error_code refusal() const;
+  bool knows_its_exclusion(NodeId member) const;
   std::error_code begin_use(Effects& effects);
   Instant deadline_after(std::chrono::milliseconds time) const;
   void update_members(Effects& effects);
@@ -87,7 +90,8 @@ class ClusterBroker final : public Broker {
 
   mutable std::mutex mutex_;  // guards the members below
   ClusterMapPtr map_;
-  std::set<NodeId> excluded_;
+  Exclusions excluded_;
+  Instant lease_held_at_{};
   std::optional<Instant> lease_lost_at_;
   bool is_isolated_ = false;
   bool is_stopped_ = false;
