@@ -1,6 +1,6 @@
 """Runs clang-tidy on chosen sources and headers, with the compiler options of a Meson build.
 
-Most of the time goes into the standard library's headers, so the files of one build target are checked together.
+Most of the time goes into the standard library's headers, so many files are checked as one translation unit.
 """
 import concurrent.futures
 import dataclasses
@@ -19,6 +19,10 @@ DIAGNOSTIC_START = re.compile(r"^(?=(?:.+:\d+:\d+: )?(?:warning|error): )", re.M
 COMPILE_ERROR = "[clang-diagnostic-error]"
 # dht/asio.h says why clang needs the macro. Compiler warnings are left to the builds.
 CLANG_OPTIONS = ("-DASIO_HAS_CO_AWAIT", "-w")
+# The targets below each of these folders share a translation unit. Any other target has its own.
+SHARED_UNITS = ("libdht/src/", "libdht/server/", "apps/", "examples/", "tests/unit/", "tests/")
+# Each program of a unit gets its own name for these.
+ENTRY_POINTS = ("main", "LLVMFuzzerTestOneInput")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -61,18 +65,16 @@ def findings_in(files: list[Path], options: list[str], config: Path) -> list[str
     """Checks the files as one translation unit. Of other files only compile errors are reported."""
     header_filter = "/(" + "|".join(re.escape(file.name) for file in files) + ")$"
     with tempfile.NamedTemporaryFile("w", suffix=".cc", encoding="utf-8") as unit:
-        unit.writelines(f'#include "{file}"  // NOLINT\n' for file in files)
+        for number, file in enumerate(files):
+            unit.writelines(f"#undef {name}\n#define {name} entry_{number}  // NOLINT\n" for name in ENTRY_POINTS)
+            unit.write(f'#include "{file}"  // NOLINT\n')
         unit.flush()
         result = subprocess.run(["clang-tidy", "--quiet", f"--config-file={config}", f"--header-filter={header_filter}",
                                  unit.name, "--", *options], capture_output=True, text=True, check=False)
     diagnostics = [text for text in DIAGNOSTIC_START.split(result.stdout) if text.strip()]
-    findings = [text for text in diagnostics if COMPILE_ERROR in text or Path(text.split(":")[0]).resolve() in files]
-    if len(files) > 1 and any(COMPILE_ERROR in text for text in findings):
-        # Files that compile alone may define the same name.
-        return [text for file in files for text in findings_in([file], options, config)]
     if result.returncode < 0 or (result.returncode != 0 and not diagnostics):
         return [f"clang-tidy failed with code {result.returncode} on {', '.join(map(str, files))}:\n{result.stderr}"]
-    return findings
+    return [text for text in diagnostics if COMPILE_ERROR in text or Path(text.split(":")[0]).resolve() in files]
 
 
 def check(root: Path, build: Path, names: list[str]) -> str:
@@ -81,16 +83,24 @@ def check(root: Path, build: Path, names: list[str]) -> str:
     if not database.is_file():
         return f"{database} is missing, and clang-tidy needs it. Build first: sh tests/run.sh\n"
     targets = read_targets(database)
-    groups: dict[Target, list[Path]] = {}
-    for name in names:
-        file = (root / name).resolve()
-        groups.setdefault(target_of(file, targets), []).append(file)
+    target_by_file = {file: target_of(file, targets) for file in ((root / name).resolve() for name in names)}
+    units: dict[str, list[Path]] = {}
+    for file, target in sorted(target_by_file.items(), key=lambda item: (item[1].name, item[0])):
+        units.setdefault(next(filter(target.name.startswith, SHARED_UNITS), target.name), []).append(file)
     # A file with a borrowed target may need the include directories of any other target. These are searched last.
     all_includes = sorted({"-idirafter" + option[2:] for target in targets.values() for option in target.options
                            if option.startswith(f"-I{root}/")})
 
-    def check_group(target: Target) -> list[str]:
-        return findings_in(groups[target], [*target.options, *all_includes, *CLANG_OPTIONS], root / ".clang-tidy")
+    def check_unit(files: list[Path]) -> list[str]:
+        options = dict.fromkeys(option for file in files for option in target_by_file[file].options)
+        findings = findings_in(files, [*options, *all_includes, *CLANG_OPTIONS], root / ".clang-tidy")
+        errors = [text.splitlines()[0] for text in findings if COMPILE_ERROR in text]
+        if len(files) == 1 or not errors:
+            return findings
+        # Files that compile alone may define the same name.
+        print(f"Splitting a unit of {len(files)} files, which takes longer: {errors[0]}", flush=True)
+        return check_unit(files[:len(files) // 2]) + check_unit(files[len(files) // 2:])
 
     with concurrent.futures.ThreadPoolExecutor(max_workers=len(os.sched_getaffinity(0))) as pool:
-        return "".join(text for findings in pool.map(check_group, groups) for text in findings)
+        largest_first = sorted(units.values(), key=len, reverse=True)
+        return "".join(text for findings in pool.map(check_unit, largest_first) for text in findings)

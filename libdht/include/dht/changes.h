@@ -36,7 +36,7 @@ struct ChangeStamp {
   Revision revision = 0;
   std::uint64_t tick = 0;
 
-  auto operator<=>(const ChangeStamp&) const = default;
+  auto operator<=>(const ChangeStamp&) const = default;  // NOLINT(modernize-use-nullptr): no pointer here
 };
 
 struct PartitionStamp {
