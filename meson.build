@@ -70,6 +70,8 @@ in_units = get_option('unity') == 'off' ? ['unity=on', 'unity_size=8'] : []
 
 # For code that would take longer to optimize fully than the optimizer saves.
 lightly_optimized = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
+# For code that a sanitized test runs only briefly, such as a command line.
+rarely_run = get_option('b_sanitize') == 'none' ? lightly_optimized : ['optimization=0']
 
 subdir('libdht')
 if builds_apps

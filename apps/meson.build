@@ -2,7 +2,7 @@
 man_page_dep = declare_dependency(
   include_directories: '.',
   link_with: static_library('man_page', 'man_page.cc', include_directories: server_headers, cpp_args: version_args,
-                            dependencies: fmt_dep, override_options: lightly_optimized))
+                            dependencies: fmt_dep, override_options: rarely_run))
 
 subdir('dhtd')
 subdir('dht')

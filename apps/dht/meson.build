@@ -4,7 +4,7 @@ simdjson_dep = dependency('simdjson', version: '>=3', include_type: 'system')
 # CLI11 takes long to optimize, and its speed does not matter.
 dht_command_line_lib = static_library('dht_command_line', 'bash_completion.cc', 'command_line.cc', 'man_flag.cc',
   include_directories: server_headers, cpp_args: version_args,
-  dependencies: [cli11_dep, fmt_dep, man_page_dep], override_options: lightly_optimized + in_units)
+  dependencies: [cli11_dep, fmt_dep, man_page_dep], override_options: rarely_run + in_units)
 
 # The tests and a fuzz target use these, too.
 dht_import_sources = files(
@@ -22,7 +22,7 @@ dht_tool_include = include_directories('.')
 dht_import_dep = declare_dependency(
   include_directories: dht_tool_include, dependencies: [dht_dep, simdjson_dep, fmt_dep],
   link_with: static_library('dht_import', dht_import_sources, dependencies: [dht_dep, simdjson_dep, fmt_dep],
-                            override_options: lightly_optimized + ['unity=on', 'unity_size=40']))
+                            override_options: rarely_run + ['unity=on', 'unity_size=40']))
 
 dht_exe = executable('dht',
   files(
@@ -42,4 +42,4 @@ dht_exe = executable('dht',
   ),
   link_with: dht_command_line_lib,
   dependencies: [dht_import_dep, curl_dep, json_dep, threads_dep],
-  override_options: lightly_optimized + ['unity=on', 'unity_size=40'], install: true, install_rpath: program_rpath)
+  override_options: rarely_run + ['unity=on', 'unity_size=40'], install: true, install_rpath: program_rpath)

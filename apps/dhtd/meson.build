@@ -4,7 +4,7 @@ spdlog_dep = dependency('spdlog')
 dhtd_log_dep = declare_dependency(
   include_directories: '.', dependencies: dht_dep,
   link_with: static_library('dhtd_log', 'log.cc', 'log_writer.cc', include_directories: server_headers,
-                            dependencies: [spdlog_dep, json_dep, fmt_dep], override_options: lightly_optimized + in_units))
+                            dependencies: [spdlog_dep, json_dep, fmt_dep], override_options: rarely_run + in_units))
 
 # A sanitizer has an allocator of its own.
 jemalloc_dep = dependency('jemalloc', required: get_option('jemalloc').disable_auto_if(get_option('b_sanitize') != 'none'))

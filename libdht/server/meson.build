@@ -170,7 +170,7 @@ server_parts = [static_library('server_command_line',
   'src/config/command_line.cc', 'src/config/config_file.cc', 'src/config/option_sources.cc',
   'src/config/option_values.cc',
   include_directories: server_include, cpp_args: version_args, dependencies: server_includes_of,
-  override_options: lightly_optimized + in_units)]
+  override_options: rarely_run + in_units)]
 foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources + server_common_sources,
                          'runtime': server_runtime_sources + server_native_sources}
   server_parts += static_library('server_' + name, sources, include_directories: server_include,

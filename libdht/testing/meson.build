@@ -101,7 +101,8 @@ dht_testing_lib = library('dht-testing',
     'src/time/timeline.cc',
   ),
   include_directories: [dht_include, dht_testing_include, dht_src], link_with: dht_lib, dependencies: [fmt_dep],
-  kwargs: installed_library, override_options: lightly_optimized + in_units)
+  kwargs: installed_library,
+  override_options: (get_option('b_sanitize') == 'thread' ? rarely_run : lightly_optimized) + in_units)
 install_subdir('include/dht/testing', install_dir: get_option('includedir') / 'dht', install_tag: 'devel')
 
 dht_testing_dep = declare_dependency(link_with: dht_testing_lib, include_directories: dht_testing_include,

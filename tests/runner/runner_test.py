@@ -78,7 +78,8 @@ class StepTest(unittest.TestCase):
         for build, suites, name in [(steps.RELEASE, {"a new suite"}, "basic"),
                                     (steps.RELEASE, {"integration", "long"}, "long"),
                                     (steps.ASAN, {"integration", "long"}, "asan_long"), (steps.ASAN, {"fuzz"}, "fuzz"),
-                                    (steps.TSAN, {"unit", "threads"}, "tsan")]:
+                                    (steps.TSAN, {"unit", "threads"}, "tsan"),
+                                    (steps.TSAN, {"long", "threads"}, "tsan_long")]:
             self.assertEqual(steps.step_of(build, frozenset(suites)).name, name)
         self.assertIsNone(steps.step_of(steps.TSAN, frozenset({"unit"})))
 
