@@ -135,9 +135,10 @@ wire::JournalMark Journal::record(const wire::Changes& changes, ChangeCause caus
   return mark;
 }
 
-std::optional<wire::JournalState> Journal::state(std::size_t record_bytes) const {
+std::optional<wire::JournalState> Journal::state(std::size_t record_bytes, std::size_t resent) const {
   if (feeds_.empty()) return std::nullopt;
-  std::size_t first = records_.size();
+  const std::size_t end = records_.size() - std::min(resent, records_.size());
+  std::size_t first = end;
   for (std::size_t bytes = 0; first > 0 && (bytes += bytes_of(records_[first - 1])) <= record_bytes;)
     --first;
   wire::JournalState state{.floor = floor_};
@@ -145,7 +146,7 @@ std::optional<wire::JournalState> Journal::state(std::size_t record_bytes) const
     wire::Feed& feed = state.feeds.emplace_back(open.feed);
     if (first > 0) feed.horizon = std::max(feed.horizon, std::min(open.newest, records_[first - 1].mark.stamp));
   }
-  for (; first < records_.size(); ++first)
+  for (; first < end; ++first)
     state.records.push_back(records_[first]);
   return state;
 }

@@ -80,7 +80,8 @@ class Journal {
   wire::JournalMark record(const wire::Changes& changes, ChangeCause cause);
   bool covers(std::span<const StorageChange> changes) const noexcept;
   /// The feeds, and the newest records up to `record_bytes`, with horizons to match. Nullopt if there is no feed.
-  std::optional<wire::JournalState> state(std::size_t record_bytes) const;
+  /// Ignores the last `resent` records, which the follower gets with their changes.
+  std::optional<wire::JournalState> state(std::size_t record_bytes, std::size_t resent = 0) const;
 
   // At a follower.
 

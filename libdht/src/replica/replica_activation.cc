@@ -70,7 +70,10 @@ void Replica::bring_level(StreamSender& stream, const ReplicaPosition& position,
 /// Sends the follower the changes after number `after`.
 void Replica::send_missing(StreamSender& stream, Seq after, ReplicaActions& effects) {
   stream.resume_after(after);
-  send(stream, {.seq = after, .starts = history_.starts(), .journal = journal_.state(0)}, effects);
+  std::size_t recorded = 0;
+  for (std::size_t i = 0; i < history_.kept().size(); ++i)
+    recorded += history_.kept()[i].seq > after && history_.kept()[i].mark;
+  send(stream, {.seq = after, .starts = history_.starts(), .journal = journal_.state(0, recorded)}, effects);
   for (std::size_t i = 0; i < history_.kept().size(); ++i) {
     const ReplicationLog::LoggedChange& logged = history_.kept()[i];
     if (logged.seq <= after) continue;

@@ -53,6 +53,17 @@ TEST_CASE("journal: a poll gets the changes of its prefix after its cursor") {
   CHECK(keys_after(bench.journal, first, kFeed + 2) == "gone");
 }
 
+TEST_CASE("journal: a follower that learns a feed together with its changes has their history") {
+  Bench bench;
+  const ChangeStamp known = bench.write("a/1").mark.stamp;
+  const wire::JournalRecord resent = bench.write("a/2");
+  Journal follower(nullptr, 1);
+  follower.follow(bench.journal.state(0, 1));
+  follower.add(resent);
+  CHECK(keys_after(follower, known) == "a/2 ");
+  CHECK(keys_after(follower, bench.begin) == "gone");
+}
+
 TEST_CASE("journal: stamps grow when the clock goes back, and with the revision") {
   Bench bench;
   const ChangeStamp written = bench.write("a/1").mark.stamp;
