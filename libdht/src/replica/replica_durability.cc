@@ -10,6 +10,7 @@ namespace dht::replica {
 std::optional<StorageWriteResult> Replica::make_change(std::span<const StorageChange> changes,
                                                        std::optional<ChangeCause> cause, ReplicaActions& effects,
                                                        std::vector<wire::LastMergedBatch> merges) {
+  if (!may_answer()) return StorageWriteResult{.error = Errc::not_applied};
   const bool is_nothing = changes.empty() && !is_durable_;
   const auto written = is_nothing ? StorageWriteResult{} : storage_.apply(changes, state_after(merges));
   if (written && written->error) return written;

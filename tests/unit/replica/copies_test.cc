@@ -47,6 +47,23 @@ TEST_CASE("with a slow storage a mark waits for its key's turn") {
   CHECK_FALSE(host.entries()["a"].copy_of);
 }
 
+TEST_CASE("a primary that is deposed while a join waits for the storage changes nothing more") {
+  Host host;
+  host.serve(1);
+  host.mark_copy("a", host.put("a", "1")->outcome.result.version, kMark);
+  const Version version = host.put("b", "2")->outcome.result.version;
+  const auto entries = host.entries();
+  const ReplicaPosition position = host.replica().position();
+  host.disk.slow = true;
+  SUBCASE("a mark") { host.mark_copy("b", version, kMark); }
+  SUBCASE("a drop") { host.drop_copies(kMark); }
+  SUBCASE("a merge") { host.merge({.joiner = NodeId{9}, .number = 1, .changes = {{.key = "c", .version = version}}}); }
+  host.depose();
+  host.disk.complete_all();
+  CHECK(host.entries() == entries);
+  CHECK(host.replica().position() == position);
+}
+
 TEST_CASE("only unchanged copies of the given cluster are dropped, on the learners as well") {
   for (const bool slow : {false, true}) {
     CAPTURE(slow);
