@@ -123,6 +123,7 @@ Node::Impl::SessionPtr Node::Impl::current() const {
 
 Node::Impl::SessionPtr Node::Impl::replace_session(SessionPtr next) {
   memory_.set_when_full(next->map()->settings.when_full);
+  next_sweep_ = next_expiry_run_ = {};
   return std::exchange(session_, std::move(next));
 }
 

@@ -74,16 +74,16 @@ void Node::Impl::run_housekeeping() {
     operation->fail(operation->given_up(Errc::not_applied));
   }
   const SessionPtr session = current();
-  session->retry();
-  session->streams().check(now, disk_allowance_);
-  session->forwarder().end_writes_to_down_members(now, excluded_);
   if (joining_) joining_->retry();
   if (former_) {
     former_->retry();
     if (!needs_former_ && !operations_.has_in(former_->cluster())) forget_former();
   }
-  session->journals().run(now);
   broker_->run(membership_->may_serve(now));
+  session->retry();
+  session->streams().check(now, disk_allowance_);
+  session->forwarder().end_writes_to_down_members(now, excluded_);
+  session->journals().run(now);
   Duration until_expiry = kSweepInterval;
   if (now >= next_expiry_run_) {
     until_expiry = session->expiry().run(now);
