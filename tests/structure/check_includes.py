@@ -79,6 +79,11 @@ ASIO_HEADER = "libdht/include/dht/asio.h"
 ASIO_DETAILS = "libdht/include/dht/detail/"
 FACADE_HEADERS = ("libdht/include/dht/node.h", "libdht/include/dht/cluster_membership.h")
 
+# The layers of `membership`, lowest first. A file may include its own layer and lower ones. "core" and "top" are the
+# files directly in the folder; MEMBERSHIP_TOP names the latter.
+MEMBERSHIP_LAYERS = ("core", "probes", "drivers", "join", "bootstrap", "recovery", "top")
+MEMBERSHIP_TOP = ("cluster_membership", "membership_requests")
+
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
 
 
@@ -117,6 +122,22 @@ def allowed_for(path, part):
     return ALLOWED[part] | {part}
 
 
+def membership_layer(name):
+    """The layer of a file, given by a path that contains "membership/"."""
+    inside = name.split("membership/", 1)[1]
+    if "/" in inside:
+        return inside.split("/")[0]
+    return "top" if inside.startswith(MEMBERSHIP_TOP) else "core"
+
+
+def membership_violations(path, name):
+    own, other = membership_layer(path), membership_layer(name)
+    if own not in MEMBERSHIP_LAYERS or other not in MEMBERSHIP_LAYERS:
+        yield f"{path} includes {name}: name the new folder in MEMBERSHIP_LAYERS"
+    elif MEMBERSHIP_LAYERS.index(other) > MEMBERSHIP_LAYERS.index(own):
+        yield f"{path} includes {name}: in membership, {own} must not know {other}"
+
+
 def violations(root):
     for folder in ("libdht", "apps", "examples"):
         for file in sorted((root / folder).rglob("*")):
@@ -131,6 +152,8 @@ def violations(root):
                 target = target_of(bracket, name)
                 if target is not None and target not in allowed_for(path, part):
                     yield f"{path} includes {name}: {part} must not know {target}"
+                if part == target == "membership":
+                    yield from membership_violations(path, name)
 
 
 def main():

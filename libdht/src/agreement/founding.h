@@ -2,7 +2,7 @@
 //
 // This is single-decree Paxos. A map is chosen when a quorum has accepted it at one ballot. Later rounds propose a
 // chosen map again. So only one cluster is founded, even if the first proposer crashes. The proposer decides which
-// nodes are a quorum (membership/found_peers.h). Any two quorums must share a node.
+// nodes are a quorum (membership/bootstrap/found_peers.h). Any two quorums must share a node.
 //
 // Pure: the owner asks the voters, and passes their answers in. Answers may come in any order, late, or not at all.
 //

@@ -13,7 +13,7 @@
 #include "lease/rules.h"
 #include "map/node_roles.h"
 #include "membership/cluster_membership_impl.h"
-#include "membership/membership_parts.h"
+#include "membership/drivers/membership_parts.h"
 
 namespace dht::cluster {
 namespace {

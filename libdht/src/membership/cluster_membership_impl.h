@@ -15,19 +15,19 @@
 
 #include <dht/membership.h>
 
-#include "membership/cluster_search.h"
-#include "membership/directory_check.h"
-#include "membership/heartbeats.h"
-#include "membership/join_procedure.h"
-#include "membership/leader_driver.h"
-#include "membership/leave_procedure.h"
+#include "membership/bootstrap/cluster_search.h"
+#include "membership/drivers/heartbeats.h"
+#include "membership/drivers/leader_driver.h"
+#include "membership/drivers/statistics_requests.h"
+#include "membership/drivers/voter_driver.h"
+#include "membership/join/join_procedure.h"
+#include "membership/join/leave_procedure.h"
+#include "membership/join/rejoin_procedure.h"
 #include "membership/local_member.h"
-#include "membership/majority_loss_recovery.h"
-#include "membership/possible_loss.h"
-#include "membership/rejoin_procedure.h"
-#include "membership/roll_call.h"
-#include "membership/statistics_requests.h"
-#include "membership/voter_driver.h"
+#include "membership/recovery/directory_check.h"
+#include "membership/recovery/majority_loss_recovery.h"
+#include "membership/recovery/possible_loss.h"
+#include "membership/recovery/roll_call.h"
 #include "wire/message_type.h"
 
 namespace dht::cluster {

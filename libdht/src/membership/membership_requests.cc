@@ -11,7 +11,7 @@
 #include "leader/protocol_gate.h"
 #include "map/node_roles.h"
 #include "membership/cluster_membership_impl.h"
-#include "membership/membership_parts.h"
+#include "membership/drivers/membership_parts.h"
 
 namespace dht::cluster {
 namespace {

@@ -1,4 +1,4 @@
-#include "membership/found_peers.h"
+#include "membership/bootstrap/found_peers.h"
 
 #include <memory>
 #include <string>

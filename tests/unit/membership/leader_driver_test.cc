@@ -1,5 +1,5 @@
 // LeaderDriver: how a leader gets its lease if some voters have accepted a map that it does not know.
-#include "membership/leader_driver.h"
+#include "membership/drivers/leader_driver.h"
 
 #include <chrono>
 #include <cstdint>
@@ -15,7 +15,7 @@
 #include <dht/testing/memory_network.h>
 
 #include "../map/maps.h"
-#include "membership/voter_driver.h"
+#include "membership/drivers/voter_driver.h"
 #include "wire/message_type.h"
 
 namespace dht::testing {

@@ -1,4 +1,4 @@
-#include "membership/roll_call_verdict.h"
+#include "membership/recovery/roll_call_verdict.h"
 
 #include <cstdint>
 #include <initializer_list>

@@ -1,5 +1,5 @@
 // VoterDriver, a node as a voter: which leader it confirms, and when it takes part in an election.
-#include "membership/voter_driver.h"
+#include "membership/drivers/voter_driver.h"
 
 #include <chrono>
 #include <cstdint>

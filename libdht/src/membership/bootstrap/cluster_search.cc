@@ -1,0 +1,256 @@
+#include "membership/bootstrap/cluster_search.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <dht/error.h>
+
+#include "base/sip_hash.h"
+#include "map/node_roles.h"
+#include "membership/join/peer_search.h"
+
+namespace dht::cluster {
+namespace {
+
+using wire::CallKind;
+
+constexpr Duration kLogInterval = std::chrono::seconds(30);
+/// The time between two questions to one address, while this node is a member and holds a lease.
+constexpr Duration kMemberInterval = std::chrono::seconds(10);
+constexpr const char* kJustStarted = "This node has just started, and looks for its cluster.";
+
+}  // namespace
+
+ClusterSearch::ClusterSearch(MembershipParts parts, Join join, Function<bool()> is_busy)
+    : parts_(parts),
+      member_(parts.member),
+      join_(std::move(join)),
+      is_busy_(std::move(is_busy)),
+      peers_(member_.make_call(CallKind::hello).node, member_.options().join, member_.options().expect),
+      watch_(parts),
+      bootstrap_(
+          parts, peers_, [this] { return !is_stopped_ && !is_busy_(); }, [this] { publish({}, {}); }),
+      looked_in_(member_.map()->cluster) {
+  if (member_.begins_seeking()) view_ = SearchView{.summary = kJustStarted};
+}
+
+void ClusterSearch::add_to(MembershipView& view) const {
+  watch_.add_to(view);
+  std::lock_guard lock(mutex_);
+  view.search = view_;
+}
+
+void ClusterSearch::start() {
+  logged_at_ = member_.scheduler().now() - kLogInterval;
+  bootstrap_.start();
+  publish(kJustStarted, {});
+  watch();
+}
+
+void ClusterSearch::watch() {
+  is_stopped_ = false;
+  if (!member_.options().join.empty() && !std::exchange(is_looking_, true)) look();
+}
+
+void ClusterSearch::stop() {
+  is_stopped_ = true;
+  forget_former_cluster();
+}
+
+bool ClusterSearch::forget_former_cluster() {
+  if (std::exchange(looked_in_, member_.map()->cluster) == member_.map()->cluster) return false;
+  peers_.forget_answers();
+  watch_.reset();
+  return true;
+}
+
+void ClusterSearch::look() {
+  if (is_stopped_) {
+    is_looking_ = false;
+    return;
+  }
+  member_.later(kSearchInterval, [this] { look(); });
+  const Instant now = member_.scheduler().now();
+  const bool is_served = !is_seeking() && parts_.heartbeats.may_serve(now);
+  if (is_served && !watch_.suspects_split_brain() && now < next_member_look_) return;
+  next_member_look_ = is_served ? now + kMemberInterval : now;
+  // Decide now, without waiting for silent addresses.
+  if (!forget_former_cluster() && !peers_.addresses().empty()) consider();
+  greets_all_ = !is_served && !peers_.addresses().empty() && needs_all_answers();
+  for (const Address& name : peers_.names())
+    resolve(name);
+  const std::set<Address> addresses = peers_.addresses();
+  greet_sample({addresses.begin(), addresses.end()});
+}
+
+/// For a node without a lease: true if the answers of a sample are not enough.
+bool ClusterSearch::needs_all_answers() const {
+  const ClusterMapPtr own = member_.map();
+  // Voters greet all addresses, to find members that have moved. Another cluster does not help them.
+  if (!is_seeking() && !own->is_voter(member_.id())) return false;
+  return std::ranges::none_of(peers_.members(), [&](const auto& item) {
+    return item.second->holds_lease && (is_seeking() || item.second->map->is_or_was(own->cluster));
+  });
+}
+
+/// Greets each address that is in this node's sample of the `join` list. Different nodes have different samples. Greets
+/// all `addresses` if the list is short, or if `greets_all_` is set.
+void ClusterSearch::greet_sample(const std::vector<Address>& addresses) {
+  const std::size_t listed = peers_.address_count();
+  for (const Address& address : addresses) {
+    const std::uint64_t hash = base::sip_hash(member_.id().value, address.port, address.host);
+    if (greets_all_ || listed <= kSmallCluster || hash % listed < kSmallCluster) {
+      greet(address);
+    } else {
+      peers_.on_silence(address, "not in this node's sample of the list");
+    }
+  }
+}
+
+void ClusterSearch::resolve(const Address& name) {
+  if (!resolving_.insert(name).second) return;
+  member_.transport().resolve(name, [this, name](std::error_code error, std::vector<Address> addresses) {
+    member_.scheduler().post([this, name, error, addresses = std::move(addresses)]() mutable {
+      resolving_.erase(name);
+      if (is_stopped_) return;
+      peers_.on_resolved(name, error ? std::vector<Address>{} : addresses, error ? "the name does not resolve" : "");
+      greet_sample(addresses);
+      if (greeting_.empty()) consider();
+    });
+  });
+}
+
+void ClusterSearch::greet(const Address& address) {
+  if (!greeting_.insert(address).second) return;
+  member_.calls().call(
+      Peer{.address = address}, member_.make_call(CallKind::hello), kAnswerTime,
+      [this, address, asked_at = member_.scheduler().now()](std::error_code error, const wire::Answer& answer) {
+        if (error != Errc::stopped) on_greeted(address, asked_at, error, answer);
+      });
+}
+
+void ClusterSearch::on_greeted(const Address& address, Instant asked_at, std::error_code error,
+                               const wire::Answer& answer) {
+  std::optional<FoundPeer> peer = error ? std::nullopt : to_found_peer(answer, asked_at);
+  if (!peer) {
+    peers_.on_silence(address, error ? why_silent(error) : answer.message);
+    return end_greeting(address);
+  }
+  FoundPeer& found = *peer;
+  const bool is_confirmed = !found.seeker || found.node == member_.id() || found.seeker->address == address;
+  if (!is_confirmed) return greet_where_advertised(address, std::move(found));
+  peers_.on_answer(address, std::move(found));
+  end_greeting(address);
+}
+
+void ClusterSearch::greet_where_advertised(const Address& found_at, FoundPeer seeker) {
+  const NodeRecord record = *seeker.seeker;
+  member_.check_address(record, kAnswerTime,
+                        [this, found_at, seeker = std::move(seeker)](std::optional<wire::Answer> refused) mutable {
+                          if (refused && refused->error == Errc::stopped) return;
+                          if (refused) {
+                            peers_.on_silence(found_at, std::move(refused->message));
+                          } else {
+                            peers_.on_answer(found_at, std::move(seeker));
+                          }
+                          end_greeting(found_at);
+                        });
+}
+
+void ClusterSearch::end_greeting(const Address& address) {
+  greeting_.erase(address);
+  if (!is_stopped_ && greeting_.empty() && resolving_.empty()) consider();
+}
+
+void ClusterSearch::consider() {
+  if (is_joining_ || bootstrap_.is_running() || is_busy_()) return;
+  if (!is_seeking()) {
+    if (const std::optional<Address> other = watch_.consider(peers_)) join(*other);
+    return;
+  }
+  const auto members = peers_.members();
+  const auto names_this_node =
+      std::ranges::find_if(members, [this](const auto& item) { return has_joined(*item.second->map, member_.id()); });
+  if (names_this_node != members.end()) return bootstrap_.enter(names_this_node->second->map, [] {});
+  const std::pair<Address, const FoundPeer*>* best = nullptr;
+  for (const auto& item : members) {
+    const bool is_better = best == nullptr || is_preferred(*item.second->map, *best->second->map);
+    if (item.second->holds_lease && is_better) best = &item;
+  }
+  if (best != nullptr && member_.scheduler().now() < next_join_) return;
+  if (best != nullptr) return join(best->first);
+  if (members.empty()) bootstrap_.found_if_due();
+  tell_wait();
+}
+
+void ClusterSearch::join(const Address& peer) {
+  is_joining_ = true;
+  join_(peer, [this](const Status& status) {
+    is_joining_ = false;
+    if (!status || !is_seeking()) return;
+    publish(fmt::format("The cluster refused the join: {}", status.message), {});
+    // After a final refusal, try again only rarely: an operator must first correct the settings or a clock.
+    const bool is_final = status.code == Errc::incompatible || status.code == Errc::invalid_argument;
+    next_join_ = member_.scheduler().now() + (is_final                        ? kLogInterval
+                                              : status.code == Errc::conflict ? 5 * kSearchInterval
+                                                                              : Duration{});
+  });
+}
+
+void ClusterSearch::set_view(const std::string& summary) {
+  std::optional<SearchView> view;
+  if (is_seeking()) {
+    view = peers_.view();
+    view->summary = summary;
+  }
+  std::lock_guard lock(mutex_);
+  view_ = std::move(view);
+}
+
+void ClusterSearch::publish(const std::string& state, const std::string& details) {
+  set_view(state + details);
+  if (state.empty()) return;
+  const Instant now = member_.scheduler().now();
+  if (logged_ == state && now - logged_at_ < kLogInterval) return;
+  member_.log(LogLevel::info, state + details);
+  logged_ = state;
+  logged_at_ = now;
+}
+
+void ClusterSearch::tell_wait() {
+  for (const auto& [address, peer] : peers_.members()) {
+    const NodeRecord* node = peer->map->find(peer->node);
+    return publish(fmt::format("This node waits for cluster {} at {}, which has no majority of its voters.",
+                               to_string(peer->map->cluster), node == nullptr ? to_string(address) : node->name),
+                   " Start the missing members. If they are lost for good, recover the cluster there (POST "
+                   "/dht/recover?force=true).");
+  }
+  const SearchView found = peers_.view();
+  std::string silent;
+  for (const SearchedAddress& searched : found.addresses) {
+    if (!searched.fault.empty())
+      silent += fmt::format("{}{} ({})", silent.empty() ? "" : ", ", to_string(searched.address), searched.fault);
+  }
+  if (!silent.empty()) silent = " Unreachable: " + silent + ".";
+  if (!peers_.may_found()) {
+    return publish(
+        "Waiting for a cluster to join. This node does not bootstrap one, because it has only one seed address and no "
+        "expected number of nodes (--expect).",
+        silent);
+  }
+  if (!bootstrap_.last_refusal().empty()) {
+    return publish(fmt::format("Cannot bootstrap a cluster: {}.", bootstrap_.last_refusal()), silent);
+  }
+  if (found.found < found.needed || silent.empty() || !bootstrap_.waits_for_silent()) {
+    return publish(fmt::format("Waiting to bootstrap: {} of {} required nodes reachable.", found.found, found.needed),
+                   silent);
+  }
+  publish(fmt::format("Ready to bootstrap, but waiting {} seconds for unreachable seed addresses.",
+                      std::chrono::duration_cast<std::chrono::seconds>(kFoundersPatience).count()),
+          silent);
+}
+
+}  // namespace dht::cluster

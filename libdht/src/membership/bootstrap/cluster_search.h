@@ -1,0 +1,99 @@
+// ClusterSearch: looks for the cluster of a node that was started with a `join` list. Until the node has a cluster, it
+// is a *seeker* and refuses its clients.
+//
+// Each second the seeker asks the addresses behind the names of the list. It joins a cluster in which a majority of the
+// voters runs. If there is no cluster, the seekers create one together: they agree on its first map
+// (bootstrap.h). If there is only a cluster without such a majority, the seekers wait for it and create no
+// other, because its members have data. If the list is long, a node asks only a sample of the addresses. If the sample
+// shows no cluster that this node can use, the node asks all addresses. A member that is not a voter never does.
+//
+// Internally, a seeker is alone in a cluster that nobody uses. So it joins another cluster like any other node.
+//
+// A node that has a cluster keeps asking the addresses behind its list, every ten seconds, and passes the answers to
+// its ClusterWatch.
+//
+// Thread rule: the membership's strand; `add_to` and `cluster_watch` from any thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+
+#include <dht/membership.h>
+
+#include "membership/bootstrap/bootstrap.h"
+#include "membership/bootstrap/cluster_watch.h"
+#include "membership/bootstrap/found_peers.h"
+#include "membership/drivers/membership_parts.h"
+
+namespace dht::cluster {
+
+class ClusterSearch {
+ public:
+  /// Lets this node join the cluster of the node at address `peer`.
+  using Join = Function<void(const Address& peer, StatusHandler done)>;
+
+  /// `is_busy` returns true during a join or a forced recovery by this node. Then the search changes nothing.
+  ClusterSearch(MembershipParts parts, Join join, Function<bool()> is_busy);
+
+  /// Begins to look for this node's cluster. Call this only if the node has none, so that it is a seeker.
+  void start();
+  /// Begins to look for other clusters, or continues after `stop`. Does nothing if the `join` list is empty.
+  void watch();
+  /// Ends the search. From now on it begins no join and no founding.
+  void stop();
+  /// True while this node has no cluster.
+  bool is_seeking() const { return bootstrap_.is_seeking(); }
+  /// Sets `view.search`, `view.other_cluster` and `view.outage`.
+  void add_to(MembershipView& view) const;
+  const ClusterWatch& cluster_watch() const noexcept { return watch_; }
+  Bootstrap& bootstrap() noexcept { return bootstrap_; }
+
+ private:
+  void look();
+  /// Drops all answers if they came while this node was in another cluster. Returns true if so.
+  bool forget_former_cluster();
+  void resolve(const Address& name);
+  bool needs_all_answers() const;
+  void greet_sample(const std::vector<Address>& addresses);
+  void greet(const Address& address);
+  /// Says hello to the found seeker again, at the address that the seeker advertises.
+  void greet_where_advertised(const Address& found_at, FoundPeer seeker);
+  void on_greeted(const Address& address, Instant asked_at, std::error_code error, const wire::Answer& answer);
+  void end_greeting(const Address& address);
+  /// Decides from all answers whether to join, enter or found a cluster.
+  void consider();
+  void join(const Address& peer);
+
+  void set_view(const std::string& summary);
+  /// Shows `state` and `details` in the view. Logs them when `state` changes, and every 30 s.
+  void publish(const std::string& state, const std::string& details);
+  void tell_wait();
+
+  MembershipParts parts_;
+  LocalMember& member_;
+  Join join_;
+  Function<bool()> is_busy_;
+  FoundPeers peers_;
+  ClusterWatch watch_;
+  Bootstrap bootstrap_;
+  bool is_stopped_ = false;
+  bool is_joining_ = false;
+  bool is_looking_ = false;
+  bool greets_all_ = false;     ///< greet all addresses, not only a sample
+  ClusterId looked_in_;         ///< this node's cluster at the last call of `look`
+  Instant next_join_{};         ///< the earliest time for another join, after a refused one
+  Instant next_member_look_{};  ///< when a member with a lease asks the addresses again
+  std::set<Address> resolving_;
+  std::set<Address> greeting_;
+
+  Instant logged_at_{};
+  std::string logged_;
+  mutable std::mutex mutex_;
+  std::optional<SearchView> view_;
+};
+
+}  // namespace dht::cluster

@@ -1,0 +1,122 @@
+#include "membership/bootstrap/cluster_watch.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "map/node_roles.h"
+#include "membership/join/peer_search.h"
+
+namespace dht::cluster {
+namespace {
+
+/// For this long after a restart, a durable node that is alone joins another cluster with its entries.
+constexpr Duration kBringingTime = std::chrono::minutes(1);
+/// How long another cluster with entries must exist before the user is told: it may be about to join this one.
+constexpr Duration kMergePatience = std::chrono::seconds(15);
+
+}  // namespace
+
+ClusterWatch::ClusterWatch(MembershipParts parts)
+    : parts_(parts), member_(parts.member), started_at_(member_.scheduler().now()) {}
+
+std::optional<Address> ClusterWatch::consider(const FoundPeers& peers) {
+  const bool holds_lease = parts_.heartbeats.may_serve(member_.scheduler().now());
+  look_for_split_brain(peers, holds_lease);
+  return holds_lease && !suspects_split_brain() ? look_for_other_origin(peers) : std::nullopt;
+}
+
+void ClusterWatch::reset() {
+  end_split_brain();
+  warn_of_other_origin({});
+}
+
+void ClusterWatch::add_to(MembershipView& view) const {
+  const std::lock_guard lock(mutex_);
+  view.other_cluster = other_cluster_;
+  view.outage = outage_;
+}
+
+void ClusterWatch::look_for_split_brain(const FoundPeers& peers, bool holds_lease) {
+  const ClusterMapPtr own = member_.map();
+  auto rivals = peers.members();
+  std::erase_if(rivals, [&](const auto& item) {
+    const FoundPeer& peer = *item.second;
+    return !peer.holds_lease || peer.map->table() != own->table() || peer.map->cluster == own->cluster;
+  });
+  if (rivals.empty()) return end_split_brain();
+  if (refuses_requests()) return;
+  if (!holds_lease) return split_seen_at_.reset();
+  if (!split_seen_at_) split_seen_at_ = member_.scheduler().now();
+  // One sight is no proof: after a recovery, members of the former cluster hold their leases for up to a lease.
+  const auto [address, rival] = std::ranges::max(rivals, {}, [](const auto& item) { return item.second->asked_at; });
+  if (rival->asked_at < *split_seen_at_ + member_.lease()) return;
+  const std::string outage = fmt::format(
+      "Two clusters of one origin are running, so this node refuses requests: {} of size {}, to which this node "
+      "belongs, and {} of size {} at {}. Both may have taken writes. Choose the cluster that goes on, and kill all "
+      "nodes of the other one. Start these again only with empty data directories.",
+      to_string(own->cluster), count_members(*own), to_string(rival->map->cluster), count_members(*rival->map),
+      to_string(address));
+  member_.log(LogLevel::error, outage);
+  refuses_requests_.store(true, std::memory_order_release);
+  const std::lock_guard lock(mutex_);
+  outage_ = outage;
+}
+
+void ClusterWatch::end_split_brain() {
+  split_seen_at_.reset();
+  if (!refuses_requests()) return;
+  {
+    const std::lock_guard lock(mutex_);
+    outage_.clear();
+  }
+  resumed_at_ns_.store(member_.scheduler().now().since_start.count(), std::memory_order_relaxed);
+  refuses_requests_.store(false, std::memory_order_release);
+  member_.log(LogLevel::info, "this node sees no second cluster of its origin any more, and takes requests again");
+  member_.client().on_lease();
+}
+
+std::optional<Address> ClusterWatch::look_for_other_origin(const FoundPeers& peers) {
+  const ClusterMapPtr own = member_.map();
+  const bool is_empty = !parts_.heartbeats.cluster_has_entries();
+  // The `join` list tells to which cluster a restarted node belongs. So if the node is alone, it joins that cluster
+  // even if both have entries.
+  const bool was_alone =
+      member_.has_past() && is_alone(*own, member_.id()) && member_.scheduler().now() < started_at_ + kBringingTime;
+  std::string warning;
+  for (const auto& [address, peer] : peers.members()) {
+    if (peer->map->table() == own->table() || !peer->holds_lease) continue;
+    if (was_alone || (is_empty && (peer->has_entries || is_preferred(*peer->map, *own)))) return address;
+    if (!is_empty && peer->has_entries) {
+      warning = fmt::format(
+          "There are two clusters with entries at this node's seed addresses: {} of size {}, to which this node "
+          "belongs, and "
+          "{} of size {} at {}. Choose the cluster that goes on, usually the larger one. Send POST /dht/join to each "
+          "node of the other cluster. Of two values of a key, the newer one is kept.",
+          to_string(own->cluster), count_members(*own), to_string(peer->map->cluster), count_members(*peer->map),
+          to_string(address));
+    }
+  }
+  warn_of_other_origin(warning);
+  return std::nullopt;
+}
+
+/// An empty `warning` ends the present one.
+void ClusterWatch::warn_of_other_origin(const std::string& warning) {
+  const Instant now = member_.scheduler().now();
+  if (warning.empty()) {
+    other_seen_at_.reset();
+  } else if (!other_seen_at_) {
+    other_seen_at_ = now;
+  }
+  if (other_seen_at_ && now - *other_seen_at_ < kMergePatience) return;
+  {
+    const std::lock_guard lock(mutex_);
+    if (std::exchange(other_cluster_, warning) == warning) return;
+  }
+  if (!warning.empty()) member_.log(LogLevel::warning, warning);
+}
+
+}  // namespace dht::cluster

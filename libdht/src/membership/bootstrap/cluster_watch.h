@@ -1,0 +1,60 @@
+// ClusterWatch: decides what a member does about other serving clusters at its seed addresses.
+//
+// - A cluster of the same origin (`ClusterMap::table`) is a *split brain*: both have recovered the same entries, and
+//   neither knows which one is right. This node refuses requests while it sees the other cluster. It keeps its lease,
+//   so that the other side sees the split brain, too.
+// - If the origins differ and this node's cluster is empty, the node joins the other one. If both have entries, an
+//   operator decides, because a join keeps only one of two values of a key.
+//
+// Thread rule: the membership's strand; `refuses_requests`, `resumed_at` and `add_to` from any thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include <dht/membership.h>
+
+#include "membership/bootstrap/found_peers.h"
+#include "membership/drivers/membership_parts.h"
+
+namespace dht::cluster {
+
+class ClusterWatch {
+ public:
+  explicit ClusterWatch(MembershipParts parts);
+
+  /// Takes the latest answers. Returns the address of a cluster that this node should join, if there is one.
+  std::optional<Address> consider(const FoundPeers& peers);
+  /// Drops all findings, because this node is in another cluster now.
+  void reset();
+
+  /// True from the first sight of a split brain on. Then the answers must be renewed often.
+  bool suspects_split_brain() const noexcept { return split_seen_at_.has_value(); }
+  bool refuses_requests() const noexcept { return refuses_requests_.load(std::memory_order_acquire); }
+  /// When this node last stopped refusing requests; the smallest Instant if it never has.
+  Instant resumed_at() const noexcept { return {Duration{resumed_at_ns_.load(std::memory_order_relaxed)}}; }
+  /// Sets `view.other_cluster` and `view.outage`.
+  void add_to(MembershipView& view) const;
+
+ private:
+  void look_for_split_brain(const FoundPeers& peers, bool holds_lease);
+  void end_split_brain();
+  std::optional<Address> look_for_other_origin(const FoundPeers& peers);
+  void warn_of_other_origin(const std::string& warning);
+
+  MembershipParts parts_;
+  LocalMember& member_;
+  Instant started_at_;
+  std::optional<Instant> split_seen_at_;
+  std::optional<Instant> other_seen_at_;  ///< when a cluster of another origin with entries was first seen
+  std::atomic<bool> refuses_requests_{false};
+  std::atomic<std::int64_t> resumed_at_ns_{Duration::min().count()};  ///< written before `refuses_requests_`
+  mutable std::mutex mutex_;                                          ///< guards the next two fields
+  std::string outage_;
+  std::string other_cluster_;
+};
+
+}  // namespace dht::cluster

@@ -1,0 +1,196 @@
+#include "membership/bootstrap/found_peers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace dht::cluster {
+
+std::optional<FoundPeer> to_found_peer(const wire::Answer& answer, Instant asked_at) {
+  const bool is_seeker =
+      answer.seeker && is_valid_name(answer.seeker->name) && answer.seeker->id && answer.seeker->id == answer.who;
+  if (answer.error || (!answer.map && !is_seeker)) return std::nullopt;
+  return FoundPeer{.node = answer.who,
+                   .seeker = answer.map ? std::nullopt : answer.seeker,
+                   .map = answer.map,
+                   .accepted = answer.reply ? answer.reply->map : nullptr,
+                   .holds_lease = answer.map && answer.holds_lease,
+                   .has_entries = answer.has_entries,
+                   .recovers = answer.recovers,
+                   .is_joining = answer.try_later,
+                   .asked_at = asked_at};
+}
+
+FoundPeers::FoundPeers(const NodeRecord& self, const std::vector<NamedAddress>& list, std::uint32_t expected)
+    : self_(self.id), expected_(expected), met_{{self.id, self}} {
+  for (const NamedAddress& peer : list)
+    names_.try_emplace(peer.address, Name{.fault = "not resolved yet"});
+}
+
+std::vector<Address> FoundPeers::names() const {
+  std::vector<Address> names;
+  for (const auto& [name, found] : names_)
+    names.push_back(name);
+  return names;
+}
+
+std::set<Address> FoundPeers::addresses() const {
+  std::set<Address> addresses;
+  for (const auto& [address, place] : places_)
+    addresses.insert(address);
+  return addresses;
+}
+
+void FoundPeers::on_resolved(const Address& name, std::vector<Address> addresses, std::string fault) {
+  const Name resolved{.addresses = {addresses.begin(), addresses.end()}, .fault = std::move(fault)};
+  if (std::exchange(names_[name], resolved).addresses == resolved.addresses) return;
+  std::map<Address, AddressResult> places;
+  for (const auto& [other, found] : names_) {
+    for (const Address& address : found.addresses) {
+      const auto known = places_.find(address);
+      if (known != places_.end()) places.try_emplace(address, known->second);
+      places.try_emplace(address);
+    }
+  }
+  places_ = std::move(places);
+}
+
+void FoundPeers::on_answer(const Address& address, FoundPeer peer) {
+  const auto place = places_.find(address);
+  if (place == places_.end()) return;
+  if (peer.seeker) met_[peer.node] = *peer.seeker;
+  place->second = {.peer = std::move(peer), .fault = {}};
+}
+
+void FoundPeers::on_silence(const Address& address, std::string fault) {
+  const auto place = places_.find(address);
+  if (place != places_.end()) place->second = {.fault = std::move(fault)};
+}
+
+void FoundPeers::forget_answers() {
+  for (auto& [address, place] : places_)
+    place = {};
+}
+
+std::size_t FoundPeers::remove_twins(std::set<Address>& reached) const {
+  std::set<Address> twins;
+  for (const auto& [name, known] : names_) {
+    std::set<Address> families[2];
+    std::size_t answering[2]{};
+    for (const Address& address : known.addresses) {
+      const bool is_ipv6 = address.host.find(':') != std::string::npos;
+      families[is_ipv6].insert(address);
+      answering[is_ipv6] += reached.contains(address) ? 1 : 0;
+    }
+    if (families[0].empty() || families[1].empty()) continue;
+    const bool keeps_ipv6 =
+        answering[0] == answering[1] ? families[1].size() < families[0].size() : answering[1] > answering[0];
+    twins.merge(families[keeps_ipv6 ? 0 : 1]);
+  }
+  std::erase_if(reached, [&](const Address& address) { return twins.contains(address); });
+  return places_.size() - twins.size();
+}
+
+std::set<Address> FoundPeers::answering() const {
+  std::set<Address> answering;
+  for (const auto& [address, place] : places_) {
+    if (place.peer) answering.insert(address);
+  }
+  return answering;
+}
+
+bool FoundPeers::is_quorum(const std::set<NodeId>& nodes) const {
+  std::set<Address> reached;
+  std::set<NodeId> counted;
+  for (const auto& [address, place] : places_) {
+    if (!place.peer || !nodes.contains(place.peer->node)) continue;
+    reached.insert(address);
+    counted.insert(place.peer->node);
+  }
+  const auto names = static_cast<std::size_t>(std::ranges::count_if(names_, [&](const auto& item) {
+    return std::ranges::any_of(item.second.addresses,
+                               [&](const Address& address) { return reached.contains(address); });
+  }));
+  // If the list names only the other nodes, this node counts as one more name with one address.
+  const bool is_listed = names_.size() == 1 || std::ranges::any_of(places_, [this](const auto& item) {
+                           return item.second.peer && item.second.peer->node == self_;
+                         });
+  const std::size_t self = is_listed ? 0 : 1;
+  const std::size_t self_in = !is_listed && nodes.contains(self_) ? 1 : 0;
+  const std::size_t founders = counted.size() + self_in;
+  const std::size_t addresses = remove_twins(reached);
+  return founders >= expected_ && 2 * (names + self_in) > names_.size() + self &&
+         2 * (reached.size() + self_in) > addresses + self;
+}
+
+bool FoundPeers::is_complete() const {
+  std::set<Address> reached = answering();
+  const std::size_t addresses = remove_twins(reached);
+  return reached.size() == addresses &&
+         std::ranges::none_of(names_, [](const auto& item) { return item.second.addresses.empty(); });
+}
+
+FoundPeers::Seekers FoundPeers::seekers() const {
+  Seekers seekers;
+  for (const auto& [address, place] : places_) {
+    if (place.peer && place.peer->seeker) seekers.try_emplace(place.peer->node, Seeker{*place.peer->seeker, address});
+  }
+  return seekers;
+}
+
+bool FoundPeers::is_behind_list(const NodeRecord& node) const {
+  return met_.contains(node.id) || names_.contains(node.address) || places_.contains(node.address) ||
+         std::ranges::any_of(met_, [&](const auto& item) {
+           return item.second.name == node.name || item.second.address == node.address;
+         });
+}
+
+bool FoundPeers::is_gone(const NodeRecord& node, const ClusterMap& map) const {
+  if (node.is_durable || is_here(node.id, map)) return false;
+  return std::ranges::any_of(places_, [&](const auto& item) {
+    const std::optional<FoundPeer>& peer = item.second.peer;
+    if (!peer || (peer->map && peer->map->is_or_was(map.cluster))) return false;
+    // If `node` is still a seeker, it is not gone: it may enter its cluster late.
+    if (peer->node == node.id) return peer->map != nullptr;
+    const NodeRecord* other = peer->map ? peer->map->find(peer->node) : &*peer->seeker;
+    return other != nullptr && other->name == node.name && other->address == node.address;
+  });
+}
+
+bool FoundPeers::is_here(NodeId node, const ClusterMap& map) const {
+  return std::ranges::any_of(places_, [&](const auto& item) {
+    const std::optional<FoundPeer>& peer = item.second.peer;
+    return peer && peer->node == node && peer->map && peer->map->is_or_was(map.cluster);
+  });
+}
+
+std::vector<std::pair<Address, const FoundPeer*>> FoundPeers::members() const {
+  std::vector<std::pair<Address, const FoundPeer*>> members;
+  for (const auto& [address, place] : places_) {
+    if (place.peer && place.peer->map) members.emplace_back(address, &*place.peer);
+  }
+  return members;
+}
+
+SearchView FoundPeers::view() const {
+  SearchView view;
+  std::set<NodeId> found;
+  for (const auto& [name, known] : names_) {
+    if (known.addresses.empty()) view.addresses.push_back({.address = name, .fault = known.fault});
+  }
+  for (const auto& [address, place] : places_) {
+    view.addresses.push_back({.address = address, .fault = place.fault});
+    if (place.peer) found.insert(place.peer->node);
+  }
+  std::set<Address> reached = answering();
+  const std::size_t unresolved = view.addresses.size() - places_.size();
+  const std::size_t majority = (remove_twins(reached) + unresolved) / 2 + 1;
+  const std::size_t addresses_per_node = found.empty() ? 1 : std::max<std::size_t>(1, reached.size() / found.size());
+  view.found = static_cast<std::uint32_t>(found.size());
+  view.needed =
+      std::max(expected_, static_cast<std::uint32_t>((majority + addresses_per_node - 1) / addresses_per_node));
+  return view;
+}
+
+}  // namespace dht::cluster

@@ -1,0 +1,261 @@
+#include "membership/drivers/heartbeats.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <dht/error.h>
+
+#include "lease/rules.h"
+
+namespace dht::cluster {
+namespace {
+
+/// How long an extra heartbeat waits, so that it can carry further reports.
+constexpr Duration kSpacing = std::chrono::milliseconds(1);
+constexpr std::uint64_t kMostClaimsInFlight = 4;
+
+}  // namespace
+
+// A new node is a cluster of one. Without durable storage it has a lease at once. With durable storage it gets its
+// lease only after its founding record is on disk.
+Heartbeats::Heartbeats(LocalMember& member, LeaderDriver& leader, Function<void(const ClusterMapPtr&)> learn,
+                       Function<void()> on_beat, Function<void()> on_superseded)
+    : member_(member),
+      leader_(leader),
+      learn_(std::move(learn)),
+      on_beat_(std::move(on_beat)),
+      on_superseded_(std::move(on_superseded)),
+      lease_(member.store().is_durable()
+                 ? lease::NodeLease()
+                 : lease::NodeLease(lease::end_at_holder(member.scheduler().now(), member.lease()))),
+      sent_claims_(member.rollbacks().stored_claims()),
+      lease_until_ns_(lease_.until().since_start.count()),
+      lease_since_ns_(member.scheduler().now().since_start.count()) {}
+
+Heartbeats::~Heartbeats() = default;
+
+void Heartbeats::start() {
+  is_running_ = true;
+  leader_since_ = member_.scheduler().now();  // the leader does not know this process yet
+  beat();
+}
+
+void Heartbeats::begin() {
+  lease_ = lease::NodeLease();
+  logged_loss_ = false;
+  publish(lease_.until());
+}
+
+void Heartbeats::follow(const ClusterMap& map) {
+  if (map.leader == leader_id_) return;
+  leader_since_ = member_.scheduler().now();
+  send_soon();
+}
+
+void Heartbeats::stop() {
+  is_running_ = false;
+  timer_.reset();
+}
+
+void Heartbeats::give_up() {
+  stop();
+  lease_ = lease::NodeLease();
+  publish(lease_.until());
+}
+
+void Heartbeats::give_lease_back() {
+  has_given_lease_back_ = true;
+  lease_ = lease::NodeLease();
+  publish(lease_.until());
+}
+
+void Heartbeats::keep_pace() {
+  if (is_running_ && member_.scheduler().now() - last_beat_ >= lease::ask_interval(member_.lease()) / 2) beat();
+}
+
+void Heartbeats::beat() {
+  on_beat_();
+  log_loss();
+  member_.keep_time();
+  leader_.renew();
+  send();
+  last_beat_ = member_.scheduler().now();
+  // A voter sends its heartbeat when the leader asks it for confirmation (`keep_pace`). So a voter's timer is an eighth
+  // longer: it fires only if the leader does not ask in time.
+  const Duration interval = lease::ask_interval(member_.lease());
+  const ClusterMapPtr map = member_.map();
+  const bool is_asked = map->is_voter(member_.id()) && map->leader != member_.id();
+  timer_ = member_.scheduler().call_later(is_asked ? interval + interval / 8 : interval, [this] { beat(); });
+}
+
+void Heartbeats::log_loss() {
+  const bool had_one = lease_.until() > Instant{Duration::min()};
+  if (logged_loss_ || !had_one || may_serve(member_.scheduler().now())) return;
+  logged_loss_ = true;
+  member_.log(LogLevel::warning,
+              symptoms_.is_excluded()
+                  ? "this node holds no lease any more: the leader has excluded it. It passes requests on where it "
+                    "can, and returns by itself when the fault is over"
+                  : "this node holds no lease any more: it has no contact with a majority of the voters. Requests are "
+                    "refused until it has");
+}
+
+void Heartbeats::on_lease_again() {
+  if (std::exchange(logged_loss_, false)) member_.log(LogLevel::info, "this node holds a lease again");
+  member_.client().on_lease();
+}
+
+void Heartbeats::send_within(Duration time) {
+  const Duration wait = std::max(time, kSpacing);
+  const Instant at = member_.scheduler().now() + wait;
+  if (due_ && *due_ <= at) return;
+  due_ = at;
+  member_.later(wait, [this, at] {
+    if (due_ != at) return;  // an earlier heartbeat has replaced this one
+    due_.reset();
+    send();
+  });
+}
+
+void Heartbeats::send() {
+  if (!is_running_) return;
+  send_own(member_.map());
+  // Send heartbeats to the target cluster only while its map lists this node as joining. Later, the target's leader
+  // would take a heartbeat as proof that this node has switched to that cluster.
+  const ClusterMapPtr target = member_.target();
+  if (!target) return;
+  const NodeRecord* self = target->find(member_.id());
+  if (self != nullptr && self->state == NodeState::joining) send_to_target(target);
+}
+
+wire::LeaseRequest Heartbeats::ask_with(lease::NodeLease& lease) {
+  wire::LeaseRequest ask = lease.ask(++last_ask_, member_.scheduler().now());
+  ask.boot = member_.boot();
+  return ask;
+}
+
+void Heartbeats::send_own(const ClusterMapPtr& map) {
+  wire::Call call = member_.make_call(wire::CallKind::heartbeat);
+  call.revision = map->revision;
+  call.report = member_.client().report();
+  symptoms_.add_to(call.report);
+  call.conditions_version = conditions_.version();
+  has_own_entries_ = call.report.statistics.entries > 0;
+  leader_id_ = map->leader;
+  if (has_given_lease_back_) return send_call(map, std::move(call), 0);
+  // Make the request now: the lease counts from this moment, not from the moment when the claim is on disk.
+  call.lease_ask = ask_with(lease_);
+  // Make no more claims while the disk hangs. Otherwise this process could outbid one that has replaced it.
+  if (member_.rollbacks().claims() - member_.rollbacks().stored_claims() < kMostClaimsInFlight)
+    member_.rollbacks().claim();
+  member_.rollbacks().when_durable_or_after(
+      lease::claim_patience(member_.lease()), [this, map, call = std::move(call)]() mutable {
+        if (call.lease_ask->number < last_sent_ask_) return;  // a newer report has overtaken this one
+        last_sent_ask_ = call.lease_ask->number;
+        // Send each count only once: the leader takes a repeated count for that of another process.
+        const std::uint64_t stored = member_.rollbacks().stored_claims();
+        const std::uint64_t claims = std::exchange(sent_claims_, stored) != stored ? stored : 0;
+        call.lease_ask->claims = claims;
+        send_call(map, std::move(call), claims);
+      });
+}
+
+void Heartbeats::send_call(const ClusterMapPtr& map, wire::Call call, std::uint64_t claims) {
+  const Instant asked = member_.scheduler().now();
+  auto on_word = [this, map, claims, asked](std::error_code error, wire::Answer answer) {
+    // If the leader remembers exactly `claims`, or more claims than this process has made, another process of this node
+    // runs. Otherwise a later heartbeat of this process arrived first.
+    const bool is_from_another = answer.remembered == claims || answer.remembered > member_.rollbacks().claims();
+    if (!error && answer.error && answer.remembered != 0) return is_from_another ? on_superseded_() : void();
+    // A leader of release 0.2.0 takes a heartbeat without a claim for that of a node without a disk, and checks
+    // nothing.
+    const bool is_unchecked = claims == 0 && member_.store().is_durable() && !answer.checks_process;
+    if (answer.grant && is_unchecked) answer.grant->length_ms = 0;
+    on_answer(map, asked, error, answer);
+  };
+  if (map->leader == member_.id()) {
+    // If this leader has no lease, another node may lead already: ask another member for the newest map.
+    if (!leader_.holds_lease()) on_word(Errc::not_applied, {});
+    return leader_.on_call(std::move(call), [on_word](wire::Answer answer) { on_word({}, std::move(answer)); });
+  }
+  member_.calls().call(member_.peer_of(*map, map->leader), std::move(call), member_.lease(), std::move(on_word));
+}
+
+void Heartbeats::send_to_target(const ClusterMapPtr& target) {
+  if (target_ != target->cluster) {
+    target_ = target->cluster;
+    target_lease_ = lease::NodeLease();
+  }
+  wire::Call call = member_.make_call(wire::CallKind::heartbeat);
+  call.revision = target->revision;
+  call.lease_ask = ask_with(target_lease_);
+  member_.calls().call(
+      member_.peer_of(*target, target->leader), std::move(call), member_.lease(),
+      [this, target, asked = member_.scheduler().now()](std::error_code error, const wire::Answer& answer) {
+        if (!error && answer.grant && target->cluster == target_) target_lease_.on_grant(*answer.grant);
+        on_answer(target, asked, error, answer);
+      });
+}
+
+void Heartbeats::on_answer(const ClusterMapPtr& map, Instant asked, std::error_code error, const wire::Answer& answer) {
+  if (error == Errc::stopped) return;
+  const bool is_own = map->cluster == member_.map()->cluster;
+  if (!error && !answer.error) member_.note_leader_heard(map->cluster);
+  if (!error && !answer.error && is_own && map->leader != member_.id())
+    member_.client().on_leader_answer(member_.scheduler().now() - asked);
+  // Take the time before the lease: a node must not serve by a wrong time.
+  if (!error) member_.note_time(map->cluster, answer, asked);
+  // Take the map before the lease: a node that was down must not serve by its old map.
+  if (!error && answer.map) learn_(answer.map);
+  if (!error && is_own) on_own_answer(answer);
+  if (!error && !answer.error) return;
+  // The leader may have changed: ask another member for the newest map.
+  const ClusterMapPtr newest = is_own ? member_.map() : member_.target();
+  if (!newest || newest->cluster != map->cluster) return;
+  member_.ask_other_node(*newest, [this](const ClusterMapPtr& newer) {
+    if (newer) learn_(newer);
+  });
+}
+
+void Heartbeats::on_own_answer(const wire::Answer& answer) {
+  if (!answer.error) {
+    for (const auto& [node, claims] : answer.member_claims)
+      member_.rollbacks().remember(node, claims);
+    update_view(answer);
+  }
+  if (!answer.grant || has_given_lease_back_) return;
+  const Instant now = member_.scheduler().now();
+  const bool had_ended = !may_serve(now);
+  log_loss();
+  lease_.on_grant(*answer.grant);
+  if (had_ended) lease_since_ns_.store(now.since_start.count(), std::memory_order_relaxed);
+  publish(lease_.until());
+  if (!had_ended) return;
+  if (may_serve(now)) return on_lease_again();
+  if (now - leader_since_ > member_.lease()) return;
+  // A new leader may not be able to grant leases yet: ask again soon.
+  member_.later(lease::ask_interval(member_.lease()) / 5, [this] { send_soon(); });
+}
+
+void Heartbeats::update_view(const wire::Answer& answer) {
+  symptoms_.on_answer(answer);
+  if (answer.conditions) conditions_.apply(*answer.conditions);
+  std::map<NodeId, MemberView> members;
+  for (const auto& [node, ppm] : answer.eviction_ppm)
+    members[node] = {.node = node, .alive = true, .eviction_ppm = static_cast<std::uint32_t>(ppm)};
+  for (const auto& [node, condition] : conditions_.members()) {
+    MemberView& member = members.try_emplace(node, MemberView{.node = node}).first->second;
+    member.alive = condition != wire::MemberCondition::silent;
+    member.is_full = condition == wire::MemberCondition::full;
+  }
+  MembershipView view{.entries_elsewhere = answer.entries_elsewhere};
+  for (const auto& [node, member] : members)
+    view.members.push_back(member);
+  symptoms_.add_to(view);
+  member_.client().on_view(view);
+  member_.set_view(std::move(view));
+}
+
+void Heartbeats::publish(Instant until) { lease_until_ns_.store(until.since_start.count(), std::memory_order_release); }
+
+}  // namespace dht::cluster

@@ -1,0 +1,31 @@
+// MembershipParts: the parts of a node's membership, and functions that move all parts from one cluster to another.
+//
+// Thread rule: the membership's strand.
+#pragma once
+
+#include <dht/membership.h>
+
+#include "membership/drivers/heartbeats.h"
+#include "membership/drivers/leader_driver.h"
+#include "membership/drivers/voter_driver.h"
+#include "membership/local_member.h"
+
+namespace dht::cluster {
+
+struct MembershipParts {
+  LocalMember& member;
+  VoterDriver& voter;
+  LeaderDriver& leader;
+  Heartbeats& heartbeats;
+};
+
+/// Moves this node, with its copies, into the cluster of `as.map`. First stores `as` on disk, then moves the node, then
+/// calls `then`. `before_contact` is called just before other members of that cluster can connect to this node.
+void go_on_in(MembershipParts parts, const StoredMembership& as, Function<void()> then,
+              Function<void()> before_contact = nullptr);
+
+/// Founds a cluster of this node alone, with a copy of the entries that the node was primary for. The node leaves its
+/// former cluster at once. Calls `done` when the copy is complete and the new membership is on disk.
+void stand_alone(MembershipParts parts, StatusHandler done);
+
+}  // namespace dht::cluster

@@ -1,0 +1,288 @@
+#include "membership/join/join_procedure.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <dht/error.h>
+
+#include "leader/refusal.h"
+#include "map/node_roles.h"
+
+namespace dht::cluster {
+namespace {
+
+constexpr Duration kBackOff = std::chrono::milliseconds(100);
+
+/// If no peer answers, say hello up to this many times: a peer that refuses the connection may still be starting.
+constexpr int kHelloRounds = 3;
+/// Do not say hello again after this time: the peers were silent instead of refusing the connection.
+constexpr Duration kHelloPatience = std::chrono::seconds(1);
+
+}  // namespace
+
+JoinProcedure::JoinProcedure(MembershipParts parts)
+    : parts_(parts), member_(parts.member), leader_(parts.leader), leave_(parts), search_(parts.member) {}
+
+void JoinProcedure::start(std::vector<NamedAddress> peers, JoinGoal goal, StatusHandler done) {
+  peers_ = std::move(peers);
+  goal_ = goal;
+  done_ = std::move(done);
+  began_ = member_.scheduler().now();
+  has_moved_ = false;
+  has_left_ = false;
+  hello_rounds_ = 0;
+  say_hello();
+}
+
+void JoinProcedure::say_hello() {
+  search_.start(peers_, goal_, [this](std::error_code error, const PeerSearch::Result& found) {
+    if (error) return end({error, "the node is being stopped"});
+    on_found(found);
+  });
+}
+
+void JoinProcedure::on_found(const PeerSearch::Result& found) {
+  if (!found.cluster && !found.home && !found.unreached.empty()) return nobody_answered(found.unreached);
+  if (found.home && is_newer(*found.home, *member_.map())) {
+    // Take the newer map: perhaps all members in this node's map have left, or the cluster has removed this node.
+    member_.adopt(found.home);
+    if (found.home->find(member_.id()) == nullptr) return try_again({});
+  }
+  if (!found.cluster) return end({});
+  const ClusterMapPtr own = member_.map();
+  // If a forced recovery has given this node's cluster a new id, wait until this node has moved there or was removed.
+  if (found.cluster->is_or_was(own->cluster)) return try_again({});
+  if (is_elsewhere(*own, found)) {
+    return end(
+        {Errc::incompatible,
+         fmt::format(
+             "this node's directory belongs to cluster {} with {} members, but all peers are in cluster {}. {} Start "
+             "the node with a directory of that cluster or an empty one, or let it leave its own cluster first.",
+             to_string(own->cluster), own->nodes.size(), to_string(found.cluster->cluster), kept())});
+  }
+  if (has_moved_ || stays_with(*own, *found.cluster)) {
+    return end(
+        {Errc::conflict, "some of the peers are in another cluster; this node waits until they join its own cluster"});
+  }
+  check_members(*found.cluster, found.peer, [this, found] { on_members_reached(found); });
+}
+
+void JoinProcedure::check_members(const ClusterMap& target, NodeId peer, Function<void()> then) {
+  struct Check {
+    Function<void()> then;
+    std::size_t outstanding = 1;
+    std::optional<wire::Answer> refused{};
+  };
+  const auto check = std::make_shared<Check>(Check{.then = std::move(then)});
+  const auto on_checked = [this, check](std::optional<wire::Answer> refused) {
+    if (refused) check->refused = std::move(refused);
+    if (--check->outstanding != 0) return;
+    if (!check->refused) return check->then();
+    if (check->refused->error == Errc::stopped) return end({Errc::stopped, "the node is being stopped"});
+    try_again(*check->refused);
+  };
+  for (NodeRecord node : target.nodes) {
+    if (!is_member(&node) || node.state == NodeState::down || node.id == member_.id()) continue;
+    node.address = member_.peer_of(target, node.id).address;
+    if (node.address == member_.options().address && node.id == peer) {
+      return end(
+          {Errc::conflict,
+           fmt::format("{} and this node both advertise {}. {} Start each node with its own --advertise HOST:PORT",
+                       node.name, to_string(node.address), kept())});
+    }
+    ++check->outstanding;
+    member_.check_address(node, member_.options().step_timeout / 4, on_checked);
+  }
+  on_checked({});
+}
+
+void JoinProcedure::on_members_reached(const PeerSearch::Result& found) {
+  const ClusterMapPtr own = member_.map();
+  const bool hosting = std::any_of(own->nodes.begin(), own->nodes.end(),
+                                   [](const NodeRecord& node) { return node.state == NodeState::joining; });
+  // A node that is alone may not be ready to join: it may still be copying its entries, or restarting.
+  const bool stands_alone = is_alone(*own, member_.id());
+  const bool is_founding = stands_alone && !(leader_.is_leading() && member_.client().is_table_whole());
+  // A busy peer is itself joining a cluster, perhaps this node's cluster. Wait for the result before this node leaves.
+  if (hosting || is_founding || (!stands_alone && found.is_busy)) return try_again({});
+  if (stands_alone) {
+    leader_.set_closed(true);
+    return ask_to_join(*found.cluster, false, [this](const wire::Answer& answer) { on_registered(answer); });
+  }
+  // Leave the present cluster only if the other cluster would take this node.
+  ask_to_join(*found.cluster, true, [this](const wire::Answer& answer) {
+    if (!answer.error) return leave_first();
+    on_registered(answer);
+  });
+}
+
+/// True if this restarted node has other members in its cluster, but all peers are in another cluster. Then the `join`
+/// list does not belong to this data directory.
+bool JoinProcedure::is_elsewhere(const ClusterMap& own, const PeerSearch::Result& found) const {
+  const bool was_told_at_start = goal_ != JoinGoal::one_peer;
+  const bool is_restarted = member_.has_past() && member_.options().past->map->cluster == own.cluster;
+  return was_told_at_start && is_restarted && own.nodes.size() > 1 && !found.home && found.unreached.empty();
+}
+
+bool JoinProcedure::stays_with(const ClusterMap& own, const ClusterMap& other) const {
+  return goal_ == JoinGoal::all_peers_patiently && own.nodes.size() > 1 && is_preferred(own, other);
+}
+
+void JoinProcedure::nobody_answered(const std::string& unreached) {
+  if (++hello_rounds_ < kHelloRounds && member_.scheduler().now() - began_ < kHelloPatience) {
+    return member_.later(member_.jittered(kBackOff), [this] { say_hello(); });
+  }
+  end({Errc::unreachable, fmt::format("no peer can be joined ({}). {} Check the addresses, and that a dhtd runs there.",
+                                      unreached, kept())});
+}
+
+void JoinProcedure::leave_first() {
+  leave_.start([this](Status status) {
+    if (status) {
+      status.message = "the node could not leave its present cluster first: " + status.message;
+      return end(std::move(status));
+    }
+    has_left_ = true;
+    say_hello();
+  });
+}
+
+void JoinProcedure::ask_to_join(const ClusterMap& target, bool is_trial, Function<void(const wire::Answer&)> then) {
+  wire::Call call = member_.make_call(wire::CallKind::join);
+  call.from = member_.map()->cluster;
+  call.requested = member_.options().requested;
+  call.is_trial = is_trial;
+  asked_to_join_ = member_.scheduler().now();
+  // The call names the leader and its cluster. So no other node at that address can take this node into another
+  // cluster.
+  member_.calls().call(member_.peer_of(target, target.leader), std::move(call), member_.options().step_timeout,
+                       [this, then = std::move(then)](std::error_code error, const wire::Answer& answer) mutable {
+                         if (error == Errc::stopped) return end({error, "the node is being stopped"});
+                         then(error ? leader_unreachable(error) : answer);
+                       });
+}
+
+void JoinProcedure::on_registered(const wire::Answer& answer) {
+  if (answer.error && answer.try_later) return try_again(answer);
+  if (answer.error || !answer.map || answer.map->find(member_.id()) == nullptr) {
+    return end({answer.error.value_or(Errc::not_applied), fmt::format("{}. {}", answer.message, kept())});
+  }
+  member_.set_target(answer.map);
+  member_.note_time(answer.map->cluster, answer, asked_to_join_);
+  member_.note_leader_heard(answer.map->cluster);
+  if (member_.map()->nodes.size() > 1) return step_back();
+  copy(answer.drop_copies);
+}
+
+void JoinProcedure::step_back() {
+  // Another node has registered with this node, just before this node refused joins. Let that node join first.
+  abandon();
+  member_.set_target(nullptr);
+  try_again({});
+}
+
+void JoinProcedure::abandon() {
+  member_.calls().call(member_.peer_of(*member_.target(), member_.target()->leader),
+                       member_.make_call(wire::CallKind::abandon), member_.options().step_timeout,
+                       [](std::error_code, const wire::Answer&) {});
+}
+
+void JoinProcedure::try_again(const wire::Answer& answer) {
+  if (member_.scheduler().now() - began_ > member_.options().step_timeout) {
+    return end({answer.error.value_or(Errc::conflict),
+                fmt::format("the cluster could not take this node in time ({}). {} Try again later.",
+                            answer.message.empty() ? "another node is joining this one" : answer.message, kept())});
+  }
+  leader_.set_closed(false);
+  // Pause for a random time, so that two nodes do not block each other for ever.
+  member_.later(member_.jittered(kBackOff), [this] { say_hello(); });
+}
+
+void JoinProcedure::copy(bool drop_copies) {
+  const JoinCopyOptions options{.drop_copies = drop_copies, .time_ahead = member_.target_time_ahead()};
+  member_.client().copy_into(member_.target(), options, [this](Status status) {
+    if (status) return give_up(std::move(status));
+    member_.client().finish_copy([this](Status finished) {
+      if (finished) return give_up(std::move(finished));
+      activate();
+    });
+  });
+}
+
+void JoinProcedure::on_target_map(const ClusterMapPtr& map) {
+  if (!member_.target() || !is_newer(*map, *member_.target())) return;
+  member_.set_target(map);
+  member_.client().on_target_map(map);
+}
+
+bool JoinProcedure::may_host(ClusterId from) const {
+  if (!done_) return true;
+  if (member_.target()) return false;
+  const ClusterMapPtr own = member_.map();
+  return own->nodes.size() > 1 || own->cluster < from;
+}
+
+void JoinProcedure::activate() {
+  member_.ask_leader(member_.target(), member_.make_call(wire::CallKind::activate), member_.options().step_timeout,
+                     [this](const wire::Answer& answer) { on_activated(answer); });
+}
+
+void JoinProcedure::on_activated(const wire::Answer& answer) {
+  if (answer.error == Errc::stopped) return end({Errc::stopped, "the node is being stopped"});
+  if (answer.error || !answer.map) {
+    return give_up({answer.error.value_or(Errc::not_applied),
+                    fmt::format("the cluster did not make this node a full member ({})", answer.message)});
+  }
+  const ClusterMapPtr map = answer.map;
+  leader_.stop_leading();
+  // `become_member` drops the node's own table, so the new membership must be on disk first.
+  member_.store().keep({member_.id(), map, agreement::newcomer_to(*map)});
+  member_.store().when_durable([this, map] { become_member(map); });
+}
+
+void JoinProcedure::become_member(const ClusterMapPtr& map) {
+  member_.set_target(nullptr);
+  has_moved_ = true;
+  member_.become(map);
+  parts_.voter.enter(map, agreement::newcomer_to(*map));
+  parts_.heartbeats.begin();
+  member_.transport().set_identity({member_.id(), map->cluster, member_.options().address});
+  member_.client().switch_to(map);
+  settle();
+}
+
+void JoinProcedure::settle() {
+  member_.ask_leader(
+      member_.map(), member_.make_call(wire::CallKind::settle), member_.options().step_timeout,
+      [this](const wire::Answer& answer) {
+        if (!answer.error) return goal_ == JoinGoal::one_peer ? end({}) : say_hello();
+        end({*answer.error,
+             fmt::format("this node is a member of the cluster, but may not have its share of the partitions yet ({})",
+                         answer.message)});
+      });
+}
+
+void JoinProcedure::give_up(Status status) {
+  if (status.code == Errc::stopped) return end(std::move(status));
+  abandon();
+  member_.client().abandon_join([this, status = std::move(status)]() mutable {
+    member_.set_target(nullptr);
+    status.message = fmt::format("{}. {} Entries that were already copied into the other cluster stay there.",
+                                 status.message, kept());
+    end(std::move(status));
+  });
+}
+
+std::string_view JoinProcedure::kept() const {
+  return has_left_ ? "No entry is lost, but this node has left its former cluster and is now alone: join it again."
+                   : "Nothing is lost: this node goes on as before.";
+}
+
+void JoinProcedure::end(Status status) {
+  leader_.set_closed(false);
+  std::exchange(done_, nullptr)(std::move(status));
+}
+
+}  // namespace dht::cluster

@@ -1,0 +1,106 @@
+#include "membership/join/leave_procedure.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <dht/error.h>
+
+#include "map/node_roles.h"
+
+namespace dht::cluster {
+namespace {
+
+constexpr Duration kLookAgain = std::chrono::milliseconds(50);
+
+}  // namespace
+
+LeaveProcedure::LeaveProcedure(MembershipParts parts) : parts_(parts), member_(parts.member), leader_(parts.leader) {}
+
+void LeaveProcedure::start(StatusHandler done) {
+  comes_back_ = false;
+  member_.expect_removal(true);
+  begin(std::move(done));
+}
+
+void LeaveProcedure::start_stepping_aside(StatusHandler done) {
+  comes_back_ = true;
+  begin(std::move(done));
+}
+
+void LeaveProcedure::begin(StatusHandler done) {
+  done_ = std::move(done);
+  last_progress_ = member_.scheduler().now();
+  last_revision_ = member_.map()->revision;
+  step();
+}
+
+void LeaveProcedure::step() {
+  // If this node leads and is changing the map, wait for the result: the change may add a member.
+  if (leader_.is_proposing() && leader_.holds_lease())
+    return member_.later(member_.jittered(kLookAgain), [this] { step(); });
+  if (is_alone(*member_.map(), member_.id())) return end({});
+  if (member_.map()->find(member_.id()) == nullptr) {  // the cluster has removed this node
+    return stand_alone(parts_, [this](Status status) { end(std::move(status)); });
+  }
+  if (!leader_.is_leading()) return ask_to_go();
+  leader_.hand_over([this](Status status) {
+    if (status.code == Errc::conflict) return wait_for_successor(std::move(status));
+    if (status) return end(std::move(status));
+    ask_to_go();
+  });
+}
+
+void LeaveProcedure::wait_for_successor(Status status) {
+  // If all other members are leaving, too, they leave before this node, because this node still leads.
+  const Instant now = member_.scheduler().now();
+  const Revision revision = member_.map()->revision;
+  if (revision != last_revision_) {
+    last_revision_ = revision;
+    last_progress_ = now;
+  }
+  if (now - last_progress_ > member_.options().step_timeout) {
+    status.code = Errc::not_applied;
+    return end(std::move(status));
+  }
+  member_.later(member_.jittered(kLookAgain), [this] { step(); });
+}
+
+void LeaveProcedure::ask_to_go() {
+  const auto kind = comes_back_ ? wire::CallKind::step_aside : wire::CallKind::leave;
+  wire::Call call = member_.make_call(kind);
+  call.boot = member_.boot();
+  member_.ask_leader(member_.map(), std::move(call), member_.options().step_timeout,
+                     [this](const wire::Answer& answer) { on_answer(answer); });
+}
+
+void LeaveProcedure::on_answer(const wire::Answer& answer) {
+  if (answer.error == Errc::stopped) return end({Errc::stopped, answer.message});
+  if (answer.map) member_.adopt(answer.map);
+  if (comes_back_ && !answer.error) return say_goodbye();
+  // Even after an error the node may have left, if only the answer was lost. Then the map lacks this node.
+  const bool is_out = member_.map()->find(member_.id()) == nullptr;
+  if (answer.error && !is_out) {
+    if (leader_.is_leading()) return step();  // another node has made this node the leader
+    return end({*answer.error, fmt::format("this node is still a member, and nothing is lost: {}", answer.message)});
+  }
+  stand_alone(parts_, [this](Status status) { end(std::move(status)); });
+}
+
+/// Gives back the lease, so that no other node has to wait until it ends. If the call fails, the others wait that long.
+void LeaveProcedure::say_goodbye() {
+  parts_.heartbeats.give_lease_back();
+  wire::Call call = member_.make_call(wire::CallKind::goodbye);
+  call.boot = member_.boot();
+  member_.ask_leader(member_.map(), std::move(call), member_.lease(), [this](const wire::Answer& answer) {
+    if (answer.map) member_.adopt(answer.map);
+    end({});
+  });
+}
+
+void LeaveProcedure::end(Status status) {
+  member_.expect_removal(false);
+  std::exchange(done_, nullptr)(std::move(status));
+}
+
+}  // namespace dht::cluster

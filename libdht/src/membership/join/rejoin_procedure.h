@@ -1,0 +1,43 @@
+// RejoinProcedure: brings a node with an outdated data directory back into its cluster, as a new member with a new id.
+// The node's copies count as old copies. The cluster updates the copies that it still needs. The node has no table of
+// its own, so no entries are merged. The node serves nothing until it is a member.
+//
+// Thread rule: the membership's strand.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include <dht/function.h>
+
+#include "membership/drivers/membership_parts.h"
+
+namespace dht::cluster {
+
+class RejoinProcedure {
+ public:
+  explicit RejoinProcedure(MembershipParts parts) : parts_(parts), member_(parts.member) {}
+
+  /// Tries to join until the node is a member, then calls `done`.
+  void start(Function<void()> done);
+  bool is_running() const noexcept { return static_cast<bool>(done_); }
+  /// Also asks at these addresses for the newest map. An operator has named them.
+  void ask_also(const std::vector<NamedAddress>& peers);
+
+ private:
+  void ask_to_join();
+  void activate();
+  void become_member(const ClusterMapPtr& map);
+  void try_again(const wire::Answer& answer);
+  /// Takes a map from another node. The stored map may be too old: perhaps all its members have left, or a forced
+  /// recovery has given the cluster a new id.
+  void learn(const ClusterMapPtr& map);
+
+  MembershipParts parts_;
+  LocalMember& member_;
+  Function<void()> done_;
+  std::vector<Address> also_;
+  std::string logged_;  ///< the last logged reason of a failure
+};
+
+}  // namespace dht::cluster

@@ -1,0 +1,119 @@
+#include "membership/probes/link_probes.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "map/node_roles.h"
+
+namespace dht::cluster {
+
+namespace {
+constexpr int kSmallAnswersForMtu = 2;
+}  // namespace
+
+void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsive, const std::set<NodeId>& excluded,
+                         bool is_accused) {
+  const ClusterMapPtr map = member_.map();
+  const Instant now = member_.scheduler().now();
+  const auto is_unresponsive = [&](NodeId peer) { return std::ranges::find(unresponsive, peer) != unresponsive.end(); };
+  std::erase_if(links_, [&](const auto& item) {
+    const auto& [peer, link] = item;
+    const bool is_gone = !has_joined(*map, peer) || (is_down(*map, peer) && !excluded.contains(peer));
+    return is_gone || (!link.is_broken && !link.is_surveyed && !link.is_in_flight && !is_unresponsive(peer));
+  });
+  for (const NodeId peer : unresponsive)
+    watch(peer);
+  const auto misses_first_answer = [&](const auto& item) {
+    return item.second.is_unanswered && item.second.silence == Duration{0} && is_unresponsive(item.first);
+  };
+  if (std::ranges::any_of(links_, misses_first_answer)) survey();
+  bool has_broken_link = false;  // perhaps only to a peer that has crashed
+  for (const auto& [peer, link] : links_) {
+    has_broken_link = has_broken_link || link.is_broken;
+    is_accused = is_accused || (link.is_broken && link.small_answers == kSmallAnswersForMtu);
+  }
+  for (auto& [peer, link] : links_) {
+    const bool has_work = is_unresponsive(peer);
+    const bool is_suspect = link.is_broken || link.is_surveyed || has_work;
+    link.silence = is_suspect && link.is_unanswered ? link.silence + elapsed : Duration{0};
+    // Without work, the second silent connection is that of the next probe. But if a link to a living peer is broken, a
+    // false report can only decide which end is excluded, and a late one excludes the wrong end.
+    const bool is_urgent = has_work || is_accused || (has_broken_link && !link.has_small_answer);
+    const Duration patience = member_.lease() / 2 + (is_urgent ? Duration{0} : member_.lease());
+    if (link.silence >= patience && !std::exchange(link.is_broken, true)) {
+      if (link.has_small_answer) link.small_answers = kSmallAnswersForMtu;
+      on_change_();
+    }
+    if (is_suspect && !link.is_in_flight && now >= link.next_probe_at) probe(peer, link);
+  }
+}
+
+void LinkProbes::survey(NodeId peer) {
+  const ClusterMapPtr map = member_.map();
+  if (Link* link = watch(peer)) link->is_surveyed = true;
+  // Each node begins with its neighbours, so that the probes of a large cluster are spread.
+  const auto own =
+      static_cast<std::size_t>(std::ranges::find(map->nodes, member_.id(), &NodeRecord::id) - map->nodes.begin());
+  // Leave room for the links that have work.
+  for (std::size_t i = 0; i < map->nodes.size() && links_.size() < kSmallCluster / 2; ++i) {
+    const NodeId other = map->nodes[(own + i) % map->nodes.size()].id;
+    if (Link* link = watch(other)) link->is_surveyed = true;
+  }
+}
+
+LinkProbes::Link* LinkProbes::watch(NodeId peer) {
+  // More links add little: a member with so many broken ones is the culprit anyway.
+  const bool has_room = links_.size() < kSmallCluster || links_.contains(peer);
+  return has_room && peer != member_.id() && is_member(member_.map()->find(peer)) ? &links_[peer] : nullptr;
+}
+
+void LinkProbes::probe(NodeId peer, Link& link) {
+  link.probe = ++last_probe_;
+  link.is_in_flight = link.is_unanswered = true;
+  link.has_small_answer = false;
+  const Peer as_member = member_.peer_of(*member_.map(), peer);
+  wire::Call hello = member_.make_call(wire::CallKind::hello);
+  hello.wants_no_map = true;
+  member_.calls().call(as_member, hello, member_.lease(),
+                       [this, peer, number = link.probe](std::error_code error, const wire::Answer& /*answer*/) {
+                         if (Link* still = find(peer, number)) still->has_small_answer = !error;
+                       });
+  hello.is_padded = true;
+  const Peer as_guest{.address = as_member.address};
+  member_.calls().call(as_guest, std::move(hello), member_.lease(),
+                       [this, peer, as_guest, number = link.probe](std::error_code error, const wire::Answer& answer) {
+                         if (error == Errc::stopped) return;
+                         // TCP retransmits ever more rarely, so only a new connection sees a repair soon.
+                         if (error == Errc::outcome_unknown) member_.transport().disconnect(as_guest);
+                         on_probed(peer, number, !error && answer.who == peer);
+                       });
+}
+
+void LinkProbes::on_probed(NodeId peer, std::uint64_t probe, bool is_answered) {
+  Link* link = find(peer, probe);
+  if (link == nullptr) return;
+  link->is_in_flight = false;
+  link->small_answers = link->has_small_answer ? std::min(link->small_answers + 1, kSmallAnswersForMtu) : 0;
+  if (!is_answered) return;
+  const bool was_broken = link->is_broken;
+  *link = {.next_probe_at = member_.scheduler().now() + member_.lease() / 4};
+  if (was_broken) on_change_();
+}
+
+LinkProbes::Link* LinkProbes::find(NodeId peer, std::uint64_t probe) {
+  const auto found = links_.find(peer);
+  return found != links_.end() && found->second.probe == probe ? &found->second : nullptr;
+}
+
+void LinkProbes::add_symptoms(std::vector<Symptom>& symptoms) const {
+  for (const auto& [peer, link] : links_) {
+    if (!link.is_broken) continue;
+    const auto silence_ms = static_cast<std::uint64_t>(link.silence / std::chrono::milliseconds(1));
+    const auto kind =
+        link.small_answers == kSmallAnswersForMtu ? Symptom::Kind::small_frames_only : Symptom::Kind::broken_link;
+    symptoms.push_back({kind, member_.id(), peer, silence_ms});
+  }
+}
+
+}  // namespace dht::cluster

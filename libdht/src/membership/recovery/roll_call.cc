@@ -1,0 +1,150 @@
+#include "membership/recovery/roll_call.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <dht/error.h>
+
+#include "map/node_roles.h"
+#include "membership/join/peer_search.h"
+
+namespace dht::cluster {
+namespace {
+
+/// After this many leases without a leader, an election has had its time.
+constexpr int kLeasesBeforeRollCall = 3;
+constexpr Duration kPauseBetweenPasses = std::chrono::seconds(1);
+constexpr Duration kRollCallTimeout = std::chrono::seconds(3);
+constexpr Duration kOutageLogInterval = std::chrono::seconds(30);
+/// A node leaves this many passes to each node with a smaller id. It does not wait for ever, because that node may have
+/// no `join` list, miss an address, or run an older release.
+constexpr std::size_t kPassesPerRank = 3;
+
+}  // namespace
+
+RollCall::RollCall(MembershipParts parts, Function<bool()> may_run, Learn learn, Recover recover)
+    : parts_(parts),
+      member_(parts.member),
+      may_run_(std::move(may_run)),
+      learn_(std::move(learn)),
+      recover_(std::move(recover)) {}
+
+std::string RollCall::outage() const {
+  const std::lock_guard lock(mutex_);
+  return outage_;
+}
+
+void RollCall::on_tick() {
+  if (member_.store().is_durable() || member_.options().join.empty()) return;
+  if (!is_needed()) {
+    first_.reset();
+    passes_yielded_ = 0;
+    return set_outage({});
+  }
+  if (!seeds_ && member_.scheduler().now() >= next_pass_) begin_pass();
+}
+
+bool RollCall::is_needed() {
+  const Instant now = member_.scheduler().now();
+  const Instant long_ago = now - (kLeasesBeforeRollCall * member_.lease());
+  return may_run_() && !parts_.heartbeats.may_serve(now) && member_.leader_heard(member_.map()->cluster) <= long_ago;
+}
+
+void RollCall::begin_pass() {
+  const MemberOptions& options = member_.options();
+  seeds_.emplace(member_.make_call(wire::CallKind::hello).node, options.join, options.expect);
+  answers_ = {};
+  next_step_ = &RollCall::greet_seeds;
+  const std::vector<Address> names = seeds_->names();
+  calls_in_flight_ = names.size();
+  for (const Address& name : names) {
+    member_.transport().resolve(name, [this, name](std::error_code error, std::vector<Address> addresses) {
+      if (error) addresses.clear();
+      member_.scheduler().post([this, name, addresses = std::move(addresses)]() mutable {
+        seeds_->on_resolved(name, std::move(addresses), "the name does not resolve");
+        end_call();
+      });
+    });
+  }
+}
+
+void RollCall::greet_seeds() {
+  next_step_ = &RollCall::greet_unlisted_members;
+  ++calls_in_flight_;
+  for (const Address& address : seeds_->addresses())
+    greet(address);
+  end_call();
+}
+
+void RollCall::greet_unlisted_members() {
+  if (!seeds_->is_complete()) {
+    answers_.silent = seeds_->view().addresses;
+    std::erase_if(answers_.silent, [](const SearchedAddress& address) { return address.fault.empty(); });
+    return end_pass();
+  }
+  next_step_ = &RollCall::end_pass;
+  ++calls_in_flight_;
+  const ClusterMapPtr own = member_.map();
+  for (const NodeRecord& node : own->nodes) {
+    const bool may_run = own->is_voter(node.id) || is_member(&node);
+    if (may_run && node.id != member_.id() && !is_accounted_for(node, answers_)) greet(node.address);
+  }
+  end_call();
+}
+
+void RollCall::greet(const Address& address) {
+  ++calls_in_flight_;
+  auto on_answer = [this, address, asked = member_.scheduler().now()](std::error_code error,
+                                                                      const wire::Answer& answer) {
+    if (error == Errc::stopped) return;
+    if (const std::optional<FoundPeer> peer = error ? std::nullopt : to_found_peer(answer, asked)) {
+      seeds_->on_answer(address, *peer);
+      answers_.answering.insert(address);
+      answers_.nodes[peer->node] = *peer;
+      if (peer->map && may_run_()) learn_(peer->map);
+    } else {
+      seeds_->on_silence(address, error ? why_silent(error) : "it refuses the greeting: " + answer.message);
+    }
+    end_call();
+  };
+  member_.calls().call(Peer{.address = address}, member_.make_call(wire::CallKind::hello), kRollCallTimeout,
+                       std::move(on_answer));
+}
+
+void RollCall::end_call() {
+  if (--calls_in_flight_ == 0) (this->*next_step_)();
+}
+
+void RollCall::end_pass() {
+  const Instant now = member_.scheduler().now();
+  seeds_.reset();
+  next_pass_ = now + kPauseBetweenPasses;
+  const std::optional<RollCallAnswers> first = std::exchange(first_, std::nullopt);
+  if (!is_needed()) return;
+  answers_.nodes[member_.id()] = {.node = member_.id(), .map = member_.map(), .accepted = parts_.voter.accepted_map()};
+  RollCallVerdict verdict = judge_roll_call(answers_, member_.id(), member_.options().expect);
+  if (!verdict.obstacle.empty()) {
+    passes_yielded_ = 0;
+    return set_outage(std::move(verdict.obstacle));
+  }
+  if (first && is_unchanged(*first, answers_)) return recover_(verdict.base, std::move(verdict.ended));
+  set_outage("The cluster has lost a majority of its voters, and is about to recover by itself.");
+  if (passes_yielded_++ < verdict.rank * kPassesPerRank) return;
+  first_ = std::move(answers_);
+  next_pass_ = now + member_.lease();
+}
+
+void RollCall::set_outage(std::string outage) {
+  const Instant now = member_.scheduler().now();
+  if (outage.empty()) {
+    next_log_ = now;
+  } else if (now >= next_log_) {
+    next_log_ = now + kOutageLogInterval;
+    member_.log(LogLevel::warning, outage);
+  }
+  const std::lock_guard lock(mutex_);
+  outage_ = std::move(outage);
+}
+
+}  // namespace dht::cluster
