@@ -1,5 +1,6 @@
 // The code of libdht/doc/testing.md and extending.md that no other example has.
 #define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -7,9 +8,11 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
 
 #include <doctest/doctest.h>
 
+#include <dht/table_decorator.h>
 #include <dht/testing/cluster.h>
 #include <dht/testing/fake_table.h>
 #include <dht/testing/simulation.h>
@@ -115,6 +118,28 @@ TEST_CASE("a cluster works with the program's own parts") {
   cluster.table(0).put("anna/cart", "book");
   CHECK(cluster.table(1).get("anna/cart"));
   CHECK(cluster.node(2).map()->settings.partitioner == "tenant-v1");
+}
+
+/// Counts the reads of single keys.
+class CountingTable final : public dht::TableDecorator {
+ public:
+  using TableDecorator::TableDecorator;
+
+  std::atomic<std::uint64_t> gets = 0;
+
+ private:
+  dht::OperationId do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) override {
+    ++gets;
+    return inner().get(key, options, std::move(handler));
+  }
+};
+
+TEST_CASE("a wrapper sees the calls that it overrides, and forwards the others") {
+  dht::testing::FakeTable inner;
+  CountingTable table{inner};
+  table.put("cart", "book");
+  CHECK(table.get("cart"));
+  CHECK(table.gets == 1);
 }
 
 }  // namespace

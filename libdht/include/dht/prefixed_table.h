@@ -17,13 +17,13 @@
 #include <system_error>
 #include <utility>
 
-#include <dht/table.h>
+#include <dht/table_decorator.h>
 
 namespace dht {
 
-class PrefixedTable final : public Table {
+class PrefixedTable final : public TableDecorator {
  public:
-  PrefixedTable(Table& table, std::string prefix) : table_(table), prefix_(std::move(prefix)) {}
+  PrefixedTable(Table& table, std::string prefix) : TableDecorator(table), prefix_(std::move(prefix)) {}
 
   const std::string& prefix() const noexcept { return prefix_; }
 
@@ -34,17 +34,11 @@ class PrefixedTable final : public Table {
                           TransactionHandler handler) override;
   OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override;
   OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override;
-  std::shared_ptr<pubsub::Broker> do_broker() override { return table_.broker(); }
-  void do_cancel(OperationId operation) override { table_.cancel(operation); }
-  std::string do_explain(std::error_code error) const override { return table_.explain(error); }
-  Scheduler* do_time_source() override { return table_.time_source(); }
-  bool do_is_private_copy() const override { return table_.is_private_copy(); }
-  void do_wait(WaitableEvent& completion) override { table_.do_wait(completion); }
-  bool runs_on_this_thread() const noexcept override { return table_.runs_on_this_thread(); }
+  /// Drops the hint, because its keys lack the prefix.
+  void do_expect(std::span<const std::string_view> /*keys*/) override {}
 
   std::string full_key(std::string_view key) const;
 
-  Table& table_;
   const std::string prefix_;
 };
 

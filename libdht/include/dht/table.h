@@ -320,7 +320,7 @@ class Table {
   virtual void do_cancel(OperationId operation) = 0;
   virtual void do_expect(std::span<const std::string_view> /*keys*/) {}
   virtual std::string do_explain(std::error_code /*error*/) const { return {}; }
-  /// A table that wraps another one should pass these two on, because Lock needs them.
+  /// A table that wraps another one should pass these two on, because Lock needs them. TableDecorator does so.
   virtual Scheduler* do_time_source() { return nullptr; }
   virtual bool do_is_private_copy() const { return false; }
   /// Waits for the answer of a blocking call. By default the thread sleeps. A table on virtual time advances its clock
@@ -337,8 +337,8 @@ class Table {
 
  private:
   friend class Mirror;  // their blocking calls wait as those of the table do
-  friend class PrefixedTable;
   friend class Subscription;
+  friend class TableDecorator;
   friend class Watch;
 
   template <typename Result, typename Start>

@@ -24,12 +24,12 @@ std::string PrefixedTable::full_key(std::string_view key) const {
 }
 
 OperationId PrefixedTable::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
-  return table_.get(full_key(key), options, std::move(handler));
+  return inner().get(full_key(key), options, std::move(handler));
 }
 
 OperationId PrefixedTable::do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
   const std::string key = full_key(request.key);
-  return table_.write({request.kind, key, request.value}, options, std::move(handler));
+  return inner().write({request.kind, key, request.value}, options, std::move(handler));
 }
 
 OperationId PrefixedTable::do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
@@ -39,14 +39,14 @@ OperationId PrefixedTable::do_transact(std::span<const TransactionStep> steps, c
   keys.reserve(steps.size());  // the strings must not move, because the steps have views of them
   for (TransactionStep& step : full_steps)
     step.key = keys.emplace_back(full_key(step.key));
-  return table_.transact(full_steps, options, std::move(handler));
+  return inner().transact(full_steps, options, std::move(handler));
 }
 
 OperationId PrefixedTable::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
   const std::string prefix = std::string(prefix_).append(options.prefix);
   ListOptions full_options = options;
   full_options.prefix = prefix;
-  return table_.list(
+  return inner().list(
       from, full_options,
       [bytes = prefix_.size(), handler = std::move(handler)](std::error_code error, TablePage page) mutable {
         remove_prefixes(page.entries, bytes);
@@ -58,8 +58,8 @@ OperationId PrefixedTable::do_read_changes(const ChangeQuery& query, ChangePageH
   const std::string prefix = std::string(prefix_).append(query.prefix);
   ChangeQuery full_query = query;
   full_query.prefix = prefix;
-  return table_.read_changes(full_query, [bytes = prefix_.size(), handler = std::move(handler)](
-                                             std::error_code error, ChangePage page) mutable {
+  return inner().read_changes(full_query, [bytes = prefix_.size(), handler = std::move(handler)](
+                                              std::error_code error, ChangePage page) mutable {
     remove_prefixes(page.events, bytes);
     handler(error, std::move(page));
   });

@@ -20,6 +20,7 @@
 #include <dht/gnutls.h>
 #include <dht/lock.h>
 #include <dht/node.h>
+#include <dht/table_decorator.h>
 
 #include "../../temp_directory.h"
 #include "access/token.h"
@@ -316,16 +317,27 @@ TEST_CASE("a server without TLS warns of an address with https://") {
 TEST_CASE("a lock is renewed in real time on a server's table, on a client, and on a table without timers") {
   RunningServer server;
   dht::Client client{{.servers = server.where()}};
-  SharedParts shared(client);
-  access::Account wrapper(client, shared.audit, test_token("locks", access::Role::write, "lock"));
-  REQUIRE(wrapper.table().time_source() == nullptr);
-  for (dht::Table* const table : {&server.table(), static_cast<dht::Table*>(&client), &wrapper.table()}) {
+  struct WithoutTimers final : dht::TableDecorator {
+    using TableDecorator::TableDecorator;
+    dht::Scheduler* do_time_source() override { return nullptr; }
+  } wrapper(client);
+  for (dht::Table* const table :
+       {&server.table(), static_cast<dht::Table*>(&client), static_cast<dht::Table*>(&wrapper)}) {
     std::promise<void> lost;
     const dht::Lock lock{*table, "lock", {.ttl = 5s, .on_lost = [&] { lost.set_value(); }}};
     CHECK(table->wait_for_change("lock", lock.token(), 1min).entry);
     table->erase("lock");
     CHECK((lost.get_future().wait_for(1min) == std::future_status::ready));
   }
+}
+
+TEST_CASE("the table of a limited token has the inner table's clock, but hides the causes of errors") {
+  dht::Server server{small_server()};
+  SharedParts shared(server.table());
+  access::Account account(server.table(), shared.audit, test_token("shop", access::Role::write, "shop/"));
+  CHECK(account.table().time_source() == server.table().time_source());
+  REQUIRE_FALSE(server.table().explain(dht::Errc::stopped).empty());
+  CHECK(account.table().explain(dht::Errc::stopped).empty());
 }
 
 TEST_CASE("waiting for a server that finds no cluster tells what it waits for") {

@@ -234,6 +234,15 @@ TEST_CASE("while serving, the table passes all calls on") {
   CHECK(table.erase("k").existed);
 }
 
+TEST_CASE("the table has the clock of the table that it wraps") {
+  dht::testing::FakeTable inner;
+  FakeAdmin admin;
+  SharedServiceState state{ServiceState::serving};
+  ClosableTable table(inner, admin, state);
+  REQUIRE(inner.time_source() != nullptr);
+  CHECK(table.time_source() == inner.time_source());
+}
+
 TEST_CASE("while leaving, requests count that began in the cluster, and those to the node's own copy are refused") {
   HeldTable inner;
   FakeAdmin admin;

@@ -18,14 +18,14 @@ dht::OperationId deny(dht::Function<void(std::error_code, Result)>& handler, Res
 
 struct Account::InDatabase {
   InDatabase(const Account& outer, Database database)
-      : table(outer.table_, database.prefix()), account(table, outer.audit_, outer.token_, outer.reason_) {}
+      : table(outer.inner(), database.prefix()), account(table, outer.audit_, outer.token_, outer.reason_) {}
 
   dht::PrefixedTable table;
   Account account;
 };
 
 Account::Account(dht::Table& table, AuditLog& audit, Token token, RefusalReason reason)
-    : table_(table), audit_(audit), token_(std::move(token)), reason_(reason) {}
+    : TableDecorator(table), audit_(audit), token_(std::move(token)), reason_(reason) {}
 
 Account::~Account() = default;
 
@@ -66,12 +66,12 @@ bool Account::authorize(Role needed, std::string_view key) const {
 }
 
 dht::OperationId Account::do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) {
-  return authorize(Role::read, key) ? table_.get(key, options, std::move(handler)) : deny(handler);
+  return authorize(Role::read, key) ? inner().get(key, options, std::move(handler)) : deny(handler);
 }
 
 dht::OperationId Account::do_write(const dht::WriteRequest& request, const dht::WriteOptions& options,
                                    dht::WriteHandler handler) {
-  return authorize(Role::write, request.key) ? table_.write(request, options, std::move(handler)) : deny(handler);
+  return authorize(Role::write, request.key) ? inner().write(request, options, std::move(handler)) : deny(handler);
 }
 
 dht::OperationId Account::do_transact(std::span<const dht::TransactionStep> steps,
@@ -80,25 +80,25 @@ dht::OperationId Account::do_transact(std::span<const dht::TransactionStep> step
     const Role needed = dht::base::is_read(steps[i]) ? Role::read : Role::write;
     if (!authorize(needed, steps[i].key)) return deny(handler, {.failed_step = i});
   }
-  return table_.transact(steps, options, std::move(handler));
+  return inner().transact(steps, options, std::move(handler));
 }
 
 dht::OperationId Account::do_list(dht::TableCursor from, const dht::ListOptions& options,
                                   dht::TablePageHandler handler) {
   dht::ListOptions narrowed = options;
   if (token_.prefix.starts_with(options.prefix)) narrowed.prefix = token_.prefix;
-  return authorize(Role::read, narrowed.prefix) ? table_.list(from, narrowed, std::move(handler)) : deny(handler);
+  return authorize(Role::read, narrowed.prefix) ? inner().list(from, narrowed, std::move(handler)) : deny(handler);
 }
 
 dht::OperationId Account::do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) {
   dht::ChangeQuery narrowed = query;
   if (token_.prefix.starts_with(query.prefix)) narrowed.prefix = token_.prefix;
   narrowed.may_raise_protocol = query.may_raise_protocol && has_role(Role::write);
-  return authorize(Role::read, narrowed.prefix) ? table_.read_changes(narrowed, std::move(handler)) : deny(handler);
+  return authorize(Role::read, narrowed.prefix) ? inner().read_changes(narrowed, std::move(handler)) : deny(handler);
 }
 
 std::shared_ptr<dht::pubsub::Broker> Account::do_broker() {
-  return std::make_shared<AccountBroker>(*this, dht::pubsub::broker_of(table_));
+  return std::make_shared<AccountBroker>(*this, dht::pubsub::broker_of(inner()));
 }
 
 }  // namespace dhtd::access

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <utility>
 
-#include <dht/table.h>
+#include <dht/table_decorator.h>
 
 #include "access/audit_log.h"
 #include "access/database.h"
@@ -21,7 +21,7 @@
 
 namespace dhtd::access {
 
-class Account final : private dht::Table {
+class Account final : private dht::TableDecorator {
  public:
   /// `table` and `audit` must outlive this object. For `reason` see `refusal_reason`.
   Account(dht::Table& table, AuditLog& audit, Token token, RefusalReason reason = RefusalReason::role);
@@ -39,7 +39,7 @@ class Account final : private dht::Table {
   bool authorize(Role needed, std::string_view key) const;
 
   /// An operation that is not allowed fails with Errc::access_denied. A listing or watch has only the allowed keys.
-  dht::Table& table() noexcept { return has_role(Role::write) && token_.prefix.empty() ? table_ : *this; }
+  dht::Table& table() noexcept { return has_role(Role::write) && token_.prefix.empty() ? inner() : *this; }
   /// The same for the keys of a database. The token's prefix applies to the keys without that of the database.
   dht::Table& table(Database database) { return database.has_prefix() ? prefixed_table(database) : table(); }
   /// Never null. Unlike that of `table()`, it always ends its subscriptions when the token is revoked.
@@ -62,14 +62,13 @@ class Account final : private dht::Table {
                            dht::TablePageHandler handler) override;
   dht::OperationId do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) override;
   std::shared_ptr<dht::pubsub::Broker> do_broker() override;
-  void do_cancel(dht::OperationId operation) override { table_.cancel(operation); }
-  void do_expect(std::span<const std::string_view> keys) override { table_.expect(keys); }
+  /// Empty, because the cause describes the cluster, which the token may have no right to see.
+  std::string do_explain(std::error_code /*error*/) const override { return {}; }
 
   dht::Table& prefixed_table(Database database);
 
   struct InDatabase;
 
-  dht::Table& table_;
   AuditLog& audit_;
   const Token token_;
   const RefusalReason reason_;

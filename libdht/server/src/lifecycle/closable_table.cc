@@ -50,36 +50,36 @@ dht::OperationId ClosableTable::forward(dht::Function<void(std::error_code, Resu
 
 dht::OperationId ClosableTable::do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) {
   return forward(std::move(handler), kReadOwnCopy,
-                 [&](dht::GetHandler done) { return table_.get(key, options, std::move(done)); });
+                 [&](dht::GetHandler done) { return inner().get(key, options, std::move(done)); });
 }
 
 dht::OperationId ClosableTable::do_write(const dht::WriteRequest& request, const dht::WriteOptions& options,
                                          dht::WriteHandler handler) {
   return forward(std::move(handler), kWroteOwnCopy,
-                 [&](dht::WriteHandler done) { return table_.write(request, options, std::move(done)); });
+                 [&](dht::WriteHandler done) { return inner().write(request, options, std::move(done)); });
 }
 
 dht::OperationId ClosableTable::do_transact(std::span<const dht::TransactionStep> steps,
                                             const dht::TransactionOptions& options, dht::TransactionHandler handler) {
   return forward(std::move(handler), kWroteOwnCopy,
-                 [&](dht::TransactionHandler done) { return table_.transact(steps, options, std::move(done)); });
+                 [&](dht::TransactionHandler done) { return inner().transact(steps, options, std::move(done)); });
 }
 
 dht::OperationId ClosableTable::do_list(dht::TableCursor from, const dht::ListOptions& options,
                                         dht::TablePageHandler handler) {
   return forward(std::move(handler), kReadOwnCopy,
-                 [&](dht::TablePageHandler done) { return table_.list(from, options, std::move(done)); });
+                 [&](dht::TablePageHandler done) { return inner().list(from, options, std::move(done)); });
 }
 
 dht::OperationId ClosableTable::do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) {
   return forward(std::move(handler), kReadOwnCopy,
-                 [&](dht::ChangePageHandler done) { return table_.read_changes(query, std::move(done)); });
+                 [&](dht::ChangePageHandler done) { return inner().read_changes(query, std::move(done)); });
 }
 
 std::shared_ptr<dht::pubsub::Broker> ClosableTable::do_broker() {
   const bool is_open =
       (state() == ServiceState::serving && !has_left_) || (state() != ServiceState::left && is_in_cluster());
-  return is_open ? table_.broker() : dht::pubsub::stopped_broker();
+  return is_open ? inner().broker() : dht::pubsub::stopped_broker();
 }
 
 }  // namespace dhtd

@@ -18,20 +18,20 @@
 
 #include <dht/error.h>
 #include <dht/function.h>
-#include <dht/table.h>
+#include <dht/table_decorator.h>
 
 #include "admin/cluster_admin.h"
 #include "admin/service_state.h"
 
 namespace dhtd {
 
-class ClosableTable final : public dht::Table {
+class ClosableTable final : public dht::TableDecorator {
  public:
   /// `table`, `admin` and `state` must outlive this object. With `has_left` (dht::Node::has_left) the table also
   /// refuses the copy of a node that goes on running after a leave.
   ClosableTable(dht::Table& table, const ClusterAdmin& admin, const SharedServiceState& state,
                 std::function<bool()> has_left = {}) noexcept
-      : table_(table), admin_(admin), state_(state), has_left_(std::move(has_left)) {}
+      : TableDecorator(table), admin_(admin), state_(state), has_left_(std::move(has_left)) {}
 
   /// Notes which cluster the node leaves. Call this just before the node begins to leave, while `state` is still
   /// `serving`.
@@ -46,11 +46,9 @@ class ClosableTable final : public dht::Table {
   dht::OperationId do_list(dht::TableCursor from, const dht::ListOptions& options,
                            dht::TablePageHandler handler) override;
   dht::OperationId do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) override;
-  std::string do_explain(std::error_code error) const override { return table_.explain(error); }
   std::shared_ptr<dht::pubsub::Broker> do_broker() override;
-  void do_cancel(dht::OperationId operation) override { table_.cancel(operation); }
   void do_expect(std::span<const std::string_view> keys) override {
-    if (state() != ServiceState::left) table_.expect(keys);
+    if (state() != ServiceState::left) inner().expect(keys);
   }
 
   /// Calls `begin` with a handler, unless the operation must be refused. If the result may come from this node's own
@@ -61,7 +59,6 @@ class ClosableTable final : public dht::Table {
   ServiceState state() const noexcept { return state_.load(std::memory_order_acquire); }
   bool is_in_cluster() const;
 
-  dht::Table& table_;
   const ClusterAdmin& admin_;
   const SharedServiceState& state_;
   const std::function<bool()> has_left_;

@@ -1,4 +1,5 @@
 // StableTable: the table of a server's program. It stays the same object while the tables behind it come and go.
+// It is no TableDecorator, because every call must pass the gate, and a blocking call must not wait inside it.
 //
 // Thread rule: as in dht::Table. One thread calls `attach` and `detach`, outside of any operation.
 #pragma once

@@ -3,49 +3,38 @@
 #include <string>
 #include <utility>
 
+#include <dht/table_decorator.h>
 #include <dht/testing/cluster.h>
 
 #include "base/assert.h"
 
 namespace dht::testing {
 
+/// A base class, so that the client exists before the decorator refers to it.
+struct SimulatedClient {
+  SimulatedClient(Timeline& timeline, std::uint64_t seed, std::unique_ptr<Transport> its_transport,
+                  ClientOptions options)
+      : scheduler(timeline, seed),
+        transport(std::move(its_transport)),
+        client(std::move(options), {.scheduler = &scheduler, .transport = transport.get()}) {}
+
+  ManualScheduler scheduler;
+  std::unique_ptr<Transport> transport;
+  Client client;
+};
+
 /// A Client with its parts. Its blocking calls run virtual time.
-class Cluster::ClientProcess final : public Table {
+class Cluster::ClientProcess final : private SimulatedClient, public TableDecorator {
  public:
   ClientProcess(Cluster& cluster, std::uint64_t seed, const Address& address, ClientOptions options)
-      : scheduler_(cluster.timeline_, seed),
-        transport_(cluster.network_.make_transport(address)),
-        client_(std::move(options), {.scheduler = &scheduler_, .transport = transport_.get()}) {}
+      : SimulatedClient(cluster.timeline_, seed, cluster.network_.make_transport(address), std::move(options)),
+        TableDecorator(client) {}
 
  private:
-  OperationId do_get(std::string_view key, const ReadOptions& options, GetHandler handler) override {
-    return client_.get(key, options, std::move(handler));
-  }
-  OperationId do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) override {
-    return client_.write(request, options, std::move(handler));
-  }
-  OperationId do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
-                          TransactionHandler handler) override {
-    return client_.transact(steps, options, std::move(handler));
-  }
-  OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override {
-    return client_.list(from, options, std::move(handler));
-  }
-  OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override {
-    return client_.read_changes(query, std::move(handler));
-  }
-  std::shared_ptr<pubsub::Broker> do_broker() override { return client_.broker(); }
-  void do_cancel(OperationId operation) override { client_.cancel(operation); }
-  std::string do_explain(std::error_code error) const override { return client_.explain(error); }
-  Scheduler* do_time_source() override { return &scheduler_; }
   void do_wait(WaitableEvent& completion) override {
-    const bool is_answered = scheduler_.run_until([&] { return completion.is_done(); });
+    const bool is_answered = scheduler.run_until([&] { return completion.is_done(); });
     DHT_ASSERT(is_answered);
   }
-
-  ManualScheduler scheduler_;
-  std::unique_ptr<Transport> transport_;
-  Client client_;
 };
 
 Table& Cluster::add_client(ClientOptions options) {

@@ -1,0 +1,53 @@
+// TableDecorator: a Table that forwards every call to another one. Derive from it, and override only what differs.
+//
+// A decorator that changes keys or limits access must override each function that reaches entries or channels.
+//
+// Thread rule: as for the inner table, which must outlive this object.
+#pragma once
+
+#include <concepts>
+#include <utility>
+
+#include <dht/table.h>
+
+namespace dht {
+
+class TableDecorator : public Table {
+ public:
+  explicit TableDecorator(Table& table) noexcept : inner_(table) {}
+  /// Wraps another decorator. Otherwise the copy constructor would match, and skip the overrides of `table`.
+  explicit TableDecorator(std::derived_from<TableDecorator> auto& table) noexcept : inner_(table) {}
+
+ protected:
+  Table& inner() const noexcept { return inner_; }
+
+  OperationId do_get(std::string_view key, const ReadOptions& options, GetHandler handler) override {
+    return inner_.do_get(key, options, std::move(handler));
+  }
+  OperationId do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) override {
+    return inner_.do_write(request, options, std::move(handler));
+  }
+  OperationId do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
+                          TransactionHandler handler) override {
+    return inner_.do_transact(steps, options, std::move(handler));
+  }
+  OperationId do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) override {
+    return inner_.do_list(from, options, std::move(handler));
+  }
+  OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler) override {
+    return inner_.do_read_changes(query, std::move(handler));
+  }
+  std::shared_ptr<pubsub::Broker> do_broker() override { return inner_.do_broker(); }
+  void do_cancel(OperationId operation) override { inner_.do_cancel(operation); }
+  void do_expect(std::span<const std::string_view> keys) override { inner_.do_expect(keys); }
+  std::string do_explain(std::error_code error) const override { return inner_.do_explain(error); }
+  Scheduler* do_time_source() override { return inner_.do_time_source(); }
+  bool do_is_private_copy() const override { return inner_.do_is_private_copy(); }
+  void do_wait(WaitableEvent& completion) override { inner_.do_wait(completion); }
+  bool runs_on_this_thread() const noexcept override { return inner_.runs_on_this_thread(); }
+
+ private:
+  Table& inner_;
+};
+
+}  // namespace dht
