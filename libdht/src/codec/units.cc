@@ -7,8 +7,12 @@
 
 #include <dht/units.h>
 
+#include "base/letter_case.h"
+
 namespace dht {
 namespace {
+
+using base::equal_ignoring_case;
 
 constexpr std::string_view kSpacing = " \t";
 
@@ -28,14 +32,6 @@ constexpr TimeUnit kTimeUnits[] = {
 std::string_view without_spacing(std::string_view text) noexcept {
   text.remove_prefix(std::min(text.find_first_not_of(kSpacing), text.size()));
   return text.substr(0, text.find_last_not_of(kSpacing) + 1);
-}
-
-bool is_same_letter(char lower, char any) noexcept {
-  return lower == (any >= 'A' && any <= 'Z' ? any - 'A' + 'a' : any);
-}
-
-bool is_named(std::string_view lower, std::string_view any) noexcept {
-  return std::ranges::equal(lower, any, is_same_letter);
 }
 
 /// A number, and the word after it.
@@ -59,12 +55,15 @@ std::optional<Quantity> take_quantity(std::string_view& text) noexcept {
 }
 
 std::optional<unsigned> shift_of_size_unit(std::string_view unit) noexcept {
-  if (is_named("b", unit) || is_named("byte", unit) || is_named("bytes", unit)) return 0;
+  if (equal_ignoring_case("b", unit) || equal_ignoring_case("byte", unit) || equal_ignoring_case("bytes", unit))
+    return 0;
   constexpr std::string_view kLetters = "kmgt";
   for (unsigned i = 0; i < kLetters.size(); ++i) {
-    if (unit.empty() || !is_same_letter(kLetters[i], unit.front())) continue;
+    if (unit.empty() || kLetters[i] != base::to_lower(unit.front())) continue;
     const std::string_view rest = unit.substr(1);
-    if (rest.empty() || is_named("b", rest) || is_named("i", rest) || is_named("ib", rest)) return 10 * (i + 1);
+    if (rest.empty() || equal_ignoring_case("b", rest) || equal_ignoring_case("i", rest) ||
+        equal_ignoring_case("ib", rest))
+      return 10 * (i + 1);
   }
   return std::nullopt;
 }
@@ -72,7 +71,7 @@ std::optional<unsigned> shift_of_size_unit(std::string_view unit) noexcept {
 std::optional<double> microseconds_in(std::string_view unit) noexcept {
   for (const TimeUnit& known : kTimeUnits) {
     for (std::string_view names = known.names.substr(1); !names.empty(); names.remove_prefix(names.find(' ') + 1)) {
-      if (is_named(names.substr(0, names.find(' ')), unit)) return known.microseconds;
+      if (equal_ignoring_case(names.substr(0, names.find(' ')), unit)) return known.microseconds;
     }
   }
   return std::nullopt;
@@ -83,7 +82,7 @@ std::optional<double> microseconds_in(std::string_view unit) noexcept {
 std::optional<std::uint64_t> parse_count(std::string_view text) noexcept {
   text = without_spacing(text);
   if (text.starts_with('+')) text.remove_prefix(1);
-  const bool is_hexadecimal = is_named("0x", text.substr(0, 2));
+  const bool is_hexadecimal = equal_ignoring_case("0x", text.substr(0, 2));
   if (is_hexadecimal) text.remove_prefix(2);
   std::uint64_t count = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count, is_hexadecimal ? 16 : 10);

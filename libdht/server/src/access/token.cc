@@ -12,6 +12,8 @@
 
 #include <dht/text.h>
 
+#include "base/letter_case.h"
+
 namespace dhtd::access {
 namespace {
 
@@ -38,7 +40,7 @@ Token to_token(std::vector<std::string> words) {
   if (words.size() > 4 && words[4].starts_with('#')) words.resize(4);
   if (words.size() != 4) throw std::invalid_argument("a line must have four words: NAME ROLE PREFIX SHA256");
   for (std::string* word : {&words[1], &words[3]})
-    std::ranges::transform(*word, word->begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+    *word = dht::base::to_lower(*word);
   const auto role = std::find(kRoleNames.begin() + 1, kRoleNames.end(), words[1]);
   if (role == kRoleNames.end()) throw std::invalid_argument("the role must be read, write or operate");
   Token token{words[0], static_cast<Role>(role - kRoleNames.begin()), words[2] == "*" ? "" : words[2], words[3]};

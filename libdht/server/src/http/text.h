@@ -3,15 +3,14 @@
 // Thread rule: pure functions.
 #pragma once
 
-#include <string>
 #include <string_view>
+
+#include "base/letter_case.h"
 
 namespace dhtd::http {
 
-/// True if both texts are equal. Ignores the case of ASCII letters only, as HTTP does.
-bool equal_ignoring_case(std::string_view a, std::string_view b) noexcept;
-
-std::string to_lower(std::string_view text);
+using dht::base::equal_ignoring_case;
+using dht::base::to_lower;
 
 /// Removes spaces and tabs at both ends.
 std::string_view trim(std::string_view text) noexcept;

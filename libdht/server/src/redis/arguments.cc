@@ -20,13 +20,6 @@ CommandError wrong_number_of_arguments(std::string_view command) {
   return CommandError("ERR wrong number of arguments for '" + std::string(command) + "' command");
 }
 
-std::string to_lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower)
-    c = to_lower(c);
-  return lower;
-}
-
 std::int64_t to_integer(std::string_view argument, const char* error) {
   const auto number = dht::base::parse_integer(argument);
   if (!number) throw CommandError(error);

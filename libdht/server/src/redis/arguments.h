@@ -13,10 +13,12 @@
 #include <vector>
 
 #include "base/glob_pattern.h"
+#include "base/letter_case.h"
 
 namespace dhtd::redis {
 
 using dht::base::GlobPattern;
+using dht::base::to_lower;
 using Arguments = std::span<const std::string_view>;
 
 /// A copy of arguments, for a command that needs them later. The views stay valid when the object moves.
@@ -53,8 +55,6 @@ inline constexpr const char* kForgedValue =
     "the entry with COPY or over HTTP.";
 CommandError wrong_number_of_arguments(std::string_view command);
 
-constexpr char to_lower(char c) noexcept { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-std::string to_lower(std::string_view text);
 /// True if `argument` is `word` in any letter case. `word` must be in lower case.
 inline bool is_word(std::string_view argument, std::string_view word) noexcept {
   return std::ranges::equal(argument, word, [](char a, char b) { return to_lower(a) == b; });
