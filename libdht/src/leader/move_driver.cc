@@ -263,7 +263,7 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
     if (!is_alive(change.map(), record.primary, inputs)) continue;
     // The partitions of an excluded primary wait for no absent member, because its fault delays their requests.
     if (const auto until = awaited.until(p, record); until && !inputs.exclusions.is_drained(record.primary)) {
-      retry_at_ = std::min(retry_at_.value_or(*until), *until);
+      retry_by(*until);
       continue;
     }
     const auto living = std::count_if(record.backups.begin(), record.backups.end(),
@@ -289,7 +289,7 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
   }
   if (awaits_old_copy(p, record.primary, wanted.front(), inputs)) {
     ++moves_left_[wanted.front()];
-    retry_at_ = std::min(retry_at_.value_or(Instant{Duration::max()}), inputs.now + kFirstBackOff);
+    retry_by(inputs.now + kFirstBackOff);
     return;
   }
   avoid_broken_links(p, change.map(), inputs, wanted);
@@ -312,10 +312,12 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
   }
 }
 
+void MoveDriver::retry_by(Instant time) { retry_at_ = std::min(retry_at_.value_or(time), time); }
+
 bool MoveDriver::is_held_off(NodeId target, Instant now) {
   const auto back_off = back_offs_.find(target);
   if (back_off == back_offs_.end() || now >= back_off->second.until) return false;
-  retry_at_ = std::min(retry_at_.value_or(back_off->second.until), back_off->second.until);
+  retry_by(back_off->second.until);
   return true;
 }
 

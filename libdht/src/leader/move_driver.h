@@ -85,6 +85,7 @@ class MoveDriver {
   static void trim(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
   void begin_partition(PartitionId partition, const PartitionReport* report, const MoveInputs& inputs,
                        MapChange& change, std::map<NodeId, std::uint32_t>& under_way);
+  void retry_by(Instant time);
   bool is_held_off(NodeId target, Instant now);
   bool was_ordered(PartitionId partition, Epoch epoch) const;
   static NodeId successor_of(const PartitionStatus& at, const MoveInputs& inputs, const ClusterMap& map);
