@@ -26,6 +26,8 @@ struct BodyPiece {
 };
 using BodyPieceHandler = dht::Function<void(BodyPiece)>;
 
+inline BodyPiece failed_piece(const HttpFailure& failure) { return {.bytes = to_json(failure), .failure = failure}; }
+
 class BodySource {
  public:
   virtual ~BodySource() = default;

@@ -21,23 +21,20 @@ class ExportSource final : public http::BodySource {
       : table_(table), admin_(admin), clock_(clock), prefix_(std::move(prefix)) {}
 
   void next(http::BodyPieceHandler handler) override {
-    table_.list(
-        from_, {.prefix = prefix_},
-        [this, handler = std::move(handler)](std::error_code error, const dht::TablePage& page) mutable {
-          handler(error ? end_with(describe_table_error(error, admin_)) : take(page));  // may destroy this object
-        });
+    table_.list(from_, {.prefix = prefix_},
+                [this, handler = std::move(handler)](std::error_code error, const dht::TablePage& page) mutable {
+                  handler(error ? http::failed_piece(describe_table_error(error, admin_))
+                                : take(page));  // may destroy this object
+                });
   }
 
  private:
-  static http::BodyPiece end_with(const http::HttpFailure& failure) {
-    return {.bytes = http::to_json(failure), .failure = failure};
-  }
-
   http::BodyPiece take(const dht::TablePage& page) {
     // Fail if the cluster has changed. Otherwise the export would mix two tables, and still look complete.
     if (admin_.map()->cluster != cluster_) {
-      return end_with({503, "cluster_changed",
-                       "This node has joined or left a cluster during the export. Export again, from a member."});
+      return http::failed_piece(
+          {503, "cluster_changed",
+           "This node has joined or left a cluster during the export. Export again, from a member."});
     }
     const std::int64_t now_ms = clock_().time_since_epoch() / std::chrono::milliseconds(1);
     http::BodyPiece piece{.last = page.next == 0};

@@ -32,18 +32,14 @@ class SnapshotSource final : public http::BodySource {
   void next(http::BodyPieceHandler handler) override {
     reader_.next(
         [this, handler = std::move(handler)](const dht::Status& status, dht::client::SnapshotPage page) mutable {
-          handler(status ? end_with(describe_watch_error(status, admin_))
+          handler(status ? http::failed_piece(describe_watch_error(status, admin_))
                          : take(std::move(page)));  // may destroy this object
         });
   }
 
  private:
-  static http::BodyPiece end_with(const http::HttpFailure& failure) {
-    return {.bytes = http::to_json(failure), .failure = failure};
-  }
-
   http::BodyPiece take(dht::client::SnapshotPage page) {
-    if (account_.is_revoked()) return end_with(token_revoked());
+    if (account_.is_revoked()) return http::failed_piece(token_revoked());
     const std::int64_t now_ms = clock_().time_since_epoch() / std::chrono::milliseconds(1);
     http::BodyPiece piece{.last = page.is_last};
     std::string& out = piece.bytes;
