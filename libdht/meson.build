@@ -17,6 +17,8 @@ subdir('src/pubsub')
 subdir('src/net')
 subdir('src/node')
 subdir('src/client')
+subdir('src/client_server')
+subdir('src/coordination')
 
 # Before 1.0 each minor version may change the binary interface, so the name of a shared library has both numbers.
 version_parts = meson.project_version().split('.')
@@ -28,7 +30,7 @@ program_rpath = get_option('default_library') == 'static' ? '' : get_option('pre
 
 dht_parts = [dht_base_lib, dht_codec_lib, dht_map_lib, dht_wire_lib, dht_agreement_lib, dht_lease_lib, dht_plan_lib,
              dht_leader_lib, dht_membership_lib, dht_replica_lib, dht_storage_lib, dht_pubsub_lib, dht_net_lib,
-             dht_node_lib, dht_client_lib]
+             dht_node_lib, dht_client_lib, dht_client_server_lib, dht_coordination_lib]
 dht_lib = library('dht', link_whole: dht_parts, dependencies: [fmt_dep, threads_dep], kwargs: installed_library)
 install_subdir('include/dht', install_dir: get_option('includedir'), install_tag: 'devel')
 

@@ -7,7 +7,7 @@
 
 #include <benchmark/benchmark.h>
 
-#include "wire/data.h"
+#include "../request_bytes.h"
 #include "wire/frame.h"
 #include "wire/message_type.h"
 #include "wire/stream.h"
@@ -15,6 +15,8 @@
 namespace dht::wire {
 
 namespace {
+
+using namespace request;
 
 constexpr std::string_view kKey = "key:000000000001";
 
@@ -24,15 +26,14 @@ std::string value_of(const benchmark::State& state) {
 
 RequestHeader request_header() { return {.request = 123'456, .deadline_ms = 5000, .partition = 700, .revision = 45}; }
 
-GetMessage get_message() { return {.header = request_header(), .key = kKey}; }
+Request<Get> get_message() { return {request_header(), {kKey}}; }
 
-WriteMessage put_message(std::string_view value) {
-  return {.header = request_header(), .request = {WriteRequest::Kind::put, kKey, value}};
+Request<Write> put_message(std::string_view value) {
+  return {request_header(), {{WriteRequest::Kind::put, kKey, value}}};
 }
 
-GetReply get_reply(std::string_view value) {
-  return {
-      .header = {.request = 123'456, .revision = 45}, .found = true, .version = 0x19'0000'0000'0001, .value = value};
+Reply<Get> get_reply(std::string_view value) {
+  return {.header = {.request = 123'456, .revision = 45}, .result = Entry{Value(value), 0x19'0000'0000'0001}};
 }
 
 /// One live write, as a primary sends it to a backup.
@@ -81,7 +82,9 @@ void read(benchmark::State& state, MessageType type, Lane lane, const Message& m
 void write_get(benchmark::State& state) { write(state, MessageType::get, Lane::request, get_message()); }
 BENCHMARK(write_get);
 
-void read_get(benchmark::State& state) { read(state, MessageType::get, Lane::request, get_message(), decode_get); }
+void read_get(benchmark::State& state) {
+  read(state, MessageType::get, Lane::request, get_message(), decode_request<Get>);
+}
 BENCHMARK(read_get);
 
 void write_get_reply(benchmark::State& state) {
@@ -92,7 +95,7 @@ BENCHMARK(write_get_reply)->Arg(100)->Arg(65536);
 
 void read_get_reply(benchmark::State& state) {
   const std::string value = value_of(state);
-  read(state, MessageType::get_reply, Lane::request, get_reply(value), decode_get_reply);
+  read(state, MessageType::get_reply, Lane::request, get_reply(value), decode_reply<Get>);
 }
 BENCHMARK(read_get_reply)->Arg(100)->Arg(65536);
 
@@ -104,7 +107,7 @@ BENCHMARK(write_put)->Arg(100)->Arg(65536);
 
 void read_put(benchmark::State& state) {
   const std::string value = value_of(state);
-  read(state, MessageType::write, Lane::request, put_message(value), decode_write);
+  read(state, MessageType::write, Lane::request, put_message(value), decode_request<Write>);
 }
 BENCHMARK(read_put)->Arg(100)->Arg(65536);
 

@@ -11,10 +11,9 @@
 
 #include <doctest/doctest.h>
 
+#include "../request_bytes.h"
 #include "wire/control.h"
-#include "wire/data.h"
 #include "wire/handshake.h"
-#include "wire/transaction.h"
 
 namespace dht::wire {
 
@@ -23,25 +22,34 @@ inline auto fields(const Hello& m) {
                   m.wanted_node, m.lane, m.nonce);
 }
 inline auto fields(const HelloReply& m) { return std::tie(m.version, m.verdict, m.node, m.cluster, m.nonce); }
-inline auto fields(const GetMessage& m) { return std::tie(m.header, m.key, m.changed_from); }
-inline auto fields(const WriteMessage& m) {
-  return std::tie(m.header, m.request.kind, m.request.key, m.request.value, m.precondition, m.ttl);
+template <typename Kind>
+auto fields(const request::Request<Kind>& m) {
+  return std::tie(m.header, m.body);
 }
-inline auto fields(const MergeMessage& m) { return std::tie(m.header, m.batch); }
-inline auto fields(const DropCopiesMessage& m) { return std::tie(m.header, m.cluster); }
-inline auto fields(const BodyMessage& m) { return std::tie(m.header, m.body); }
-inline auto fields(const BodyReply& m) { return std::tie(m.header, m.body); }
+template <typename Kind>
+auto fields(const request::Reply<Kind>& m) {
+  return std::tie(m.header, m.result);
+}
+inline auto fields(const request::Get& m) { return std::tie(m.key, m.changed_from); }
+inline auto fields(const request::Write& m) {
+  return std::tie(m.request.kind, m.request.key, m.request.value, m.precondition, m.ttl);
+}
+inline auto fields(const request::Merge& m) { return std::tie(m.batch); }
+inline auto fields(const request::DropCopies& m) { return std::tie(m.cluster); }
+inline auto fields(const request::Transact& m) { return std::tie(m.owned); }
+inline auto fields(const request::Poll& m) { return std::tie(m.query); }
+inline auto fields(const request::Hold& m) { return std::tie(m.id, m.releases); }
+inline auto fields(const request::ReadChanges& m) {
+  const ChangeQuery& q = m.query;
+  return std::tie(q.prefix, q.cursor, q.token, q.with_values, q.catches_up, q.may_raise_protocol, q.wait);
+}
 inline auto fields(const TransactionStep& m) {
   return std::tie(m.action, m.key, m.value, m.amount, m.condition, m.skips, m.ttl, m.only_if, m.returns);
 }
-inline auto fields(const ListRequest& m) {
+inline auto fields(const request::ListPartition& m) {
   return std::tie(m.from, m.page_bytes, m.page_entries, m.with_values, m.only_counts, m.prefix);
 }
-inline auto fields(const GetReply& m) { return std::tie(m.header, m.found, m.version, m.ttl, m.value); }
-inline auto fields(const WriteReply& m) { return std::tie(m.header, m.result); }
-inline auto fields(const DoneReply& m) { return std::tie(m.header); }
-inline auto fields(const TransactReply& m) { return std::tie(m.header, m.result); }
-inline auto fields(const ListReply& m) { return std::tie(m.header, m.page.entries, m.page.next, m.page.count); }
+inline auto fields(const request::PartitionPage& m) { return std::tie(m.entries, m.next, m.count); }
 inline auto fields(const VoterReply& m) {
   return std::tie(m.yes, m.promised, m.accepted, m.revision, m.leader_term, m.voters, m.next_voters, m.map,
                   m.confirmed_ms_ago);

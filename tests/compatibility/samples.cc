@@ -23,6 +23,7 @@ namespace dht::wire {
 namespace {
 
 using namespace std::literals;
+using namespace request;
 
 constexpr std::string_view kKey = "key\0\xff"sv;
 constexpr Version kVersion = 0x0102030405060708;
@@ -48,6 +49,12 @@ std::string payload_of(const Message& message) {
 template <typename Message>
 WireSample sample_of(Decoder<Message> decode, const Message& message) {
   return {payload_of(message), [=](std::string_view bytes) { check_same(decode(bytes), std::optional(message)); }};
+}
+
+/// The sample without the header of its message.
+WireSample body_of(const WireSample& message, const std::string& header) {
+  return {message.bytes.substr(header.size()),
+          [=](std::string_view bytes) { message.check_decoding(header + std::string(bytes)); }};
 }
 
 template <typename Number>
@@ -114,13 +121,13 @@ StreamPiece sample_piece(PieceKind kind, std::vector<RangeDigest> ranges) {
           .ranges = std::move(ranges)};
 }
 
-constexpr ListRequest kListRequest{
+constexpr ListPartition kListRequest{
     .from = 61, .page_bytes = 62, .page_entries = 63, .with_values = false, .only_counts = true, .prefix = kKey};
 
 constexpr ChangeStamp kStamp{.revision = 81, .tick = 82};
 constexpr PollRequest kPollRequest{
     .prefix = kKey, .feed = 61, .after = kStamp, .position = 62, .page_bytes = 63, .wait_ms = 64, .with_values = false};
-constexpr HoldRequest kHoldRequest{.id = 61, .releases = true};
+constexpr Hold kHoldRequest{.id = 61, .releases = true};
 
 JournalRecord sample_record() { return {{kStamp, ChangeCause::eviction}, sample_changes()}; }
 
@@ -133,62 +140,64 @@ StreamPiece sample_journal_piece() {
 
 /// The switch has no default, so a new message type does not compile until it has a sample.
 void add_messages(WireSamples& all, MessageType type) {
-  static const std::string steps = encode(sample_steps());
-  static const std::string list_request = encode(kListRequest);
   const auto add = [&](const char* name, const WireSample& payload, Lane lane = Lane::request) {
     all[name] = in_frame(static_cast<std::uint16_t>(type), lane, payload);
   };
+  const auto add_with_body = [&](const char* name, const WireSample& payload) {
+    add(name, payload);
+    all[name + ".body"s] = body_of(payload, encode(kRequest));
+  };
   switch (type) {
     case MessageType::get:
-      add("get", sample_of(decode_get, {kRequest, kKey}));
-      add("get.waiting", sample_of(decode_get, {kRequest, kKey, kVersion}));
+      add("get", sample_of(decode_request<Get>, {kRequest, {kKey}}));
+      add("get.waiting", sample_of(decode_request<Get>, {kRequest, {kKey, kVersion}}));
       break;
     case MessageType::write:
       add("write.put",
-          sample_of(decode_write,
-                    {kRequest, {WriteRequest::Kind::put, kKey, "value"}, Precondition::matches(kVersion), 71ms}));
-      add("write.erase", sample_of(decode_write, {kRequest, {WriteRequest::Kind::erase, kKey, ""}}));
+          sample_of(decode_request<Write>,
+                    {kRequest, {{WriteRequest::Kind::put, kKey, "value"}, Precondition::matches(kVersion), 71ms}}));
+      add("write.erase", sample_of(decode_request<Write>, {kRequest, {{WriteRequest::Kind::erase, kKey, ""}}}));
       break;
     case MessageType::merge:
-      add("merge", sample_of(decode_merge, {kRequest, {NodeId{71}, ClusterId{72}, 73, sample_changes(), 74}}));
+      add("merge",
+          sample_of(decode_request<Merge>, {kRequest, {{NodeId{71}, ClusterId{72}, 73, sample_changes(), 74}}}));
       break;
     case MessageType::drop_copies:
-      add("drop_copies", sample_of(decode_drop_copies, {kRequest, ClusterId{71}}));
+      add("drop_copies", sample_of(decode_request<DropCopies>, {kRequest, {ClusterId{71}}}));
       break;
     case MessageType::get_reply:
-      add("get_reply.absent", sample_of(decode_get_reply, {kDone}));
-      add("get_reply.found", sample_of(decode_get_reply, {kDone, true, kVersion, std::nullopt, "value"}));
-      add("get_reply.ends", sample_of(decode_get_reply, {kDone, true, kVersion, 71ms, "value"}));
+      add("get_reply.absent", sample_of(decode_reply<Get>, {kDone}));
+      add("get_reply.found", sample_of(decode_reply<Get>, {kDone, Entry{Value("value"), kVersion}}));
+      add("get_reply.ends", sample_of(decode_reply<Get>, {kDone, Entry{Value("value"), kVersion, 71ms}}));
       break;
     case MessageType::write_reply:
-      add("write_reply", sample_of(decode_write_reply, {kDone, {kVersion, true}}));
+      add("write_reply", sample_of(decode_reply<Write>, {kDone, {kVersion, true}}));
       break;
     case MessageType::done_reply:
-      add("done_reply.failed", sample_of(decode_done_reply, {kFailed}));
-      add("done_reply.wrong_node", sample_of(decode_done_reply, {{.code = ReplyHeader::Code::wrong_node}}));
+      add("done_reply.failed", sample_of(decode_reply<Merge>, {kFailed}));
+      add("done_reply.wrong_node", sample_of(decode_reply<Merge>, {{.code = ReplyHeader::Code::wrong_node}}));
       break;
     case MessageType::transact:
-      add("transact", sample_of(decode_body_message, {kRequest, steps}));
-      all["transact.body"] = sample_of(decode_steps, sample_steps());
-      all["transact.edit"] = sample_of(decode_steps, sample_edits());
+      add_with_body("transact", sample_of(decode_request<Transact>, {kRequest, {.owned = sample_steps()}}));
+      all["transact.edit"] =
+          body_of(sample_of(decode_request<Transact>, {kRequest, {.owned = sample_edits()}}), encode(kRequest));
       break;
     case MessageType::list:
-      add("list", sample_of(decode_body_message, {kRequest, list_request}));
-      all["list.body"] = sample_of(decode_list_request, kListRequest);
+      add_with_body("list", sample_of(decode_request<ListPartition>, {kRequest, kListRequest}));
       break;
     case MessageType::transact_reply: {
       const std::vector<StepResult> results{
           {true, true, kVersion, 71ms, Value("value")}, {.is_done = true}, {.existed = true}};
-      add("transact_reply", sample_of(decode_transact_reply, {kDone, {.steps = results}}));
+      add("transact_reply", sample_of(decode_reply<Transact>, {kDone, {.steps = results}}));
       add("transact_reply.skipped",
-          sample_of(decode_transact_reply, {kDone, {.steps = {{.error = Errc::wrong_type}}}}));
-      add("transact_reply.failed", sample_of(decode_transact_reply, {kFailed, {.failed_step = 4}}));
+          sample_of(decode_reply<Transact>, {kDone, {.steps = {{.error = Errc::wrong_type}}}}));
+      add("transact_reply.failed", sample_of(decode_reply<Transact>, {kFailed, {.failed_step = 4}}));
       break;
     }
     case MessageType::list_reply: {
       const std::vector<ListedEntry> entries{{"ends", {Value("1"), 71, 72ms}}, {"stays", {Value("2"), 73}}};
-      add("list_reply", sample_of(decode_list_reply, {kDone, {.entries = entries, .next = 74, .count = 75}}));
-      add("list_reply.end", sample_of(decode_list_reply, {kDone, {.next = kScanEnd}}));
+      add("list_reply", sample_of(decode_reply<ListPartition>, {kDone, {.entries = entries, .next = 74, .count = 75}}));
+      add("list_reply.end", sample_of(decode_reply<ListPartition>, {kDone, {.next = kScanEnd}}));
       break;
     }
     case MessageType::stream_piece:
@@ -217,23 +226,21 @@ void add_messages(WireSamples& all, MessageType type) {
       add("answer", sample_of(decode_answer, sample_answer()), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;
-    case MessageType::poll: {
-      static const std::string body = encode(kPollRequest);
-      add("poll", sample_of(decode_body_message, {kRequest, body}));
-      all["poll.body"] = sample_of(decode_poll_request, kPollRequest);
+    case MessageType::poll:
+      add_with_body("poll", sample_of(decode_request<Poll>, {kRequest, {kPollRequest}}));
       break;
-    }
-    case MessageType::hold: {
-      static const std::string body = encode(kHoldRequest);
-      add("hold", sample_of(decode_body_message, {kRequest, body}));
-      all["hold.body"] = sample_of(decode_hold_request, kHoldRequest);
+    case MessageType::hold:
+      add_with_body("hold", sample_of(decode_request<Hold>, {kRequest, kHoldRequest}));
       break;
-    }
     case MessageType::body_reply:
-      add("body_reply", sample_of(decode_body_reply, {kDone, "body"}));
+      add("body_reply", sample_of(decode_reply<BrokerCall>, {kDone, "body"}));
       all["body_reply.poll"] =
-          sample_of(decode_poll_answer, {PollAnswer::Status::has_more, 71, kStamp, 72, {sample_record()}});
-      all["body_reply.hold"] = sample_of(decode_stamps, {{71, kStamp}, {72, {73, 74}}});
+          body_of(sample_of(decode_reply<Poll>,
+                            {kDone, PollAnswer{PollAnswer::Status::has_more, 71, kStamp, 72, {sample_record()}}}),
+                  encode(kDone));
+      all["body_reply.hold"] =
+          body_of(sample_of(decode_reply<Hold>, {kDone, std::vector<PartitionStamp>{{71, kStamp}, {72, {73, 74}}}}),
+                  encode(kDone));
       break;
     case MessageType::publication:
       add("publication", sample_publication(), Lane::replication);
@@ -285,15 +292,16 @@ void add_client_messages(WireSamples& all) {
                                       }});
   add("routes_reply", MessageType::routes_reply,
       {encode(reply), [=](std::string_view bytes) { CHECK((decode_routes_reply(bytes) == reply)); }});
-  add("cancel", MessageType::cancel, sample_of(decode_body_message, {kRequest, ""}));
-  add("goodbye", MessageType::goodbye, sample_of(decode_done_reply, {kDone}));
-  static const std::string query =
-      encode(ChangeQuery{.prefix = kKey, .cursor = "cursor", .token = "token", .catches_up = true, .wait = 71ms});
-  add("changes", MessageType::changes, sample_of(decode_body_message, {kRequest, query}));
-  add("changes_reply", MessageType::changes_reply, sample_of(decode_body_reply, {kDone, "body"}));
+  add("cancel", MessageType::cancel, sample_of(decode_request_header, kRequest));
+  add("goodbye", MessageType::goodbye, sample_of(decode_reply_header, kDone));
+  const ChangeQuery query{.prefix = kKey, .cursor = "cursor", .token = "token", .catches_up = true, .wait = 71ms};
+  add("changes", MessageType::changes, sample_of(decode_request<ReadChanges>, {kRequest, {query}}));
+  add("changes_reply", MessageType::changes_reply, sample_of(decode_reply<BrokerCall>, {kDone, "body"}));
   const WatchEvent event{.key = "key", .entry = {Value("1"), 71, 72ms}, .position = {73, kStamp}};
   all["client.changes_reply.body"] =
-      sample_of(decode_change_page, {{event}, {{74, kStamp}}, "cursor", "token", true, false, 75ms, "refusal"});
+      body_of(sample_of(decode_reply<ReadChanges>,
+                        {kDone, {{event}, {{74, kStamp}}, "cursor", "token", true, false, 75ms, "refusal"}}),
+              encode(kDone));
   const WatchCursor cursor{71, kStamp, 73, 74, {75, 76}, 77, 78, 72, {79, 80}, 83, true};
   all["client.cursor"] = {encode(cursor)};
   all["client.token"] = {token_of(cursor, kKey)};

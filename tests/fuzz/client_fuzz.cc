@@ -11,12 +11,11 @@
 
 #include <dht/testing/fake_table.h>
 
-#include "client/request_server.h"
 #include "client/upgrade.h"
+#include "client_server/request_server.h"
 #include "foreign_entry.h"
 #include "native/native_protocol.h"
 #include "support/fake_admin.h"
-#include "wire/transaction.h"
 
 namespace {
 
@@ -65,7 +64,7 @@ std::string frames_in(std::string_view records) {
       continue;
     }
     wire::append_client_frame(bytes, {static_cast<std::uint16_t>(type % 64),
-                                      wire::encode_briefly(wire::BodyMessage{{number % 8, 1000}, body})});
+                                      request::encode_request({number % 8, 1000}, request::BrokerCall{body})});
   }
   return bytes;
 }

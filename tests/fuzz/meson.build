@@ -36,11 +36,11 @@ if get_option('fuzz')
       cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: [fuzzed_table_lib, fuzzed_libs],
       include_directories: [server_include, dht_tool_include], dependencies: [crypto_dep, fmt_dep, simdjson_dep])
     fuzzers += {'files': fuzz_files}
-    client_sources = server_native_sources + files('../../libdht/src/client/request_server.cc',
-                                                   '../../libdht/src/client/served_subscriptions.cc',
+    client_sources = server_native_sources + files('../../libdht/src/client_server/request_server.cc',
+                                                   '../../libdht/src/client_server/served_subscriptions.cc',
                                                    '../../libdht/src/client/upgrade.cc')
-    http_sources = server_http_sources + files('../../libdht/src/client/snapshot_reader.cc',
-                                               '../../libdht/src/client/watch_state.cc')
+    http_sources = server_http_sources + files('../../libdht/src/coordination/snapshot_reader.cc',
+                                               '../../libdht/src/coordination/watch_state.cc')
     foreach name, sources : {'http': http_sources, 'redis': server_redis_sources, 'client': client_sources}
       fuzzer = executable('fuzz_' + name, sources, name + '_fuzz.cc',
         cpp_args: fuzz_flags, link_args: fuzz_flags, link_with: [fuzzed_table_lib, fuzzed_libs],

@@ -10,19 +10,18 @@
 #include <dht/cluster_map.h>
 #include <dht/peer_protocol.h>
 
+#include "../request_bytes.h"
 #include "base/collection.h"
 #include "base/edit.h"
 #include "codec/tagged.h"
 #include "map/map_difference.h"
 #include "pubsub/frames.h"
 #include "wire/control.h"
-#include "wire/data.h"
 #include "wire/fragment.h"
 #include "wire/frame.h"
 #include "wire/handshake.h"
 #include "wire/journal.h"
 #include "wire/stream.h"
-#include "wire/transaction.h"
 #include "wire/watch.h"
 
 namespace {
@@ -117,34 +116,28 @@ void fuzz_control(std::string_view bytes) {
   require_stable(decode_answer, bytes);
 }
 
+template <typename... Kinds>
+void fuzz_kinds(request::KindList<Kinds...> /*list*/, std::string_view bytes) {
+  (require_stable(request::decode_request<Kinds>, bytes), ...);
+  (require_stable(request::decode_reply<Kinds>, bytes), ...);
+}
+
 void fuzz_data(std::string_view bytes) {
-  require_stable(decode_get, bytes);
-  require_stable(decode_write, bytes);
-  require_stable(decode_merge, bytes);
-  require_stable(decode_drop_copies, bytes);
-  require_stable(decode_get_reply, bytes);
-  require_stable(decode_write_reply, bytes);
-  require_stable(decode_done_reply, bytes);
   require_stable(decode_stream_piece, bytes);
   require_stable(decode_stream_ack, bytes);
 }
 
-void fuzz_transactions(std::string_view bytes) {
-  require_stable(decode_steps, bytes);
-  require_stable(decode_list_request, bytes);
-  if (const auto reply = decode_transact_reply(bytes))
-    require(decode_transact_reply(encode_briefly(*reply))->result == reply->result);
-  if (const auto reply = decode_list_reply(bytes))
-    require(decode_list_reply(encode_briefly(*reply))->page.entries == reply->page.entries);
+/// Each kind of request is fuzzed as soon as it is in one of the lists. Most inputs would fail in the header, so they
+/// are also tried behind a sound one.
+void fuzz_requests(std::string_view bytes) {
+  for (const std::string& header : {std::string(), encode(RequestHeader{}), encode(ReplyHeader{})}) {
+    const std::string message = header + std::string(bytes);
+    fuzz_kinds(request::PeerKinds(), message);
+    fuzz_kinds(request::ClientKinds(), message);
+  }
 }
 
 void fuzz_watches(std::string_view bytes) {
-  require_stable(decode_poll_request, bytes);
-  require_stable(decode_poll_answer, bytes);
-  require_stable(decode_hold_request, bytes);
-  require_stable(decode_stamps, bytes);
-  require_stable(decode_change_query, bytes);
-  require_stable(decode_change_page, bytes);
   std::optional<WatchCursor> cursor;
   if (!read_position({.cursor = bytes}, cursor) && cursor) require(encode(*cursor).size() == bytes.size());
   if (!read_position({.token = bytes}, cursor) && cursor) require(token_of(*cursor, "") == bytes);
@@ -221,7 +214,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case 5:
       fuzz_data(bytes);
-      fuzz_transactions(bytes);
+      fuzz_requests(bytes);
       fuzz_watches(bytes);
       fuzz_pubsub(bytes);
       break;

@@ -14,7 +14,7 @@
 #include <dht/testing/cluster.h>
 #include <dht/watch.h>
 
-#include "client/snapshot_reader.h"
+#include "coordination/snapshot_reader.h"
 #include "support/cluster_checks.h"
 
 namespace scenario::snapshots {

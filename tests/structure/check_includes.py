@@ -10,7 +10,7 @@ import re
 import sys
 
 PARTS_IN_QUOTES = ("base", "codec", "map", "wire", "agreement", "lease", "plan", "leader", "membership", "replica",
-                   "storage", "pubsub", "net", "node", "client")
+                   "storage", "pubsub", "request", "net", "node", "client", "client_server", "coordination")
 SERVER_PARTS = ("admin", "access", "metrics", "listener", "http", "routes", "redis", "native", "config", "lifecycle")
 
 # The folders of each part. A file belongs to the first part whose folder it is in.
@@ -49,23 +49,29 @@ ALLOWED = {
     "replica": {"base", "contracts", "codec", "wire"},
     "storage": {"base", "contracts"},
     "pubsub": {"base", "contracts", "codec", "map", "wire"},
+    "request": {"base", "contracts", "wire"},
     "net": {"base", "contracts", "codec", "wire", "asio"},
-    "node": {"base", "contracts", "map", "wire", "membership", "replica", "storage", "pubsub", "net", "asio", "facade"},
-    "client": {"base", "contracts", "wire", "pubsub", "net", "asio"},
+    "node": {"base", "contracts", "map", "wire", "membership", "replica", "storage", "pubsub", "request", "net", "asio",
+             "facade"},
+    "client": {"base", "contracts", "wire", "pubsub", "request", "net", "asio"},
+    "client_server": {"contracts", "wire", "pubsub", "request"},
+    "coordination": {"base", "contracts", "net"},
     "rocksdb": {"base", "contracts", "storage"},
     "gnutls": {"contracts"},
     # The simulator reads what nodes have stored, and counts majorities, to know which faults the cluster must survive.
     # Its disk runs the group commit of `storage`.
-    "testing": {"base", "contracts", "facade", "wire", "agreement", "membership", "storage", "pubsub", "client"},
+    "testing": {"base", "contracts", "facade", "wire", "agreement", "membership", "storage", "pubsub", "client_server",
+                "coordination"},
     "server": {"contracts", "facade"},
     "admin": {"contracts", "facade"},
     "access": {"base", "contracts", "pubsub", "gnutls", "server"},
     "metrics": {"base", "contracts", "facade", "admin", "access"},
     "listener": {"base", "contracts", "asio", "access", "metrics"},
     "http": {"base", "contracts", "access", "listener"},
-    "routes": {"base", "contracts", "facade", "wire", "client", "server", "admin", "access", "metrics", "listener", "http"},
+    "routes": {"base", "contracts", "facade", "wire", "coordination", "server", "admin", "access", "metrics", "listener",
+               "http"},
     "redis": {"base", "contracts", "facade", "pubsub", "admin", "access", "metrics", "listener"},
-    "native": {"base", "contracts", "facade", "wire", "client", "admin", "metrics", "listener"},
+    "native": {"base", "contracts", "facade", "wire", "client_server", "admin", "metrics", "listener"},
     "config": {"base", "contracts", "facade", "server", "access", "http"},
     "lifecycle": {"base", "contracts", "asio", "facade", "rocksdb", "server", "pubsub", "net", "node",
                   *SERVER_PARTS},
@@ -138,6 +144,12 @@ def membership_violations(path, name):
         yield f"{path} includes {name}: in membership, {own} must not know {other}"
 
 
+def replica_layer(name):
+    """`Replica` joins the two roles, which share the other files of its folder and do not know each other."""
+    inside = name.split("replica/", 1)[1]
+    return inside.split("/")[0] if "/" in inside else "top" if inside.startswith("replica.") else "shared"
+
+
 def violations(root):
     for folder in ("libdht", "apps", "examples"):
         for file in sorted((root / folder).rglob("*")):
@@ -152,6 +164,9 @@ def violations(root):
                 target = target_of(bracket, name)
                 if target is not None and target not in allowed_for(path, part):
                     yield f"{path} includes {name}: {part} must not know {target}"
+                if part == target == "replica" and replica_layer(path) != "top" \
+                        and replica_layer(name) not in ("shared", replica_layer(path)):
+                    yield f"{path} includes {name}: in replica, only replica.h may join the roles"
                 if part == target == "membership":
                     yield from membership_violations(path, name)
 

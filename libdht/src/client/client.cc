@@ -171,7 +171,8 @@ void Client::wait_until_ready(std::chrono::milliseconds timeout) {
 
 OperationId Client::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
   if (const std::error_code error = base::check_key(key, kMaxKeyBytes)) return refuse(error, std::move(handler));
-  return impl_->submit(client::make_get(key, options, std::move(handler)));
+  return impl_->submit(
+      client::make_request(request::Get{key, options.changed_from}, options.deadline, std::move(handler)));
 }
 
 OperationId Client::do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
@@ -181,26 +182,31 @@ OperationId Client::do_write(const WriteRequest& request, const WriteOptions& op
   if (!error && request.value.size() > kMaxValueBytes) error = Errc::too_large;
   if (!error && !options.ttl.is_valid()) error = Errc::invalid_argument;
   if (error) return refuse(error, std::move(handler));
-  return impl_->submit(client::make_write(request, options, std::move(handler)));
+  const request::Write write{request, options.precondition, options.ttl};
+  return impl_->submit(client::make_request(write, options.deadline, std::move(handler)));
 }
 
 OperationId Client::do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                                 TransactionHandler handler) {
   if (const std::error_code error = base::check_steps(steps, kMaxKeyBytes, kMaxValueBytes))
     return refuse(error, std::move(handler));
-  return impl_->submit(client::make_transaction(steps, options, std::move(handler)));
+  return impl_->submit(client::make_request(request::Transact{steps}, options.deadline, std::move(handler)));
 }
 
 OperationId Client::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
   if (options.only_own || options.prefix.size() > kMaxKeyBytes)
     return refuse(Errc::invalid_argument, std::move(handler));
-  return impl_->submit(client::make_listing(from, options, std::move(handler)));
+  const auto page_bytes = static_cast<std::uint32_t>(std::min(options.page_bytes, kMaxValueBytes));
+  const request::ListTable list{
+      from, page_bytes, options.page_entries, options.with_values, options.only_counts, options.prefix};
+  return impl_->submit(client::make_request(list, options.deadline, std::move(handler)));
 }
 
 OperationId Client::do_read_changes(const ChangeQuery& query, ChangePageHandler handler) {
   if (query.prefix.size() > kMaxKeyBytes || query.token.size() > kMaxKeyBytes)
     return refuse(Errc::invalid_argument, std::move(handler));
-  return impl_->submit(client::make_change_request(query, std::move(handler)));
+  return impl_->submit(
+      client::make_request(request::ReadChanges{query}, std::max(query.deadline, query.wait), std::move(handler)));
 }
 
 std::shared_ptr<pubsub::Broker> Client::do_broker() { return impl_->broker(); }

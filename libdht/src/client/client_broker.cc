@@ -7,6 +7,16 @@
 #include "pubsub/frames.h"
 
 namespace dht::client {
+namespace {
+
+Request make_body_request(wire::MessageType type, std::string_view body, std::chrono::milliseconds time,
+                          request::Handler<request::BrokerCall> handler) {
+  Request request = make_request(request::BrokerCall{body}, time, std::move(handler));
+  request.type = type;
+  return request;
+}
+
+}  // namespace
 
 void ClientBroker::publish(pubsub::Message message, std::chrono::milliseconds deadline, PublishHandler handler) {
   if (message.channel.size() > kMaxKeyBytes || message.payload.size() > kMaxValueBytes)

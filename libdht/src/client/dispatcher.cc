@@ -5,7 +5,6 @@
 #include <cstdint>
 
 #include "base/time_budget.h"
-#include "wire/transaction.h"
 
 namespace dht::client {
 namespace {
@@ -136,8 +135,8 @@ void Dispatcher::reroute(Instant now) {
 void Dispatcher::recall(Position at, Instant now) {
   Request& request = at->second;
   if (request.link == nullptr || std::exchange(request.is_recalled, true)) return;
-  const std::string_view payload = wire::encode_briefly(wire::BodyMessage{{wire_number(at->first, request)}});
-  pool_.send(*request.link, MessageType::cancel, payload, now);
+  pool_.send(*request.link, MessageType::cancel, wire::encode(wire::RequestHeader{wire_number(at->first, request)}),
+             now);
 }
 
 void Dispatcher::cancel(OperationId id, Instant now) {

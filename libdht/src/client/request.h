@@ -6,17 +6,16 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <system_error>
-#include <variant>
+#include <utility>
 
 #include <dht/scheduler.h>
 #include <dht/table.h>
 #include <dht/transport.h>
 
-#include "wire/message_type.h"
+#include "request/kinds.h"
 
 namespace dht::client {
 
@@ -28,10 +27,14 @@ struct Affinity {
   ConnectionId connection = 0;  ///< zero until the first request is sent
 };
 
+template <typename Kind>
+struct HandlerOf {
+  request::Handler<Kind> call;
+};
+
 struct Request {
   /// For a request that is not sent, and ends as soon as a server has accepted the client.
   using ReadyHandler = Function<void(std::error_code)>;
-  using BodyHandler = Function<void(std::error_code, std::string_view)>;
 
   wire::MessageType type{};
   std::string payload{};  ///< each attempt writes its own header into it
@@ -39,9 +42,7 @@ struct Request {
   std::chrono::milliseconds time{0};
   bool may_write = false;
   bool waits_for_change = false;
-  std::variant<ReadyHandler, GetHandler, WriteHandler, TransactionHandler, TablePageHandler, ChangePageHandler,
-               BodyHandler>
-      handler{};
+  request::ClientKinds::Variant<HandlerOf, ReadyHandler, HandlerOf<request::BrokerCall>> handler{};
   std::shared_ptr<Affinity> affinity{};  ///< only the dispatcher uses its members
 
   // The dispatcher sets these members.
@@ -62,14 +63,17 @@ struct Request {
   void complete(Frame reply);
 };
 
-// The arguments must be valid.
-Request make_get(std::string_view key, const ReadOptions& options, GetHandler handler);
-Request make_write(const WriteRequest& write, const WriteOptions& options, WriteHandler handler);
-Request make_transaction(std::span<const TransactionStep> steps, const TransactionOptions& options,
-                         TransactionHandler handler);
-Request make_listing(TableCursor from, const ListOptions& options, TablePageHandler handler);
-Request make_change_request(const ChangeQuery& query, ChangePageHandler handler);
-Request make_body_request(wire::MessageType type, std::string_view body, std::chrono::milliseconds time,
-                          Request::BodyHandler handler);
+/// The request must be valid.
+template <typename Kind>
+Request make_request(const Kind& kind, std::chrono::milliseconds time, request::Handler<Kind> handler) {
+  const request::Facts facts = kind.facts();
+  return {.type = Kind::kTraits.type,
+          .payload = std::string(request::encode_request({}, kind)),
+          .key = std::string(facts.key),
+          .time = time,
+          .may_write = facts.effect == request::Effect::writes,
+          .waits_for_change = facts.waits_for_change,
+          .handler = HandlerOf<Kind>{std::move(handler)}};
+}
 
 }  // namespace dht::client

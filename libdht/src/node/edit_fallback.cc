@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <chrono>
-#include <string>
 #include <utility>
 #include <vector>
 
+#include "node/session/request_operation.h"
+
 namespace dht::node {
 namespace {
+
+using TransactOperation = RequestOperation<request::Transact>;
 
 /// Stands for the version that the primary will give.
 constexpr Version kPendingVersion = UINT64_MAX;
@@ -27,19 +30,17 @@ TransactionStep storing_step(const base::TransactionRun::KeyState& state, std::u
 struct EditFallback::Attempt {
   OperationId id = 0;
   Instant deadline{};
-  std::string body{};
-  std::vector<TransactionStep> steps{};  ///< refer to `body`
   std::unique_ptr<base::TransactionRun> run{};
 };
 
 void EditFallback::run(OperationId id) {
   const auto attempt = std::make_shared<Attempt>();
   const bool is_in_flight = parts_.operations.visit(id, [&](const Operation& operation) {
-    *attempt = {id, operation.deadline, operation.body};
+    const auto steps = static_cast<const TransactOperation&>(operation).request().steps();
+    *attempt = {id, operation.deadline, std::make_unique<base::TransactionRun>(steps)};
+    attempt->run->own_bytes();
   });
   if (!is_in_flight) return;
-  attempt->steps = wire::decode_steps(attempt->body).value_or(std::vector<TransactionStep>());
-  attempt->run = std::make_unique<base::TransactionRun>(attempt->steps);
   std::vector<TransactionStep> reads;
   for (const base::TransactionRun::KeyState& state : attempt->run->keys())
     reads.push_back(state.needs_value ? TransactionStep::read(state.key) : TransactionStep{.key = state.key});
@@ -86,7 +87,8 @@ void EditFallback::end_write(Attempt& attempt, std::error_code error, const Tran
 }
 
 void EditFallback::answer(OperationId id, std::error_code error, TransactionResult result) {
-  if (const OperationPtr ended = parts_.operations.take(id)) ended->on_transact(error, std::move(result));
+  if (const OperationPtr ended = parts_.operations.take(id))
+    static_cast<TransactOperation&>(*ended).handler(error, std::move(result));
 }
 
 TransactionOptions EditFallback::time_left(const Attempt& attempt) const {

@@ -1,4 +1,5 @@
-// EditFallback: applies a transaction with edits although its primary may speak only protocol version 2. It reads the
+// EditFallback: applies a transaction with edits whose primary speaks only protocol version 2, or whose transport
+// does not tell the version. It reads the
 // entries, runs the steps on this node, and writes the changed entries if no other client has changed them. Otherwise
 // the transaction is routed again.
 //

@@ -111,6 +111,7 @@ Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
                                  *request_memory_,
                                  metrics_,
                                  options_.log,
+                                 view_,
                                  journal_bytes(),
                                  options_.max_value_bytes};
   return std::make_shared<node::ClusterSession>(parts, std::move(map));
@@ -123,7 +124,6 @@ Node::Impl::SessionPtr Node::Impl::current() const {
 
 Node::Impl::SessionPtr Node::Impl::replace_session(SessionPtr next) {
   memory_.set_when_full(next->map()->settings.when_full);
-  next_sweep_ = next_expiry_run_ = {};
   return std::exchange(session_, std::move(next));
 }
 
@@ -200,7 +200,8 @@ void Node::Impl::on_leader_answer(Duration round_trip) {
 void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) {
   const SessionPtr session = current();
   if (partition >= session->table().size()) return;
-  session->table().reenter(partition, [epoch](auto& replica, auto& effects) { replica.stop(epoch, effects); });
+  const base::HandlerScope scope;
+  session->table().step_primary(partition, [epoch](auto& primary, auto& effects) { primary.stop(epoch, effects); });
 }
 
 NodeReport Node::Impl::report() const {
@@ -275,7 +276,7 @@ void Node::Impl::stand_alone(ClusterMapPtr alone, StatusHandler done) {
 }
 
 void Node::Impl::found_kept(StatusHandler done) {
-  founding_copy_ = std::make_unique<node::FoundingCopy>(*current(), *founding_);
+  founding_copy_ = std::make_unique<node::FoundingCopy>(*current(), *founding_, strand_, options_.log);
   founding_copy_->start([this, done = std::move(done)]() mutable {
     founding_copy_.reset();
     SessionPtr left;

@@ -120,7 +120,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void wake_housekeeping() override;
   void wake_eviction() override;
   void wake_copies() override { copies_.wake(); }
-  void hold(ClusterId cluster, const wire::HoldRequest& request, node::BodyHandler handler) override;
+  bool limits_copies(Instant now) const override { return copies_.is_at_rate_limit(now); }
+  void hold(ClusterId cluster, request::Hold request, node::PartitionHold::Handler handler) override;
 
   SessionPtr current() const;
   /// Makes `next` the current session, and returns the former one. Call this under `sessions_mutex_`.
@@ -136,11 +137,10 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::error_code check_node() const;
   std::error_code check_request(std::string_view key) const;
   std::error_code check_transaction(std::span<const TransactionStep> steps) const;
-  struct Listing;
-  void ask_next_partition(const std::shared_ptr<Listing>& listing);
-  void take_part(const std::shared_ptr<Listing>& listing, wire::PartitionPage part);
-  /// Ends operations whose deadline has passed, and routes those of the RetryList again. Runs on the strand, and
-  /// schedules its next run.
+  struct ListCall;
+  void ask_next_partition(const std::shared_ptr<ListCall>& call);
+  /// Ends operations whose deadline has passed, and gives the broker and the sessions their time. Runs on the strand,
+  /// and schedules its next run.
   void run_housekeeping();
   /// Evicts entries, and schedules its next run until no member must evict. On the strand.
   void evict();
@@ -149,8 +149,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void on_storage_failed(const std::string& sentence);
   void fail_all(std::string_view sentence);
   void forget_former();
-  /// On the strand, after a change of the map or of `excluded_`.
-  void update_broker() { broker_->set_view(has_cluster_ ? map() : nullptr, excluded_); }
+  /// On the strand, after a change of the map or of `view_`.
+  void update_broker() { broker_->set_view(has_cluster_ ? map() : nullptr, view_.excluded); }
 
   node::DefaultParts own_;  ///< parts that were not injected
   const NodeParts parts_;   ///< all parts, own or injected
@@ -197,10 +197,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::atomic<bool> is_evicting_ = false;          ///< `evict` will run
   std::atomic<Instant> leader_heard_{Instant{Duration::min()}};
   const Instant started_ = parts_.scheduler->now();
-  Duration disk_allowance_{0};  ///< on the strand
-  std::set<NodeId> excluded_;   ///< on the strand
-  Instant next_sweep_{};
-  Instant next_expiry_run_{};
+  node::SessionView view_;
 };
 
 }  // namespace dht

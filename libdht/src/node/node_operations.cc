@@ -7,22 +7,14 @@
 
 #include "base/handler_scope.h"
 #include "base/transaction_run.h"
+#include "node/listing.h"
 #include "node/node_impl.h"
 
 namespace dht {
 namespace {
 
-/// The time between two runs of `run_housekeeping`. Operations end at most this long after their deadline, which people
-/// do not notice.
-constexpr Duration kHouseInterval = std::chrono::milliseconds(20);
-/// The time between two checks of peers' parked requests, of old copies and of the memory limit.
-constexpr Duration kSweepInterval = std::chrono::milliseconds(100);
-/// The shortest pause between two runs that end expired entries. Other work gets at least half of the time.
-constexpr Duration kShortestPause = std::chrono::milliseconds(1);
 /// The time between two runs of `evict`, while members must evict.
 constexpr Duration kEvictionInterval = std::chrono::milliseconds(10);
-/// How long `run_housekeeping` sleeps if there is no work. New work wakes it.
-constexpr Duration kIdleInterval = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -41,21 +33,88 @@ std::error_code Node::Impl::check_request(std::string_view key) const {
 }
 
 OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, GetHandler handler) {
-  return current()->requests().get(key, options, handler, check_request(key));
+  return current()->requests().submit(request::Get{key, options.changed_from}, options.deadline, handler,
+                                      check_request(key));
 }
 
 OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
   std::error_code error = check_request(request.key);
   if (!error && request.value.size() > options_.max_value_bytes) error = Errc::too_large;
   if (!error && !options.ttl.is_valid()) error = Errc::invalid_argument;
-  return current()->requests().write(request, options, handler, error);
+  return current()->requests().submit(request::Write{request, options.precondition, options.ttl}, options.deadline,
+                                      handler, error);
+}
+
+std::error_code Node::Impl::check_transaction(std::span<const TransactionStep> steps) const {
+  if (const auto error = base::check_steps(steps, options_.max_key_bytes, options_.max_value_bytes)) return error;
+  if (steps.size() == 1) return {};
+  const auto is_in_slot = [slot = hash_slot(steps.front().key)](const TransactionStep& step) {
+    return hash_slot(step.key) == slot;
+  };
+  const bool are_together =
+      std::ranges::all_of(steps.subspan(1), is_in_slot) && current()->table().share_partition(steps);
+  return are_together ? std::error_code() : Errc::different_slots;
+}
+
+OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
+                                 TransactionHandler handler) {
+  const std::error_code error = check_node();
+  return current()->requests().submit(request::Transact{steps}, options.deadline, handler,
+                                      error ? error : check_transaction(steps));
+}
+
+struct Node::Impl::ListCall {
+  SessionPtr session;
+  node::Listing listing;
+  bool only_own = false;
+  Instant deadline{};
+  /// After this time the page ends without a request to a further partition. Otherwise, on a slow network, every page
+  /// would miss its deadline.
+  Instant no_requests_after{};
+  TablePageHandler handler;
+};
+
+OperationId Node::Impl::list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
+  const bool must_defer = base::HandlerScope::must_defer_answer();
+  const base::HandlerScope scope;
+  const SessionPtr session = current();
+  auto listing =
+      node::Listing::begin(*session->map(), from, options, session->table().only_partition_of(options.prefix));
+  std::error_code error = check_node();
+  if (!error && (!listing || options.prefix.size() > options_.max_key_bytes)) error = Errc::invalid_argument;
+  if (error) {
+    auto refuse = [handler = std::move(handler), error]() mutable { handler(error, {}); };
+    must_defer ? strand_.post(std::move(refuse)) : refuse();
+    return 0;
+  }
+  const auto call = std::make_shared<ListCall>(ListCall{session, *std::move(listing), options.only_own,
+                                                        deadline_after(options.deadline),
+                                                        deadline_after(options.deadline / 4), std::move(handler)});
+  must_defer ? strand_.post([this, call] { ask_next_partition(call); }) : ask_next_partition(call);
+  return 0;
+}
+
+void Node::Impl::ask_next_partition(const std::shared_ptr<ListCall>& call) {
+  const auto take = [this, call](std::error_code error, request::PartitionPage part) {
+    if (error) return call->handler(error, {});
+    const base::HandlerScope scope;
+    if (auto page = call->listing.take(std::move(part), strand_.now() > call->no_requests_after))
+      return call->handler({}, *std::move(page));
+    // Answers may nest only so deep, so the next partition is asked in a task of its own.
+    if (!base::HandlerScope::must_defer_answer()) return ask_next_partition(call);
+    strand_.post([this, call] { ask_next_partition(call); });
+  };
+  const PartitionId partition = call->listing.partition();
+  if (call->only_own && call->session->map()->partitions[partition].primary != id_) return take({}, {});
+  call->session->requests().begin(
+      node::make_operation(call->listing.next_request(), take, operations_.next_id(), call->deadline, partition));
 }
 
 OperationId Node::Impl::read_changes(const ChangeQuery& query, ChangePageHandler handler) {
   return watches_.read(query, std::move(handler), {check_node(), {}});
 }
 
-void Node::Impl::hold(ClusterId cluster, const wire::HoldRequest& request, node::BodyHandler handler) {
+void Node::Impl::hold(ClusterId cluster, request::Hold request, node::PartitionHold::Handler handler) {
   strand_.post([this, cluster, request, handler = std::move(handler)]() mutable {
     const SessionPtr session = current();
     session->cluster() == cluster ? session->hold().handle(request, std::move(handler))
@@ -80,32 +139,12 @@ void Node::Impl::run_housekeeping() {
     if (!needs_former_ && !operations_.has_in(former_->cluster())) forget_former();
   }
   broker_->run(membership_->may_serve(now));
-  session->retry();
-  session->streams().check(now, disk_allowance_);
-  session->forwarder().end_writes_to_down_members(now, excluded_);
-  session->journals().run(now);
-  Duration until_expiry = kSweepInterval;
-  if (now >= next_expiry_run_) {
-    until_expiry = session->expiry().run(now);
-    next_expiry_run_ = now + kSweepInterval;
-  }
-  if (now >= next_sweep_) {
-    session->peers().expire_parked_requests(now);
-    session->retained().drop_old_copies(now);
-    session->copies().watch(now, disk_allowance_ > Duration{0} || copies_.is_at_rate_limit(now));
-    session->log_merge_doubts();
-    if (const auto news = memory_.news(); news && options_.log) options_.log(news->level, news->line);
-    next_sweep_ = now + kSweepInterval;
-  }
+  const Instant wake_at = session->tick(now);
   // Set the flag before looking for work. A thread that adds work later finds the flag set and wakes this function.
   housekeeping_sleeps_ = true;
   const bool is_busy = operations_.size() > 0 || joining_ || former_ || session->has_put_off() || broker_->needs_run();
   if (is_busy) housekeeping_sleeps_ = false;
-  Duration pause = is_busy ? kHouseInterval : std::clamp(until_expiry, kSweepInterval, kIdleInterval);
-  if (until_expiry == Duration{0}) {
-    pause = std::clamp(strand_.now() - now, kShortestPause, kHouseInterval);
-    next_expiry_run_ = now;
-  }
+  const Duration pause = std::min(wake_at - strand_.now(), is_busy ? node::kHouseInterval : Duration::max());
   house_timer_ = strand_.call_later(pause, [this] { run_housekeeping(); });
 }
 
@@ -114,12 +153,12 @@ void Node::Impl::wake_housekeeping() {
 }
 
 void Node::Impl::on_view(const MembershipView& view) {
-  disk_allowance_ = view.disk_allowance;
-  excluded_.clear();
+  view_.disk_allowance = view.disk_allowance;
+  view_.excluded.clear();
   for (const Symptom& symptom : view.symptoms) {
-    if (symptom.kind == Symptom::Kind::excluded) excluded_.insert(symptom.node);
+    if (symptom.kind == Symptom::Kind::excluded) view_.excluded.insert(symptom.node);
   }
-  is_excluded_ = excluded_.contains(id_);
+  is_excluded_ = view_.excluded.contains(id_);
   update_broker();
   // Until the repair, no failover brings these keys into the reach of an excluded member.
   std::set<NodeId> cut_off;
@@ -127,7 +166,7 @@ void Node::Impl::on_view(const MembershipView& view) {
     if (is_excluded_ && symptom.is_of_link() && symptom.involves(id_))
       cut_off.insert(symptom.node == id_ ? symptom.peer : symptom.node);
   }
-  current()->forwarder().set_cut_off_peers(std::move(cut_off));
+  current()->forwarder().set_cut_off_peers(cut_off);
   memory_.set_view(view);
   if (!memory_.parts_of_members().empty()) wake_eviction();
 }

@@ -1,144 +1,134 @@
 #include "replica/replica.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
+#include "base/fetch.h"
 
 namespace dht::replica {
 
 Replica::Replica(PartitionId partition, std::unique_ptr<PartitionStorage> storage, ReplicaRunner& runner,
-                 ReplicaOptions options)
-    : partition_(partition),
-      options_(options),
-      history_(ChangeIndex(storage->is_durable() ? options.indexed_keys : 0, options.scan_seed)),
-      storage_(partition, std::move(storage), runner, *this,
-               [this](ReplicaActions& effects) { check_drained(effects); }),
-      is_durable_(storage_.is_durable()) {
-  restore();
+                 const ReplicaOptions& options)
+    : copy_(partition, std::move(storage), runner, *this, options) {
+  follower_.emplace(copy_);
 }
 
 PartitionReport Replica::report() const {
-  PartitionReport report{.partition = partition_, .epoch = epoch_, .stopped = drained_};
-  for (const StreamSender& stream : streams_) {
-    if (stream.is_backup()) {
-      if (stream.is_lost()) report.lost_backups.push_back(stream.follower());
-    } else if (stream.is_lost()) {
-      report.lost.push_back(stream.record());
-    } else if (stream.is_level()) {
-      report.level.push_back(stream.record());
-    }
-  }
-  if (role_ == Role::backup && sealed_in_ == epoch_ && followed_.is_idle()) report.sealed_at = history_.position();
+  PartitionReport report{.partition = copy_.partition, .epoch = copy_.epoch};
+  if (copy_.role == Role::primary) primary_->add_to(report);
+  if (copy_.role == Role::backup && follower_->is_sealed() && follower_->is_idle()) report.sealed_at = position();
   return report;
 }
 
-void Replica::configure(const PartitionRecord& record, ReplicaActions& effects) {
-  if (role_ != Role::primary) return;
-  if (to_activate_) {
-    to_activate_ = record;
-    epoch_ = record.epoch;
-    return;
-  }
-  DHT_ASSERT(record.primary_term == stream_.term && record.epoch >= epoch_);
-  clock_.raise_floor(record.floor);
-  if (is_deposed_) {
-    // A deposed primary stays stopped. It must report this for the new epoch, too.
-    epoch_ = record.epoch;
-    effects.report_changed = drained_;
-    return;
-  }
-  if (std::exchange(epoch_, record.epoch) != record.epoch) effects.report_changed = true;
-  std::erase_if(streams_, [&](const StreamSender& stream) {
-    if (record.has_backup(stream.follower())) return false;
-    return stream.is_backup() ||
-           std::find(record.learners.begin(), record.learners.end(), stream.record()) == record.learners.end();
-  });
-  for (StreamSender& stream : streams_) {
-    if (record.has_backup(stream.follower()) && !stream.is_backup()) stream.promote();
-  }
-  for (const LearnerRecord& learner : record.learners) {
-    const bool is_known = std::any_of(streams_.begin(), streams_.end(),
-                                      [&](const StreamSender& stream) { return stream.follower() == learner.node; });
-    if (!is_known) begin_copy(learner, effects);
-  }
-  commit_what_is_acknowledged(effects);
-  open_when_level(effects);
-  check_drained(effects);
-}
-
-void Replica::on_backup_down(NodeId backup, bool may_return, ReplicaActions& effects) {
-  for (StreamSender& stream : streams_) {
-    if (stream.follower() != backup || !stream.is_backup() || stream.is_lost()) continue;
-    const bool lacks_nothing = is_open_ && stream.confirmed() == history_.seq();
-    if (may_return && lacks_nothing) {
-      stream.set_absent();
-    } else {
-      lose(stream, effects);
-    }
-  }
-  check_drained(effects);  // a primary that hands over does not wait for an absent backup
-}
-
-void Replica::on_backup_up(NodeId backup, ReplicaActions& effects) {
-  for (StreamSender& stream : streams_) {
-    if (stream.follower() != backup || !stream.is_absent()) continue;
-    stream.end_absence();
-    take_up(stream, effects);
-  }
-}
-
-void Replica::stop(Epoch epoch, ReplicaActions& effects) {
-  if (role_ != Role::primary || epoch != epoch_) return;
-  stopping_ = true;
-  send_readers_back(effects);
-  check_drained(effects);
-}
-
-bool Replica::is_level(const StreamSender& stream) const noexcept {
-  return (stream.is_level() || stream.is_absent()) && stream.confirmed() == history_.seq();
-}
-
-void Replica::check_drained(ReplicaActions& effects) {
-  if (!stopping_ || drained_ || to_activate_ || !turns_.is_idle() || !pending_.empty()) return;
-  const bool all_level = std::all_of(streams_.begin(), streams_.end(), [&](const StreamSender& stream) {
-    return !stream.is_counted() || is_level(stream);
-  });
-  if (!all_level) return;
-  drained_ = true;
+PrimaryRole& Replica::become_primary(const PartitionRecord& record, ReplicaActions& effects) {
+  copy_.role = Role::primary;
+  copy_.epoch = record.epoch;
   effects.report_changed = true;
+  return primary_ ? *primary_ : primary_.emplace(copy_);
+}
+
+void Replica::serve(const PartitionRecord& record, ReplicaActions& effects, const JournalTime& time) {
+  DHT_ASSERT(record.primary_term > copy_.stream.term);
+  copy_.journal.advance(time);
+  copy_.stream = {.partition = copy_.partition, .term = record.primary_term};
+  become_primary(record, effects).take_over(record);
+  if (follower_) follower_->leave_stream();
+  settle(effects);
+}
+
+void Replica::restart_stopped(const PartitionRecord& record, ReplicaActions& effects) {
+  DHT_ASSERT(copy_.is_complete && record.primary_term == copy_.stream.term && copy_.role != Role::primary);
+  become_primary(record, effects).begin_stopped();
+  settle(effects);
+}
+
+void Replica::begin_empty_backup(const PartitionRecord& record, ReplicaActions& effects) {
+  copy_.is_complete = true;
+  copy_.clock.raise_floor(record.floor);
+  back_up(record, false, effects);
+}
+
+void Replica::back_up(const PartitionRecord& record, bool is_primary_down, ReplicaActions& effects) {
+  depose(effects);
+  copy_.role = Role::backup;
+  copy_.epoch = record.epoch;
+  if (is_primary_down && !follower_->is_sealed()) follower_->seal(record.primary_term, effects);
 }
 
 void Replica::depose(ReplicaActions& effects) {
-  if (role_ != Role::primary) return;
-  stop_alone(effects);
-  role_ = Role::learner;
-  is_open_ = stopping_ = drained_ = false;
+  if (copy_.role != Role::primary) return;
+  primary_->stop_alone(effects);
+  copy_.role = Role::learner;
+  settle(effects);
 }
 
-void Replica::stop_alone(ReplicaActions& effects) {
-  if (role_ != Role::primary) return;
-  is_deposed_ = stopping_ = true;
-  to_activate_.reset();
-  streams_.clear();
-  stored_.clear();
-  pending_.fail(effects);
-  send_readers_back(effects);
-  check_drained(effects);
+void Replica::keep_without_role(ReplicaActions& effects) {
+  DHT_ASSERT(copy_.usable_at());
+  depose(effects);
+  copy_.role = Role::learner;
+  follower_->leave_stream();
+  if (!copy_.is_complete) copy_.history.begin_copy(0, {});  // a partly updated old copy matches no history
+}
+
+void Replica::on_piece(wire::StreamPiece piece, ReplicaActions& effects) {
+  if (copy_.role != Role::primary) return follower_->on_piece(std::move(piece), effects);
+  if (!primary_->is_drained() || piece.stream.term <= copy_.stream.term) {
+    effects.ack = wire::StreamAck{.stream = piece.stream, .index = 0, .refused = true};
+    return;
+  }
+  follower().on_piece(std::move(piece), effects);
+  settle(effects);
+}
+
+void Replica::settle(ReplicaActions& effects) {
+  if (copy_.role == Role::primary) {
+    if (follower_ && !follower_->is_idle()) return;
+    if (copy_.storage.is_idle()) follower_.reset();
+    if (primary_->awaits_activation()) primary_->activate(effects);
+    return;
+  }
+  follower();
+  if (!primary_) return;
+  primary_->resign();
+  if (copy_.storage.is_idle() && primary_->is_idle()) primary_.reset();
+}
+
+void Replica::after_storage_call(ReplicaActions& effects) {
+  settle(effects);
+  if (primary_) primary_->check_drained(effects);
+}
+
+void Replica::on_storage_failure(ReplicaActions& effects) {
+  copy_.role == Role::primary ? primary_->stop_alone(effects) : follower_->stop_taking();
+}
+
+void Replica::expect(PartitionStorage::ExpectedKey& expected, unsigned step) const noexcept {
+  if (step == 0) return base::fetch_object(*this);
+  if (step <= 2 && primary_) primary_->fetch_ahead(step);
+  if (step == 1) {
+    copy_.storage.fetch_ahead();
+    return copy_.history.fetch_ahead();
+  }
+  if (step == 2) copy_.history.fetch_first_kept();
+  if (!expected.key.empty()) copy_.storage.expect(expected, step - 2);
 }
 
 void Replica::raise_clock(Version version) noexcept {
-  DHT_ASSERT(streams_.empty());
-  clock_.observe(version);
+  DHT_ASSERT(!primary_);
+  copy_.clock.observe(version);
 }
 
 void Replica::forget_merges(Revision by) noexcept {
-  std::erase_if(merges_, [by](const auto& item) { return item.second.by <= by; });
+  std::erase_if(copy_.merges, [by](const auto& item) { return item.second.by <= by; });
+}
+
+bool Replica::is_idle() const noexcept {
+  return (!primary_ || primary_->is_idle()) && (!follower_ || follower_->is_idle()) && copy_.storage.is_idle();
 }
 
 std::unique_ptr<PartitionStorage> Replica::release() && {
   DHT_ASSERT(is_idle());
-  return storage_.release();
+  return copy_.storage.release();
 }
 
 }  // namespace dht::replica

@@ -21,6 +21,9 @@
 
 namespace dht::replica {
 
+/// The number of a change in the history of its partition: 1, 2, ...
+using Seq = std::uint64_t;
+
 struct ReadOutcome {
   std::error_code error{};
   std::optional<Entry> entry{};
@@ -36,7 +39,7 @@ struct TransactionOutcome {
   TransactionResult result{};
 };
 
-/// Called with the outcome of `Replica::merge` or `Replica::drop_copies`.
+/// Called with the outcome of `JoinWrites::merge` or `JoinWrites::drop_copies`.
 using DoneHandler = Function<void(std::error_code)>;
 
 struct ReplicaActions {
@@ -90,9 +93,9 @@ struct ReplicaActions {
   std::vector<Transaction> transactions{};
   std::vector<Done> done{};
   std::vector<Scan> scans{};
-  std::vector<WrittenKey> written_keys{};  ///< see `Replica::note_written_keys`; take them before the unlock
+  std::vector<WrittenKey> written_keys{};  ///< see `PartitionCopy::notes_written_keys`; take them before the unlock
   std::vector<Piece> pieces{};             ///< send them in this order, on the replication lane
-  std::vector<ChunkRequest> chunk_asks{};  ///< for each item, call `Replica::give_chunk` once, later
+  std::vector<ChunkRequest> chunk_asks{};  ///< for each item, call `ChunkReader::give_chunk` once, later
   std::optional<wire::StreamAck> ack{};    ///< send it over the connection on which the piece came
   bool report_changed = false;             ///< `Replica::report()` has changed: tell the leader at once
   bool learner_is_level = false;           ///< a learner has become level: tell the leader soon
@@ -102,7 +105,7 @@ struct ReplicaActions {
   std::uint64_t grown_bytes = 0;  ///< what a client's write has added, in a cluster that evicts
   std::size_t copied_bytes = 0;   ///< the part of `pieces` that makes copies or brings them up to date
   bool is_due_earlier = false;    ///< an entry may end, or a read may wait, that `ExpirySweep` does not know
-  /// The replica now serves: call `Replica::begin_grace` before the unlock. Waiting operations can then continue.
+  /// The replica now serves: call `Expiry::begin_grace` before the unlock. Waiting operations can then continue.
   bool opened = false;
 
   // Each `answer` takes the result of one of the replica's methods. It passes an outcome to the handler after the step.
@@ -118,13 +121,6 @@ struct ReplicaActions {
   }
   void answer(StorageScanHandler& handler, std::optional<StorageScanResult> scanned) {
     if (scanned) scans.push_back({std::move(handler), std::move(*scanned)});
-  }
-
-  bool empty() const {
-    return reads.empty() && writes.empty() && transactions.empty() && done.empty() && scans.empty() &&
-           written_keys.empty() && pieces.empty() && chunk_asks.empty() && !ack && !report_changed &&
-           !learner_is_level && !is_due_earlier && !opened && expired == 0 && evicted == 0 &&
-           doubts == ClockSkewConflicts{};
   }
 };
 

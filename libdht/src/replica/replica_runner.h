@@ -12,9 +12,19 @@
 
 namespace dht::replica {
 
-class Replica;
+/// The replica, as its storage calls see it.
+class CopyOwner {
+ public:
+  /// Runs after the continuation of each storage call that has completed later.
+  virtual void after_storage_call(ReplicaActions& effects) = 0;
+  /// The replica must confirm nothing more, as after a crash.
+  virtual void on_storage_failure(ReplicaActions& effects) = 0;
 
-using Step = Function<void(Replica&, ReplicaActions&)>;
+ protected:
+  ~CopyOwner() = default;
+};
+
+using Step = Function<void(CopyOwner&, ReplicaActions&)>;
 
 class ReplicaRunner {
  public:

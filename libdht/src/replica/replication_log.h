@@ -20,7 +20,7 @@
 #include "base/assert.h"
 #include "base/ring_queue.h"
 #include "replica/change_index.h"
-#include "replica/pending_writes.h"
+#include "replica/replica_actions.h"
 #include "wire/replication.h"
 
 namespace dht::replica {

@@ -33,14 +33,9 @@ class StorageCalls {
   template <typename Result>
   using Continuation = Function<void(Result, ReplicaActions&)>;
 
-  /// If storage calls complete later, `after_step` runs after each continuation that was passed to `await`.
   StorageCalls(PartitionId partition, std::unique_ptr<PartitionStorage> storage, ReplicaRunner& runner,
-               const Replica& owner, Function<void(ReplicaActions&)> after_step)
-      : partition_(partition),
-        runner_(runner),
-        owner_(owner),
-        after_step_(std::move(after_step)),
-        storage_(std::move(storage)) {
+               CopyOwner& owner)
+      : partition_(partition), runner_(runner), owner_(owner), storage_(std::move(storage)) {
     DHT_ASSERT(storage_ != nullptr);
   }
   StorageCalls(const StorageCalls&) = delete;
@@ -108,7 +103,7 @@ class StorageCalls {
   Function<void(Result)> later() {
     return [this, &runner = runner_, &owner = owner_, partition = partition_,
             ticket = ++last_ticket_](Result result) mutable {
-      runner.reenter(partition, [this, &owner, ticket, result = std::move(result)](Replica& replica,
+      runner.reenter(partition, [this, &owner, ticket, result = std::move(result)](CopyOwner& replica,
                                                                                    ReplicaActions& effects) mutable {
         // Ignore the result if another replica of this partition has replaced the owner.
         if (&replica == &owner) resume(ticket, std::move(result), effects);
@@ -121,13 +116,12 @@ class StorageCalls {
     auto found = awaited<Result>().extract(ticket);
     if (found.empty()) return;
     found.mapped()(std::move(result), effects);
-    after_step_(effects);
+    owner_.after_storage_call(effects);
   }
 
   PartitionId partition_;
   ReplicaRunner& runner_;
-  const Replica& owner_;
-  Function<void(ReplicaActions&)> after_step_;
+  CopyOwner& owner_;
   Ticket last_ticket_ = 0;
   std::tuple<Awaited<StorageReadResult>, Awaited<StorageWriteResult>, Awaited<StorageScanResult>> awaited_;
   std::unique_ptr<PartitionStorage> storage_;  // last member: destroyed first, with the handlers that it still has

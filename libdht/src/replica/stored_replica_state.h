@@ -11,7 +11,7 @@
 
 #include <dht/types.h>
 
-#include "replica/pending_writes.h"
+#include "replica/replica_actions.h"
 #include "wire/replication.h"
 
 namespace dht::replica {

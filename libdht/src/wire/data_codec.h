@@ -1,4 +1,4 @@
-// The fields that several data messages have: headers and times to live. Only for the files that encode data messages.
+// The fields that several data messages have: headers, keys and times to live.
 //
 // Thread rule: pure functions.
 #pragma once
@@ -65,6 +65,35 @@ inline Ttl get_ttl(FixedReader& in) {
   const Ttl ttl(std::chrono::milliseconds(static_cast<std::int64_t>(ms)));
   if (!ttl.is_valid()) in.fail();
   return ttl;
+}
+
+inline constexpr std::uint64_t kNoTtl = ~std::uint64_t{0};
+
+template <typename Out>
+void put_ttl_left(Out& out, const std::optional<std::chrono::milliseconds>& ttl) {
+  out.put(ttl ? static_cast<std::uint64_t>(ttl->count()) : kNoTtl);
+}
+
+inline std::optional<std::chrono::milliseconds> get_ttl_left(FixedReader& in) {
+  const auto ms = in.get<std::uint64_t>();
+  if (ms == kNoTtl) return std::nullopt;
+  if (ms > static_cast<std::uint64_t>(Ttl::kLongest.count())) in.fail();
+  return std::chrono::milliseconds(ms);
+}
+
+/// Reads a key. Fails if the key is empty.
+inline std::string_view get_key(FixedReader& in) {
+  const std::string_view key = in.get_bytes();
+  if (key.empty()) in.fail();
+  return key;
+}
+
+/// Reads a number of items. Refuses a wrong number before memory is reserved.
+inline std::uint32_t get_count(FixedReader& in, std::size_t least_bytes) {
+  const auto count = in.get<std::uint32_t>();
+  if (count <= in.left() / least_bytes) return count;
+  in.fail();
+  return 0;
 }
 
 }  // namespace dht::wire

@@ -7,29 +7,9 @@
 namespace dht::wire {
 namespace {
 
-template <typename Out>
-void put_mark(Out& out, const JournalMark& mark) {
-  put(out, mark.stamp);
-  out.put(mark.cause);
-}
-
 JournalMark get_journal_mark(FixedReader& in) noexcept {
   const ChangeStamp stamp = get_stamp(in);
   return {stamp, in.get_enum(ChangeCause::listing)};
-}
-
-template <typename Out>
-void put_records(Out& out, const std::vector<JournalRecord>& records) {
-  out.put(static_cast<std::uint32_t>(records.size()));
-  for (const JournalRecord& record : records) {
-    put_mark(out, record.mark);
-    out.put_raw(record.changes.encoded());
-  }
-}
-
-JournalRecord get_record(FixedReader& in) {
-  const JournalMark mark = get_journal_mark(in);
-  return {mark, Changes::read(in)};
 }
 
 Feed get_feed(FixedReader& in) {
@@ -41,6 +21,11 @@ Feed get_feed(FixedReader& in) {
 }
 
 }  // namespace
+
+JournalRecord get_record(FixedReader& in) {
+  const JournalMark mark = get_journal_mark(in);
+  return {mark, Changes::read(in)};
+}
 
 ChangeStamp get_stamp(FixedReader& in) noexcept {
   const auto revision = in.get<std::uint64_t>();
@@ -78,80 +63,6 @@ bool decode_journal_part(std::string_view bytes, JournalMark& mark, std::optiona
   read.feeds = read_list(in, get_feed);
   read.records = read_list(in, get_record);
   return in.complete();
-}
-
-std::string encode(const PollRequest& request) {
-  return encode_fixed([&](auto& out) {
-    out.put(request.feed);
-    put(out, request.after);
-    out.put(request.position);
-    out.put(request.page_bytes);
-    out.put(request.wait_ms);
-    out.put(static_cast<std::uint8_t>(request.with_values));
-    out.put_bytes(request.prefix);
-  });
-}
-
-std::optional<PollRequest> decode_poll_request(std::string_view bytes) {
-  FixedReader in(bytes);
-  PollRequest request;
-  request.feed = in.get<std::uint64_t>();
-  request.after = get_stamp(in);
-  request.position = in.get<ScanCursor>();
-  request.page_bytes = in.get<std::uint32_t>();
-  request.wait_ms = in.get<std::uint32_t>();
-  request.with_values = in.get<std::uint8_t>() != 0;
-  request.prefix = in.get_bytes();
-  return checked(request, in);
-}
-
-std::string encode(const PollAnswer& answer) {
-  return encode_fixed([&](auto& out) {
-    out.put(answer.status);
-    out.put(answer.feed);
-    put(out, answer.cursor);
-    out.put(answer.position);
-    put_records(out, answer.records);
-  });
-}
-
-std::optional<PollAnswer> decode_poll_answer(std::string_view bytes) {
-  FixedReader in(bytes);
-  PollAnswer answer;
-  answer.status = in.get_enum(PollAnswer::Status::too_many_feeds);
-  answer.feed = in.get<std::uint64_t>();
-  answer.cursor = get_stamp(in);
-  answer.position = in.get<ScanCursor>();
-  answer.records = read_list(in, get_record);
-  return checked(std::move(answer), in);
-}
-
-std::string encode(const HoldRequest& request) {
-  return encode_fixed([&](auto& out) {
-    out.put(request.id);
-    out.put(static_cast<std::uint8_t>(request.releases));
-  });
-}
-
-std::optional<HoldRequest> decode_hold_request(std::string_view bytes) {
-  FixedReader in(bytes);
-  HoldRequest request{.id = in.get<std::uint64_t>()};
-  request.releases = in.get<std::uint8_t>() != 0;
-  return checked(request, in);
-}
-
-std::string encode(const std::vector<PartitionStamp>& stamps) {
-  return encode_fixed([&](auto& out) {
-    out.put(static_cast<std::uint32_t>(stamps.size()));
-    for (const PartitionStamp& stamp : stamps)
-      put(out, stamp);
-  });
-}
-
-std::optional<std::vector<PartitionStamp>> decode_stamps(std::string_view bytes) {
-  FixedReader in(bytes);
-  std::vector<PartitionStamp> stamps = read_list(in, get_partition_stamp);
-  return checked(std::move(stamps), in);
 }
 
 }  // namespace dht::wire

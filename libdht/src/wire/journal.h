@@ -1,5 +1,5 @@
-// What nodes send each other for watches, from protocol version 3 on: the journal's parts of a stream piece, polls for
-// changes, and the holds of a consistent export (libdht/doc/internals/watches.md).
+// What nodes send each other for watches, from protocol version 3 on: the journal's parts of a stream piece, and polls
+// for changes (libdht/doc/internals/watches.md).
 //
 // Thread rule: plain values. Views in decoded messages borrow the bytes that were decoded.
 #pragma once
@@ -71,8 +71,6 @@ struct PollRequest {
 
   bool operator==(const PollRequest&) const = default;
 };
-std::string encode(const PollRequest& request);
-std::optional<PollRequest> decode_poll_request(std::string_view bytes);
 
 struct PollAnswer {
   enum class Status : std::uint8_t { complete, has_more, gone, too_many_feeds };
@@ -86,23 +84,8 @@ struct PollAnswer {
 
   bool operator==(const PollAnswer&) const = default;
 };
-std::string encode(const PollAnswer& answer);
-std::optional<PollAnswer> decode_poll_answer(std::string_view bytes);
 
-/// Asks a node to park the operations of all its partitions, or to release them.
-struct HoldRequest {
-  std::uint64_t id = 0;  ///< random; the release repeats it
-  bool releases = false;
-
-  bool operator==(const HoldRequest&) const = default;
-};
-std::string encode(const HoldRequest& request);
-std::optional<HoldRequest> decode_hold_request(std::string_view bytes);
-/// The answer to a release.
-std::string encode(const std::vector<PartitionStamp>& stamps);
-std::optional<std::vector<PartitionStamp>> decode_stamps(std::string_view bytes);
-
-// For other files that encode stamps.
+// For other files that encode stamps and records.
 
 template <typename Out>
 void put(Out& out, const ChangeStamp& stamp) {
@@ -116,7 +99,28 @@ void put(Out& out, const PartitionStamp& position) {
   out.put(position.partition);
   put(out, position.stamp);
 }
+template <typename Out>
+void put(Out& out, const std::vector<PartitionStamp>& positions) {
+  out.put(static_cast<std::uint32_t>(positions.size()));
+  for (const PartitionStamp& position : positions)
+    put(out, position);
+}
 /// Fails if no cluster has such a partition.
 PartitionStamp get_partition_stamp(FixedReader& in) noexcept;
+
+template <typename Out>
+void put_mark(Out& out, const JournalMark& mark) {
+  put(out, mark.stamp);
+  out.put(mark.cause);
+}
+template <typename Out>
+void put_records(Out& out, const std::vector<JournalRecord>& records) {
+  out.put(static_cast<std::uint32_t>(records.size()));
+  for (const JournalRecord& record : records) {
+    put_mark(out, record.mark);
+    out.put_raw(record.changes.encoded());
+  }
+}
+JournalRecord get_record(FixedReader& in);
 
 }  // namespace dht::wire

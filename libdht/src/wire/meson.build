@@ -12,7 +12,6 @@ dht_wire_sources = files(
   'report.cc',
   'requested_settings.cc',
   'stream.cc',
-  'transaction.cc',
   'watch.cc',
 )
 dht_wire_lib = static_library('dht_wire', dht_wire_sources,

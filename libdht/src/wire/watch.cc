@@ -76,24 +76,6 @@ std::optional<WatchCursor> decode_cursor(std::string_view bytes) {
   return checked(cursor, in);
 }
 
-constexpr std::uint64_t kEventWithoutTtl = UINT64_MAX;
-
-std::uint32_t to_wire_ms(std::chrono::milliseconds time) {
-  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(time.count(), 0, UINT32_MAX));
-}
-
-WatchEvent get_event(FixedReader& in) {
-  WatchEvent event{.kind = in.get_enum(WatchEvent::Kind::erase)};
-  event.cause = in.get_enum(ChangeCause::listing);
-  event.position = get_partition_stamp(in);
-  event.entry.version = in.get<Version>();
-  if (const auto ttl_ms = in.get<std::uint64_t>(); ttl_ms != kEventWithoutTtl)
-    event.entry.ttl = std::chrono::milliseconds(static_cast<std::int64_t>(ttl_ms));
-  event.key = in.get_bytes();
-  event.entry.value = Value(in.get_bytes());
-  return event;
-}
-
 }  // namespace
 
 std::string encode(const WatchCursor& cursor) {
@@ -126,69 +108,6 @@ Status read_position(const ChangeQuery& query, std::optional<WatchCursor>& curso
     return query.token.empty() ? Status{} : read_token(query.token, query.prefix, cursor.emplace());
   cursor = decode_cursor(query.cursor);
   return cursor ? Status{} : Status{Errc::invalid_argument, "The cursor is not that of an earlier page."};
-}
-
-std::string encode(const ChangeQuery& query) {
-  return encode_fixed([&](auto& out) {
-    out.put(static_cast<std::uint8_t>(query.with_values));
-    out.put(static_cast<std::uint8_t>(query.catches_up));
-    out.put(static_cast<std::uint8_t>(query.may_raise_protocol));
-    out.put(to_wire_ms(query.wait));
-    out.put_bytes(query.prefix);
-    out.put_bytes(query.cursor);
-    out.put_bytes(query.token);
-  });
-}
-
-std::optional<ChangeQuery> decode_change_query(std::string_view bytes) {
-  FixedReader in(bytes);
-  ChangeQuery query;
-  query.with_values = in.get<std::uint8_t>() != 0;
-  query.catches_up = in.get<std::uint8_t>() != 0;
-  query.may_raise_protocol = in.get<std::uint8_t>() != 0;
-  query.wait = std::chrono::milliseconds(in.get<std::uint32_t>());
-  query.prefix = in.get_bytes();
-  query.cursor = in.get_bytes();
-  query.token = in.get_bytes();
-  return checked(query, in);
-}
-
-std::string encode(const ChangePage& page) {
-  return encode_fixed([&](auto& out) {
-    out.put(static_cast<std::uint8_t>(page.is_synced));
-    out.put(static_cast<std::uint8_t>(page.is_gone));
-    out.put(to_wire_ms(page.age));
-    out.put_bytes(page.cursor);
-    out.put_bytes(page.token);
-    out.put_bytes(page.refusal);
-    out.put(static_cast<std::uint32_t>(page.reached.size()));
-    for (const PartitionStamp& position : page.reached)
-      put(out, position);
-    out.put(static_cast<std::uint32_t>(page.events.size()));
-    for (const WatchEvent& event : page.events) {
-      out.put(event.kind);
-      out.put(event.cause);
-      put(out, event.position);
-      out.put(event.entry.version);
-      out.put(event.entry.ttl ? static_cast<std::uint64_t>(event.entry.ttl->count()) : kEventWithoutTtl);
-      out.put_bytes(event.key);
-      out.put_bytes(event.entry.value.view());
-    }
-  });
-}
-
-std::optional<ChangePage> decode_change_page(std::string_view bytes) {
-  FixedReader in(bytes);
-  ChangePage page;
-  page.is_synced = in.get<std::uint8_t>() != 0;
-  page.is_gone = in.get<std::uint8_t>() != 0;
-  page.age = std::chrono::milliseconds(in.get<std::uint32_t>());
-  page.cursor = in.get_bytes();
-  page.token = in.get_bytes();
-  page.refusal = in.get_bytes();
-  page.reached = read_list(in, get_partition_stamp);
-  page.events = read_list(in, get_event);
-  return checked(std::move(page), in);
 }
 
 }  // namespace dht::wire

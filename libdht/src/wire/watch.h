@@ -1,5 +1,4 @@
-// The bytes that a watcher gets: its token, its cursor, and the messages of `Table::read_changes` for a dht::Client
-// (libdht/doc/internals/watches.md).
+// The bytes that a watcher gets: its token and its cursor (libdht/doc/internals/watches.md).
 //
 // Thread rule: plain values and pure functions. Views in decoded messages borrow the bytes that were decoded.
 #pragma once
@@ -48,12 +47,5 @@ inline constexpr PartitionId kAllListed = UINT32_MAX;
 /// Sets `cursor` to that of the query or of its token, or to nullopt if the query has neither. Fails with
 /// Errc::invalid_argument, also if the prefix is too long.
 Status read_position(const ChangeQuery& query, std::optional<WatchCursor>& cursor);
-
-/// The body of the request `changes`. The deadline is in the header.
-std::string encode(const ChangeQuery& query);
-std::optional<ChangeQuery> decode_change_query(std::string_view bytes);
-/// The body of the reply.
-std::string encode(const ChangePage& page);
-std::optional<ChangePage> decode_change_page(std::string_view bytes);
 
 }  // namespace dht::wire

@@ -13,9 +13,7 @@
 
 #include <dht/testing/cluster.h>
 
-#include "base/transaction_run.h"
-#include "wire/client.h"
-#include "wire/transaction.h"
+#include "request/transact.h"
 
 namespace scenario {
 
@@ -30,8 +28,8 @@ class OldTransport final : public dht::Transport {
   }
   dht::SendResult send(const dht::Peer& peer, dht::Lane lane, dht::Frame frame) override {
     if (is_old_(peer) && dht::wire::MessageType{frame.type} == dht::wire::MessageType::transact) {
-      const auto steps = dht::wire::decode_steps(frame.payload.substr(dht::wire::kRequestHeaderBytes));
-      CHECK((steps && std::ranges::none_of(*steps, dht::base::needs_protocol_3)));
+      const auto sent = dht::request::decode_request<dht::request::Transact>(frame.payload);
+      CHECK((sent && !sent->body.facts().needs_protocol_3));
     }
     return inner_.send(peer, lane, frame);
   }

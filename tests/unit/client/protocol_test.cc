@@ -9,9 +9,8 @@
 #include <dht/testing/fake_table.h>
 
 #include "client/request.h"
-#include "client/request_server.h"
 #include "client/upgrade.h"
-#include "wire/transaction.h"
+#include "client_server/request_server.h"
 
 namespace dht::client::protocol {
 namespace {
@@ -61,12 +60,12 @@ struct LeavingHost final : RequestHost {
 };
 
 std::pair<MessageType, std::string> get(std::uint64_t request, std::optional<Version> changed_from = {}) {
-  return {MessageType::get, wire::encode(wire::GetMessage{{request, 1000}, "key", changed_from})};
+  return {MessageType::get, std::string(encode_request({request, 1000}, request::Get{"key", changed_from}))};
 }
 
 std::pair<MessageType, std::string> put(std::uint64_t request) {
   return {MessageType::write,
-          wire::encode(wire::WriteMessage{{request, 1000}, {WriteRequest::Kind::put, "key", "value"}})};
+          std::string(encode_request({request, 1000}, request::Write{{WriteRequest::Kind::put, "key", "value"}}))};
 }
 
 TEST_CASE("a connection serves nothing before its greeting") {
@@ -124,9 +123,10 @@ TEST_CASE("a result that does not fit the steps of its transaction is an unknown
   const auto error_after = [](TransactionResult result) {
     const TransactionStep step = TransactionStep::add("key", 1);
     std::error_code seen;
-    make_transaction({&step, 1}, {}, [&](std::error_code error, const TransactionResult&) { seen = error; })
+    make_request(request::Transact{{&step, 1}}, {},
+                 [&](std::error_code error, const TransactionResult&) { seen = error; })
         .complete({static_cast<std::uint16_t>(MessageType::transact_reply),
-                   wire::encode_briefly(wire::TransactReply{{}, std::move(result)})});
+                   request::encode_reply<request::Transact>({}, result)});
     return seen;
   };
   CHECK_FALSE(error_after({.steps = {sum}}));

@@ -11,6 +11,8 @@
 
 #include <dht/error.h>
 
+#include "node/session/request_operation.h"
+
 namespace dht::node {
 namespace {
 
@@ -20,11 +22,8 @@ Instant at(std::chrono::milliseconds time) { return Instant{time}; }
 
 /// A get that counts its answers.
 OperationPtr get_operation(OperationTable& table, Instant deadline, int& answers) {
-  auto operation = std::make_unique<Operation>();
-  operation->id = table.next_id();
-  operation->deadline = deadline;
-  operation->on_get = [&answers](std::error_code, std::optional<Entry>) { ++answers; };
-  return operation;
+  const auto count = [&answers](std::error_code, const std::optional<Entry>&) { ++answers; };
+  return make_operation(request::Get{"key"}, count, table.next_id(), deadline);
 }
 
 TEST_CASE("an operation can be taken out only once") {
@@ -111,18 +110,18 @@ TEST_CASE("operations expire on time, whether their deadline is near, far away o
 TEST_CASE("a broken connection affects only the operations that were sent over it") {
   OperationTable table;
   int answers = 0;
-  const auto add_sent = [&](ConnectionId connection, Operation::Kind kind) {
+  const auto add_sent = [&](ConnectionId connection, request::Effect effect) {
     OperationPtr operation = get_operation(table, at(1s), answers);
-    operation->kind = kind;
+    operation->facts.effect = effect;
     operation->state = Operation::State::sent;
     operation->connection = connection;
     const OperationId id = operation->id;
     REQUIRE(table.add(operation));
     return id;
   };
-  const OperationId read = add_sent(7, Operation::Kind::get);
-  const OperationId write = add_sent(7, Operation::Kind::write);
-  const OperationId elsewhere = add_sent(8, Operation::Kind::write);
+  const OperationId read = add_sent(7, request::Effect::reads);
+  const OperationId write = add_sent(7, request::Effect::writes);
+  const OperationId elsewhere = add_sent(8, request::Effect::writes);
   std::vector<OperationId> parked;
   const auto lost = table.take_sent(
       7, [](const Operation& operation) { return !operation.is_repeatable(); }, parked);

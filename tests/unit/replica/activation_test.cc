@@ -196,7 +196,7 @@ TEST_CASE("a broken stream to a backup goes on from the backup's position") {
   const auto meanwhile = trio.a.put("c", "3");
   trio.a.pieces.clear();
   trio.a.on_follower_unreachable(kC);
-  CHECK(trio.a.replica().awaits_followers());
+  CHECK(trio.a.primary().followers().awaits_followers());
   CHECK(trio.a.replica().is_serving());
   trio.a.check_followers(Instant{1s}, kPatience);
   trio.settle();
@@ -204,7 +204,7 @@ TEST_CASE("a broken stream to a backup goes on from the backup's position") {
   CHECK(meanwhile->is_there());
   CHECK(trio.b.entries() == trio.a.entries());
   CHECK(trio.c.entries() == trio.a.entries());
-  CHECK_FALSE(trio.a.replica().awaits_followers());
+  CHECK_FALSE(trio.a.primary().followers().awaits_followers());
 }
 
 TEST_CASE("a backup that makes writes wait for too long is given up, whether or not it may return") {
@@ -229,7 +229,7 @@ TEST_CASE("a missed backup that has everything stays a backup until the first wr
   trio.settle();
   trio.a.on_backup_down(kB, true);
   CHECK(trio.a.replica().report().lost_backups.empty());
-  CHECK_FALSE(trio.a.replica().awaits_followers());
+  CHECK_FALSE(trio.a.primary().followers().awaits_followers());
   CHECK(trio.a.get("a")->is_there());
   SUBCASE("it returns before that write") {
     trio.a.on_backup_up(kB);

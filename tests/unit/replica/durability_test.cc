@@ -123,7 +123,7 @@ TEST_CASE("after a restart a copy counts only if it was complete") {
     }
     CHECK(decode_replica_state(learner.disk.state)->is_complete == is_ended);
     Host restarted(learner.disk.state);
-    CHECK(restarted.replica().is_complete() == is_ended);
+    CHECK(restarted.replica().usable_at().has_value() == is_ended);
     CHECK(restarted.replica().position() == (is_ended ? ReplicaPosition{1, 1} : ReplicaPosition{}));
   }
 }
@@ -133,7 +133,7 @@ TEST_CASE("a restarted primary does not serve its former term again, and reports
   begin(before);
   before.put("a", "1");
   Host host(before.disk.state);
-  CHECK(host.replica().role() == Replica::Role::learner);
+  CHECK(host.replica().role() == Role::learner);
   host.restart_stopped(led_by(1, kNodeOne));
   CHECK_FALSE(host.replica().is_serving());
   CHECK(host.replica().report().stopped);

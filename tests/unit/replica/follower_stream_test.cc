@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "replica/stream_sender.h"
+#include "replica/primary/stream_sender.h"
 
 namespace dht::replica {
 namespace {

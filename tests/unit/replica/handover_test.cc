@@ -169,7 +169,7 @@ TEST_CASE("the learner continues the history of the stopped primary, and then br
 
   deliver(second, first, kFirst);
   CHECK(put->outcome.result.version > last);
-  CHECK(first.replica().role() == Replica::Role::learner);
+  CHECK(first.replica().role() == Role::learner);
   CHECK_FALSE(first.replica().report().stopped);
   CHECK(first.entries() == second.entries());
 }

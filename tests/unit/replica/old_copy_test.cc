@@ -1,4 +1,4 @@
-// What a primary sends to a learner that has an old copy (replica/replica_comparing.cc).
+// What a primary sends to a learner that has an old copy (replica/primary/chunk_reader.cc).
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -102,7 +102,7 @@ TEST_CASE("an old copy stays usable while it is compared, and after an interrupt
   Return back(state_at(7, 2));
   const ReplicaPosition before{7, 2};
   const auto check_interrupted = [&](Replica& replica) {
-    CHECK_FALSE(replica.is_complete());
+    CHECK(replica.position() != before);
     CHECK(replica.usable_at() == before);
   };
   bool is_compared = false;
@@ -152,10 +152,10 @@ TEST_CASE("a learner that is asked to resume but has no copy is sent one") {
 TEST_CASE("a backup that is sent a learner's stream becomes a learner, even before it has the map that says so") {
   Return back(state_at(9, 2));
   back.learner.back_up({.epoch = 9, .primary_term = 9, .backups = {kLearner}});
-  REQUIRE(back.learner.replica().role() == Replica::Role::backup);
+  REQUIRE(back.learner.replica().role() == Role::backup);
   back.settle();
   CHECK(back.is_level());
-  CHECK(back.learner.replica().role() == Replica::Role::learner);
+  CHECK(back.learner.replica().role() == Role::learner);
   CHECK(back.learner.replica().since() == 5);
 }
 
@@ -168,7 +168,7 @@ TEST_CASE("a learner that has become a backup stays one when its stream is resum
   back.primary.on_follower_unreachable(kLearner);
   back.primary.check_followers(Instant{}, Duration{1});
   CHECK(has(back.settle(), wire::PieceKind::resume));
-  CHECK(back.learner.replica().role() == Replica::Role::backup);
+  CHECK(back.learner.replica().role() == Role::backup);
 }
 
 }  // namespace dht::replica

@@ -1,4 +1,4 @@
-#include "replica/operation_queue.h"
+#include "replica/primary/operation_queue.h"
 
 #include <string>
 #include <vector>

@@ -30,12 +30,12 @@ TEST_CASE("a local read allocates nothing but what its answer needs") {
   const std::string large(1000, 'v');
   WriteHandler written = [](std::error_code, WriteResult) {};
   for (const auto& [key, value] : {std::pair{"small", std::string("v")}, {"large", large}})
-    replica.write({WriteRequest::Kind::put, key, value}, {}, {.wall_ms = 1000}, written, effects);
+    replica.primary()->keys().write({WriteRequest::Kind::put, key, value}, {}, {.wall_ms = 1000}, written, effects);
 
   const auto allocations_of_get = [&](std::string_view key) {
     GetHandler handler = [](std::error_code, std::optional<Entry>) {};
     const auto before = dht::testing::allocations();
-    const auto outcome = replica.get({.key = key}, {}, handler, effects);
+    const auto outcome = replica.primary()->keys().get({.key = key}, {}, handler, effects);
     const auto after = dht::testing::allocations();
     CHECK(outcome);
     return after - before;
@@ -217,8 +217,7 @@ TEST_CASE("a scan of a learner returns nothing") {
   primary.put("a", "1");
   testing::deliver(primary, learner);
   REQUIRE(learner.value("a") == "1");
-  CHECK(learner.scan()->outcome.chunk.entries.empty());
-  CHECK(learner.scan(7)->outcome.chunk.next == kScanEnd);
+  CHECK(learner.replica().primary() == nullptr);
 }
 
 TEST_CASE("a completion that reaches another replica of the partition is ignored") {
@@ -235,12 +234,12 @@ TEST_CASE("a completion that reaches another replica of the partition is ignored
   gone.serve({.epoch = 1}, begun);
   disk.slow = true;
   GetHandler handler = [](std::error_code, std::optional<Entry>) {};
-  gone.get({.key = "a"}, {}, handler, begun);
+  gone.primary()->keys().get({.key = "a"}, {}, handler, begun);
   disk.complete_all();
   REQUIRE(late.steps.size() == 1);
   ReplicaActions effects;
   late.steps.front()(next, effects);
-  CHECK(effects.empty());
+  CHECK(effects.reads.empty());
 }
 
 }  // namespace dht::replica

@@ -1,4 +1,4 @@
-#include "replica/pending_writes.h"
+#include "replica/primary/pending_writes.h"
 
 #include <initializer_list>
 #include <optional>

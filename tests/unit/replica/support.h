@@ -199,6 +199,10 @@ class Host final : public ReplicaRunner {
   std::uint64_t uncertainty_ms = 0;
 
   Replica& replica() { return replica_; }
+  PrimaryRole& primary() {
+    REQUIRE(replica_.primary() != nullptr);
+    return *replica_.primary();
+  }
 
   void reenter(PartitionId partition, Step step) override {
     REQUIRE(partition == kPartition);
@@ -217,7 +221,7 @@ class Host final : public ReplicaRunner {
     in_step([&](ReplicaActions& effects) { replica_.serve(record, effects); });
   }
   void configure_as(const PartitionRecord& record) {
-    in_step([&](ReplicaActions& effects) { replica_.configure(record, effects); });
+    as_primary([&](ReplicaActions& effects) { primary().configure(record, effects); });
   }
   void back_up(const PartitionRecord& record, bool is_primary_down = false) {
     in_step([&](ReplicaActions& effects) { replica_.back_up(record, is_primary_down, effects); });
@@ -236,17 +240,18 @@ class Host final : public ReplicaRunner {
   }
   std::vector<NodeId> check_followers(Instant now, Duration patience) {
     std::vector<NodeId> missing;
-    in_step([&](ReplicaActions& effects) { missing = replica_.check_followers(now, patience, effects); });
+    as_primary(
+        [&](ReplicaActions& effects) { missing = primary().followers().check_followers(now, patience, effects); });
     return missing;
   }
   void on_backup_down(NodeId backup, bool may_return) {
-    in_step([&](ReplicaActions& effects) { replica_.on_backup_down(backup, may_return, effects); });
+    as_primary([&](ReplicaActions& effects) { primary().on_backup_down(backup, may_return, effects); });
   }
   void on_backup_up(NodeId backup) {
-    in_step([&](ReplicaActions& effects) { replica_.on_backup_up(backup, effects); });
+    as_primary([&](ReplicaActions& effects) { primary().followers().on_backup_up(backup, effects); });
   }
   void stop(Epoch epoch) {
-    in_step([&](ReplicaActions& effects) { replica_.stop(epoch, effects); });
+    as_primary([&](ReplicaActions& effects) { primary().stop(epoch, effects); });
   }
 
   OperationTime time() const {
@@ -266,7 +271,7 @@ class Host final : public ReplicaRunner {
         answer->outcome = {error, std::move(entry)};
       };
       const ReadRequest request{.key = key, .changed_from = changed_from, .until_ms = now_ms + 1000};
-      auto outcome = replica_.get(request, time().cluster, handler, effects);
+      auto outcome = primary().keys().get(request, time().cluster, handler, effects);
       REQUIRE(static_cast<bool>(handler) == outcome.has_value());  // taken only if the answer comes later
       if (outcome) handler(outcome->error, std::move(outcome->entry));
     });
@@ -279,7 +284,7 @@ class Host final : public ReplicaRunner {
         ++answer->calls;
         answer->outcome = {error, result};
       };
-      const auto outcome = replica_.write(request, options, time(), handler, effects);
+      const auto outcome = primary().keys().write(request, options, time(), handler, effects);
       REQUIRE(static_cast<bool>(handler) == outcome.has_value());
       if (outcome) handler(outcome->error, outcome->result);
     });
@@ -292,7 +297,7 @@ class Host final : public ReplicaRunner {
         ++answer->calls;
         answer->outcome = {error, std::move(result)};
       };
-      auto outcome = replica_.transact(steps, time(), handler, effects);
+      auto outcome = primary().transactions().transact(steps, time(), handler, effects);
       REQUIRE(static_cast<bool>(handler) == outcome.has_value());
       if (outcome) handler(outcome->error, std::move(outcome->result));
     });
@@ -301,12 +306,12 @@ class Host final : public ReplicaRunner {
   /// Ends entries that have expired. Returns true if there may be more.
   bool end_expired(std::size_t most = 100) {
     bool has_more = false;
-    in_step([&](ReplicaActions& effects) { has_more = replica_.end_expired(time(), most, effects); });
+    in_step([&](ReplicaActions& effects) { has_more = primary().transactions().end_expired(time(), most, effects); });
     return has_more;
   }
-  Replica::Eviction evict(std::size_t most_bytes = 1'000'000) {
-    Replica::Eviction eviction;
-    in_step([&](ReplicaActions& effects) { eviction = replica_.evict(most_bytes, effects); });
+  Eviction evict(std::size_t most_bytes = 1'000'000) {
+    Eviction eviction{.ends_pass = true};
+    as_primary([&](ReplicaActions& effects) { eviction = primary().evict(most_bytes, effects); });
     return eviction;
   }
   WriteAnswer put(std::string_view key, std::string_view value, const Precondition& precondition = {}) {
@@ -320,12 +325,12 @@ class Host final : public ReplicaRunner {
   }
   DoneAnswer merge(wire::MergeBatch batch) {
     return done([&](DoneHandler handler, ReplicaActions& effects) {
-      replica_.merge(std::move(batch), time(), std::move(handler), effects);
+      primary().joins().merge(std::move(batch), time(), std::move(handler), effects);
     });
   }
   DoneAnswer drop_copies(ClusterId cluster) {
     return done([&](DoneHandler handler, ReplicaActions& effects) {
-      replica_.drop_copies(cluster, std::move(handler), effects);
+      primary().joins().drop_copies(cluster, std::move(handler), effects);
     });
   }
   ScanAnswer scan(ScanCursor from = 0, std::size_t max_bytes = 1024) {
@@ -335,21 +340,21 @@ class Host final : public ReplicaRunner {
         ++answer->calls;
         answer->outcome = std::move(scanned);
       };
-      auto scanned = replica_.scan(from, max_bytes, handler, effects, time().cluster);
+      auto scanned = primary().keys().scan(from, max_bytes, handler, effects, time().cluster);
       REQUIRE(static_cast<bool>(handler) == scanned.has_value());
       if (scanned) handler(std::move(*scanned));
     });
     return answer;
   }
   void mark_copy(std::string_view key, Version version, ClusterId cluster) {
-    in_step([&](ReplicaActions& effects) { replica_.mark_copy(key, version, cluster, effects); });
+    in_step([&](ReplicaActions& effects) { primary().joins().mark_copy(key, version, cluster, effects); });
   }
 
   void on_ack(NodeId learner, const wire::StreamAck& ack) {
-    in_step([&](ReplicaActions& effects) { replica_.on_ack(learner, ack, effects); });
+    as_primary([&](ReplicaActions& effects) { primary().on_ack(learner, ack, effects); });
   }
   void on_follower_unreachable(NodeId follower) {
-    in_step([&](ReplicaActions& effects) { replica_.on_follower_unreachable(follower, effects); });
+    as_primary([&](ReplicaActions& effects) { primary().followers().on_follower_unreachable(follower, effects); });
   }
   void on_piece(wire::StreamPiece piece) {
     in_step([&](ReplicaActions& effects) { replica_.on_piece(std::move(piece), effects); });
@@ -364,7 +369,7 @@ class Host final : public ReplicaRunner {
     }
   }
   void give_chunk(const ReplicaActions::ChunkRequest& ask) {
-    in_step([&](ReplicaActions& effects) { replica_.give_chunk(ask, effects); });
+    as_primary([&](ReplicaActions& effects) { primary().chunks().give_chunk(ask, effects); });
   }
 
   /// All entries, even if the disk is slow or fails.
@@ -392,9 +397,14 @@ class Host final : public ReplicaRunner {
     in_step_ = true;
     ReplicaActions effects;
     body(effects);
-    if (effects.opened) replica_.begin_grace(time().cluster.at);
+    if (effects.opened) primary().expiry().begin_grace(time().cluster.at);
     in_step_ = false;
     carry_out(effects);
+  }
+  /// As in a node, the step is left out in another role.
+  template <typename Body>
+  void as_primary(Body body) {
+    if (replica_.primary() != nullptr) in_step(body);
   }
   template <typename Body>
   DoneAnswer done(Body body) {

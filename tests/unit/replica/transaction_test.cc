@@ -150,7 +150,7 @@ TEST_CASE("after a takeover, old entries get time to be renewed, and new entries
   host.serve(1);
   host.now_ms += 10'000;
   host.put_for("old", "1", 1s);
-  SUBCASE("a takeover") { host.replica().begin_grace(host.time().cluster.at); }
+  SUBCASE("a takeover") { host.primary().expiry().begin_grace(host.time().cluster.at); }
   SUBCASE("a time without a lease") { host.lease_since_ms = host.now_ms; }
   host.put_for("new", "1", 1s);
   host.now_ms += 1500;
@@ -167,7 +167,7 @@ TEST_CASE("a correction of the cluster's time neither shortens nor prolongs the 
     host.serve(1);
     host.put_for("old", "1", 1s);
     host.correction_ms = is_set_back ? 3000 : 0;
-    host.replica().begin_grace(host.time().cluster.at);
+    host.primary().expiry().begin_grace(host.time().cluster.at);
     host.correction_ms = is_set_back ? 0 : 3000;
     host.now_ms += 1999;
     CHECK(host.get("old")->outcome.entry);
@@ -182,15 +182,15 @@ TEST_CASE("no grace protects an overdue entry, however often the grace restarts"
   const Version version = host.put_for("a", "1", 1s)->outcome.result.version;
   for (int i = 0; i < 6; ++i) {
     host.now_ms += i == 0 ? 999 : 1000;
-    host.replica().begin_grace(host.time().cluster.at);
+    host.primary().expiry().begin_grace(host.time().cluster.at);
     host.end_expired();
     REQUIRE(host.get("a")->outcome.entry);
     REQUIRE(host.scan()->outcome.chunk.entries.size() == 1);
   }
-  CHECK(host.replica().next_expiry_ms(host.time().cluster) == host.now_ms + 1);
-  CHECK_FALSE(host.replica().may_have_overdue(host.time().cluster));
+  CHECK(host.primary().expiry().next_expiry_ms(host.time().cluster) == host.now_ms + 1);
+  CHECK_FALSE(host.primary().expiry().may_have_overdue(host.time().cluster));
   host.now_ms += 1;
-  CHECK(host.replica().may_have_overdue(host.time().cluster));
+  CHECK(host.primary().expiry().may_have_overdue(host.time().cluster));
   SUBCASE("a get") { CHECK_FALSE(host.get("a")->outcome.entry); }
   SUBCASE("a waiting read") { CHECK(host.get("a", version)->is_there()); }
   SUBCASE("a condition") {
@@ -294,7 +294,7 @@ TEST_CASE("end_expired() ends what has expired, in parts, although nobody reads 
   CHECK(host.entries().size() == 6);
   CHECK_FALSE(host.end_expired(6));
   CHECK(host.entries().size() == 2);
-  CHECK(host.replica().next_expiry_ms(host.time().cluster) == host.now_ms + 8000);
+  CHECK(host.primary().expiry().next_expiry_ms(host.time().cluster) == host.now_ms + 8000);
 }
 
 TEST_CASE("evict() erases what nobody has read since the last check, at the backup, too") {
@@ -327,7 +327,7 @@ TEST_CASE("evict() checks a partition in parts, each entry once") {
   const auto bytes = static_cast<double>(host.replica().statistics().bytes);
   double checked = 0;
   for (bool ends_pass = false; !ends_pass;) {
-    const Replica::Eviction step = host.evict(500);
+    const Eviction step = host.evict(500);
     CHECK(step.checked_bytes < 2000);
     checked += step.checked_bytes;
     ends_pass = step.ends_pass;

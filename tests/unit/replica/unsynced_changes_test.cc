@@ -1,5 +1,5 @@
 // UnsyncedChanges: which of a primary's changes its own storage has.
-#include "replica/unsynced_changes.h"
+#include "replica/primary/unsynced_changes.h"
 
 #include <doctest/doctest.h>
 

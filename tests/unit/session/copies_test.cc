@@ -27,16 +27,12 @@ TEST_CASE("ReplicationStreams: a silent backup is named after a quarter of a lea
   SessionBench two(2, copied_map(2));
   one.deliver_to(two);
   one.put(one.key_in(0));
-  const auto check_after = [&one](Duration time) {
-    one.scheduler.run_for(time);
-    one.session.streams().check(one.scheduler.now(), {});
-  };
-  check_after(0ms);
-  CHECK(one.session.streams().silent_followers().empty());
-  check_after(300ms);
-  CHECK(one.session.streams().silent_followers().contains(NodeId{2}));
+  one.tick_after(0ms);
+  CHECK(one.session.unresponsive_peers(one.scheduler.now()).empty());
+  one.tick_after(300ms);
+  CHECK(one.session.unresponsive_peers(one.scheduler.now()).contains(NodeId{2}));
   CHECK(one.session.report().partitions.empty());
-  check_after(2s);
+  one.tick_after(2s);
   const NodeReport report = one.session.report();
   REQUIRE_FALSE(report.partitions.empty());
   CHECK(report.partitions.front().lost_backups == std::vector<NodeId>{NodeId{2}});

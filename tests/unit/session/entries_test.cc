@@ -13,12 +13,11 @@ TEST_CASE("ExpirySweep: an entry is erased after its expiry, although nobody rea
   SessionBench one(1, even_map(1, 1));
   one.scheduler.run_for(10s);  // past the grace period of a new primary
   one.put("k", "v", {.ttl = 300ms});
-  const Duration pause = one.session.expiry().run(one.scheduler.now());
+  const Duration pause = one.tick_after(0ms);
   CHECK(pause >= 300ms);
   CHECK(pause <= 302ms);
   CHECK(one.entries_in(0) == 1);
-  one.scheduler.run_for(pause);
-  one.session.expiry().run(one.scheduler.now());
+  CHECK(one.tick_after(pause) == 1s);
   CHECK(one.entries_in(0) == 0);
   CHECK(one.metrics.expired == 1);
 }

@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include <dht/collections.h>
+
 #include "session_bench.h"
 
 namespace dht::testing {
@@ -90,13 +92,44 @@ TEST_CASE("Forwarder: a peer that is out of reach is reported, and tried again a
   CHECK(one.transport.sent.size() == 2);
 }
 
+TEST_CASE("Forwarder: an edit waits for its connection, and falls back only if the primary may be old") {
+  SessionBench one(1, even_map(2, 2));
+  SessionBench two(2, even_map(2, 2));
+  const std::string key = one.key_in(1);
+  const Edit edit(Edit::Kind::put_fields, {"field", "value"});
+  const TransactionStep step = edit.on(key);
+  std::optional<std::error_code> answer;
+  TransactionHandler handler = [&answer](std::error_code error, const TransactionResult&) { answer = error; };
+  one.session.requests().submit(request::Transact{{&step, 1}}, 5s, handler, {});
+  one.deliver_to(two);
+  CHECK(one.fallbacks == 0);
+  CHECK(two.entries_in(1) == 0);
+  SUBCASE("a new primary") { one.transport.protocol = kWatchProtocol; }
+  SUBCASE("one of release 0.2.0") { one.transport.protocol = kBaseProtocol; }
+  SUBCASE("a transport that does not tell") {}
+  REQUIRE(one.routed_elsewhere.size() == 1);
+  one.session.requests().route(one.routed_elsewhere.front());
+  one.deliver_to(two);
+  const bool is_new = one.transport.protocol == kWatchProtocol;
+  CHECK(one.fallbacks == (is_new ? 0 : 1));
+  CHECK((answer == std::error_code()) == is_new);
+}
+
+TEST_CASE("Forwarder: a malformed reply to a write is an unknown outcome") {
+  SessionBench one(1, even_map(2, 2));
+  const auto answer = one.put(one.key_in(1));
+  const wire::ReplyHeader header{wire::decode_request_header(one.transport.sent.at(0).payload).value().request};
+  one.session.on_reply({}, Lane::request, {static_cast<std::uint16_t>(wire::MessageType::write_reply), encode(header)});
+  CHECK(*answer == Errc::outcome_unknown);
+}
+
 TEST_CASE("PeerServer: a request waits for the lease, but is refused before its deadline") {
   SessionBench one(1, even_map(2, 2));
   SessionBench two(2, even_map(2, 2));
   two.membership.holds_lease = false;
   const auto answer = one.put(one.key_in(1), "v", {.deadline = 2000ms});
   one.deliver_to(two);
-  two.session.peers().expire_parked_requests(two.scheduler.now() + 1700ms);
+  two.tick_after(1700ms);
   CHECK(two.transport.replies.empty());
   SUBCASE("the lease comes") {
     two.membership.holds_lease = true;
@@ -105,7 +138,7 @@ TEST_CASE("PeerServer: a request waits for the lease, but is refused before its 
     CHECK(has_succeeded(answer));
   }
   SUBCASE("it does not") {
-    two.session.peers().expire_parked_requests(two.scheduler.now() + 1800ms);
+    two.tick_after(100ms);
     one.deliver_to(two);
     CHECK(*answer == Errc::not_applied);
     CHECK(two.entries_in(1) == 0);
@@ -114,7 +147,8 @@ TEST_CASE("PeerServer: a request waits for the lease, but is refused before its 
 
 TEST_CASE("PeerServer: a malformed request closes its connection") {
   SessionBench two(2, even_map(2, 2));
-  two.session.peers().on_request({.link = 1, .lane = Lane::request}, {.type = 9999, .payload = "x"});
+  two.session.on_request({.link = 1, .cluster = two.session.cluster(), .lane = Lane::request},
+                         {.type = 9999, .payload = "x"});
   CHECK(two.transport.closed_links == 1);
   CHECK(two.transport.replies.empty());
 }

@@ -34,6 +34,7 @@ struct RecordingTransport final : Transport {
     replies.push_back({static_cast<Lane>(link), frame.type, std::string(frame.payload)});
     return {};
   }
+  std::uint16_t protocol_of(const Peer& /*peer*/, Lane /*lane*/) override { return protocol; }
   void close_link(LinkId /*link*/) override { ++closed_links; }
   void start(const LocalIdentity& /*identity*/, TransportReceiver& /*receiver*/) override {}
   void set_identity(const LocalIdentity& /*identity*/) override {}
@@ -44,6 +45,7 @@ struct RecordingTransport final : Transport {
   std::vector<SentFrame> replies;  ///< the id of a link is its lane
   bool is_unreachable = false;
   int closed_links = 0;
+  std::uint16_t protocol = 0;
 };
 
 struct LeaseSwitch final : Membership {
@@ -82,7 +84,7 @@ struct SessionBench final : node::SessionHost {
         storage(options.is_durable ? disk.open(scheduler, {}) : make_memory_storage()),
         memory(options.max_memory_bytes, 1024, *storage),
         session({self, *this, scheduler, transport, *storage, drops, partitioner, membership, operations, memory,
-                 request_memory, metrics, log},
+                 request_memory, metrics, log, view},
                 std::make_shared<const ClusterMap>(map)) {
     memory.set_when_full(map.settings.when_full);
     session.follower().begin_empty_table();
@@ -90,11 +92,12 @@ struct SessionBench final : node::SessionHost {
   }
 
   void route_in_current_session(OperationId id) override { routed_elsewhere.push_back(id); }
-  void run_edit_fallback(OperationId /*id*/) override {}
+  void run_edit_fallback(OperationId /*id*/) override { ++fallbacks; }
   void wake_housekeeping() override {}
   void wake_eviction() override {}
   void wake_copies() override {}
-  void hold(ClusterId /*cluster*/, const wire::HoldRequest& /*request*/, node::BodyHandler /*handler*/) override {}
+  bool limits_copies(Instant /*now*/) const override { return false; }
+  void hold(ClusterId /*cluster*/, request::Hold /*hold*/, node::PartitionHold::Handler /*handler*/) override {}
 
   std::string key_in(PartitionId partition) {
     std::string key = "k";
@@ -105,14 +108,20 @@ struct SessionBench final : node::SessionHost {
   Answer put(std::string_view key, std::string_view value = "v", const WriteOptions& options = {}) {
     Answer answer = std::make_shared<Answer::element_type>();
     WriteHandler handler = [answer](std::error_code error, WriteResult) { *answer = error; };
-    session.requests().write({.key = key, .value = value}, options, handler, {});
+    session.requests().submit(request::Write{{.key = key, .value = value}, {}, options.ttl}, options.deadline, handler,
+                              {});
     return answer;
   }
   Answer get(std::string_view key) {
     Answer answer = std::make_shared<Answer::element_type>();
     GetHandler handler = [answer](std::error_code error, const std::optional<Entry>&) { *answer = error; };
-    session.requests().get(key, {}, handler, {});
+    session.requests().submit(request::Get{key}, ReadOptions().deadline, handler, {});
     return answer;
+  }
+  /// Lets the time pass, and returns the pause that the session then asks for.
+  Duration tick_after(Duration time) {
+    scheduler.run_for(time);
+    return session.tick(scheduler.now()) - scheduler.now();
   }
   /// The entries of this node's copy, or nullopt if it has none.
   std::optional<std::uint64_t> entries_in(PartitionId partition) {
@@ -151,7 +160,9 @@ struct SessionBench final : node::SessionHost {
   node::MemoryLimit memory;
   NodeMetrics metrics;
   LogSink log;
+  node::SessionView view;
   std::vector<OperationId> routed_elsewhere;
+  int fallbacks = 0;
   node::ClusterSession session;
 };
 

@@ -8,10 +8,13 @@
 
 #include <dht/error.h>
 
+#include "../../request_bytes.h"
 #include "wire/stream.h"
 
 namespace dht::wire {
 namespace {
+
+using namespace request;
 
 const RequestHeader kHeader{.request = 7, .deadline_ms = 5000, .partition = 1023, .revision = 42};
 const ReplyHeader kReply{.request = 7, .code = ReplyHeader::Code::failed, .error = 3, .revision = 43};
@@ -48,46 +51,44 @@ void refuses_every_other_length(const std::string& bytes, Decode decode) {
 }
 
 TEST_CASE("requests are decoded as they were encoded") {
-  const std::string get_bytes = encode(GetMessage{kHeader, "key"});
-  const auto get = decode_get(get_bytes);
+  const std::string get_bytes = encode(Request<Get>{kHeader, {"key"}});
+  const auto get = decode_request<Get>(get_bytes);
   REQUIRE(get);
   CHECK(get->header == kHeader);
-  CHECK(get->key == "key");
+  CHECK(get->body.key == "key");
 
-  const std::string bytes = encode(WriteMessage{
-      kHeader, {.kind = WriteRequest::Kind::erase, .key = "key", .value = "value"}, Precondition::matches(99)});
-  const auto write = decode_write(bytes);
+  const std::string bytes = encode(Request<Write>{
+      kHeader, {{.kind = WriteRequest::Kind::erase, .key = "key", .value = "value"}, Precondition::matches(99)}});
+  const auto write = decode_request<Write>(bytes);
   REQUIRE(write);
-  CHECK(write->request.kind == WriteRequest::Kind::erase);
-  CHECK(write->request.key == "key");
-  CHECK(write->request.value == "value");
-  CHECK(write->precondition == Precondition::matches(99));
+  CHECK(write->body.request.kind == WriteRequest::Kind::erase);
+  CHECK(write->body.request.key == "key");
+  CHECK(write->body.request.value == "value");
+  CHECK(write->body.precondition == Precondition::matches(99));
   CHECK(decode_request_header(bytes) == kHeader);
 
   const MergeBatch batch{.joiner = NodeId{1}, .from = ClusterId{2}, .number = 3, .changes = sample_changes()};
-  const auto merge = decode_merge(encode(MergeMessage{kHeader, batch}));
+  const auto merge = decode_request<Merge>(encode(Request<Merge>{kHeader, {batch}}));
   REQUIRE(merge);
-  CHECK(merge->batch == batch);
+  CHECK(merge->body.batch == batch);
 
-  const auto drop = decode_drop_copies(encode(DropCopiesMessage{kHeader, ClusterId{8}}));
+  const auto drop = decode_request<DropCopies>(encode(Request<DropCopies>{kHeader, {ClusterId{8}}}));
   REQUIRE(drop);
-  CHECK(drop->cluster == ClusterId{8});
+  CHECK(drop->body.cluster == ClusterId{8});
 }
 
 TEST_CASE("replies are decoded as they were encoded, with their error") {
-  const std::string bytes = encode(GetReply{.header = kReply, .found = true, .version = 77, .value = "value"});
-  const auto get = decode_get_reply(bytes);
+  const std::string bytes = encode(Reply<Get>{kReply, Entry{Value(std::string("value")), 77}});
+  const auto get = decode_reply<Get>(bytes);
   REQUIRE(get);
   CHECK(get->header == kReply);
-  CHECK(get->found);
-  CHECK(get->version == 77);
-  CHECK(get->value == "value");
+  CHECK(get->result == Entry{Value("value"), 77});
   CHECK(get->header.error_code() == Errc::precondition_failed);
 
-  const auto write = decode_write_reply(encode(WriteReply{kReply, {.version = 5, .existed = true}}));
+  const auto write = decode_reply<Write>(encode(Reply<Write>{kReply, {.version = 5, .existed = true}}));
   REQUIRE(write);
   CHECK(write->result == WriteResult{.version = 5, .existed = true});
-  CHECK(decode_done_reply(encode(DoneReply{kReply}))->header == kReply);
+  CHECK(decode_reply<Merge>(encode(Reply<Merge>{kReply}))->header == kReply);
   CHECK(ReplyHeader{.code = ReplyHeader::Code::wrong_node}.error_code() == Errc::not_applied);
   CHECK_FALSE(ReplyHeader{}.error_code());
 }
@@ -96,13 +97,13 @@ TEST_CASE("a reply may have every known error code, and no other") {
   ReplyHeader header{.request = 1, .code = ReplyHeader::Code::failed};
   for (int code = 1; code <= static_cast<int>(kLastErrc); ++code) {
     header.error = static_cast<std::uint8_t>(code);
-    const auto reply = decode_write_reply(encode(WriteReply{.header = header}));
+    const auto reply = decode_reply<Write>(encode(Reply<Write>{.header = header}));
     REQUIRE(reply);
     CHECK(reply->header.error_code() == static_cast<Errc>(code));
   }
   for (const int code : {0, static_cast<int>(kLastErrc) + 1}) {
     header.error = static_cast<std::uint8_t>(code);
-    CHECK_FALSE(decode_write_reply(encode(WriteReply{.header = header})));
+    CHECK_FALSE(decode_reply<Write>(encode(Reply<Write>{.header = header})));
   }
 }
 
@@ -113,21 +114,21 @@ TEST_CASE("stream pieces and acknowledgements are decoded as they were encoded")
 }
 
 TEST_CASE("an empty key, a copy of no cluster and an unknown error code are refused") {
-  CHECK_FALSE(decode_get(encode(GetMessage{kHeader, ""})));
-  CHECK_FALSE(decode_write(encode(WriteMessage{kHeader, {.key = "", .value = "v"}, {}})));
-  CHECK_FALSE(decode_drop_copies(encode(DropCopiesMessage{kHeader, ClusterId{}})));
+  CHECK_FALSE(decode_request<Get>(encode(Request<Get>{kHeader, {""}})));
+  CHECK_FALSE(decode_request<Write>(encode(Request<Write>{kHeader, {{.key = "", .value = "v"}, {}}})));
+  CHECK_FALSE(decode_request<DropCopies>(encode(Request<DropCopies>{kHeader, {ClusterId{}}})));
   for (const int error : {0, static_cast<int>(kLastErrc) + 1, 255}) {
     ReplyHeader header = kReply;
     header.error = static_cast<std::uint8_t>(error);
-    CHECK_FALSE(decode_done_reply(encode(DoneReply{header})));
+    CHECK_FALSE(decode_reply<Merge>(encode(Reply<Merge>{header})));
   }
 }
 
 TEST_CASE("encode_briefly() gives the same bytes as encode(), for messages of any size") {
   for (const std::size_t size : {std::size_t{1}, std::size_t{5000}, std::size_t{3'000'000}, std::size_t{7}}) {
     const std::string value(size, 'v');
-    const GetReply reply{.header = kReply, .found = true, .version = 77, .value = value};
-    CHECK(encode_briefly(reply) == encode(reply));
+    const Reply<Get> reply{kReply, Entry{Value(value), 77}};
+    CHECK((decode_reply<Get>(encode(reply))->result == reply.result));
     StreamPiece piece = sample_piece();
     piece.changes = {{.kind = StorageChange::Kind::put, .key = "k", .value = value, .version = 1}};
     CHECK(encode_briefly(piece) == encode(piece));
@@ -136,10 +137,12 @@ TEST_CASE("encode_briefly() gives the same bytes as encode(), for messages of an
 
 TEST_CASE("a long message can be encoded without its last part, which is then sent without a copy") {
   const std::string value(300'000, 'v');
-  const WriteMessage write{kHeader, {.kind = WriteRequest::Kind::put, .key = "key", .value = value}, {}};
-  CHECK((encode_without_value(write) + value == encode(write)));
-  const GetReply reply{.header = kReply, .found = true, .version = 5, .value = value};
-  CHECK((encode_without_value(reply) + value == encode(reply)));
+  const auto write = [](std::string_view bytes) {
+    return encode(Request<Write>{kHeader, {{.key = "key", .value = bytes}}});
+  };
+  CHECK((with_size_of(value, write({})) + value == write(value)));
+  const auto reply = [](std::string_view bytes) { return encode(Reply<Get>{kReply, Entry{Value(bytes), 5}}); };
+  CHECK((with_size_of(value, reply({})) + value == reply(value)));
   StreamPiece piece = sample_piece();
   REQUIRE(ends_with_changes(piece));
   CHECK(encode_without_changes(piece) + std::string(piece.changes.encoded()) == encode(piece));
@@ -152,12 +155,12 @@ TEST_CASE("peek_subject() finds the partition and the key of a message without d
     const auto peeked = peek_subject(static_cast<std::uint16_t>(type), bytes);
     return peeked ? std::to_string(peeked->partition) + " " + std::string(peeked->key) : "none";
   };
-  CHECK(subject(MessageType::get, encode(GetMessage{kHeader, "key"})) == "1023 key");
-  CHECK(subject(MessageType::write, encode(WriteMessage{kHeader, {.key = "key", .value = "v"}, {}})) == "1023 key");
+  CHECK(subject(MessageType::get, encode(Request<Get>{kHeader, {"key"}})) == "1023 key");
+  CHECK(subject(MessageType::write, encode(Request<Write>{kHeader, {{.key = "key", .value = "v"}, {}}})) == "1023 key");
   CHECK(subject(MessageType::stream_piece, encode(sample_piece())) == "5 k");
   CHECK(subject(MessageType::stream_piece, encode(StreamPiece{.stream = {.partition = 6}})) == "6 ");
   CHECK(subject(MessageType::stream_ack, encode(StreamAck{.stream = {.partition = 7}})) == "7 ");
-  CHECK(subject(MessageType::done_reply, encode(DoneReply{kReply})) == "none");
+  CHECK(subject(MessageType::done_reply, encode(Reply<Merge>{kReply})) == "none");
   const std::string piece = encode(sample_piece());
   for (std::size_t size = 0; size < piece.size(); ++size)
     peek_subject(static_cast<std::uint16_t>(MessageType::stream_piece), std::string_view(piece).substr(0, size));
@@ -165,13 +168,13 @@ TEST_CASE("peek_subject() finds the partition and the key of a message without d
 }
 
 TEST_CASE("a message that is cut short or too long is refused") {
-  refuses_every_other_length(encode(GetMessage{kHeader, "key"}), [](auto b) { return decode_get(b); });
-  refuses_every_other_length(encode(WriteMessage{kHeader, {.key = "k", .value = "v"}, {}}),
-                             [](auto b) { return decode_write(b); });
-  refuses_every_other_length(encode(MergeMessage{kHeader, {.changes = sample_changes()}}),
-                             [](auto b) { return decode_merge(b); });
-  refuses_every_other_length(encode(GetReply{.header = kReply, .found = true, .version = 1, .value = "v"}),
-                             [](auto b) { return decode_get_reply(b); });
+  refuses_every_other_length(encode(Request<Get>{kHeader, {"key"}}), [](auto b) { return decode_request<Get>(b); });
+  refuses_every_other_length(encode(Request<Write>{kHeader, {{.key = "k", .value = "v"}, {}}}),
+                             [](auto b) { return decode_request<Write>(b); });
+  refuses_every_other_length(encode(Request<Merge>{kHeader, {{.changes = sample_changes()}}}),
+                             [](auto b) { return decode_request<Merge>(b); });
+  refuses_every_other_length(encode(Reply<Get>{kReply, Entry{Value(std::string("v")), 1}}),
+                             [](auto b) { return decode_reply<Get>(b); });
   refuses_every_other_length(encode(sample_piece()), [](auto b) { return decode_stream_piece(b); });
 }
 

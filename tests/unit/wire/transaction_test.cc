@@ -1,5 +1,3 @@
-#include "wire/transaction.h"
-
 #include <chrono>
 #include <random>
 #include <string>
@@ -7,10 +5,13 @@
 
 #include <doctest/doctest.h>
 
+#include "../../request_bytes.h"
+
 namespace dht::wire {
 namespace {
 
 using namespace std::chrono_literals;
+using namespace request;
 
 constexpr RequestHeader kRequestHeader{.request = 1, .deadline_ms = 2, .partition = 3, .revision = 4};
 constexpr ReplyHeader kReplyHeader{.request = 5, .code = ReplyHeader::Code::done, .revision = 6};
@@ -28,6 +29,10 @@ std::vector<TransactionStep> sample_steps() {
            .returns = TransactionStep::Returns::value_before}};
 }
 
+std::string bytes_of(std::span<const TransactionStep> steps) {
+  return encode(Request<Transact>{kRequestHeader, {steps}});
+}
+
 TransactionResult sample_result() {
   return {.steps = {{.is_done = true, .existed = true, .version = 7, .ttl = 12ms, .value = Value(std::string("v"))},
                     {.is_done = false}}};
@@ -36,63 +41,62 @@ TransactionResult sample_result() {
 }  // namespace
 
 TEST_CASE("steps are decoded as they were encoded") {
-  const std::string body = encode(sample_steps());
-  const std::string bytes(encode_briefly(BodyMessage{kRequestHeader, body}));
-  const auto message = decode_body_message(bytes);
+  const std::string bytes = bytes_of(sample_steps());
+  const auto message = decode_request<Transact>(bytes);
   REQUIRE(message);
   CHECK(message->header == kRequestHeader);
-  const auto steps = decode_steps(message->body);
-  REQUIRE(steps);
-  CHECK(encode(*steps) == body);
-  CHECK(steps->at(1).ttl == Ttl(1500ms));
-  CHECK(steps->at(1).condition == Precondition::equals("old"));
-  CHECK(steps->at(4).only_if == TransactionStep::OnlyIf::later);
+  const std::vector<TransactionStep>& steps = message->body.owned;
+  CHECK(bytes_of(steps) == bytes);
+  CHECK(steps.at(1).ttl == Ttl(1500ms));
+  CHECK(steps.at(1).condition == Precondition::equals("old"));
+  CHECK(steps.at(4).only_if == TransactionStep::OnlyIf::later);
 }
 
 TEST_CASE("steps without a key, with an impossible time to live, or of another length are refused") {
-  CHECK_FALSE(decode_steps(encode(std::vector{TransactionStep::read("")})));
-  CHECK_FALSE(decode_steps(encode(std::vector{TransactionStep::expire("k", -1s)})));
-  CHECK_FALSE(decode_steps(encode(std::vector<TransactionStep>{})));
-  const std::string body = encode(sample_steps());
+  CHECK_FALSE(decode_request<Transact>(bytes_of(std::vector{TransactionStep::read("")})));
+  CHECK_FALSE(decode_request<Transact>(bytes_of(std::vector{TransactionStep::expire("k", -1s)})));
+  CHECK_FALSE(decode_request<Transact>(bytes_of(std::vector<TransactionStep>{})));
+  const std::string body = bytes_of(sample_steps());
   for (std::size_t size = 0; size < body.size(); ++size)
-    CHECK_FALSE(decode_steps(std::string_view(body).substr(0, size)));
-  CHECK_FALSE(decode_steps(body + "x"));
+    CHECK_FALSE(decode_request<Transact>(std::string_view(body).substr(0, size)));
+  CHECK_FALSE(decode_request<Transact>(body + "x"));
 }
 
 TEST_CASE("the results of a transaction are decoded as they were encoded") {
-  const std::string bytes(encode_briefly(TransactReply{kReplyHeader, sample_result()}));
-  const auto reply = decode_transact_reply(bytes);
+  const std::string bytes(encode(Reply<Transact>{kReplyHeader, sample_result()}));
+  const auto reply = decode_reply<Transact>(bytes);
   REQUIRE(reply);
   CHECK(reply->header == kReplyHeader);
   CHECK(reply->result == sample_result());
-  const std::string failed(encode_briefly(TransactReply{kReplyHeader, {.failed_step = 0}}));
-  CHECK(decode_transact_reply(failed)->result == TransactionResult{.failed_step = 0});
+  const std::string failed(encode(Reply<Transact>{kReplyHeader, {.failed_step = 0}}));
+  CHECK(decode_reply<Transact>(failed)->result == TransactionResult{.failed_step = 0});
 }
 
 TEST_CASE("a part of a listing is decoded as it was encoded") {
-  const std::string body = encode(ListRequest{.from = 5, .page_bytes = 6, .with_values = false, .prefix = "user:"});
-  const auto request = decode_list_request(body);
+  const std::string body =
+      encode(Request<ListPartition>{{}, {.from = 5, .page_bytes = 6, .with_values = false, .prefix = "user:"}});
+  const auto request = decode_request<ListPartition>(body);
   REQUIRE(request);
-  CHECK(request->from == 5);
-  CHECK(request->page_bytes == 6);
-  CHECK_FALSE(request->with_values);
-  CHECK(request->prefix == "user:");
+  CHECK(request->body.from == 5);
+  CHECK(request->body.page_bytes == 6);
+  CHECK_FALSE(request->body.with_values);
+  CHECK(request->body.prefix == "user:");
   const PartitionPage page{.entries = {{"k", {.value = Value(std::string("v")), .version = 3, .ttl = 4ms}}, {"l", {}}},
                            .next = 99};
-  const auto reply = decode_list_reply(encode_briefly(ListReply{kReplyHeader, page}));
+  const auto reply = decode_reply<ListPartition>(encode(Reply<ListPartition>{kReplyHeader, page}));
   REQUIRE(reply);
-  CHECK(reply->page.entries == page.entries);
-  CHECK(reply->page.next == page.next);
+  CHECK(reply->result.entries == page.entries);
+  CHECK(reply->result.next == page.next);
 }
 
 TEST_CASE("flipped bytes in a reply never crash the decoder") {
   std::mt19937_64 random(1);
-  const std::string sound(encode_briefly(TransactReply{kReplyHeader, sample_result()}));
+  const std::string sound(encode(Reply<Transact>{kReplyHeader, sample_result()}));
   for (int round = 0; round < 20000; ++round) {
     std::string bytes = sound;
     for (int flips = 0; flips < 3; ++flips)
       bytes[random() % bytes.size()] = static_cast<char>(random());
-    const auto reply = decode_transact_reply(bytes);
+    const auto reply = decode_reply<Transact>(bytes);
     if (reply) CHECK(reply->result.steps.size() < 100);
   }
 }

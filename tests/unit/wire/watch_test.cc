@@ -11,7 +11,7 @@
 
 #include <doctest/doctest.h>
 
-#include "wire/journal.h"
+#include "../../request_bytes.h"
 #include "wire/stream.h"
 
 namespace dht::wire::watch_test {
@@ -57,13 +57,20 @@ class Samples {
   std::mt19937_64 random_;
 };
 
-template <typename Message, typename Decode>
-void check_codec(const Message& message, Decode decode) {
-  const std::string bytes = encode(message);
-  CHECK((decode(bytes) == message));
+/// Returns the decoded message. Only a reply may end after its header.
+template <typename Message>
+Message round_trip(const Message& message, std::optional<Message> (*decode)(std::string_view), std::string& bytes) {
+  bytes = encode(message);
   CHECK_FALSE(decode(bytes + "x"));
   for (std::size_t size = 0; size < bytes.size(); ++size)
-    CHECK_FALSE(decode(std::string_view(bytes).substr(0, size)));
+    CHECK((!decode(std::string_view(bytes).substr(0, size)) || size == encode(ReplyHeader{}).size()));
+  return decode(bytes).value();
+}
+
+template <typename Kind>
+void check_result(const typename Kind::Result& result) {
+  std::string bytes;
+  CHECK((round_trip({{}, result}, request::decode_reply<Kind>, bytes).result == result));
 }
 
 TEST_CASE("the messages of watches decode as they were encoded, and with no other length") {
@@ -72,16 +79,18 @@ TEST_CASE("the messages of watches decode as they were encoded, and with no othe
     Samples any{seed};
     const std::string prefix = any.text();
     const auto position = [&] { return PartitionStamp{any.below(1024), any.stamp()}; };
-    check_codec(PollRequest{prefix, any.number(), any.stamp(), any.number(), any.below(99), any.below(99), any.flag()},
-                decode_poll_request);
-    check_codec(PollAnswer{static_cast<PollAnswer::Status>(any.below(4)), any.number(), any.stamp(), any.number(),
-                           any.list([&] { return any.record(); })},
-                decode_poll_answer);
-    check_codec(HoldRequest{any.number(), any.flag()}, decode_hold_request);
-    check_codec(any.list(position), decode_stamps);
-    check_codec(ChangePage{any.list([&] { return any.event(); }), any.list(position), any.text(), any.text(),
-                           any.flag(), any.flag(), std::chrono::milliseconds(any.below(9999)), any.text()},
-                decode_change_page);
+    std::string bytes;
+    const PollRequest poll{prefix, any.number(), any.stamp(), any.number(), any.below(99), any.below(99), any.flag()};
+    CHECK((round_trip({{}, {poll}}, request::decode_request<request::Poll>, bytes).body.query == poll));
+    check_result<request::Poll>(PollAnswer{static_cast<PollAnswer::Status>(any.below(4)), any.number(), any.stamp(),
+                                           any.number(), any.list([&] { return any.record(); })});
+    const request::Hold hold{any.number(), any.flag()};
+    const request::Hold held = round_trip({{}, hold}, request::decode_request<request::Hold>, bytes).body;
+    CHECK((held.id == hold.id && held.releases == hold.releases));
+    check_result<request::Hold>(any.list(position));
+    check_result<request::ReadChanges>({any.list([&] { return any.event(); }), any.list(position), any.text(),
+                                        any.text(), any.flag(), any.flag(), std::chrono::milliseconds(any.below(9999)),
+                                        any.text()});
   }
 }
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "client/request_server.h"
+#include "client_server/request_server.h"
 #include "listener/answer_size.h"
 #include "listener/output_buffer.h"
 
@@ -13,7 +13,7 @@ namespace dhtd::native {
 namespace {
 
 using dht::Errc;
-using dht::client::RequestKind;
+using dht::request::Label;
 using listener::Phase;
 
 constexpr auto kOperationLabels = std::to_array<metrics::OperationLabel>({{"get"},
@@ -26,7 +26,7 @@ constexpr auto kOperationLabels = std::to_array<metrics::OperationLabel>({{"get"
                                                                           {"publish"},
                                                                           {"subscribe"},
                                                                           {"receive", false}});
-static_assert(kOperationLabels.size() == static_cast<std::size_t>(RequestKind::receive) + 1);
+static_assert(kOperationLabels.size() == static_cast<std::size_t>(Label::receive) + 1);
 
 constexpr std::size_t kFramesTogether = 32;
 /// The client polls for further ones.
@@ -135,9 +135,9 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
     if (!is_refusable || bytes <= listener::kSmallRequestBytes) return true;
     return output().size() < kMostUnsentBytes && host_.memory().try_hold(held_bytes() + bytes);
   }
-  Admission note_begin(RequestKind kind) override { return {kind, meter_.begin(static_cast<std::size_t>(kind)).began}; }
+  Admission note_begin(Label label) override { return {label, meter_.begin(static_cast<std::size_t>(label)).began}; }
   void note_end(const Admission& request, std::error_code error, bool is_absent) override {
-    meter_.end({request.began, static_cast<std::size_t>(request.kind)}, result_of(error, is_absent));
+    meter_.end({request.began, static_cast<std::size_t>(request.label)}, result_of(error, is_absent));
   }
 
  private:

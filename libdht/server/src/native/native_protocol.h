@@ -14,7 +14,7 @@
 
 namespace dhtd::native {
 
-/// Has one label for each dht::client::RequestKind.
+/// Has one label for each dht::request::Label.
 std::span<const metrics::OperationLabel> operation_labels() noexcept;
 
 /// All of them must exist as long as requests are taken.

@@ -9,7 +9,7 @@
 
 #include <dht/export_format.h>
 
-#include "client/snapshot_reader.h"
+#include "coordination/snapshot_reader.h"
 #include "routes/entry_json.h"
 #include "routes/long_answer.h"
 #include "routes/table_errors.h"

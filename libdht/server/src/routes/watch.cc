@@ -7,8 +7,8 @@
 
 #include <dht/export_format.h>
 
-#include "client/change_request.h"
-#include "client/watch_state.h"
+#include "coordination/change_request.h"
+#include "coordination/watch_state.h"
 #include "http/text.h"
 #include "routes/entry_json.h"
 #include "routes/entry_listing.h"

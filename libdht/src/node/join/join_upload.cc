@@ -193,33 +193,23 @@ void JoinUpload::add(PartitionId target, Batch batch) {
 void JoinUpload::send_next(PartitionId target) {
   Target& state = targets_[target];
   state.under_way = true;
-  Operation operation;
-  operation.kind = Operation::Kind::merge;
-  operation.partition = target;
-  operation.batch = wire::MergeBatch{.joiner = attempt_,
-                                     .from = own_.cluster(),
-                                     .number = ++state.number,
-                                     .changes = state.waiting.front().changes,
-                                     .by = target_.map()->revision};
-  submit(std::move(operation), [this, target](std::error_code error) { on_batch_done(target, error); });
+  request::Merge merge{{.joiner = attempt_,
+                        .from = own_.cluster(),
+                        .number = ++state.number,
+                        .changes = state.waiting.front().changes,
+                        .by = target_.map()->revision}};
+  submit(std::move(merge), target, [this, target](std::error_code error) { on_batch_done(target, error); });
 }
 
-void JoinUpload::submit(Operation operation, Function<void(std::error_code)> done) {
-  auto shared_done = std::make_shared<Function<void(std::error_code)>>(std::move(done));
-  operation.id = operations_.next_id();
-  operation.deadline = scheduler_.now() + step_timeout_;
-  operation.on_done = [scheduler = &scheduler_, alive = std::weak_ptr(alive_), shared_done](std::error_code error) {
-    scheduler->post([alive, shared_done, error] {
-      if (alive.lock()) (*shared_done)(error);
+template <typename Kind>
+void JoinUpload::submit(Kind request, PartitionId target, std::function<void(std::error_code)> done) {
+  const auto on_done = [scheduler = &scheduler_, alive = std::weak_ptr(alive_), done](std::error_code error, auto) {
+    scheduler->post([alive, done, error] {
+      if (alive.lock()) done(error);
     });
   };
-  const OperationId id = operation.id;
-  auto under_way = std::make_unique<Operation>(std::move(operation));
-  if (operations_.add(under_way)) {
-    target_.requests().route(id);
-  } else {
-    under_way->fail(Errc::stopped);
-  }
+  target_.requests().begin(
+      make_operation(std::move(request), on_done, operations_.next_id(), scheduler_.now() + step_timeout_, target));
 }
 
 void JoinUpload::on_batch_done(PartitionId target, std::error_code error) {
@@ -269,11 +259,7 @@ void JoinUpload::drop_copies() {
   if (!options_.drop_copies) return next_step();
   drops_under_way_ = targets_.size();
   for (PartitionId target = 0; target < targets_.size(); ++target) {
-    Operation operation;
-    operation.kind = Operation::Kind::drop_copies;
-    operation.partition = target;
-    operation.cluster = own_.cluster();
-    submit(std::move(operation), [this](std::error_code error) {
+    submit(request::DropCopies{own_.cluster()}, target, [this](std::error_code error) {
       if (error) return fail(error);
       --drops_under_way_;
       next_step();

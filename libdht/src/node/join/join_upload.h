@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -89,7 +90,8 @@ class JoinUpload {
   std::uint64_t in_target_time(std::uint64_t expires_at_ms) const noexcept;
   void next_step();
   void drop_copies();
-  void submit(Operation operation, Function<void(std::error_code)> done);
+  template <typename Kind>
+  void submit(Kind request, PartitionId target, std::function<void(std::error_code)> done);
   void mark(const std::string& key, Version version, ClusterId marked);
   void mark_next(PartitionId source, ScanCursor from);
   void mark_scanned(PartitionId source, const StorageScanResult& scanned);

@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "base/handler_scope.h"
+
 namespace dht::node {
 namespace {
 
@@ -35,23 +37,27 @@ bool needs_copies(const ClusterMap& map) {
 
 }  // namespace
 
-CopySender::CopySender(PartitionTable& table, ReplicationStreams& streams)
+CopySender::CopySender(PartitionTable& table, ReplicationStreams& streams, SessionHost& host, const MemoryLimit& memory,
+                       const NodeMetrics& metrics)
     : table_(table),
-      parts_(table.parts()),
+      host_(host),
+      memory_(memory),
+      metrics_(metrics),
       streams_(streams),
       queue_([&table](const CopyQueue::Request& request) {
         return table.with_slot(request.stream.partition, [&request](const PartitionSlot& slot) {
-          return slot.replica ? slot.replica->chunk_bytes_in_flight(request) : std::nullopt;
+          return slot.as_primary() != nullptr ? slot.as_primary()->followers().chunk_bytes_in_flight(request)
+                                              : std::nullopt;
         });
       }),
-      operation_rate_(parts_.scheduler.now()) {}
+      operation_rate_(table_.now()) {}
 
 void CopySender::queue(const std::vector<CopyQueue::Request>& requests) {
   {
     const base::Lock lock(mutex_);
     new_requests_.insert(new_requests_.end(), requests.begin(), requests.end());
   }
-  parts_.host.wake_copies();
+  host_.wake_copies();
 }
 
 std::optional<CopyThrottle::Chunk> CopySender::give_chunk(std::uint64_t bytes_per_s) {
@@ -65,15 +71,15 @@ std::optional<CopyThrottle::Chunk> CopySender::give_chunk(std::uint64_t bytes_pe
   if (!turn) return std::nullopt;
   if (const std::optional<CopyQueue::Request>& request = turn->request) {
     watchdog_.note_progress();
-    table_.reenter(request->stream.partition,
-                   [&request](Replica& replica, ReplicaActions& effects) { replica.give_chunk(*request, effects); });
+    const base::HandlerScope scope;
+    table_.step_primary(request->stream.partition, [&request](PrimaryRole& primary, ReplicaActions& effects) {
+      primary.chunks().give_chunk(*request, effects);
+    });
   }
   const double load = load_to_yield_to();
   has_more_quiet_copies_ = load > 0 && queue_.has_waiting_copies();
-  return CopyThrottle::Chunk{.load = load,
-                             .is_first = turn->is_first,
-                             .is_held_back = !turn->request,
-                             .total_bytes = parts_.metrics.copied_bytes};
+  return CopyThrottle::Chunk{
+      .load = load, .is_first = turn->is_first, .is_held_back = !turn->request, .total_bytes = metrics_.copied_bytes};
 }
 
 void CopySender::watch(Instant now, bool is_throttled) {
@@ -81,13 +87,14 @@ void CopySender::watch(Instant now, bool is_throttled) {
   const ClusterMapPtr map = table_.map();
   bool has_copies = false;
   table_.for_each_slot([&](PartitionId partition, const PartitionSlot& slot) {
-    if (!slot.replica || map->partitions[partition].learners.empty()) return;
-    has_copies = has_copies || slot.replica->is_sending_copy();
-    is_throttled = is_throttled || slot.replica->awaits_chunk_acknowledgement();
+    if (slot.as_primary() == nullptr || map->partitions[partition].learners.empty()) return;
+    has_copies = has_copies || slot.as_primary()->followers().is_sending_copy();
+    is_throttled = is_throttled || slot.as_primary()->followers().awaits_chunk_acknowledgement();
   });
   if (!watchdog_.check(has_copies && !is_throttled, now, table_.lease())) return;
-  streams_.step_primaries([](Replica& replica, ReplicaActions& effects) { replica.give_up_copies(effects); });
-  parts_.host.wake_copies();
+  streams_.step_primaries(
+      [](PrimaryRole& primary, ReplicaActions& effects) { primary.followers().give_up_copies(effects); });
+  host_.wake_copies();
 }
 
 std::size_t CopySender::most_bytes_in_flight(std::uint64_t bytes_per_s) {
@@ -98,7 +105,7 @@ std::size_t CopySender::most_bytes_in_flight(std::uint64_t bytes_per_s) {
 }
 
 std::uint64_t CopySender::operations_per_s() {
-  return operation_rate_.update(parts_.scheduler.now(), [this] {
+  return operation_rate_.update(table_.now(), [this] {
     std::uint64_t operations = 0;
     table_.for_each_slot([&operations](PartitionId, const PartitionSlot& slot) { operations += slot.operations; });
     return operations;
@@ -113,7 +120,7 @@ double CopySender::load_to_yield_to() {
 /// If any copy is urgent, all copies run at full pace, because the urgent copy may be queued behind the others.
 bool CopySender::are_copies_urgent() {
   if (!map_has_urgent_copies_) map_has_urgent_copies_ = needs_copies(*table_.map());
-  return *map_has_urgent_copies_ || parts_.memory.has_full_members();
+  return *map_has_urgent_copies_ || memory_.has_full_members();
 }
 
 }  // namespace dht::node

@@ -8,7 +8,10 @@
 #include <optional>
 #include <vector>
 
+#include <dht/metrics.h>
+
 #include "node/join/copy_throttle.h"
+#include "node/runtime/memory_limit.h"
 #include "node/session/copy_queue.h"
 #include "node/session/copy_watchdog.h"
 #include "node/session/rate_meter.h"
@@ -18,7 +21,8 @@ namespace dht::node {
 
 class CopySender {
  public:
-  CopySender(PartitionTable& table, ReplicationStreams& streams);
+  CopySender(PartitionTable& table, ReplicationStreams& streams, SessionHost& host, const MemoryLimit& memory,
+             const NodeMetrics& metrics);
 
   void queue(const std::vector<CopyQueue::Request>& requests);
   /// Sends the next chunk of a copy to a learner. `bytes_per_s` is `NodeOptions::move_bytes_per_s`.
@@ -42,7 +46,9 @@ class CopySender {
   bool are_copies_urgent();
 
   PartitionTable& table_;
-  const SessionParts& parts_;
+  SessionHost& host_;
+  const MemoryLimit& memory_;
+  const NodeMetrics& metrics_;
   ReplicationStreams& streams_;
   CopyQueue queue_;
   CopyWatchdog watchdog_;

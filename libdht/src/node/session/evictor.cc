@@ -31,12 +31,12 @@ constexpr Duration kMeasureInterval = std::chrono::milliseconds(10);
 }  // namespace
 
 Evictor::EvictingMembers Evictor::evicting_members() const {
-  return {table_.map(), parts_.memory.part_to_free(), parts_.memory.parts_of_members()};
+  return {table_.map(), memory_.part_to_free(), memory_.parts_of_members()};
 }
 
 double Evictor::part_of(PartitionId partition, const EvictingMembers& members) const {
   const PartitionRecord& record = members.map->partitions[partition];
-  if (record.primary != parts_.self) return 0;
+  if (record.primary != table_.self()) return 0;
   // An erase frees memory at every member that has a copy, so the largest fraction counts.
   double part = members.own_part;
   for (const MemoryLimit::MemberPart& member : members.others) {
@@ -46,8 +46,8 @@ double Evictor::part_of(PartitionId partition, const EvictingMembers& members) c
 }
 
 void Evictor::note_write(PartitionId partition, std::uint64_t bytes) {
-  if (parts_.memory.part_to_free() == 0 && part_of(partition, evicting_members()) == 0) return;
-  parts_.memory.add_backlog(static_cast<std::int64_t>(bytes));
+  if (memory_.part_to_free() == 0 && part_of(partition, evicting_members()) == 0) return;
+  memory_.add_backlog(static_cast<std::int64_t>(bytes));
   primary_bytes_ += static_cast<std::int64_t>(bytes);
   last_written_ = partition;
   new_bytes_ += bytes;
@@ -55,9 +55,9 @@ void Evictor::note_write(PartitionId partition, std::uint64_t bytes) {
 
 void Evictor::make_room() {
   // Several small writes share one erase, which is replicated.
-  if (new_bytes_ < parts_.memory.eviction_step_bytes()) return;
+  if (new_bytes_ < memory_.eviction_step_bytes()) return;
   // Slow down a thread whose writes outrun the thread that evicts.
-  for (int yields = 0; yields < kMostYields && parts_.memory.urgent_bytes() != 0; ++yields) {
+  for (int yields = 0; yields < kMostYields && memory_.urgent_bytes() != 0; ++yields) {
     if (const std::thread::id mover = mover_; mover == std::thread::id() || mover == std::this_thread::get_id()) break;
     std::this_thread::yield();
   }
@@ -103,30 +103,30 @@ void Evictor::measure_share(Instant now) {
 }
 
 bool Evictor::has_small_share(const ClusterMap& map) const noexcept {
-  const double even_share = static_cast<double>(parts_.memory.max_bytes()) / map.settings.replicas;
-  return static_cast<double>(primary_bytes_) < kLeastShare * even_share && !parts_.memory.has_full_members();
+  const double even_share = static_cast<double>(memory_.max_bytes()) / map.settings.replicas;
+  return static_cast<double>(primary_bytes_) < kLeastShare * even_share && !memory_.has_full_members();
 }
 
 std::int64_t Evictor::due_bytes(const ClusterMap& map) {
-  MemoryLimit& memory = parts_.memory;
-  const auto urgent = static_cast<std::int64_t>(memory.urgent_bytes());
-  if (!has_small_share(map)) return std::max(memory.backlog_bytes(), urgent);
-  memory.add_backlog(-memory.backlog_bytes());
-  return std::min(urgent, primary_bytes_ - static_cast<std::int64_t>(memory.max_bytes() / kKeptDivisor));
+  const auto urgent = static_cast<std::int64_t>(memory_.urgent_bytes());
+  if (!has_small_share(map)) return std::max(memory_.backlog_bytes(), urgent);
+  memory_.add_backlog(-memory_.backlog_bytes());
+  return std::min(urgent, primary_bytes_ - static_cast<std::int64_t>(memory_.max_bytes() / kKeptDivisor));
 }
 
 Evictor::Step Evictor::check_partition(std::int64_t most_bytes, std::uint64_t least_bytes, Instant now) {
   Step step;
   table_.step(hand_, [&](PartitionSlot& slot, ReplicaActions& effects) {
-    if (!table_.serves(slot, now) || slot.replica->waits_for_storage()) return;
+    if (!table_.serves(slot, now) || slot.as_primary()->waits_for_storage()) return;
     const auto bytes = [&slot] {
       return static_cast<std::int64_t>(MemoryLimit::bytes_of_entries(slot.replica->statistics()));
     };
     const std::int64_t before = bytes();
     if (before <= static_cast<std::int64_t>(least_bytes)) return;
-    step.eviction = slot.replica->evict(static_cast<std::size_t>(most_bytes), effects);
+    step.eviction = slot.as_primary()->evict(static_cast<std::size_t>(most_bytes), effects);
     // A storage that answers later has not erased anything yet, so assume that half of the entries go.
-    step.freed_bytes = slot.replica->waits_for_storage() ? (std::min(most_bytes, before) + 1) / 2 : before - bytes();
+    step.freed_bytes =
+        slot.as_primary()->waits_for_storage() ? (std::min(most_bytes, before) + 1) / 2 : before - bytes();
   });
   return step;
 }
@@ -135,8 +135,7 @@ void Evictor::move_hand(const EvictingMembers& members, HandTask& task, Duration
   if (std::thread::id nobody; !mover_.compare_exchange_strong(nobody, std::this_thread::get_id())) return;
   const auto release = [](std::atomic<std::thread::id>* mover) { *mover = std::thread::id(); };
   const std::unique_ptr<std::atomic<std::thread::id>, decltype(release)> moving(&mover_, release);
-  MemoryLimit& memory = parts_.memory;
-  const Instant began = parts_.scheduler.now();
+  const Instant began = table_.now();
   measure_share(began);
   if (task.to_free_bytes && has_small_share(*members.map)) return;
   for (PartitionId passed = 0; passed < table_.size() * PartitionStorage::kMostPassesWithoutUse;) {
@@ -144,11 +143,11 @@ void Evictor::move_hand(const EvictingMembers& members, HandTask& task, Duration
         task.to_free_bytes ? static_cast<std::int64_t>(std::ceil(*task.to_free_bytes)) : due_bytes(*members.map);
     // A second turn could evict the entry that was just written. Only a write that would else be refused needs it.
     const bool may_turn = passed < table_.size() ||
-                          (task.written_bytes != 0 && memory.is_eviction_behind() && memory.urgent_bytes() != 0);
+                          (task.written_bytes != 0 && memory_.is_eviction_behind() && memory_.urgent_bytes() != 0);
     if (wanted <= 0 || task.may_check_bytes <= 0 || !may_turn) return;
     Step step;
     if (part_of(hand_, members) > 0) {
-      const Instant now = parts_.scheduler.now();
+      const Instant now = table_.now();
       if (now - began > longest) return;
       step = check_partition(std::min(wanted, kCheckedTogether), hand_ == last_written_ ? task.written_bytes : 0, now);
     }
@@ -156,8 +155,8 @@ void Evictor::move_hand(const EvictingMembers& members, HandTask& task, Duration
     primary_bytes_ -= step.freed_bytes;
     if (task.to_free_bytes) {
       *task.to_free_bytes -= static_cast<double>(step.freed_bytes);
-    } else if (memory.backlog_bytes() > 0) {  // an urgent eviction does not count for later writes
-      memory.add_backlog(-step.freed_bytes);
+    } else if (memory_.backlog_bytes() > 0) {  // an urgent eviction does not count for later writes
+      memory_.add_backlog(-step.freed_bytes);
     }
     if (!step.eviction.ends_pass) continue;
     hand_ = (hand_ + 1) % table_.size();

@@ -19,19 +19,20 @@
 #include <thread>
 #include <vector>
 
+#include "node/runtime/memory_limit.h"
 #include "node/session/partition_table.h"
 
 namespace dht::node {
 
 class Evictor {
  public:
-  explicit Evictor(PartitionTable& table) : table_(table), parts_(table.parts()) {}
+  Evictor(PartitionTable& table, MemoryLimit& memory) : table_(table), memory_(memory) {}
 
   /// Notes that a client's write has added bytes to a partition. May be called under the lock of a slot.
   void note_write(PartitionId partition, std::uint64_t bytes);
   /// Notes that another primary has sent bytes to this node.
   void note_copy(std::uint64_t bytes) noexcept {
-    if (parts_.memory.urgent_bytes() != 0) new_bytes_ += bytes;
+    if (memory_.urgent_bytes() != 0) new_bytes_ += bytes;
   }
   /// Makes room for the noted bytes. Call it without the lock of a slot. Cheap if there are none.
   void keep_up() {
@@ -56,7 +57,7 @@ class Evictor {
   };
 
   struct Step {
-    Replica::Eviction eviction{.ends_pass = true};
+    replica::Eviction eviction{.ends_pass = true};
     std::int64_t freed_bytes = 0;
   };
 
@@ -74,7 +75,7 @@ class Evictor {
   void move_hand(const EvictingMembers& members, HandTask& task, Duration longest);
 
   PartitionTable& table_;
-  const SessionParts& parts_;
+  MemoryLimit& memory_;
   std::atomic<std::uint64_t> new_bytes_ = 0;  ///< noted since the last `make_room`
   std::atomic<PartitionId> last_written_ = 0;
   std::atomic<std::int64_t> primary_bytes_ = 0;  ///< of the entries of which this node is the primary

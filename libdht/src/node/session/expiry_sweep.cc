@@ -17,7 +17,7 @@ constexpr Duration kLongestSweepInterval = std::chrono::seconds(1);
 }  // namespace
 
 Duration ExpirySweep::run(Instant now) {
-  const std::uint64_t now_ms = parts_.membership.cluster_time(now).now_ms;
+  const std::uint64_t now_ms = table_.cluster_time(now).now_ms;
   const auto time_until = [now_ms](std::uint64_t next_ms) -> Duration {
     if (next_ms <= now_ms) return Duration{0};
     return std::min<Duration>(std::chrono::milliseconds(std::min<std::uint64_t>(next_ms - now_ms, 1000)),
@@ -33,7 +33,7 @@ Duration ExpirySweep::run(Instant now) {
     while (run_in(hand_, now, next_ms)) {
       // Release the lock after each part, so that clients need not wait.
     }
-    if (parts_.scheduler.now() - now < kLongestSweep) continue;
+    if (table_.now() - now < kLongestSweep) continue;
     next_ms = 0;
     break;
   }
@@ -47,21 +47,22 @@ bool ExpirySweep::run_in(PartitionId partition, Instant now, std::uint64_t& next
   ReplicaActions effects;
   const bool is_served = table_.with_slot(partition, [&](PartitionSlot& slot) {
     if (!table_.serves(slot, now)) return false;
+    PrimaryRole& primary = *slot.as_primary();
     const replica::OperationTime time = table_.operation_time(now);
     const std::uint64_t now_ms = time.cluster.now_ms;
-    if (slot.replica->has_waiting_reads() || slot.replica->next_expiry_ms(time.cluster) <= now_ms) {
-      has_more = slot.replica->end_expired(time, kMostEndedTogether, effects);
+    if (primary.has_waiting_reads() || primary.expiry().next_expiry_ms(time.cluster) <= now_ms) {
+      has_more = primary.transactions().end_expired(time, kMostEndedTogether, effects);
       table_.before_unlock(slot, effects);
     }
-    next_ms = std::min(next_ms, slot.replica->next_expiry_ms(time.cluster));
-    if (slot.replica->has_waiting_reads()) {
+    next_ms = std::min(next_ms, primary.expiry().next_expiry_ms(time.cluster));
+    if (primary.has_waiting_reads()) {
       has_waiting_reads_ = true;
       next_ms = std::min(next_ms, now_ms + kWaitingReadCheckMs);
     }
     return true;
   });
   if (is_served) table_.after_unlock(partition, effects);
-  return has_more && parts_.scheduler.now() - now < kLongestSweep;
+  return has_more && table_.now() - now < kLongestSweep;
 }
 
 }  // namespace dht::node

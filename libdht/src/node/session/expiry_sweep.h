@@ -7,19 +7,20 @@
 #include <cstdint>
 
 #include "node/session/partition_table.h"
+#include "node/session/session_host.h"
 
 namespace dht::node {
 
 class ExpirySweep {
  public:
-  explicit ExpirySweep(PartitionTable& table) : table_(table), parts_(table.parts()) {}
+  ExpirySweep(PartitionTable& table, SessionHost& host) : table_(table), host_(host) {}
 
   /// Returns how long nothing more is due. Called regularly.
   Duration run(Instant now);
   /// Call this if something may be due earlier than the last `run` has found.
   void look_again() noexcept { next_expiry_ms_ = 0; }
   void note_waiting_read() {
-    if (!has_waiting_reads_.exchange(true)) parts_.host.wake_housekeeping();
+    if (!has_waiting_reads_.exchange(true)) host_.wake_housekeeping();
   }
 
  private:
@@ -28,7 +29,7 @@ class ExpirySweep {
   bool run_in(PartitionId partition, Instant now, std::uint64_t& next_ms);
 
   PartitionTable& table_;
-  const SessionParts& parts_;
+  SessionHost& host_;
   PartitionId hand_ = 0;
   /// Before this cluster time no entry of this node's primaries ends; zero if that is not known.
   std::atomic<std::uint64_t> next_expiry_ms_ = 0;

@@ -10,13 +10,23 @@
 #include <optional>
 #include <set>
 
-#include "node/session/partition_table.h"
+#include <dht/log.h>
+#include <dht/metrics.h>
+
 #include "node/session/retry_list.h"
 
 namespace dht::node {
 
 class Forwarder {
  public:
+  struct Parts {
+    OperationTable& operations;
+    Transport& transport;
+    Membership& membership;
+    SessionHost& host;
+    NodeMetrics& metrics;
+    const LogSink& log;
+  };
   struct Destination {
     Peer peer{};
     Revision revision = 0;
@@ -24,7 +34,8 @@ class Forwarder {
     std::uint16_t least_protocol = kBaseProtocol;
   };
 
-  Forwarder(PartitionTable& table, RetryList& retries) : table_(table), parts_(table.parts()), retries_(retries) {}
+  Forwarder(PartitionTable& table, RetryList& retries, const Parts& parts)
+      : table_(table), parts_(parts), retries_(retries) {}
 
   /// Returns nullopt if the map does not list `primary`, or a send to it has failed since `forget_failed_sends`.
   std::optional<Destination> destination_of(NodeId primary) const;
@@ -38,7 +49,7 @@ class Forwarder {
   void note_failed_connection(NodeId node);
   void forget_failed_sends();
   /// Operations for these primaries fail at once with Errc::not_applied, and do not wait for their deadline.
-  void set_cut_off_peers(std::set<NodeId> peers);
+  void set_cut_off_peers(const std::set<NodeId>& peers);
   /// Adds the peers that owe a reply for long, or to which a connection has just failed.
   void add_unresponsive_peers(Instant now, std::set<NodeId>& peers);
 
@@ -56,29 +67,35 @@ class Forwarder {
   bool has_former_members() const;
 
  private:
+  struct PeerRecord {
+    bool is_out_of_reach = false;
+    bool is_cut_off = false;
+    std::optional<Instant> failed_at{};   ///< kept for a lease
+    std::optional<Instant> down_since{};  ///< while writes may still wait for this member
+    std::optional<Peer> former{};         ///< set from its removal until it is disconnected
+
+    bool operator==(const PeerRecord&) const = default;
+  };
+
   /// Call this under the operation table's lock: `on_broken` must find every operation that was sent over a connection.
   std::error_code send_under_lock(const Destination& way, Operation& operation);
-  bool is_cut_off(NodeId node) const;
-  void end_unsent(NodeId primary, OperationId id, std::error_code error);
-  /// If the reply ends its operation, removes the operation from the table and calls `end` with it.
-  template <typename End>
-  OperationId end_sent(const wire::ReplyHeader& header, Operation::Kind kind, End end);
+  void end_unsent(const Destination& way, OperationId id, std::error_code error);
+  /// Opens the connection with a read, to learn the primary's protocol. Then the operation is routed again.
+  void probe_for(OperationId id, const Destination& way);
   OperationId on_wrong_node(const wire::ReplyHeader& header);
+  /// True if the peer's record has this mark.
+  bool is_barred(NodeId node, bool PeerRecord::*mark) const;
+  /// Calls `change(node, record)` for each record, and drops those that are then empty.
+  void update_peers(auto change);
 
   PartitionTable& table_;
-  const SessionParts& parts_;
+  const Parts parts_;
   RetryList& retries_;
   /// Connections that have brought a reply, by their id modulo the size. Used under the operation table's lock.
   std::array<ConnectionId, 64> answering_{};
-  std::map<NodeId, Instant> down_since_;  ///< on the strand: members that writes may still wait for
-
-  std::atomic<bool> has_out_of_reach_ = false;
-  std::atomic<bool> has_cut_off_ = false;
+  std::atomic<bool> has_barred_peers_ = false;
   mutable base::Mutex mutex_;  ///< no other lock is taken under it
-  std::set<NodeId> out_of_reach_ DHT_GUARDED_BY(mutex_);
-  std::set<NodeId> cut_off_ DHT_GUARDED_BY(mutex_);
-  std::map<NodeId, Instant> failed_at_ DHT_GUARDED_BY(mutex_);  ///< kept for a lease
-  std::set<Peer> former_members_ DHT_GUARDED_BY(mutex_);
+  std::map<NodeId, PeerRecord> peers_ DHT_GUARDED_BY(mutex_);
 };
 
 }  // namespace dht::node

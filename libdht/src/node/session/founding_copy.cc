@@ -25,7 +25,7 @@ void FoundingCopy::copy_next() {
   while (partition_ < table_.size()) {
     PartitionStorage* const from = left_.table().with_slot(partition_, [this](PartitionSlot& slot) {
       // The replica may still be primary: the leave may be confirmed before the map with the hand-over comes.
-      if (slot.has_role(Replica::Role::primary)) RetainedCopies::keep(slot);
+      if (slot.has_role(replica::Role::primary)) RetainedCopies::keep(slot);
       clock_ = slot.kept ? slot.kept_clock : 0;
       return slot.kept.get();
     });
@@ -34,9 +34,7 @@ void FoundingCopy::copy_next() {
       continue;
     }
     to_ = table_.open_storage(partition_);
-    const auto post = [&scheduler = table_.parts().scheduler](Function<void()> step) {
-      scheduler.post(std::move(step));
-    };
+    const auto post = [&scheduler = strand_](Function<void()> step) { scheduler.post(std::move(step)); };
     return replica::copy_as_marked(*from, *to_, left_.cluster(), post, [this, post](std::error_code error) {
       post([this, error] { finish_copy(error); });
     });
@@ -45,12 +43,11 @@ void FoundingCopy::copy_next() {
 }
 
 void FoundingCopy::finish_copy(std::error_code error) {
-  if (error) {
-    table_.parts().log(LogLevel::error,
-                       fmt::format("partition {}: the copy kept from the former cluster is incomplete: {}", partition_,
-                                   error.message()));
+  if (error && log_) {
+    log_(LogLevel::error, fmt::format("partition {}: the copy kept from the former cluster is incomplete: {}",
+                                      partition_, error.message()));
   }
-  if (!table_.parts().storage.is_durable()) left_.retained().drop_kept(partition_);
+  if (!table_.is_durable()) left_.retained().drop_kept(partition_);
   begin_serving(std::move(to_));
   copy_next();
 }
@@ -68,7 +65,7 @@ void FoundingCopy::begin_serving(std::unique_ptr<PartitionStorage> storage) {
 /// Ends the founding when all partitions serve, because a crash then loses nothing.
 void FoundingCopy::end() {
   if (table_.serves_all()) return std::exchange(done_, nullptr)();
-  timer_ = table_.parts().scheduler.call_later(kLookAgain, [this] { end(); });
+  timer_ = strand_.call_later(kLookAgain, [this] { end(); });
 }
 
 }  // namespace dht::node

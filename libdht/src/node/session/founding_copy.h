@@ -15,7 +15,8 @@ class FoundingCopy {
  public:
   /// `left` must be drained. Its entries are dropped partition by partition, unless the storage is durable. Both
   /// sessions must exist until `done` is called or the node ends.
-  FoundingCopy(ClusterSession& left, ClusterSession& founded) : left_(left), table_(founded.table()) {
+  FoundingCopy(ClusterSession& left, ClusterSession& founded, Scheduler& strand, const LogSink& log)
+      : left_(left), table_(founded.table()), strand_(strand), log_(log) {
     founded.origins().add(left.cluster());
   }
 
@@ -30,6 +31,8 @@ class FoundingCopy {
 
   ClusterSession& left_;
   PartitionTable& table_;
+  Scheduler& strand_;
+  const LogSink& log_;
   Function<void()> done_;
   PartitionId partition_ = 0;             ///< the partition that is being copied
   std::unique_ptr<PartitionStorage> to_;  ///< the storage of the new copy

@@ -9,11 +9,10 @@ namespace dht::node {
 std::optional<StorageScanResult> JoinSource::scan(PartitionId partition, ScanCursor from, std::size_t max_bytes,
                                                   StorageScanHandler& handler) {
   std::optional<StorageScanResult> scanned = StorageScanResult{};
-  table_.step(partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
-    if (!slot.replica) return;
+  table_.step_primary(partition, [&](PrimaryRole& primary, ReplicaActions& effects) {
     const ScanId id = ++last_scan_;
     StorageScanHandler later = [this, id](StorageScanResult late) { end_scan(id, std::move(late)); };
-    scanned = slot.replica->scan(from, max_bytes, later, effects);
+    scanned = primary.keys().scan(from, max_bytes, later, effects);
     const base::Lock lock(mutex_);
     if (!scanned) scans_.emplace(id, std::move(handler));
   });
@@ -24,14 +23,14 @@ void JoinSource::end_scan(ScanId id, StorageScanResult scanned) {
   const base::Lock lock(mutex_);
   auto found = scans_.extract(id);
   if (found.empty()) return;
-  table_.parts().scheduler.post(
+  strand_.post(
       [handler = std::move(found.mapped()), scanned = std::move(scanned)]() mutable { handler(std::move(scanned)); });
 }
 
 void JoinSource::end_scans() {
   const base::Lock lock(mutex_);
   for (auto& scan : std::exchange(scans_, {}))
-    table_.parts().scheduler.post([handler = std::move(scan.second)]() mutable { handler({}); });
+    strand_.post([handler = std::move(scan.second)]() mutable { handler({}); });
 }
 
 Version JoinSource::last_version(PartitionId partition) const {
@@ -40,7 +39,7 @@ Version JoinSource::last_version(PartitionId partition) const {
 }
 
 void JoinSource::peek(std::string_view key, Function<void(std::error_code, std::optional<StoredEntry>)> handler) {
-  const ClusterTime time = table_.parts().membership.cluster_time(table_.parts().scheduler.now());
+  const ClusterTime time = table_.cluster_time(table_.now());
   GetHandler on_read = [now_ms = replica::upper_bound_ms(time), handler = std::move(handler)](
                            std::error_code error, std::optional<Entry> entry) mutable {
     if (!entry) return handler(error, std::nullopt);
@@ -50,13 +49,13 @@ void JoinSource::peek(std::string_view key, Function<void(std::error_code, std::
   };
   table_.step(table_.partition_of(key), [&](PartitionSlot& slot, ReplicaActions& effects) {
     DHT_ASSERT(slot.replica && slot.replica->is_serving());
-    effects.answer(on_read, slot.replica->get({.key = key}, time, on_read, effects));
+    effects.answer(on_read, slot.as_primary()->keys().get({.key = key}, time, on_read, effects));
   });
 }
 
 void JoinSource::mark_copy(std::string_view key, Version version, ClusterId cluster) {
-  table_.step(table_.partition_of(key), [&](PartitionSlot& slot, ReplicaActions& effects) {
-    if (slot.replica && slot.replica->is_serving()) slot.replica->mark_copy(key, version, cluster, effects);
+  table_.step_primary(table_.partition_of(key), [&](PrimaryRole& primary, ReplicaActions& effects) {
+    if (primary.is_serving()) primary.joins().mark_copy(key, version, cluster, effects);
   });
 }
 

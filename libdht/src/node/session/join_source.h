@@ -20,10 +20,10 @@ class JoinSource {
   /// The keys that clients have written, each with the first of these writes.
   using WrittenKeys = std::map<std::string, ReplicaActions::WrittenKey>;
 
-  explicit JoinSource(PartitionTable& table) : table_(table) {}
+  JoinSource(PartitionTable& table, Scheduler& strand) : table_(table), strand_(strand) {}
 
-  /// Like Replica::scan. Returns no entries if this node has no copy. If the scan completes later, calls `handler` on
-  /// the strand.
+  /// Like KeyOperations::scan. Returns no entries unless this node is primary. If the scan completes later, calls
+  /// `handler` on the strand.
   std::optional<StorageScanResult> scan(PartitionId partition, ScanCursor from, std::size_t max_bytes,
                                         StorageScanHandler& handler);
   /// Ends the pending scans without entries. Call this when the storages are closed.
@@ -45,6 +45,7 @@ class JoinSource {
   void end_scan(ScanId id, StorageScanResult scanned);
 
   PartitionTable& table_;
+  Scheduler& strand_;
   ExtraEntryOrigins further_copies_;
   ScanId last_scan_ = 0;
   mutable base::Mutex mutex_;

@@ -14,7 +14,7 @@ constexpr Duration kJournalSweepInterval = std::chrono::milliseconds(900);
 
 void JournalSweep::run(Instant now) {
   if (table_.journal_budget().journals_with_feeds == 0) return;
-  const std::uint64_t now_ms = table_.parts().membership.cluster_time(now).now_ms;
+  const std::uint64_t now_ms = table_.cluster_time(now).now_ms;
   make_room(now_ms);
   if (now < next_run_) return;
   next_run_ = now + kJournalSweepInterval;
@@ -24,7 +24,7 @@ void JournalSweep::run(Instant now) {
     table_.with_slot(partition, [&](PartitionSlot& slot) {
       if (!slot.replica || !slot.replica->journal().has_feeds()) return;
       slot.replica->journal().drop_before(oldest_ms, false);
-      if (table_.serves(slot, now)) slot.replica->end_polls({slot.revision, now_ms, now}, effects);
+      if (table_.serves(slot, now)) slot.as_primary()->polls().end_polls({slot.revision, now_ms, now}, effects);
     });
     if (!effects.done.empty()) table_.after_unlock(partition, effects);
   }

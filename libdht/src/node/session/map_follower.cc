@@ -52,17 +52,17 @@ void MapFollower::begin_empty_table() {
   const ClusterMapPtr map = table_.map();
   for (PartitionId partition = 0; partition < table_.size(); ++partition) {
     const PartitionRecord& record = map->partitions[partition];
-    if (!record.is_held_by(parts_.self)) continue;
+    if (!record.is_held_by(table_.self())) continue;
     table_.step(partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
       slot.replica = table_.make_replica(partition);
-      record.primary == parts_.self ? slot.replica->serve(record, effects)
-                                    : slot.replica->begin_empty_backup(record, effects);
+      record.primary == table_.self() ? slot.replica->serve(record, effects)
+                                      : slot.replica->begin_empty_backup(record, effects);
     });
   }
 }
 
 void MapFollower::restore() {
-  retained_.note_absence();
+  parts_.retained.note_absence();
   for (const StoredPartitionId& stored : parts_.storage.stored()) {
     if (stored.cluster) restore_partition(stored);
   }
@@ -87,25 +87,26 @@ void MapFollower::adopt(const ClusterMapPtr& map) {
   DHT_ASSERT(map->table() == table_.id());
   if (map->revision <= before->revision) return;
   table_.set_map(map);
-  if (is_down(*map, parts_.self)) retained_.note_absence();
-  copies_.on_new_map();
-  forwarder_.note_changed_members(*before, *map);
+  if (is_down(*map, table_.self())) parts_.retained.note_absence();
+  parts_.copies.on_new_map();
+  parts_.forwarder.note_changed_members(*before, *map);
   const bool nobody_joins = !has_joining(*map);
-  const std::vector<bool> has_news = concerned_partitions(*before, *map, parts_.self);
+  const std::vector<bool> has_news = concerned_partitions(*before, *map, table_.self());
   for (PartitionId partition = 0; partition < table_.size(); ++partition) {
     if (has_news[partition] || !adopt_unchanged(partition, map->revision, nobody_joins))
       adopt_slot(partition, *map, has_news[partition], nobody_joins);
   }
-  if (copies_.has_waiting_copies()) parts_.host.wake_copies();  // the map may have ended other copies
-  forwarder_.release_reads(*map);
+  if (parts_.copies.has_waiting_copies()) parts_.host.wake_copies();  // the map may have ended other copies
+  parts_.forwarder.release_reads(*map);
   // This node was down and is back. Report immediately which copies it has, because the leader waits for this.
-  if (is_down(*before, parts_.self) && !is_down(*map, parts_.self)) parts_.membership.report_within(Duration::zero());
+  if (is_down(*before, table_.self()) && !is_down(*map, table_.self()))
+    parts_.membership.report_within(Duration::zero());
 }
 
 bool MapFollower::adopt_unchanged(PartitionId partition, Revision revision, bool nobody_joins) {
   return table_.with_slot(partition, [&](PartitionSlot& slot) {
     if (!slot.parked.operations.empty() || !slot.parked.requests.empty()) return false;
-    if (slot.has_role(Replica::Role::learner)) return false;
+    if (slot.has_role(replica::Role::learner)) return false;
     if (slot.replica && nobody_joins) slot.replica->forget_merges(revision);
     slot.revision = revision;
     return true;
@@ -122,9 +123,9 @@ void MapFollower::adopt_slot(PartitionId partition, const ClusterMap& map, bool 
     slot.revision = map.revision;
     // Always check a learner, even if its record is unchanged: this node may have missed the maps that added and then
     // removed the learner.
-    if (is_news || slot.has_role(Replica::Role::learner)) {
+    if (is_news || slot.has_role(replica::Role::learner)) {
       slot.primary = is_down(map, record.primary) ? NodeId{} : record.primary;
-      is_kept_in_vain = slot.kept && (is_active(map, parts_.self) || begins_empty(record, parts_.self));
+      is_kept_in_vain = slot.kept && (is_active(map, table_.self()) || begins_empty(record, table_.self()));
       dropped = follow_record(partition, slot, map, effects);
     }
     if (slot.replica && nobody_joins) slot.replica->forget_merges(map.revision);
@@ -132,8 +133,8 @@ void MapFollower::adopt_slot(PartitionId partition, const ClusterMap& map, bool 
     if (!table_.is_paused()) parked = std::exchange(slot.parked, {});
   });
   // Drop the kept copy if this node stays a member, or if the partition begins again without entries.
-  if (is_kept_in_vain) retained_.drop_kept(partition);
-  if (dropped && dropped->is_idle() && !parts_.storage.is_durable() && copies_.load_to_yield_to() > 0) {
+  if (is_kept_in_vain) parts_.retained.drop_kept(partition);
+  if (dropped && dropped->is_idle() && !table_.is_durable() && parts_.copies.load_to_yield_to() > 0) {
     parts_.drops.close_quietly(table_.id(), partition, std::move(*dropped).release());
   } else {
     table_.close_and_drop(partition, std::move(dropped));
@@ -145,12 +146,12 @@ void MapFollower::adopt_slot(PartitionId partition, const ClusterMap& map, bool 
 std::unique_ptr<Replica> MapFollower::follow_record(PartitionId partition, PartitionSlot& slot, const ClusterMap& map,
                                                     ReplicaActions& effects) {
   const PartitionRecord& record = map.partitions[partition];
-  const bool learns = slot.has_role(Replica::Role::learner);
+  const bool learns = slot.has_role(replica::Role::learner);
   // A newer map added this learner; ignore older maps.
   if (learns && slot.replica->since() > map.revision) return nullptr;
   if (slot.replica && slot.replica->primary_term() > record.primary_term) return nullptr;
-  if (record.primary == parts_.self) return lead(partition, slot, map, effects);
-  if (record.has_backup(parts_.self)) {
+  if (record.primary == table_.self()) return lead(partition, slot, map, effects);
+  if (record.has_backup(table_.self())) {
     if (slot.replica) slot.replica->back_up(record, is_down(map, record.primary), effects);
     // After a forced recovery, log nothing: the recovered map may be old and name this node as a backup. The primary
     // then has this node removed.
@@ -158,16 +159,16 @@ std::unique_ptr<Replica> MapFollower::follow_record(PartitionId partition, Parti
     return nullptr;
   }
   if (!slot.replica) return nullptr;
-  if (learns && record.has_learner(parts_.self)) return nullptr;  // the learner waits for its stream
-  const NodeRecord* self = map.find(parts_.self);
-  const bool keep = slot.has_role(Replica::Role::primary) && (self == nullptr || self->state == NodeState::leaving);
-  if (keep && !(slot.replica->is_drained() && slot.replica->is_idle())) {
+  if (learns && record.has_learner(table_.self())) return nullptr;  // the learner waits for its stream
+  const NodeRecord* self = map.find(table_.self());
+  const bool keep = slot.has_role(replica::Role::primary) && (self == nullptr || self->state == NodeState::leaving);
+  if (keep && !(slot.as_primary()->is_drained() && slot.replica->is_idle())) {
     // There was no hand-over, because the partition's loss was accepted. Drain the replica now, and keep its entries
     // later.
-    slot.replica->stop_alone(effects);
+    slot.as_primary()->stop_alone(effects);
   } else if (keep) {
     RetainedCopies::keep(slot);
-  } else if (!retained_.retain(*slot.replica, !is_down(map, record.primary), effects)) {
+  } else if (!parts_.retained.retain(*slot.replica, !is_down(map, record.primary), effects)) {
     slot.replica->depose(effects);
     return table_.give_up(partition, slot);
   }
@@ -178,10 +179,10 @@ std::unique_ptr<Replica> MapFollower::lead(PartitionId partition, PartitionSlot&
                                            ReplicaActions& effects) {
   const PartitionRecord& record = map.partitions[partition];
   const bool has_begun = slot.replica && slot.replica->primary_term() >= record.empty_from;
-  if (begins_empty(record, parts_.self) && !has_begun) {
+  if (begins_empty(record, table_.self()) && !has_begun) {
     // The partition's loss was accepted. Old data on this node must be dropped first.
     std::unique_ptr<Replica> dropped = slot.replica ? table_.give_up(partition, slot) : nullptr;
-    if (slot.kept || parts_.drops.is_under_way(table_.id(), partition)) {
+    if (slot.kept || table_.is_dropping(partition)) {
       to_begin_empty_.insert(partition);
     } else {
       slot.replica = table_.make_replica(partition);
@@ -195,21 +196,21 @@ std::unique_ptr<Replica> MapFollower::lead(PartitionId partition, PartitionSlot&
   }
   const bool is_behind = slot.replica->primary_term() < record.primary_term;
   if (is_behind) {
-    slot.replica->serve(record, effects, table_.journal_time(map.revision, parts_.scheduler.now()));
-  } else if (slot.replica->role() != Replica::Role::primary) {
+    slot.replica->serve(record, effects, table_.journal_time(map.revision, table_.now()));
+  } else if (slot.replica->role() != replica::Role::primary) {
     slot.replica->restart_stopped(record, effects);
   } else {
-    slot.replica->configure(record, effects);
+    slot.as_primary()->configure(record, effects);
   }
   for (const NodeId backup : record.backups) {
-    is_down(map, backup) ? slot.replica->on_backup_down(backup, map.is_durable(backup), effects)
-                         : slot.replica->on_backup_up(backup, effects);
+    is_down(map, backup) ? slot.as_primary()->on_backup_down(backup, map.is_durable(backup), effects)
+                         : slot.as_primary()->followers().on_backup_up(backup, effects);
   }
   return nullptr;
 }
 
 void MapFollower::log_missing_copy(PartitionId partition, std::string_view role) const {
-  if (!parts_.membership.may_serve(parts_.scheduler.now())) return;
+  if (!table_.holds_lease(table_.now())) return;
   parts_.log(LogLevel::error,
              fmt::format("partition {}: the map names this node {}, but it has no copy; the partition is not "
                          "served here",

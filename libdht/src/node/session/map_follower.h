@@ -15,8 +15,18 @@ namespace dht::node {
 
 class MapFollower {
  public:
-  MapFollower(PartitionTable& table, Forwarder& forwarder, CopySender& copies, RetainedCopies& retained)
-      : table_(table), parts_(table.parts()), forwarder_(forwarder), copies_(copies), retained_(retained) {}
+  struct Parts {
+    Forwarder& forwarder;
+    CopySender& copies;
+    RetainedCopies& retained;
+    Storage& storage;
+    PartitionDropper& drops;
+    Membership& membership;
+    SessionHost& host;
+    const LogSink& log;
+  };
+
+  MapFollower(PartitionTable& table, const Parts& parts) : table_(table), parts_(parts) {}
 
   /// Begins each partition that the map gives to this node, without entries. Used in a new cluster, and with a fixed
   /// list of members.
@@ -43,10 +53,7 @@ class MapFollower {
   void log_missing_copy(PartitionId partition, std::string_view role) const;
 
   PartitionTable& table_;
-  const SessionParts& parts_;
-  Forwarder& forwarder_;
-  CopySender& copies_;
-  RetainedCopies& retained_;
+  const Parts parts_;
   std::set<PartitionId> to_begin_empty_;
 };
 

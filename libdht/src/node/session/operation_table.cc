@@ -115,7 +115,7 @@ void OperationTable::add_nodes_awaited_since(Instant time, std::set<NodeId>& nod
   if (size() == 0) return;
   std::lock_guard lock(mutex_);
   operations_.for_each([&](OperationId, const Operation* operation) {
-    const bool may_wait = operation->changed_from || operation->is_background();
+    const bool may_wait = operation->facts.waits_for_change;
     if (operation->state == Operation::State::sent && !may_wait && operation->sent_at <= time)
       nodes.insert(operation->sent_to);
   });

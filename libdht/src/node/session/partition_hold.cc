@@ -4,17 +4,17 @@
 
 namespace dht::node {
 
-void PartitionHold::handle(const wire::HoldRequest& request, BodyHandler handler) {
+void PartitionHold::handle(const request::Hold& request, Handler handler) {
   if (request.releases) {
     if (!end_timer_ || request.id != id_) return handler(Errc::not_applied, {});
-    handler({}, wire::encode(confirm()));
+    handler({}, confirm());
     return end();
   }
   if (end_timer_) return handler(Errc::conflict, {});
   id_ = request.id;
   waiting_ = std::move(handler);
   table_.set_held(true);
-  end_timer_ = table_.parts().scheduler.call_later(kLongestHold, [this] { end(); });
+  end_timer_ = strand_.call_later(kLongestHold, [this] { end(); });
   answer_when_still();
 }
 
@@ -24,19 +24,19 @@ void PartitionHold::answer_when_still() {
   still_.clear();
   table_.for_each_slot([&](PartitionId partition, const PartitionSlot& slot) {
     if (!slot.replica || !slot.replica->is_serving()) return;
-    is_still = is_still && !slot.replica->waits_for_storage();
+    is_still = is_still && !slot.as_primary()->waits_for_storage();
     still_.push_back({partition, slot.replica->primary_term(), slot.replica->position()});
   });
   if (is_still) return std::exchange(waiting_, nullptr)({}, {});
   still_.clear();
-  look_timer_ = table_.parts().scheduler.call_later(std::chrono::milliseconds(1), [this] { answer_when_still(); });
+  look_timer_ = strand_.call_later(std::chrono::milliseconds(1), [this] { answer_when_still(); });
 }
 
 /// Without a lease, another node may have taken the partitions over.
 std::vector<PartitionStamp> PartitionHold::confirm() {
   std::vector<PartitionStamp> stamps;
-  const Instant now = table_.parts().scheduler.now();
-  if (!table_.parts().membership.may_serve(now)) return stamps;
+  const Instant now = table_.now();
+  if (!table_.holds_lease(now)) return stamps;
   for (const Standstill& was : still_) {
     table_.with_slot(was.partition, [&](PartitionSlot& slot) {
       Replica* const replica = slot.replica.get();

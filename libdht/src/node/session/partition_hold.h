@@ -20,11 +20,14 @@ inline constexpr std::chrono::milliseconds kLongestHold{90};
 
 class PartitionHold {
  public:
-  PartitionHold(PartitionTable& table, ExpirySweep& expiry) : table_(table), expiry_(expiry) {}
+  using Handler = request::Handler<request::Hold>;
+
+  PartitionHold(PartitionTable& table, ExpirySweep& expiry, Scheduler& strand)
+      : table_(table), expiry_(expiry), strand_(strand) {}
 
   /// A hold is answered when no partition can change any more. A release is answered with the stamps of the partitions
   /// that have stood still since then.
-  void handle(const wire::HoldRequest& request, BodyHandler handler);
+  void handle(const request::Hold& request, Handler handler);
   /// Ends the hold, if there is one.
   void end();
 
@@ -40,8 +43,9 @@ class PartitionHold {
 
   PartitionTable& table_;
   ExpirySweep& expiry_;
+  Scheduler& strand_;
   std::uint64_t id_ = 0;
-  BodyHandler waiting_;
+  Handler waiting_;
   std::vector<Standstill> still_;
   std::unique_ptr<Scheduler::Timer> end_timer_;  ///< set during a hold
   std::unique_ptr<Scheduler::Timer> look_timer_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <functional>
 #include <mutex>
 
 #include "base/fetch.h"
@@ -20,7 +21,7 @@ constexpr std::size_t kMostExpected = 32;
 
 }  // namespace
 
-PartitionTable::PartitionTable(const SessionParts& parts, ClusterMapPtr map, EffectRunner& runner)
+PartitionTable::PartitionTable(const Parts& parts, ClusterMapPtr map, EffectRunner& runner)
     : parts_(parts),
       runner_(runner),
       cluster_(map->cluster),
@@ -59,12 +60,9 @@ void PartitionTable::reenter(PartitionId partition, replica::Step run) {
   });
 }
 
-void PartitionTable::step_primaries(replica::Step run) {
-  for (PartitionId partition = 0; partition < size_; ++partition) {
-    step(partition, [&run](PartitionSlot& slot, ReplicaActions& effects) {
-      if (slot.has_role(Replica::Role::primary)) run(*slot.replica, effects);
-    });
-  }
+void PartitionTable::step_primaries(PrimaryStep run) {
+  for (PartitionId partition = 0; partition < size_; ++partition)
+    step_primary(partition, run);
 }
 
 void PartitionTable::rerun_parked(PartitionId partition) {
@@ -91,16 +89,17 @@ std::vector<PartitionId> PartitionTable::serving() const {
 }
 
 bool PartitionTable::serves_all() const {
-  PartitionId count = 0;
-  for_each_slot(
-      [&count](PartitionId, const PartitionSlot& slot) { count += slot.replica && slot.replica->is_serving(); });
-  return count == size_;
+  const auto is_serving = [](const PartitionSlot& slot) { return slot.replica && slot.replica->is_serving(); };
+  for (PartitionId partition = 0; partition < size_; ++partition) {
+    if (!with_slot(partition, is_serving)) return false;
+  }
+  return true;
 }
 
 StorageStatistics PartitionTable::statistics() const {
   StorageStatistics sum;
   for_each_slot([&sum](PartitionId, const PartitionSlot& slot) {
-    if (slot.has_role(Replica::Role::primary)) sum += slot.replica->statistics();
+    if (slot.has_role(replica::Role::primary)) sum += slot.replica->statistics();
   });
   return sum;
 }
@@ -156,11 +155,7 @@ void PartitionTable::close_replicas() {
 void PartitionTable::pause() {
   is_paused_ = true;
   // A thread that read the flag earlier may still hold a slot's lock. Lock each slot once to wait for such threads.
-  for (PartitionId partition = 0; partition < size_; ++partition) {
-    step(partition, [](PartitionSlot& slot, ReplicaActions& effects) {
-      if (slot.replica) slot.replica->send_readers_back(effects);
-    });
-  }
+  step_primaries(std::mem_fn(&PrimaryRole::send_readers_back));
 }
 
 void PartitionTable::resume() {

@@ -16,13 +16,18 @@
 #include <utility>
 #include <vector>
 
+#include <dht/partitioner.h>
+#include <dht/transport.h>
+
 #include "base/mutex.h"
-#include "node/session/session_parts.h"
+#include "base/request_memory.h"
+#include "node/session/partition_dropper.h"
 #include "replica/replica.h"
 #include "wire/data.h"
 
 namespace dht::node {
 
+using replica::PrimaryRole;
 using replica::Replica;
 using replica::ReplicaActions;
 
@@ -52,7 +57,9 @@ struct PartitionSlot {
   Version kept_clock = 0;  ///< the last version that was given before `kept` was set
   LinkId stream_link = 0;  ///< the connection over which the replica's stream comes
 
-  bool has_role(Replica::Role role) const { return replica && replica->role() == role; }
+  bool has_role(replica::Role role) const { return replica && replica->role() == role; }
+  /// Null unless this node is the primary.
+  PrimaryRole* as_primary() const { return replica ? replica->primary() : nullptr; }
 };
 
 /// Carries out what the steps of the replicas cause.
@@ -69,10 +76,28 @@ class EffectRunner {
 
 class PartitionTable final : public replica::ReplicaRunner {
  public:
-  /// `parts` and `runner` must outlive the table.
-  PartitionTable(const SessionParts& parts, ClusterMapPtr map, EffectRunner& runner);
+  struct Parts {
+    NodeId self;
+    const Scheduler& scheduler;
+    Storage& storage;
+    PartitionDropper& drops;
+    const Partitioner& partitioner;
+    const Membership& membership;
+    std::uint64_t max_journal_bytes;
+    std::size_t max_value_bytes;
+  };
+  using PrimaryStep = Function<void(PrimaryRole&, ReplicaActions&)>;
 
-  const SessionParts& parts() const noexcept { return parts_; }
+  /// The parts and `runner` must outlive the table.
+  PartitionTable(const Parts& parts, ClusterMapPtr map, EffectRunner& runner);
+
+  NodeId self() const noexcept { return parts_.self; }
+  Instant now() const { return parts_.scheduler.now(); }
+  ClusterTime cluster_time(Instant now) const { return parts_.membership.cluster_time(now); }
+  bool holds_lease(Instant now) const { return parts_.membership.may_serve(now); }
+  bool is_durable() const { return parts_.storage.is_durable(); }
+  /// True while the old storage of the partition is in use. A storage must not be open twice.
+  bool is_dropping(PartitionId partition) const { return parts_.drops.is_under_way(id_, partition); }
   PartitionId size() const noexcept { return size_; }
   /// The cluster's id. It changes if the cluster is recovered by force.
   ClusterId cluster() const noexcept { return cluster_.load(std::memory_order_relaxed); }
@@ -82,8 +107,10 @@ class PartitionTable final : public replica::ReplicaRunner {
   void set_map(ClusterMapPtr map);
   Duration lease() const { return std::chrono::milliseconds(map()->settings.lease_ms); }
   PartitionId partition_of(std::string_view key) const noexcept { return parts_.partitioner.partition_of(key, size_); }
-  PartitionId partition_of(const Operation& operation) const noexcept {
-    return operation.key.empty() ? operation.partition : partition_of(operation.key);
+  /// The partition of all keys with this prefix, if they have the same one.
+  std::optional<PartitionId> only_partition_of(std::string_view prefix) const {
+    const bool is_in_one = has_hash_tag(prefix) && map()->settings.partitioner == kHashSlotPartitionerName;
+    return is_in_one ? std::optional(partition_of(prefix)) : std::nullopt;
   }
   /// True if all keys are in one partition. A program's own partitioner may separate the keys of one hash slot.
   bool share_partition(std::span<const TransactionStep> steps) const noexcept;
@@ -120,8 +147,18 @@ class PartitionTable final : public replica::ReplicaRunner {
     if (effects.opened) rerun_parked(partition);
   }
   void reenter(PartitionId partition, replica::Step run) override;
-  /// Calls `run` for the replica of each partition in which this node is the primary.
-  void step_primaries(replica::Step run);
+  /// Like `step`, but only if this node is the primary.
+  void step_primary(PartitionId partition, auto&& run) {
+    ReplicaActions effects;
+    const bool is_primary = with_slot(partition, [&](PartitionSlot& slot) {
+      if (slot.as_primary() == nullptr) return false;
+      run(*slot.as_primary(), effects);
+      before_unlock(slot, effects);
+      return true;
+    });
+    if (is_primary) after_unlock(partition, effects);
+  }
+  void step_primaries(PrimaryStep run);
   void rerun(Parked parked) { runner_.rerun(std::move(parked)); }
 
   bool serves(const PartitionSlot& slot, Instant now) const;
@@ -132,12 +169,10 @@ class PartitionTable final : public replica::ReplicaRunner {
   bool serves_all() const;
   /// Returns the statistics of all partitions whose primary is this node.
   StorageStatistics statistics() const;
-  replica::OperationTime operation_time(Instant now) const {
-    return {parts_.scheduler.wall_ms(), parts_.membership.cluster_time(now)};
-  }
+  replica::OperationTime operation_time(Instant now) const { return {parts_.scheduler.wall_ms(), cluster_time(now)}; }
   /// `revision` is that of the slot whose lock the caller holds.
   replica::JournalTime journal_time(Revision revision, Instant now) const {
-    return {revision, parts_.membership.cluster_time(now).now_ms, now};
+    return {revision, cluster_time(now).now_ms, now};
   }
   const replica::JournalBudget& journal_budget() const noexcept { return journal_budget_; }
 
@@ -150,10 +185,8 @@ class PartitionTable final : public replica::ReplicaRunner {
   /// Opens the partition's storage, unless `storage` is given.
   std::unique_ptr<Replica> make_replica(PartitionId partition, std::unique_ptr<PartitionStorage> storage = nullptr);
   /// On disk each chunk costs a seek and a sync, and is not read on the event loop. So it is larger.
-  std::size_t chunk_bytes() const noexcept {
-    return replica::ReplicaOptions().chunk_bytes * (parts_.storage.is_durable() ? 4 : 1);
-  }
-  /// See Replica::note_written_keys. Also holds for later replicas.
+  std::size_t chunk_bytes() const noexcept { return replica::ReplicaOptions().chunk_bytes * (is_durable() ? 4 : 1); }
+  /// See PartitionCopy::notes_written_keys. Also holds for later replicas.
   void note_written_keys(bool note);
   /// Removes the replica from its slot. Call `close_and_drop` after the unlock.
   std::unique_ptr<Replica> give_up(PartitionId partition, PartitionSlot& slot);
@@ -184,7 +217,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   void rerun_parked(PartitionId partition);
   void fetch_ahead(std::span<const wire::PrefetchTarget> subjects) noexcept DHT_UNCHECKED_LOCKS;
 
-  const SessionParts& parts_;
+  const Parts parts_;
   EffectRunner& runner_;
   std::atomic<ClusterId> cluster_;
   const ClusterId id_;

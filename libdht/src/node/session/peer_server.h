@@ -7,38 +7,38 @@
 #include <cstdint>
 #include <string_view>
 
-#include "node/session/copy_origins.h"
 #include "node/session/primary.h"
 
 namespace dht::node {
 
 class PeerServer {
  public:
-  PeerServer(PartitionTable& table, CopyOrigins& origins) : table_(table), parts_(table.parts()), origins_(origins) {}
+  PeerServer(const Primary::Parts& primaries, Transport& transport, Membership& membership,
+             RequestMemory& request_memory)
+      : parts_(primaries), transport_(transport), membership_(membership), request_memory_(request_memory) {}
 
-  void on_request(const LinkInfo& from, Frame frame);
+  /// Returns false, and does nothing, if the request is malformed. `memory` is not empty if it was parked before.
+  bool on_request(const LinkInfo& from, Frame frame, RequestMemory::Reservation memory = {});
   /// Refuses a request of a member of a cluster that this node has left.
   void refuse(const LinkInfo& from, Frame frame);
-  void rerun(Parked::Request request);
   /// Refuses the parked requests whose deadline is near. Called regularly.
   void expire_parked_requests(Instant now);
   bool has_parked_requests() const noexcept { return has_parked_requests_; }
 
  private:
-  /// `memory` is not empty if the request was parked before.
-  void serve(const LinkInfo& from, std::uint16_t type, std::string_view payload, const wire::RequestHeader& header,
-             RequestMemory::Reservation memory = {});
-  /// If the message is malformed, does nothing and returns false.
-  bool run(Primary& primary, LinkId link, std::uint16_t type, std::string_view payload);
-  /// Returns false if there is no memory for the request.
-  bool park(PartitionSlot& slot, const LinkInfo& from, std::uint16_t type, std::string_view payload,
-            std::uint32_t deadline_ms, RequestMemory::Reservation memory);
-  /// True if the request is a batch of a join that has ended: the map does not list the sender as joining.
-  bool is_late_merge(const LinkInfo& from, std::uint16_t type, Revision asker) const;
+  template <typename Kind>
+  bool serve(const LinkInfo& from, Frame frame, RequestMemory::Reservation& memory);
+  void park(PartitionSlot& slot, const LinkInfo& from, Frame frame, std::uint32_t deadline_ms,
+            RequestMemory::Reservation memory);
+  void send_refusal(LinkId link, std::uint16_t type, const wire::ReplyHeader& header);
+  /// True if the join of the sender has ended: the map does not list it as joining.
+  bool has_join_ended(const LinkInfo& from, Revision asker) const;
 
-  PartitionTable& table_;
-  const SessionParts& parts_;
-  CopyOrigins& origins_;
+  const Primary::Parts& parts_;
+  PartitionTable& table_ = parts_.table;
+  Transport& transport_;
+  Membership& membership_;
+  RequestMemory& request_memory_;
   std::atomic<bool> has_parked_requests_ = false;
 };
 

@@ -7,6 +7,7 @@
 
 #include "base/edit.h"
 #include "base/transaction_run.h"
+#include "node/listing.h"
 
 namespace dht::node {
 namespace {
@@ -23,8 +24,8 @@ constexpr ScanCursor first_in_group(ScanCursor position) noexcept {
 
 /// Takes whole groups from the chunk until the page is full. A group has the entries whose ScanCursors have the same
 /// first bits, because a TableCursor has only these bits. So the last group of an unfinished scan is left out.
-wire::PartitionPage page_of(ScanChunk chunk, const wire::ListRequest& request, std::uint64_t now_ms) {
-  wire::PartitionPage page{.next = chunk.next == kScanEnd ? kScanEnd : first_in_group(chunk.next)};
+request::PartitionPage page_of(ScanChunk chunk, const request::ListPartition& request, std::uint64_t now_ms) {
+  request::PartitionPage page{.next = chunk.next == kScanEnd ? kScanEnd : first_in_group(chunk.next)};
   std::ranges::sort(chunk.entries, {}, &ScannedEntry::at);  // a storage may give neighbours in any order
   std::size_t bytes = 0;
   ScanCursor last_group = 0;
@@ -58,15 +59,19 @@ std::uint64_t bytes_added_by(std::span<const TransactionStep> steps) noexcept {
   return bytes;
 }
 
+replica::DoneHandler without_result(request::Handler<request::Merge> handler) {
+  return [handler = std::move(handler)](std::error_code error) mutable { handler(error, {}); };
+}
+
 }  // namespace
 
 template <typename Write>
 auto Primary::measure_growth(std::uint64_t added_bytes, Write write) {
-  if (added_bytes == 0 || !table_.parts().memory.is_cache()) return write();
+  if (added_bytes == 0 || !parts_.memory.is_cache()) return write();
   const std::uint64_t before = MemoryLimit::bytes_of_entries(slot_.replica->statistics());
   auto outcome = write();
   const std::uint64_t after = MemoryLimit::bytes_of_entries(slot_.replica->statistics());
-  effects_.grown_bytes += slot_.replica->waits_for_storage() ? added_bytes : after - std::min(before, after);
+  effects_.grown_bytes += role_.waits_for_storage() ? added_bytes : after - std::min(before, after);
   return outcome;
 }
 
@@ -78,7 +83,7 @@ std::optional<replica::ReadOutcome> Primary::get(std::string_view key, std::opti
     request.until_ms = static_cast<std::uint64_t>(now_.since_start / std::chrono::milliseconds(1)) +
                        static_cast<std::uint64_t>(std::max(wait, Duration{0}) / std::chrono::milliseconds(1));
   }
-  return slot_.replica->get(request, table_.parts().membership.cluster_time(now_), handler, effects_);
+  return role_.keys().get(request, table_.cluster_time(now_), handler, effects_);
 }
 
 std::optional<replica::WriteOutcome> Primary::write(const WriteRequest& request, const WriteOptions& options,
@@ -86,10 +91,9 @@ std::optional<replica::WriteOutcome> Primary::write(const WriteRequest& request,
   ++slot_.operations;
   const bool is_put = request.kind == WriteRequest::Kind::put;
   const std::uint64_t added_bytes = is_put ? MemoryLimit::bytes_of_entry(request.key, request.value) : 0;
-  if (table_.parts().memory.may_refuse() && !has_room(added_bytes))
-    return replica::WriteOutcome{Errc::out_of_memory, {}};
+  if (parts_.memory.may_refuse() && !has_room(added_bytes)) return replica::WriteOutcome{Errc::out_of_memory, {}};
   return measure_growth(added_bytes, [&] {
-    return slot_.replica->write(request, options, table_.operation_time(now_), handler, effects_);
+    return role_.keys().write(request, options, table_.operation_time(now_), handler, effects_);
   });
 }
 
@@ -99,41 +103,56 @@ std::optional<replica::TransactionOutcome> Primary::transact(std::span<const Tra
   // The node that began the transaction may be of an older release, or may have joined another cluster since.
   if (!table_.share_partition(steps)) return replica::TransactionOutcome{.error = Errc::different_slots};
   const std::uint64_t added_bytes = bytes_added_by(steps);
-  if (table_.parts().memory.may_refuse() && !has_room(added_bytes))
+  if (parts_.memory.may_refuse() && !has_room(added_bytes))
     return replica::TransactionOutcome{.error = Errc::out_of_memory};
-  return measure_growth(added_bytes,
-                        [&] { return slot_.replica->transact(steps, table_.operation_time(now_), handler, effects_); });
+  return measure_growth(added_bytes, [&] {
+    return role_.transactions().transact(steps, table_.operation_time(now_), handler, effects_);
+  });
 }
 
 bool Primary::has_room(std::uint64_t added_bytes) const {
   if (added_bytes == 0) return true;
-  MemoryLimit& memory = table_.parts().memory;
-  if (memory.must_evict()) table_.parts().host.wake_eviction();
+  MemoryLimit& memory = parts_.memory;
+  if (memory.must_evict()) parts_.host.wake_eviction();
   if (!memory.fits_here(added_bytes)) return false;
   return !memory.has_full_members() ||
          !memory.is_one_full(table_.map()->partitions[slot_.replica->partition()].backups);
 }
 
-void Primary::list(const wire::ListRequest& request, PageHandler handler) {
+void Primary::poll(const wire::PollRequest& request, request::Handler<request::Poll> handler) {
+  const std::uint64_t new_feed_id = request.feed == 0 ? parts_.scheduler.random() | 1U : 0;
+  role_.polls().poll(request, slot_.revision, table_.cluster_time(now_), new_feed_id, std::move(handler), effects_);
+}
+
+void Primary::merge(wire::MergeBatch batch, request::Handler<request::Merge> handler) {
+  parts_.origins.add_from(batch.changes);
+  role_.joins().merge(std::move(batch), table_.operation_time(now_), without_result(std::move(handler)), effects_);
+}
+
+void Primary::drop_copies(ClusterId cluster, request::Handler<request::DropCopies> handler) {
+  role_.joins().drop_copies(cluster, without_result(std::move(handler)), effects_);
+}
+
+void Primary::list(const request::ListPartition& request, PageHandler handler) {
   // The statistics count expired entries until the sweep erases them. So scan if the sweep is far behind.
   if (request.only_counts && request.prefix.empty() && request.from == 0 &&
-      !slot_.replica->may_have_overdue(table_.parts().membership.cluster_time(now_))) {
+      !role_.expiry().may_have_overdue(table_.cluster_time(now_))) {
     // The statistics include pending writes. So answer after an empty scan, which waits for these writes.
     StorageScanHandler on_scanned = [count = slot_.replica->statistics().entries,
                                      handler = std::move(handler)](const StorageScanResult& scanned) mutable {
       handler(scanned.error ? Errc::not_applied : std::error_code(), {.count = count});
     };
-    return answer(on_scanned, slot_.replica->scan(kScanEnd - 1, 1, on_scanned, effects_));
+    return effects_.answer(on_scanned, role_.keys().scan(kScanEnd - 1, 1, on_scanned, effects_));
   }
   const std::size_t page_bytes = std::min<std::size_t>(request.page_bytes, request.page_entries * kUsualEntryBytes);
   const std::size_t scan_bytes = std::max(page_bytes, request.prefix.empty() ? kUsualEntryBytes : kPrefixScanBytes);
   scan_for_page(request, scan_bytes, std::move(handler));
 }
 
-void Primary::scan_for_page(const wire::ListRequest& request, std::size_t scan_bytes, PageHandler handler) {
-  const ClusterTime time = table_.parts().membership.cluster_time(now_);
-  StorageScanHandler on_scanned = [&table = table_, partition = slot_.replica->partition(),
-                                   request = wire::ListRequest(request), scan_bytes,
+void Primary::scan_for_page(const request::ListPartition& request, std::size_t scan_bytes, PageHandler handler) {
+  const ClusterTime time = table_.cluster_time(now_);
+  StorageScanHandler on_scanned = [&parts = parts_, partition = slot_.replica->partition(),
+                                   request = request::ListPartition(request), scan_bytes,
                                    now_ms = replica::upper_bound_ms(time), prefix = std::string(request.prefix),
                                    handler = std::move(handler)](StorageScanResult scanned) mutable {
     if (scanned.error) return handler(Errc::not_applied, {});
@@ -143,9 +162,9 @@ void Primary::scan_for_page(const wire::ListRequest& request, std::size_t scan_b
     const auto scan_more = [&](Primary& primary) {
       primary.scan_for_page(request, scan_bytes * 4, std::move(handler));
     };
-    if (!with_primary(table, partition, scan_more, [](PartitionSlot&) {})) handler(Errc::not_applied, {});
+    if (!with_primary(parts, partition, scan_more, [](PartitionSlot&) {})) handler(Errc::not_applied, {});
   };
-  answer(on_scanned, slot_.replica->scan(request.from, scan_bytes, on_scanned, effects_, time));
+  effects_.answer(on_scanned, role_.keys().scan(request.from, scan_bytes, on_scanned, effects_, time));
 }
 
 }  // namespace dht::node

@@ -7,21 +7,30 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <type_traits>
 
+#include "node/runtime/memory_limit.h"
+#include "node/session/copy_origins.h"
 #include "node/session/partition_table.h"
-#include "wire/transaction.h"
+#include "node/session/session_host.h"
+#include "request/kinds.h"
 
 namespace dht::node {
 
-/// A TableCursor has this many bits of a position.
-inline constexpr unsigned kCursorPositionBits = 27;
-
-using PageHandler = Function<void(std::error_code, wire::PartitionPage)>;
+using PageHandler = request::Handler<request::ListPartition>;
 
 class Primary {
  public:
-  Primary(PartitionTable& table, PartitionSlot& slot, Instant now, ReplicaActions& effects)
-      : table_(table), slot_(slot), now_(now), effects_(effects) {}
+  struct Parts {
+    PartitionTable& table;
+    Scheduler& scheduler;
+    MemoryLimit& memory;
+    CopyOrigins& origins;
+    SessionHost& host;
+  };
+
+  Primary(const Parts& parts, PartitionSlot& slot, Instant now, ReplicaActions& effects)
+      : parts_(parts), slot_(slot), role_(*slot.replica->primary()), now_(now), effects_(effects) {}
 
   Instant now() const noexcept { return now_; }
   Revision revision() const noexcept { return slot_.revision; }
@@ -33,25 +42,21 @@ class Primary {
                                              WriteHandler& handler);
   std::optional<replica::TransactionOutcome> transact(std::span<const TransactionStep> steps,
                                                       TransactionHandler& handler);
-  /// If there is an outcome, passes it to `handler` after the unlock.
-  template <typename Handler, typename Outcome>
-  void answer(Handler& handler, std::optional<Outcome> outcome) {
-    effects_.answer(handler, std::move(outcome));
-  }
 
   // These call their handlers after the unlock.
-  void list(const wire::ListRequest& request, PageHandler handler);
-  void poll(const wire::PollRequest& request, replica::PollHandler handler) {
-    const std::uint64_t new_feed_id = request.feed == 0 ? table_.parts().scheduler.random() | 1U : 0;
-    slot_.replica->poll(request, slot_.revision, table_.parts().membership.cluster_time(now_), new_feed_id,
-                        std::move(handler), effects_);
+  /// A read may `wait` so long for a change.
+  template <typename Kind>
+  void run(Kind& request, Duration wait, request::Handler<Kind> handler) {
+    if constexpr (std::is_void_v<decltype(request.run(*this, wait, handler))>) {
+      request.run(*this, wait, handler);
+    } else {
+      effects_.answer(handler, request.run(*this, wait, handler));
+    }
   }
-  void merge(wire::MergeBatch batch, replica::DoneHandler handler) {
-    slot_.replica->merge(std::move(batch), table_.operation_time(now_), std::move(handler), effects_);
-  }
-  void drop_copies(ClusterId cluster, replica::DoneHandler handler) {
-    slot_.replica->drop_copies(cluster, std::move(handler), effects_);
-  }
+  void list(const request::ListPartition& request, PageHandler handler);
+  void poll(const wire::PollRequest& request, request::Handler<request::Poll> handler);
+  void merge(wire::MergeBatch batch, request::Handler<request::Merge> handler);
+  void drop_copies(ClusterId cluster, request::Handler<request::DropCopies> handler);
 
  private:
   /// True if this node and the backups have memory for a client's write.
@@ -59,10 +64,12 @@ class Primary {
   /// Returns `write()`, and sets `ReplicaActions::grown_bytes`. `added_bytes` ignores the entries that are replaced.
   template <typename Write>
   auto measure_growth(std::uint64_t added_bytes, Write write);
-  void scan_for_page(const wire::ListRequest& request, std::size_t scan_bytes, PageHandler handler);
+  void scan_for_page(const request::ListPartition& request, std::size_t scan_bytes, PageHandler handler);
 
-  PartitionTable& table_;
+  const Parts& parts_;
+  PartitionTable& table_ = parts_.table;
   PartitionSlot& slot_;
+  PrimaryRole& role_;
   const Instant now_;
   ReplicaActions& effects_;
 };
@@ -70,15 +77,16 @@ class Primary {
 /// If this node serves the partition, calls `serve(primary)`, carries out the effects and returns true. Otherwise calls
 /// `otherwise(slot)`. Both run under the slot's lock.
 template <typename Serve, typename Otherwise>
-bool with_primary(PartitionTable& table, PartitionId partition, Serve serve, Otherwise otherwise) {
+bool with_primary(const Primary::Parts& parts, PartitionId partition, Serve serve, Otherwise otherwise) {
+  PartitionTable& table = parts.table;
   ReplicaActions effects;
   const bool is_served = table.with_slot(partition, [&](PartitionSlot& slot) {
-    const Instant now = table.parts().scheduler.now();
+    const Instant now = table.now();
     if (table.is_retired() || !table.serves(slot, now)) {
       otherwise(slot);
       return false;
     }
-    Primary primary(table, slot, now, effects);
+    Primary primary(parts, slot, now, effects);
     serve(primary);
     table.before_unlock(slot, effects);
     return true;

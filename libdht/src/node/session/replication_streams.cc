@@ -23,7 +23,7 @@ void ReplicationStreams::send_pieces(PartitionSlot& slot, ReplicaActions& effect
       if (!lost.contains(follower) && send_piece(follower, piece)) lost.insert(follower);
     }
     for (const NodeId follower : lost)
-      slot.replica->on_follower_unreachable(follower, effects);
+      slot.as_primary()->followers().on_follower_unreachable(follower, effects);
   }
 }
 
@@ -35,26 +35,26 @@ std::error_code ReplicationStreams::send_piece(NodeId follower, const wire::Stre
   constexpr auto kType = static_cast<std::uint16_t>(wire::MessageType::stream_piece);
   const std::string_view changes = piece.changes.encoded();
   if (changes.size() < kLeastSharedBytes || !wire::ends_with_changes(piece)) {
-    return parts_.transport.send(peer, Lane::replication, {kType, wire::encode_briefly(piece)}).error;
+    return transport_.send(peer, Lane::replication, {kType, wire::encode_briefly(piece)}).error;
   }
   const std::string front = wire::encode_without_changes(piece);
   const SharedBytes rest{std::make_shared<const wire::Changes>(piece.changes), changes};
-  return parts_.transport.send(peer, Lane::replication, {kType, front, &rest}).error;
+  return transport_.send(peer, Lane::replication, {kType, front, &rest}).error;
 }
 
 void ReplicationStreams::watch_followers() {
-  if (!awaits_followers_ && !awaits_followers_.exchange(true)) parts_.host.wake_housekeeping();
+  if (!awaits_followers_ && !awaits_followers_.exchange(true)) host_.wake_housekeeping();
 }
 
 void ReplicationStreams::send_ack(LinkId link, const wire::StreamAck& ack) {
   // Ignore errors: the primary notices if the connection has broken.
   const std::string_view payload = wire::encode_briefly(ack);
-  static_cast<void>(parts_.transport.reply(link, {static_cast<std::uint16_t>(wire::MessageType::stream_ack), payload}));
+  static_cast<void>(transport_.reply(link, {static_cast<std::uint16_t>(wire::MessageType::stream_ack), payload}));
 }
 
-void ReplicationStreams::on_piece(const LinkInfo& from, std::string_view payload) {
+bool ReplicationStreams::on_piece(const LinkInfo& from, std::string_view payload) {
   auto piece = wire::decode_stream_piece(payload);
-  if (!piece || piece->stream.partition >= table_.size()) return parts_.close_malformed(from, "stream");
+  if (!piece || piece->stream.partition >= table_.size()) return false;
   const wire::StreamId stream = piece->stream;
   table_.step(stream.partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
     const bool is_copy = piece->start == wire::PieceKind::copy;
@@ -68,9 +68,7 @@ void ReplicationStreams::on_piece(const LinkInfo& from, std::string_view payload
     if (slot.replica->follows(stream)) slot.stream_link = from.link;
     if (effects.ack) send_ack(from.link, *std::exchange(effects.ack, std::nullopt));
   });
-  // If this node has become full, report it immediately, so that the primaries of its copies soon refuse puts or evict.
-  if (parts_.memory.must_report()) parts_.membership.report_within(Duration::zero());
-  if (parts_.memory.must_evict()) parts_.host.wake_eviction();
+  return true;
 }
 
 void ReplicationStreams::refuse_piece(const LinkInfo& from, std::string_view payload) {
@@ -79,20 +77,19 @@ void ReplicationStreams::refuse_piece(const LinkInfo& from, std::string_view pay
 }
 
 bool ReplicationStreams::may_learn(const PartitionSlot& slot, const wire::StreamId& stream) const {
-  // The partition's old storage is still in use, and a storage must not be open twice.
-  if (slot.kept || parts_.drops.is_under_way(table_.id(), stream.partition)) return false;
+  if (slot.kept || table_.is_dropping(stream.partition)) return false;
   if (stream.since > slot.revision) return true;  // a newer map, not yet received, has added this learner
   const ClusterMapPtr map = table_.map();
   const PartitionRecord& record = map->partitions[stream.partition];
   return std::any_of(record.learners.begin(), record.learners.end(), [&](const LearnerRecord& learner) {
-    return learner.node == parts_.self && learner.since == stream.since;
+    return learner.node == table_.self() && learner.since == stream.since;
   });
 }
 
-void ReplicationStreams::step_primaries(replica::Step step) {
-  table_.step_primaries([&](Replica& replica, ReplicaActions& effects) {
-    step(replica, effects);
-    if (replica.awaits_followers()) watch_followers();
+void ReplicationStreams::step_primaries(PartitionTable::PrimaryStep step) {
+  table_.step_primaries([&](PrimaryRole& primary, ReplicaActions& effects) {
+    step(primary, effects);
+    if (primary.followers().awaits_followers()) watch_followers();
   });
 }
 
@@ -105,7 +102,8 @@ void ReplicationStreams::end_absence_of(NodeId backup) {
     if (absent_backups_.erase(backup) == 0) return;
     has_absent_backups_ = !absent_backups_.empty();
   }
-  step_primaries([backup](Replica& replica, ReplicaActions& effects) { replica.on_backup_up(backup, effects); });
+  step_primaries(
+      [backup](PrimaryRole& primary, ReplicaActions& effects) { primary.followers().on_backup_up(backup, effects); });
 }
 
 void ReplicationStreams::on_ack(const Peer& peer, std::string_view payload) {
@@ -114,17 +112,15 @@ void ReplicationStreams::on_ack(const Peer& peer, std::string_view payload) {
   bool has_replica = false;
   table_.step(ack->stream.partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
     has_replica = slot.replica != nullptr;
-    if (has_replica) slot.replica->on_ack(peer.node, *ack, effects);
+    if (PrimaryRole* const primary = slot.as_primary()) primary->on_ack(peer.node, *ack, effects);
   });
   if (has_replica && has_absent_backups_) end_absence_of(peer.node);
 }
 
 void ReplicationStreams::on_broken(NodeId follower) {
-  for (PartitionId partition = 0; partition < table_.size(); ++partition) {
-    table_.step(partition, [follower](PartitionSlot& slot, ReplicaActions& effects) {
-      if (slot.replica) slot.replica->on_follower_unreachable(follower, effects);
-    });
-  }
+  table_.step_primaries([follower](PrimaryRole& primary, ReplicaActions& effects) {
+    primary.followers().on_follower_unreachable(follower, effects);
+  });
   watch_followers();
 }
 
@@ -137,16 +133,16 @@ void ReplicationStreams::check(Instant now, Duration disk_allowance) {
   const Instant silent_since = now - table_.lease() / 4;
   std::set<NodeId> missing;
   const ClusterMapPtr map = table_.map();
-  step_primaries([&](Replica& replica, ReplicaActions& effects) {
-    for (const NodeId backup : replica.check_followers(now, patience, effects))
+  step_primaries([&](PrimaryRole& primary, ReplicaActions& effects) {
+    for (const NodeId backup : primary.followers().check_followers(now, patience, effects))
       missing.insert(backup);
-    replica.add_followers_silent_since(silent_since, silent_followers_);
+    primary.followers().add_followers_silent_since(silent_since, silent_followers_);
   });
   if (missing.empty()) return;
   // All streams to a backup share one connection: tell every primary on this node that the backup is out of reach.
-  step_primaries([&](Replica& replica, ReplicaActions& effects) {
+  step_primaries([&](PrimaryRole& primary, ReplicaActions& effects) {
     for (const NodeId backup : missing)
-      replica.on_backup_down(backup, map->is_durable(backup), effects);
+      primary.on_backup_down(backup, map->is_durable(backup), effects);
   });
   const base::Lock lock(mutex_);
   absent_backups_.merge(missing);

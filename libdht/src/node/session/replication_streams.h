@@ -9,19 +9,21 @@
 
 #include "node/session/copy_origins.h"
 #include "node/session/partition_table.h"
+#include "node/session/session_host.h"
 #include "wire/stream.h"
 
 namespace dht::node {
 
 class ReplicationStreams {
  public:
-  ReplicationStreams(PartitionTable& table, CopyOrigins& origins)
-      : table_(table), parts_(table.parts()), origins_(origins) {}
+  ReplicationStreams(PartitionTable& table, CopyOrigins& origins, Transport& transport, SessionHost& host)
+      : table_(table), origins_(origins), transport_(transport), host_(host) {}
 
   /// Queues the pieces in `effects`. Call this under the slot's lock.
   void send_pieces(PartitionSlot& slot, ReplicaActions& effects);
   void send_ack(LinkId link, const wire::StreamAck& ack);
-  void on_piece(const LinkInfo& from, std::string_view payload);
+  /// Returns false if the piece is malformed.
+  bool on_piece(const LinkInfo& from, std::string_view payload);
   /// Refuses a piece from a member of a cluster that this node has left.
   void refuse_piece(const LinkInfo& from, std::string_view payload);
   void on_ack(const Peer& peer, std::string_view payload);
@@ -36,7 +38,7 @@ class ReplicationStreams {
   /// The followers that the last `check` has found silent. On the strand.
   const std::set<NodeId>& silent_followers() const noexcept { return silent_followers_; }
   /// Like `PartitionTable::step_primaries`, for steps after which a primary may wait for a follower.
-  void step_primaries(replica::Step step);
+  void step_primaries(PartitionTable::PrimaryStep step);
 
  private:
   std::error_code send_piece(NodeId follower, const wire::StreamPiece& piece);
@@ -46,8 +48,9 @@ class ReplicationStreams {
   void watch_followers();
 
   PartitionTable& table_;
-  const SessionParts& parts_;
   CopyOrigins& origins_;
+  Transport& transport_;
+  SessionHost& host_;
   std::set<NodeId> silent_followers_;
   std::atomic<bool> awaits_followers_ = false;
   std::atomic<bool> has_absent_backups_ = false;

@@ -4,27 +4,30 @@
 // Thread rule: all methods may be called from any thread.
 #pragma once
 
-#include <span>
-#include <string_view>
+#include <algorithm>
+#include <chrono>
 #include <system_error>
 
+#include "base/handler_scope.h"
 #include "node/session/forwarder.h"
-#include "node/session/primary.h"
-#include "node/session/retry_list.h"
+#include "node/session/request_operation.h"
 
 namespace dht::node {
 
 class RequestRouter {
  public:
-  RequestRouter(PartitionTable& table, Forwarder& forwarder, RetryList& retries)
-      : table_(table), parts_(table.parts()), forwarder_(forwarder), retries_(retries) {}
+  RequestRouter(const Primary::Parts& primaries, Forwarder& forwarder, RetryList& retries, OperationTable& operations,
+                RequestMemory& request_memory)
+      : parts_(primaries),
+        forwarder_(forwarder),
+        retries_(retries),
+        operations_(operations),
+        request_memory_(request_memory) {}
 
-  // As in Table. If `refusal` is set, the operation only fails with it.
-  OperationId get(std::string_view key, const ReadOptions& options, GetHandler& handler, std::error_code refusal);
-  OperationId write(const WriteRequest& request, const WriteOptions& options, WriteHandler& handler,
-                    std::error_code refusal);
-  OperationId transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
-                       TransactionHandler& handler, std::error_code refusal);
+  /// For a request with a key, as in Table. If `refusal` is set, the operation only fails with it.
+  template <typename Kind>
+  OperationId submit(Kind request, std::chrono::milliseconds time, request::Handler<Kind>& handler,
+                     std::error_code refusal);
   /// Adds the operation to the node's table. Sends it to `primary`, or routes it if that is not set or out of reach.
   void begin(OperationPtr operation, NodeId primary = {});
   /// Runs an operation of the node's table on this node, sends it to its primary, or parks it.
@@ -33,23 +36,71 @@ class RequestRouter {
   void retry();
 
  private:
-  struct Get;
-  struct Write;
-  struct Transact;
-
-  template <typename Request>
-  OperationId submit(const Request& request, std::error_code refusal);
+  /// The primary on another node, if an operation may be sent there now.
+  NodeId remote_primary(const PartitionSlot& slot) const {
+    return table_.is_retired() || table_.is_paused() || slot.primary == table_.self() ? NodeId{} : slot.primary;
+  }
+  void assign(Operation& operation) const;
+  void dispatch(OperationPtr operation, NodeId primary);
   /// For handlers that are nested too deeply: a task on the strand begins the operation or, with `error`, fails it.
   void begin_later(OperationPtr operation, std::error_code error);
   bool reserve_memory(Operation& operation);
   /// Returns false if the node is stopping; the caller then keeps the operation.
   bool add(OperationPtr& operation);
-  void run(Operation& operation, Primary& primary);
 
-  PartitionTable& table_;
-  const SessionParts& parts_;
+  const Primary::Parts& parts_;
+  PartitionTable& table_ = parts_.table;
   Forwarder& forwarder_;
   RetryList& retries_;
+  OperationTable& operations_;
+  RequestMemory& request_memory_;
 };
+
+template <typename Kind>
+OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, request::Handler<Kind>& handler,
+                                  std::error_code refusal) {
+  const bool must_defer = base::HandlerScope::must_defer_answer();
+  const base::HandlerScope scope;
+  if (refusal && !must_defer) {
+    handler(refusal, {});
+    return 0;
+  }
+  time = std::min(time, kLongestTime);
+  const OperationId id = operations_.next_id();
+  const request::Facts facts = request.facts();
+  const PartitionId partition = refusal ? 0 : table_.partition_of(facts.key);
+  const auto make = [&](Operation::State state) -> OperationPtr {
+    // A write that this node's replica has taken is never sent again.
+    const bool may_run_again = state == Operation::State::parked || facts.effect != request::Effect::writes;
+    auto operation = std::make_unique<RequestOperation<Kind>>(request, std::move(handler), !refusal && may_run_again);
+    operation->id = id;
+    operation->state = state;
+    operation->deadline = table_.now() + (facts.waits_for_change ? time + kWaitMargin : time);
+    operation->in_cluster = table_.cluster();
+    operation->partition = partition;
+    return operation;
+  };
+  if (must_defer) {
+    begin_later(make(Operation::State::parked), refusal);
+    return id;
+  }
+  auto later = RequestOperation<Kind>::ender(retries_, id);
+  decltype(request.run(std::declval<Primary&>(), time, later)) outcome;
+  OperationPtr refused;
+  NodeId remote;
+  const auto serve = [&](Primary& primary) {
+    outcome = request.run(primary, time, later);
+    if (outcome) return;
+    OperationPtr operation = make(Operation::State::in_replica);
+    if (!add(operation)) refused = std::move(operation);
+  };
+  if (!with_primary(parts_, partition, serve, [&](const PartitionSlot& slot) { remote = remote_primary(slot); }))
+    dispatch(make(Operation::State::parked), remote);
+  if (refused) refused->fail(refused->given_up(Errc::stopped));
+  if (!outcome) return id;
+  auto& [error, result] = *outcome;
+  handler(error, std::move(result));
+  return 0;
+}
 
 }  // namespace dht::node

@@ -12,7 +12,7 @@ namespace {
 constexpr Duration kUntilUseless = std::chrono::seconds(5);
 
 bool is_unused(const PartitionSlot& slot, const ClusterMap& map, PartitionId partition, NodeId self) {
-  if (!slot.has_role(Replica::Role::learner) || !slot.replica->usable_at()) return false;
+  if (!slot.has_role(replica::Role::learner) || !slot.replica->usable_at()) return false;
   if (slot.replica->since() > map.revision) return false;  // a newer map has made this copy a learner
   const PartitionRecord& record = map.partitions[partition];
   return !record.has_learner(self) && !record.is_held_by(self);
@@ -32,21 +32,21 @@ void RetainedCopies::expect_stop(bool expected) {
 }
 
 bool RetainedCopies::retain(Replica& replica, bool has_primary, ReplicaActions& effects) {
-  const bool is_old = may_have_old_copies_ && replica.role() == Replica::Role::learner;
+  const bool is_old = may_have_old_copies_ && replica.role() == replica::Role::learner;
   const bool is_wanted = is_old || is_about_to_stop_ || keeps_what_it_loses_ || !has_primary;
-  if (!is_wanted || !replica.usable_at() || !parts_.storage.is_durable()) return false;
+  if (!is_wanted || !replica.usable_at() || !table_.is_durable()) return false;
   replica.keep_without_role(effects);
   may_have_old_copies_ = true;
   return true;
 }
 
 bool RetainedCopies::is_old_copy(const PartitionSlot& slot, const ClusterMap& map, PartitionId partition) const {
-  return may_have_old_copies_ && is_unused(slot, map, partition, parts_.self);
+  return may_have_old_copies_ && is_unused(slot, map, partition, table_.self());
 }
 
 /// While the leader carries out a plan, some partition is always moving. So no copy is dropped before the plan ends.
 void RetainedCopies::drop_old_copies(Instant now) {
-  if (!may_have_old_copies_ || is_about_to_stop_ || !parts_.membership.may_serve(now)) return settled_since_.reset();
+  if (!may_have_old_copies_ || is_about_to_stop_ || !table_.holds_lease(now)) return settled_since_.reset();
   const ClusterMapPtr map = table_.map();
   if (!back_since_) back_since_ = now;
   // For two leases after its return, this node keeps the copies that the map takes away: the reason may be its absence.
@@ -66,7 +66,7 @@ void RetainedCopies::drop_old_copies(Instant now) {
   settled_since_.reset();
   for (PartitionId partition = 0; partition < table_.size(); ++partition) {
     table_.close_and_drop(partition, table_.with_slot(partition, [&](PartitionSlot& slot) {
-      return is_unused(slot, *map, partition, parts_.self) ? table_.give_up(partition, slot) : nullptr;
+      return is_unused(slot, *map, partition, table_.self()) ? table_.give_up(partition, slot) : nullptr;
     }));
   }
 }
@@ -79,12 +79,12 @@ void RetainedCopies::keep(PartitionSlot& slot) {
 
 void RetainedCopies::drop_kept(PartitionId partition) {
   std::unique_ptr<PartitionStorage> closing = table_.with_slot(partition, [&](PartitionSlot& slot) {
-    if (slot.kept) parts_.drops.announce(table_.id(), partition);
+    if (slot.kept) drops_.announce(table_.id(), partition);
     return std::move(slot.kept);
   });
   if (!closing) return;
   closing.reset();
-  parts_.drops.drop(table_.id(), partition);
+  drops_.drop(table_.id(), partition);
 }
 
 void RetainedCopies::drop_all_kept() {

@@ -14,7 +14,7 @@ namespace dht::node {
 
 class RetainedCopies {
  public:
-  explicit RetainedCopies(PartitionTable& table) : table_(table), parts_(table.parts()) {}
+  RetainedCopies(PartitionTable& table, PartitionDropper& drops) : table_(table), drops_(drops) {}
 
   /// Call this after a restart, and when the map lists this node as down.
   void note_absence();
@@ -35,7 +35,7 @@ class RetainedCopies {
 
  private:
   PartitionTable& table_;
-  const SessionParts& parts_;
+  PartitionDropper& drops_;
   bool may_have_old_copies_ = false;
   /// True until two leases after this node's return. Until then, keep the copies that the map takes away, because the
   /// reason may be the node's absence. Later, drop such copies, or the leader would use them instead of the planned

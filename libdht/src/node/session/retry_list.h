@@ -6,19 +6,29 @@
 #include <utility>
 #include <vector>
 
+#include "node/session/operation_table.h"
 #include "node/session/partition_table.h"
+#include "node/session/session_host.h"
 
 namespace dht::node {
 
 class RetryList {
  public:
-  explicit RetryList(const PartitionTable& table) : table_(table) {}
+  RetryList(const PartitionTable& table, OperationTable& operations, SessionHost& host)
+      : table_(table), operations_(operations), host_(host) {}
 
   void add(OperationId id) {
     const auto park = [](Operation& operation) { operation.state = Operation::State::parked; };
-    if (!table_.parts().operations.visit(id, park)) return;
+    if (!operations_.visit(id, park)) return;
     // The housekeeping must be woken, because it sleeps while only polls are in flight.
-    keep(id) ? table_.parts().host.wake_housekeeping() : table_.parts().host.route_in_current_session(id);
+    keep(id) ? host_.wake_housekeeping() : host_.route_in_current_session(id);
+  }
+  /// Removes and returns an operation that ends with `error`. If it is tried again instead, adds it and returns null.
+  OperationPtr take_or_add(OperationId id, std::error_code error) {
+    OperationPtr ended =
+        operations_.take(id, [error](const Operation& one) { return !one.is_tried_again_after(error); });
+    if (!ended) add(id);
+    return ended;
   }
   std::vector<OperationId> take() {
     const base::Lock lock(mutex_);
@@ -38,6 +48,8 @@ class RetryList {
   }
 
   const PartitionTable& table_;
+  OperationTable& operations_;
+  SessionHost& host_;
   mutable base::Mutex mutex_;
   std::vector<OperationId> ids_ DHT_GUARDED_BY(mutex_);
 };

@@ -1,6 +1,8 @@
 #include "node/session/session.h"
 
+#include <algorithm>
 #include <chrono>
+#include <functional>
 #include <set>
 #include <utility>
 
@@ -14,6 +16,12 @@ namespace {
 /// The delay before the node reports that a learner has everything. So several learners share one map change, which is
 /// costly.
 constexpr Duration kLearnersTogether = std::chrono::milliseconds(10);
+/// The time between two checks of peers' parked requests, of old copies and of the memory limit.
+constexpr Duration kSweepInterval = std::chrono::milliseconds(100);
+/// The shortest pause between two runs that end expired entries. Other work gets at least half of the time.
+constexpr Duration kShortestPause = std::chrono::milliseconds(1);
+/// How long the session sleeps if there is no work. New work wakes it.
+constexpr Duration kIdleInterval = std::chrono::seconds(1);
 constexpr Duration kDrainInterval = std::chrono::milliseconds(5);
 
 bool has_type(const Frame& frame, wire::MessageType type) { return frame.type == static_cast<std::uint16_t>(type); }
@@ -22,11 +30,24 @@ bool has_type(const Frame& frame, wire::MessageType type) { return frame.type ==
 
 void ClusterSession::on_request(const LinkInfo& from, Frame frame) {
   const bool is_of_former_cluster = from.cluster != table_.cluster();
-  if (from.lane == Lane::request)
-    return is_of_former_cluster ? peers_.refuse(from, frame) : peers_.on_request(from, frame);
+  if (from.lane == Lane::request) {
+    if (is_of_former_cluster) return peers_.refuse(from, frame);
+    if (!peers_.on_request(from, frame)) close_malformed(from, "request");
+    return;
+  }
   if (!has_type(frame, wire::MessageType::stream_piece)) return;
   evictor_.note_copy(frame.payload.size());
-  is_of_former_cluster ? streams_.refuse_piece(from, frame.payload) : streams_.on_piece(from, frame.payload);
+  if (is_of_former_cluster) return streams_.refuse_piece(from, frame.payload);
+  if (!streams_.on_piece(from, frame.payload)) return close_malformed(from, "stream");
+  // If this node has become full, report it immediately, so that the primaries of its copies soon refuse puts or evict.
+  if (parts_.memory.must_report()) parts_.membership.report_within(Duration::zero());
+  if (parts_.memory.must_evict()) parts_.host.wake_eviction();
+}
+
+void ClusterSession::close_malformed(const LinkInfo& from, std::string_view what) {
+  log_(LogLevel::warning,
+       fmt::format("closed a connection of node {}: it sent a malformed {}", to_string(from.node), what));
+  parts_.transport.close_link(from.link);
 }
 
 void ClusterSession::on_reply(const Peer& peer, Lane lane, Frame frame) {
@@ -44,10 +65,10 @@ void ClusterSession::on_broken(const Peer& peer, Lane lane, ConnectionId connect
 
 void ClusterSession::before_unlock(PartitionSlot& slot, ReplicaActions& effects) {
   if (effects.ack) streams_.send_ack(slot.stream_link, *std::exchange(effects.ack, std::nullopt));
-  if (effects.opened) slot.replica->begin_grace(parts_.scheduler.now());
+  if (effects.opened) slot.as_primary()->expiry().begin_grace(parts_.scheduler.now());
   if (effects.opened || effects.is_due_earlier) {
     expiry_.look_again();
-    if (slot.replica->has_waiting_reads()) expiry_.note_waiting_read();
+    if (slot.as_primary() != nullptr && slot.as_primary()->has_waiting_reads()) expiry_.note_waiting_read();
   }
   if (effects.grown_bytes != 0) evictor_.note_write(slot.replica->partition(), effects.grown_bytes);
   if (!effects.written_keys.empty()) join_source_.add_written_keys(std::exchange(effects.written_keys, {}));
@@ -103,7 +124,30 @@ void ClusterSession::rerun(Parked parked) {
   for (const OperationId id : parked.operations)
     requests_.route(id);
   for (Parked::Request& request : parked.requests)
-    peers_.rerun(std::move(request));
+    peers_.on_request(request.from, {request.type, request.payload}, std::move(request.memory));
+}
+
+Instant ClusterSession::tick(Instant now) {
+  retry();
+  streams_.check(now, parts_.view.disk_allowance);
+  forwarder_.end_writes_to_down_members(now, parts_.view.excluded);
+  journals_.run(now);
+  Duration until_expiry = kSweepInterval;
+  if (now >= next_expiry_run_) {
+    until_expiry = expiry_.run(now);
+    next_expiry_run_ = until_expiry == Duration{0} ? now : now + kSweepInterval;
+  }
+  if (now >= next_sweep_) {
+    peers_.expire_parked_requests(now);
+    retained_.drop_old_copies(now);
+    copies_.watch(now, parts_.view.disk_allowance > Duration{0} || parts_.host.limits_copies(now));
+    log_merge_doubts();
+    if (const auto news = parts_.memory.news()) log_(news->level, news->line);
+    next_sweep_ = now + kSweepInterval;
+  }
+  const Instant end = table_.now();
+  return end + (until_expiry == Duration{0} ? std::clamp(end - now, kShortestPause, kHouseInterval)
+                                            : std::clamp(until_expiry, kSweepInterval, kIdleInterval));
 }
 
 void ClusterSession::retry() {
@@ -129,7 +173,7 @@ NodeReport ClusterSession::report() {
         report.partitions.push_back({.partition = partition, .epoch = record.epoch, .lost_backups = {parts_.self}});
       return;
     }
-    if (slot.replica->role() == Replica::Role::primary) report.statistics += slot.replica->statistics();
+    if (slot.replica->role() == replica::Role::primary) report.statistics += slot.replica->statistics();
     if (retained_.is_old_copy(slot, *map, partition))
       report.old_copies.push_back({partition, *slot.replica->usable_at()});
     PartitionReport state = slot.replica->report();
@@ -161,12 +205,11 @@ void ClusterSession::log_merge_doubts() {
     doubts = std::exchange(doubts_, {});
     last_doubts_ = {};
   }
-  parts_.log(
-      LogLevel::warning,
-      fmt::format(
-          "a join found values from a wrong clock, so it is not known which of two values is the newer one. For {} "
-          "keys the cluster's value was kept, for {} the joining node's",
-          doubts.kept, doubts.replaced));
+  log_(LogLevel::warning,
+       fmt::format(
+           "a join found values from a wrong clock, so it is not known which of two values is the newer one. For {} "
+           "keys the cluster's value was kept, for {} the joining node's",
+           doubts.kept, doubts.replaced));
 }
 
 void ClusterSession::resume() {
@@ -175,14 +218,10 @@ void ClusterSession::resume() {
 }
 
 void ClusterSession::drain(Function<void()> done) {
-  for (PartitionId partition = 0; partition < table_.size(); ++partition) {
-    table_.step(partition, [](PartitionSlot& slot, ReplicaActions& effects) {
-      if (slot.replica) slot.replica->stop_alone(effects);
-    });
-  }
+  table_.step_primaries(std::mem_fn(&PrimaryRole::stop_alone));
   bool is_drained = true;
   table_.for_each_slot([&is_drained](PartitionId, const PartitionSlot& slot) {
-    if (slot.has_role(Replica::Role::primary)) is_drained &= slot.replica->is_drained() && slot.replica->is_idle();
+    if (slot.has_role(replica::Role::primary)) is_drained &= slot.as_primary()->is_drained() && slot.replica->is_idle();
   });
   if (is_drained) return done();
   drain_timer_ = parts_.scheduler.call_later(
@@ -199,7 +238,7 @@ void ClusterSession::detach() {
     table_.close_and_drop(partition, table_.with_slot(partition, [&](PartitionSlot& slot) {
       parked = std::exchange(slot.parked, {});
       // Drop the replicas that are backups or learners: if this node joined again, their entries would be outdated.
-      return slot.replica && !slot.has_role(Replica::Role::primary) ? table_.give_up(partition, slot) : nullptr;
+      return slot.replica && !slot.has_role(replica::Role::primary) ? table_.give_up(partition, slot) : nullptr;
     }));
     for (const OperationId id : std::exchange(parked.operations, {}))
       retries_.add(id);

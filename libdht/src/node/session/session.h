@@ -21,9 +21,42 @@
 
 namespace dht::node {
 
+/// Operations end at most this long after their deadline, which people do not notice.
+inline constexpr Duration kHouseInterval = std::chrono::milliseconds(20);
+
+/// What the membership has last told the node. On the strand.
+struct SessionView {
+  Duration disk_allowance{0};
+  std::set<NodeId> excluded{};
+};
+
+/// What a session gets from its node. All of it outlives the session, which gives each class only what this uses.
+struct SessionParts {
+  NodeId self;
+  SessionHost& host;
+  Scheduler& scheduler;
+  Transport& transport;
+  Storage& storage;
+  PartitionDropper& drops;
+  const Partitioner& partitioner;
+  Membership& membership;
+  OperationTable& operations;
+  MemoryLimit& memory;
+  RequestMemory& request_memory;
+  NodeMetrics& metrics;
+  const LogSink& log;
+  const SessionView& view;
+  std::uint64_t max_journal_bytes = kDefaultWatchHistoryBytes;
+  std::size_t max_value_bytes = kDefaultMaxValueBytes;
+};
+
 class ClusterSession final : private EffectRunner {
  public:
-  ClusterSession(const SessionParts& parts, ClusterMapPtr map) : parts_(parts), table_(parts_, std::move(map), *this) {}
+  ClusterSession(const SessionParts& parts, ClusterMapPtr map)
+      : parts_(parts),
+        table_({parts.self, parts.scheduler, parts.storage, parts.drops, parts.partitioner, parts.membership,
+                parts.max_journal_bytes, parts.max_value_bytes},
+               std::move(map), *this) {}
   ~ClusterSession() { table_.close_replicas(); }
   ClusterSession(const ClusterSession&) = delete;
   ClusterSession& operator=(const ClusterSession&) = delete;
@@ -33,11 +66,7 @@ class ClusterSession final : private EffectRunner {
   PartitionTable& table() noexcept { return table_; }
   RequestRouter& requests() noexcept { return requests_; }
   Forwarder& forwarder() noexcept { return forwarder_; }
-  PeerServer& peers() noexcept { return peers_; }
-  ReplicationStreams& streams() noexcept { return streams_; }
   CopySender& copies() noexcept { return copies_; }
-  ExpirySweep& expiry() noexcept { return expiry_; }
-  JournalSweep& journals() noexcept { return journals_; }
   PartitionHold& hold() noexcept { return hold_; }
   Evictor& evictor() noexcept { return evictor_; }
   RetainedCopies& retained() noexcept { return retained_; }
@@ -50,15 +79,15 @@ class ClusterSession final : private EffectRunner {
   void on_reply(const Peer& peer, Lane lane, Frame frame);
   void on_broken(const Peer& peer, Lane lane, ConnectionId connection, std::error_code reason);
 
-  /// Tries again what had to wait. Called every few milliseconds while `has_put_off` is true.
+  /// Does all that is due in the node's current session, and returns when to call it again. While operations are in
+  /// flight or `has_put_off` is true, call it at least every kHouseInterval.
+  Instant tick(Instant now);
+  /// Tries again what had to wait. This part of `tick` is all that a joining or former session needs.
   void retry();
   bool has_put_off() const;
   NodeReport report();
   /// See `MembershipCallbacks::unresponsive_peers`.
   std::set<NodeId> unresponsive_peers(Instant now);
-  /// Logs how many conflicts in joins could not be decided for certain, because a clock was wrong. Does nothing while
-  /// their number still grows.
-  void log_merge_doubts();
 
   /// Ends a pause of the table, and runs the parked requests.
   void resume();
@@ -75,23 +104,33 @@ class ClusterSession final : private EffectRunner {
   void after_unlock(ReplicaActions& effects) override;
   void rerun(Parked parked) override;
   void add_to_metrics(const ReplicaActions& effects);
+  void close_malformed(const LinkInfo& from, std::string_view what);
+  /// Logs how many conflicts in joins could not be decided for certain, because a clock was wrong. Does nothing while
+  /// their number still grows.
+  void log_merge_doubts();
 
   const SessionParts parts_;
   PartitionTable table_;
   CopyOrigins origins_;
-  RetryList retries_{table_};
-  Forwarder forwarder_{table_, retries_};
-  RequestRouter requests_{table_, forwarder_, retries_};
-  PeerServer peers_{table_, origins_};
-  ReplicationStreams streams_{table_, origins_};
-  CopySender copies_{table_, streams_};
-  ExpirySweep expiry_{table_};
+  const LogSink log_ = parts_.log ? parts_.log : [](LogLevel, std::string_view) {};
+  const Primary::Parts primaries_{table_, parts_.scheduler, parts_.memory, origins_, parts_.host};
+  RetryList retries_{table_, parts_.operations, parts_.host};
+  Forwarder forwarder_{
+      table_, retries_, {parts_.operations, parts_.transport, parts_.membership, parts_.host, parts_.metrics, log_}};
+  RequestRouter requests_{primaries_, forwarder_, retries_, parts_.operations, parts_.request_memory};
+  PeerServer peers_{primaries_, parts_.transport, parts_.membership, parts_.request_memory};
+  ReplicationStreams streams_{table_, origins_, parts_.transport, parts_.host};
+  CopySender copies_{table_, streams_, parts_.host, parts_.memory, parts_.metrics};
+  ExpirySweep expiry_{table_, parts_.host};
   JournalSweep journals_{table_};
-  PartitionHold hold_{table_, expiry_};
-  Evictor evictor_{table_};
-  RetainedCopies retained_{table_};
-  MapFollower follower_{table_, forwarder_, copies_, retained_};
-  JoinSource join_source_{table_};
+  PartitionHold hold_{table_, expiry_, parts_.scheduler};
+  Evictor evictor_{table_, parts_.memory};
+  RetainedCopies retained_{table_, parts_.drops};
+  MapFollower follower_{
+      table_, {forwarder_, copies_, retained_, parts_.storage, parts_.drops, parts_.membership, parts_.host, log_}};
+  JoinSource join_source_{table_, parts_.scheduler};
+  Instant next_sweep_{};
+  Instant next_expiry_run_{};
   std::unique_ptr<Scheduler::Timer> drain_timer_;
 
   base::Mutex mutex_;

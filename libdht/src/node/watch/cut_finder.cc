@@ -29,38 +29,37 @@ class CutFinder final : public std::enable_shared_from_this<CutFinder> {
   }
 
  private:
-  void ask_all(bool releases, void (CutFinder::*on_answer)(std::error_code, std::string_view)) {
+  using Stamps = request::Hold::Result;
+
+  void ask_all(bool releases, void (CutFinder::*on_answer)(std::error_code, const Stamps&)) {
     const auto session = parts_.current_session();
-    const wire::HoldRequest request{id_, releases};
+    const request::Hold request{id_, releases};
     for (const NodeId node : nodes_) {
-      BodyHandler handler =
-          parts_.on_strand([self = shared_from_this(), on_answer](std::error_code error, std::string_view body) {
-            (self.get()->*on_answer)(error, body);
+      PartitionHold::Handler handler =
+          parts_.on_strand([self = shared_from_this(), on_answer](std::error_code error, const Stamps& stamps) {
+            (self.get()->*on_answer)(error, stamps);
           });
       if (session->cluster() != map_->cluster) {
         handler(Errc::not_applied, {});
       } else if (node == parts_.self) {
         session->hold().handle(request, std::move(handler));
       } else {
-        OperationPtr operation = make_operation(Operation::Kind::hold, parts_.operations.next_id(), map_->cluster,
-                                                parts_.strand.now() + kHoldDeadline);
-        operation->body = wire::encode(request);
-        operation->on_body = std::move(handler);
-        session->requests().begin(std::move(operation), node);
+        const Instant deadline = parts_.strand.now() + kHoldDeadline;
+        session->requests().begin(make_operation(request, std::move(handler), parts_.operations.next_id(), deadline),
+                                  node);
       }
     }
   }
 
   /// After a failure the other nodes are released at once.
-  void on_held(std::error_code error, std::string_view /*body*/) {
+  void on_held(std::error_code error, const Stamps& /*none*/) {
     if (has_failed_) return;
     has_failed_ = static_cast<bool>(error);
     if (has_failed_ || ++held_ == nodes_.size()) ask_all(true, &CutFinder::on_released);
   }
 
-  void on_released(std::error_code error, std::string_view body) {
-    if (const auto stamps = error ? std::nullopt : wire::decode_stamps(body))
-      confirmed_.insert(confirmed_.end(), stamps->begin(), stamps->end());
+  void on_released(std::error_code error, const Stamps& stamps) {
+    if (stamps && !error) confirmed_.insert(confirmed_.end(), stamps->begin(), stamps->end());
     if (++released_ < nodes_.size()) return;
     std::ranges::sort(confirmed_, {}, &PartitionStamp::partition);
     std::vector<ChangeStamp> cut;

@@ -5,7 +5,6 @@
 
 #include <functional>
 #include <memory>
-#include <string>
 #include <utility>
 
 #include "node/session/session.h"
@@ -22,32 +21,38 @@ struct WatchParts {
   /// Adds a call to the node's operations, so that it can be cancelled, and ends when the node stops. `on_error` runs
   /// on any thread. Returns zero if the node has stopped; `on_error` was called then.
   OperationId begin_call(OperationId id, Instant deadline, replica::DoneHandler on_error) const {
-    OperationPtr operation = make_operation(Operation::Kind::watch, id, ClusterId{}, deadline);
-    operation->on_done = std::move(on_error);
+    struct Call final : Operation {
+      explicit Call(replica::DoneHandler handler)
+          : Operation({.origin = request::Traits::Origin::watch}, {}), on_error(std::move(handler)) {}
+      void fail(std::error_code error) override { on_error(error); }
+      replica::DoneHandler on_error;
+    };
+    OperationPtr operation = std::make_unique<Call>(std::move(on_error));
+    operation->id = id;
+    operation->deadline = deadline;
     if (operations.add(operation)) return id;
     operation->fail(Errc::stopped);
     return 0;
   }
 
   /// Returns a handler for any thread, which passes its arguments to `handler` in a task of the strand.
-  BodyHandler on_strand(BodyHandler handler) const {
-    return [&scheduler = strand, handler = std::move(handler)](std::error_code error, std::string_view body) mutable {
-      scheduler.post(
-          [handler = std::move(handler), error, body = std::string(body)]() mutable { handler(error, body); });
+  auto on_strand(auto handler) const {
+    return [&scheduler = strand, handler = std::move(handler)](std::error_code error, auto result) mutable {
+      scheduler.post([handler = std::move(handler), error, result = std::move(result)]() mutable {
+        handler(error, std::move(result));
+      });
     };
   }
 
   /// Polls the primary of a partition of `cluster`. `handler` runs in a later task.
   void poll(ClusterId cluster, PartitionId partition, const wire::PollRequest& request, Instant deadline,
-            replica::PollHandler handler) const {
-    OperationPtr operation = make_operation(Operation::Kind::poll, operations.next_id(), cluster, deadline);
-    operation->partition = partition;
-    operation->body = wire::encode(request);
-    operation->on_body =
-        on_strand([handler = std::move(handler)](std::error_code error, std::string_view body) mutable {
-          auto answer = error ? std::nullopt : wire::decode_poll_answer(body);
-          answer ? handler({}, *std::move(answer)) : handler(error ? error : Errc::corrupt, {});
+            Function<void(std::error_code, wire::PollAnswer)> handler) const {
+    auto on_answer =
+        on_strand([handler = std::move(handler)](std::error_code error, request::Poll::Result answer) mutable {
+          answer && !error ? handler({}, *std::move(answer)) : handler(error ? error : Errc::corrupt, {});
         });
+    OperationPtr operation =
+        make_operation(request::Poll{request}, std::move(on_answer), operations.next_id(), deadline, partition);
     const auto session = current_session();
     if (session->cluster() != cluster) return operation->fail(Errc::not_applied);
     session->requests().begin(std::move(operation));

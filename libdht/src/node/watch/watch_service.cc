@@ -37,8 +37,7 @@ Status too_many(std::string_view what, std::size_t limit) {
 }
 
 PrefixReader::Range range_of(std::string_view prefix, ClusterSession& session) {
-  const bool is_in_one = has_hash_tag(prefix) && session.map()->settings.partitioner == kHashSlotPartitionerName;
-  if (is_in_one) return {session.cluster(), session.table().partition_of(prefix), 1};
+  if (const auto only = session.table().only_partition_of(prefix)) return {session.cluster(), *only, 1};
   return {session.cluster(), 0, session.table().size()};
 }
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/request_server.h"
+#include "client_server/request_server.h"
 
 namespace dht::testing {
 

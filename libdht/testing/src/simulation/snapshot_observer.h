@@ -10,7 +10,7 @@
 
 #include <dht/testing/manual_scheduler.h>
 
-#include "client/snapshot_reader.h"
+#include "coordination/snapshot_reader.h"
 #include "dice.h"
 #include "watched_keys.h"
 #include "world.h"

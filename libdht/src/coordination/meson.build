@@ -1,0 +1,10 @@
+dht_coordination_sources = files(
+  'lock.cc',
+  'mirror.cc',
+  'mirrored_entries.cc',
+  'snapshot_reader.cc',
+  'watch.cc',
+  'watch_state.cc',
+)
+dht_coordination_lib = static_library('dht_coordination', dht_coordination_sources,
+  include_directories: [dht_include, dht_src], dependencies: [fmt_dep, asio_dep])

@@ -1,0 +1,261 @@
+#include <algorithm>
+#include <mutex>
+#include <shared_mutex>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include <dht/mirror.h>
+
+#include "base/handler_scope.h"
+#include "coordination/change_request.h"
+#include "coordination/mirrored_entries.h"
+#include "coordination/watch_state.h"
+#include "net/thread_scheduler.h"
+
+namespace dht {
+namespace {
+
+constexpr Duration kMirrorRetryPause = std::chrono::milliseconds(500);
+/// Each attempt reads as much as the limit allows.
+constexpr Duration kPauseAfterOverflow = std::chrono::seconds(10);
+
+}  // namespace
+
+class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
+ public:
+  using SyncHandler = Function<void(Status)>;
+
+  Impl(Table& table, std::string prefix, const MirrorOptions& options)
+      : table_(table),
+        watch_options_{.prefix = std::move(prefix), .deadline = options.deadline},
+        max_bytes_(options.max_bytes),
+        own_clock_(table.time_source() != nullptr ? nullptr : std::make_unique<net::ThreadScheduler>()),
+        clock_(own_clock_ ? &own_clock_->get() : table.time_source()),
+        entries_(options.max_bytes) {}
+
+  Table& table() const noexcept { return table_; }
+  const std::string& prefix() const noexcept { return watch_options_.prefix; }
+
+  /// Calls `read(entries)` under the lock.
+  template <typename Read>
+  auto with_entries(Read read) const {
+    const std::shared_lock lock(data_mutex_);
+    return read(entries_.entries());
+  }
+
+  std::chrono::milliseconds age() const {
+    const std::shared_lock lock(data_mutex_);
+    return confirmed_at_ ? std::chrono::ceil<std::chrono::milliseconds>(clock_->now() - *confirmed_at_)
+                         : std::chrono::milliseconds::max();
+  }
+
+  Status status() const {
+    const std::shared_lock lock(data_mutex_);
+    return status_;
+  }
+
+  void on_change(ChangeHandler handler) {
+    const std::lock_guard lock(mutex_);
+    on_change_ = std::make_shared<ChangeHandler>(std::move(handler));
+    const auto present = with_entries([](const Entries& entries) {
+      std::vector<WatchEvent> puts;
+      for (const auto& [key, entry] : entries)
+        puts.push_back({.key = key, .entry = entry, .cause = ChangeCause::listing});
+      return puts;
+    });
+    report(present);
+  }
+
+  /// Also begins the mirror. `handler` may be empty.
+  void sync(SyncHandler handler) {
+    const std::lock_guard lock(mutex_);
+    if (handler) next_syncs_.push_back(std::move(handler));
+    if (!is_reading_) return read();
+    if (syncs_.empty()) request_.cancel();  // the query in flight may wait for seconds
+  }
+
+  void stop() noexcept {
+    {
+      const std::lock_guard lock(mutex_);
+      is_stopped_ = true;
+      retry_.reset();
+      request_.cancel();
+      end_syncs({Errc::cancelled, "The mirror was destroyed."});
+    }
+    // The last owner of this object may be a task on this thread, which could not end its own thread.
+    own_clock_.reset();
+  }
+
+ private:
+  void read() {
+    if (is_stopped_) return;
+    is_reading_ = true;
+    retry_.reset();
+    if (syncs_.empty() && !next_syncs_.empty()) {
+      syncs_.swap(next_syncs_);
+      watch_->catch_up();
+    }
+    request_.allow();
+    request_.send(watch_->query(), [self = shared_from_this()](std::error_code error, ChangePage page) {
+      const std::lock_guard lock(self->mutex_);
+      if (!self->is_stopped_) self->on_page(error, std::move(page));
+    });
+  }
+
+  void on_page(std::error_code error, ChangePage page) {
+    std::vector<WatchEvent> events;
+    const Status status = watch_->take(error, std::move(page), events);
+    if (error == Errc::cancelled && syncs_.empty()) return read();
+    if (status) return fail(status, kMirrorRetryPause);
+    const bool is_synced = std::ranges::count(events, WatchEvent::Kind::synced, &WatchEvent::kind) != 0;
+    const std::optional<std::vector<WatchEvent>> changes = apply(std::move(events));
+    if (!changes) {
+      watch_.emplace(watch_options_, clock_);
+      return fail(
+          {Errc::too_large, fmt::format("The entries take more than {} bytes (MirrorOptions::max_bytes), so the "
+                                        "mirror is not updated. Raise the limit, or use a longer prefix.",
+                                        max_bytes_)},
+          kPauseAfterOverflow);
+    }
+    report(*changes);
+    if (is_synced) finish(syncs_, {});
+    read();
+  }
+
+  std::optional<std::vector<WatchEvent>> apply(std::vector<WatchEvent> events) {
+    const std::lock_guard lock(data_mutex_);
+    auto changes = entries_.apply(std::move(events));
+    if (entries_.is_listing()) return changes;
+    const Instant confirmed_at = clock_->now() - watch_->age();
+    confirmed_at_ = std::max(confirmed_at_.value_or(confirmed_at), confirmed_at);
+    status_ = {};
+    return changes;
+  }
+
+  void report(const std::vector<WatchEvent>& changes) {
+    const base::HandlerScope scope;
+    const auto handler = on_change_;  // the handler may set another one
+    if (!handler || !*handler) return;
+    std::ranges::for_each(changes, std::ref(*handler));
+  }
+
+  void fail(const Status& status, Duration pause) {
+    {
+      const std::lock_guard lock(data_mutex_);
+      status_ = {status.code, status.message.empty() ? table_.explain(status.code) : status.message};
+      if (status_.message.empty()) status_.message = status.code.message();
+    }
+    is_reading_ = false;
+    retry_ = clock_->call_later(pause, [self = shared_from_this()] {
+      const std::lock_guard lock(self->mutex_);
+      if (!self->is_reading_) self->read();
+    });
+    end_syncs(status);
+  }
+
+  /// A handler may begin the next sync.
+  void end_syncs(const Status& status) {
+    std::vector<SyncHandler> all = std::exchange(syncs_, {});
+    std::ranges::move(std::exchange(next_syncs_, {}), std::back_inserter(all));
+    finish(all, status);
+  }
+
+  static void finish(std::vector<SyncHandler>& handlers, const Status& status) {
+    const base::HandlerScope scope;
+    for (SyncHandler& handler : std::exchange(handlers, {}))
+      handler(status);
+  }
+
+  Table& table_;
+  const WatchOptions watch_options_;
+  const std::size_t max_bytes_;
+  std::unique_ptr<net::ThreadScheduler> own_clock_;  ///< only if the table has no timers
+  Scheduler* const clock_;
+
+  /// Guards the members below, and is held while a handler runs. Recursive, because a table may answer inside the call.
+  std::recursive_mutex mutex_;
+  std::optional<client::WatchState> watch_{std::in_place, watch_options_, clock_};
+  client::ChangeRequest request_{table_};
+  std::shared_ptr<ChangeHandler> on_change_;
+  std::vector<SyncHandler> syncs_;       ///< wait for the next `synced`
+  std::vector<SyncHandler> next_syncs_;  ///< came after the watch was told to catch up
+  std::unique_ptr<Scheduler::Timer> retry_;
+  bool is_reading_ = false;
+  bool is_stopped_ = false;
+
+  mutable std::shared_mutex data_mutex_;  ///< guards the members below; no other lock of the mirror is taken under it
+  client::MirroredEntries entries_;
+  std::optional<Instant> confirmed_at_;
+  Status status_;
+};
+
+Mirror::Mirror(Table& table, std::string prefix, MirrorOptions options)
+    : impl_(std::make_shared<Impl>(table, std::move(prefix), options)) {
+  if (!options.waits_for_entries) {
+    impl_->sync(nullptr);
+  } else if (const Status status = await_sync()) {
+    impl_->stop();
+    client::throw_watch_error(table, status, impl_->prefix());
+  }
+}
+
+Mirror::~Mirror() {
+  if (impl_) impl_->stop();
+}
+
+Mirror::Mirror(Mirror&& other) noexcept = default;
+
+Mirror& Mirror::operator=(Mirror&& other) noexcept {
+  Mirror former(std::move(other));
+  std::swap(impl_, former.impl_);
+  return *this;
+}
+
+std::optional<Entry> Mirror::get(std::string_view key) const {
+  return impl_->with_entries([key](const Entries& entries) {
+    const auto found = entries.find(key);
+    return found == entries.end() ? std::nullopt : std::optional(found->second);
+  });
+}
+
+Mirror::Entries Mirror::entries(std::string_view prefix) const {
+  return impl_->with_entries([prefix](const Entries& entries) {
+    const auto first = entries.lower_bound(prefix);
+    return Entries(first, std::find_if(first, entries.end(),
+                                       [prefix](const auto& item) { return !item.first.starts_with(prefix); }));
+  });
+}
+
+std::size_t Mirror::size() const {
+  return impl_->with_entries([](const Entries& entries) { return entries.size(); });
+}
+
+void Mirror::on_change(ChangeHandler handler) { impl_->on_change(std::move(handler)); }
+
+std::chrono::milliseconds Mirror::age() const { return impl_->age(); }
+
+Status Mirror::status() const { return impl_->status(); }
+
+void Mirror::sync(Function<void(Status)> handler) { impl_->sync(std::move(handler)); }
+
+void Mirror::sync(std::error_code& error) { error = await_sync().code; }
+
+void Mirror::sync() {
+  if (const Status status = await_sync()) client::throw_watch_error(impl_->table(), status, impl_->prefix());
+}
+
+Status Mirror::await_sync() {
+  if (!impl_->table().may_block()) return {Errc::would_deadlock, {}};
+  Status result;
+  WaitableEvent completion;
+  impl_->sync([&](Status status) {
+    result = std::move(status);
+    completion.signal();
+  });
+  impl_->table().do_wait(completion);
+  return result;
+}
+
+}  // namespace dht

@@ -1,0 +1,47 @@
+// SnapshotReader: reads the entries of a prefix as they were at one instant, while clients write. It lists them,
+// follows their changes, finds a cut (`Node::find_cut`), and delivers the changes up to that cut. The snapshot is the
+// last event of each key.
+//
+// Thread rule: one `next` at a time, from any thread. The reader must live until the handler is called.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <dht/table.h>
+
+#include "base/time_budget.h"
+#include "coordination/watch_state.h"
+
+namespace dht::client {
+
+struct SnapshotPage {
+  std::vector<WatchEvent> events{};  ///< puts and erases
+  bool is_last = false;
+};
+
+class SnapshotReader {
+ public:
+  using FindCut = Function<void(CutHandler)>;
+  using PageHandler = Function<void(Status, SnapshotPage)>;
+
+  SnapshotReader(Table& table, std::string prefix, FindCut find_cut);
+
+  /// After an error or the last page the reader is of no further use. The handler may destroy it.
+  void next(PageHandler handler);
+
+ private:
+  void try_cut(PageHandler handler);
+  void read(PageHandler handler);
+  void on_page(std::error_code error, ChangePage page, PageHandler handler);
+
+  Table& table_;
+  FindCut find_cut_;
+  WatchState watch_;
+  std::optional<base::TimeBudget> pause_;  ///< until the next attempt to cut; set once all entries are listed
+  unsigned attempts_ = 0;
+  std::vector<ChangeStamp> cut_;
+};
+
+}  // namespace dht::client

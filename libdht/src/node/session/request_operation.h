@@ -1,0 +1,97 @@
+// RequestOperation: the Operation for one kind of request (request/kind.h). It has copies of the bytes of the request.
+//
+// Thread rule: as for Operation.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "node/session/primary.h"
+#include "node/session/retry_list.h"
+
+namespace dht::node {
+
+template <typename Kind>
+class RequestOperation final : public Operation {
+ public:
+  /// Without `keeps_request`, the operation can only be answered.
+  RequestOperation(Kind request, request::Handler<Kind>&& on_result, bool keeps_request = true)
+      : Operation(Kind::kTraits, request.facts()), handler(std::move(on_result)) {
+    if (keeps_request) request_ = std::move(request);
+    if constexpr (requires(void (*visit)(std::string_view&)) { request_.for_each_view(visit); }) {
+      if (keeps_request) own_bytes();
+      facts.key = request_.facts().key;
+    }
+  }
+
+  /// The handler for an answer of this node's replica. A read that was not carried out is tried again, in the session
+  /// in which it began.
+  static request::Handler<Kind> ender(RetryList& retries, OperationId id) {
+    return [&retries, id](std::error_code error, typename Kind::Result result) {
+      if (const OperationPtr ended = retries.take_or_add(id, error))
+        static_cast<RequestOperation&>(*ended).handler(error, std::move(result));
+    };
+  }
+
+  const Kind& request() const noexcept { return request_; }
+  void fail(std::error_code error) override { handler(error, {}); }
+  bool complete(std::string_view bytes) override {
+    auto reply = request::decode_reply<Kind>(bytes);
+    if (reply) handler(reply->header.error_code(), std::move(reply->result));
+    return reply.has_value();
+  }
+  void run(Primary& primary, RetryList& retries) override {
+    if constexpr (Kind::kTraits.target != request::Traits::Target::node)
+      primary.run(request_, deadline - primary.now() - kWaitMargin, ender(retries, id));
+  }
+  SendResult send(Transport& transport, const Peer& peer, const wire::RequestHeader& header) override {
+    constexpr auto kType = static_cast<std::uint16_t>(Kind::kTraits.type);
+    if constexpr (requires { request_.last_field(); }) {
+      if (request_.last_field().size() >= kLeastSharedBytes) {
+        Kind front = request_;
+        const SharedBytes rest{shared_bytes_, std::exchange(front.last_field(), {})};
+        return transport.send(peer, Lane::request,
+                              {kType, wire::with_size_of(rest.bytes, encode_request(header, front)), &rest});
+      }
+    }
+    return transport.send(peer, Lane::request, {kType, encode_request(header, request_)});
+  }
+  std::size_t request_bytes() const override {
+    wire::EncodedSize counter;
+    request_.put(counter);
+    return counter.size();
+  }
+
+  request::Handler<Kind> handler;
+
+ private:
+  void own_bytes() {
+    std::size_t size = 0;
+    request_.for_each_view([&size](std::string_view view) { size += view.size(); });
+    if (size >= kLeastSharedBytes) shared_bytes_ = std::make_shared<std::string>();
+    std::string& bytes = shared_bytes_ ? *shared_bytes_ : bytes_;
+    bytes.reserve(size);  // the views stay valid, because the bytes never move
+    request_.for_each_view([&bytes](std::string_view& view) {
+      bytes.append(view);
+      view = std::string_view(bytes).substr(bytes.size() - view.size());
+    });
+  }
+
+  Kind request_{};
+  std::string bytes_;
+  std::shared_ptr<std::string> shared_bytes_;  ///< the transport may need large values after the end of the operation
+};
+
+/// `partition` counts only for a request without a key.
+template <typename Kind>
+OperationPtr make_operation(Kind request, request::Handler<Kind> handler, OperationId id, Instant deadline,
+                            PartitionId partition = 0) {
+  auto operation = std::make_unique<RequestOperation<Kind>>(std::move(request), std::move(handler));
+  operation->id = id;
+  operation->deadline = deadline;
+  operation->partition = partition;
+  return operation;
+}
+
+}  // namespace dht::node

@@ -1,0 +1,293 @@
+#include "replica/follower/follower_role.h"
+
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "replica/changes.h"
+#include "replica/merge.h"
+#include "replica/range_digest.h"
+
+namespace dht::replica {
+
+void FollowerRole::on_piece(wire::StreamPiece piece, ReplicaActions& effects) {
+  const wire::StreamId stream = piece.stream;
+  if (!fits(piece)) {
+    effects.ack = wire::StreamAck{.stream = stream, .index = 0, .refused = true};
+    return;
+  }
+  if (may_begin(piece)) {
+    if (piece.start == wire::PieceKind::resume) {
+      resuming_ = stream;
+      followed_.stop_taking();
+      return on_followed_idle(effects);
+    }
+    follow_copy(stream);
+  }
+  switch (followed_.take(std::move(piece))) {
+    case StreamReceiver::Verdict::taken:
+      apply_pieces(effects);
+      break;
+    case StreamReceiver::Verdict::repeated:
+      effects.ack = followed_.acknowledgement();
+      break;
+    case StreamReceiver::Verdict::refused:
+      effects.ack = wire::StreamAck{.stream = stream, .index = 0, .refused = true};
+      break;
+  }
+}
+
+bool FollowerRole::follows(const wire::StreamId& stream) const noexcept {
+  return resuming_ ? stream == *resuming_ : copy_.role != Role::primary && stream == copy_.stream;
+}
+
+/// True if the contents of the piece are valid. `apply_piece` checks whether the piece continues the history.
+bool FollowerRole::fits(const wire::StreamPiece& piece) const noexcept {
+  const bool has_past = piece.starts.empty() || piece.starts.back().term <= piece.stream.term;
+  return piece.stream.partition == copy_.partition && is_sound(piece.changes) &&
+         piece.last_version < base::HybridClock::kLimit && has_past;
+}
+
+/// True if `piece` may begin a newer stream.
+bool FollowerRole::may_begin(const wire::StreamPiece& piece) const noexcept {
+  const bool is_beginning = piece.start == wire::PieceKind::copy || piece.start == wire::PieceKind::resume;
+  if (piece.index != 1 || !is_beginning || piece.stream.term <= sealed_until_) return false;
+  const wire::StreamId& present = resuming_ ? *resuming_ : copy_.stream;
+  const auto age = [](const wire::StreamId& id) { return std::tie(id.term, id.since, id.attempt); };
+  return age(piece.stream) > age(present);
+}
+
+void FollowerRole::follow_copy(const wire::StreamId& stream) {
+  followed_.begin(stream);
+  copy_.role = Role::learner;
+  copy_.stream = stream;
+  copy_.epoch = stream.term;
+  resuming_.reset();
+  sealed_in_ = 0;
+  copy_.is_complete = false;
+  copy_.patched_from.reset();
+  differing_.clear();
+  copy_.merges.clear();  // keep the clock: it must never go back
+}
+
+/// If all received pieces are applied, begins the stream that waits for this, or reports a sealed position.
+void FollowerRole::on_followed_idle(ReplicaActions& effects) {
+  if (!followed_.is_idle()) return;
+  if (resuming_) return resume_following(effects);
+  if (is_sealed()) effects.report_changed = true;
+}
+
+void FollowerRole::resume_following(ReplicaActions& effects) {
+  const wire::StreamId before = std::exchange(copy_.stream, *std::exchange(resuming_, std::nullopt));
+  // A greater `since` means that a newer map made this replica a learner again. This node may get that map later.
+  if (copy_.stream.since > before.since) {
+    copy_.role = Role::learner;
+  } else if (copy_.role == Role::primary) {
+    copy_.role = Role::backup;  // this primary has handed over
+  }
+  differing_.clear();
+  followed_.resume(copy_.stream);
+  tell_position(effects);
+}
+
+/// Tells the primary this replica's position once it is durable: the primary then sends only later changes.
+void FollowerRole::tell_position(ReplicaActions& effects) {
+  copy_.sync_then(
+      SyncPurpose::answer,
+      [this, stream = copy_.stream](ReplicaActions& later) {
+        if (copy_.role == Role::primary || copy_.stream != stream || !followed_.is_following()) return;
+        // A partly updated old copy matches no history, so the replica reports position 0.
+        const ReplicaPosition position = copy_.is_complete ? copy_.history.position() : ReplicaPosition{};
+        later.ack = wire::StreamAck{
+            .stream = stream, .index = 1, .position = position, .has_copy = copy_.usable_at().has_value()};
+      },
+      effects);
+}
+
+void FollowerRole::leave_stream() {
+  resuming_.reset();
+  followed_.stop_taking();
+}
+
+void FollowerRole::seal(Epoch primary_term, ReplicaActions& effects) {
+  sealed_until_ = primary_term;
+  sealed_in_ = copy_.epoch;
+  leave_stream();
+  on_followed_idle(effects);
+}
+
+void FollowerRole::apply_pieces(ReplicaActions& effects) {
+  while (const wire::StreamPiece* piece = followed_.begin_piece()) {
+    const bool has_ranges = piece->start == wire::PieceKind::digests || piece->start == wire::PieceKind::replace;
+    const auto written = piece->start == wire::PieceKind::copy ? forget_then_apply(*piece)
+                         : has_ranges                          ? begin_ranges(*piece)
+                                                               : apply_piece(*piece);
+    if (!written) return;
+    end_piece(*written, effects);
+  }
+  on_followed_idle(effects);
+}
+
+std::optional<StorageWriteResult> FollowerRole::forget_then_apply(const wire::StreamPiece& piece) {
+  if (auto dropped = copy_.storage.drop()) return dropped->error ? dropped : apply_piece(piece);
+  copy_.storage.await<StorageWriteResult>([this](StorageWriteResult dropped, ReplicaActions& effects) {
+    const wire::StreamPiece* current = followed_.current();
+    go_on_after(dropped.error || current == nullptr ? dropped : apply_piece(*current), effects);
+  });
+  return std::nullopt;
+}
+
+std::optional<StorageWriteResult> FollowerRole::apply_piece(const wire::StreamPiece& piece) {
+  const bool follows = piece.seq == copy_.history.seq() || piece.seq == copy_.history.seq() + 1;
+  const bool begins = piece.start == wire::PieceKind::copy || piece.start == wire::PieceKind::compare;
+  if (!follows && !begins) return StorageWriteResult{.error = Errc::corrupt};
+  const bool is_news = !piece.changes.empty() || !piece.starts.empty() || !piece.merges.empty();
+  const bool says_more = piece.start == wire::PieceKind::copied || piece.start == wire::PieceKind::compare;
+  if (!is_news && !says_more) return StorageWriteResult{};
+  if (piece.changes.empty() && !copy_.is_durable) return StorageWriteResult{};
+  return await_piece(copy_.storage.apply(ChangeViews(piece.changes), copy_.state_after(piece)));
+}
+
+std::optional<StorageWriteResult> FollowerRole::await_piece(std::optional<StorageWriteResult> written) {
+  if (written) return written;
+  copy_.storage.await<StorageWriteResult>(
+      [this](StorageWriteResult late, ReplicaActions& effects) { go_on_after(late, effects); });
+  return std::nullopt;
+}
+
+/// Ends a piece that has waited for the storage, unless it waits again.
+void FollowerRole::go_on_after(std::optional<StorageWriteResult> written, ReplicaActions& effects) {
+  if (!written) return;
+  end_piece(*written, effects);
+  apply_pieces(effects);
+}
+
+void FollowerRole::end_piece(const StorageWriteResult& written, ReplicaActions& effects) {
+  const bool is_abandoned = followed_.current() == nullptr;
+  auto piece = followed_.end_piece(!written.error);
+  if (!piece) {
+    if (!is_abandoned && followed_.is_following()) effects.ack = followed_.acknowledgement();
+    return;
+  }
+  const std::uint64_t index = piece->index;
+  note_applied(std::move(*piece));
+  if (followed_.is_following()) acknowledge_when_durable(index, effects);
+}
+
+void FollowerRole::acknowledge_when_durable(std::uint64_t index, ReplicaActions& effects) {
+  copy_.sync_then(
+      SyncPurpose::answer,
+      [this, stream = copy_.stream, index](ReplicaActions& later) {
+        if (!followed_.note_durable(stream, index)) return;
+        wire::StreamAck ack = followed_.acknowledgement();
+        ack.differing = std::exchange(differing_, {});
+        // This acknowledgement replaces an earlier one that is not sent yet. Keep the differing ranges of both.
+        if (later.ack)
+          ack.differing.insert(ack.differing.end(), later.ack->differing.begin(), later.ack->differing.end());
+        later.ack = std::move(ack);
+      },
+      effects);
+}
+
+void FollowerRole::note_applied(wire::StreamPiece piece) {
+  copy_.clock.observe(piece.last_version);
+  if (piece.start == wire::PieceKind::copied) {
+    copy_.is_complete = true;
+    copy_.patched_from.reset();
+  }
+  if (piece.start == wire::PieceKind::compare) {
+    copy_.patched_from = copy_.usable_at();
+    copy_.is_complete = false;
+    copy_.merges.clear();
+  }
+  if (piece.start == wire::PieceKind::copied) copy_.journal.clear();
+  if (piece.journal || !piece.starts.empty()) copy_.journal.follow(piece.journal);
+  for (const wire::LastMergedBatch& mark : piece.merges)
+    copy_.note_merge(mark);
+  if (piece.start == wire::PieceKind::copy || piece.start == wire::PieceKind::compare) {
+    copy_.history.begin_copy(piece.seq, std::move(piece.starts));
+  } else if (!piece.starts.empty()) {
+    copy_.history.adopt(std::move(piece.starts));
+  }
+  if (piece.seq == copy_.history.seq() + 1) {
+    copy_.history.extend(piece.seq, piece.changes);
+    if (piece.mark) copy_.journal.add({piece.mark, piece.changes});
+    copy_.history.keep({piece.seq, std::move(piece.merges), std::move(piece.changes), piece.mark});
+  }
+  copy_.history.forget(piece.committed);
+}
+
+// Comparing an old copy: see primary/chunk_reader.h.
+
+struct FollowerRole::RangeJob {
+  std::vector<wire::RangeDigest> ranges;
+  ScanCursor cursor = 0;
+  std::size_t at = 0;  ///< index of the range that is being read
+  Digest digest{};
+  std::vector<std::string> keys{};  ///< the learner's keys in the range, if the range is replaced
+  bool replaces = false;
+  std::vector<wire::ScanRange> differing{};
+
+  ScanCursor end() const noexcept { return ranges.back().range.to; }
+  /// Completes the digests of all ranges that end at or before `place`. Notes the ranges that differ.
+  void close_up_to(ScanCursor place) {
+    for (; at < ranges.size() && ranges[at].range.to <= place; ++at) {
+      if (std::exchange(digest, Digest()).finish() != ranges[at].digest) differing.push_back(ranges[at].range);
+    }
+  }
+  void take(const ScanChunk& chunk) {
+    for (const ScannedEntry& entry : chunk.entries) {
+      if (entry.at >= end()) continue;
+      close_up_to(entry.at);
+      if (replaces) keys.push_back(entry.key);
+      digest.add(entry.key, entry.entry);
+    }
+    cursor = chunk.next;
+  }
+};
+
+std::optional<StorageWriteResult> FollowerRole::begin_ranges(const wire::StreamPiece& piece) {
+  if (piece.ranges.empty()) return StorageWriteResult{.error = Errc::corrupt};
+  RangeJob job{.ranges = piece.ranges, .cursor = piece.ranges.front().range.from};
+  job.replaces = piece.start == wire::PieceKind::replace;
+  return read_ranges(job);
+}
+
+std::optional<StorageWriteResult> FollowerRole::read_ranges(RangeJob& job) {
+  while (job.cursor < job.end()) {
+    const auto scanned =
+        copy_.storage.scan(job.cursor, job.replaces ? copy_.options.range_bytes : copy_.options.chunk_bytes);
+    if (!scanned) {
+      copy_.storage.await<StorageScanResult>(
+          [this, job = std::move(job)](StorageScanResult later, ReplicaActions& effects) mutable {
+            if (later.error || followed_.current() == nullptr)
+              return go_on_after(StorageWriteResult{later.error}, effects);
+            job.take(later.chunk);
+            go_on_after(read_ranges(job), effects);
+          });
+      return std::nullopt;
+    }
+    if (scanned->error) return StorageWriteResult{scanned->error};
+    job.take(scanned->chunk);
+  }
+  return finish_ranges(job);
+}
+
+std::optional<StorageWriteResult> FollowerRole::finish_ranges(RangeJob& job) {
+  if (!job.replaces) {
+    job.close_up_to(job.end());
+    differing_.insert(differing_.end(), job.differing.begin(), job.differing.end());
+    return StorageWriteResult{};
+  }
+  const wire::StreamPiece& piece = *followed_.current();
+  std::vector<StorageChange> changes(piece.changes.begin(), piece.changes.end());
+  std::set<std::string_view> staying;
+  for (const StorageChange& put : changes)
+    staying.insert(put.key);
+  for (const std::string& key : job.keys) {
+    if (!staying.contains(key)) changes.push_back({.kind = StorageChange::Kind::erase, .key = key});
+  }
+  return await_piece(copy_.storage.apply(changes, copy_.state_after(piece)));
+}
+
+}  // namespace dht::replica

@@ -1,0 +1,69 @@
+// FollowerRole: a replica as learner or backup. It applies the pieces of its stream, and acknowledges them once they
+// are durable.
+//
+// A backup whose primary is down is *sealed*: it takes no more changes from that primary. So the position that it
+// reports stays true.
+//
+// Thread rule: guarded by the replica's lock.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "replica/follower/stream_receiver.h"
+#include "replica/partition_copy.h"
+
+namespace dht::replica {
+
+class FollowerRole {
+ public:
+  explicit FollowerRole(PartitionCopy& copy) noexcept : copy_(copy) {}
+
+  /// Takes the next piece of the stream. Piece 1 of a newer stream begins that stream (see wire::PieceKind), which may
+  /// change the copy's role. Refuses a piece if it belongs to an older stream or if the piece before it is missing. A
+  /// sealed backup refuses the pieces of its old primary.
+  void on_piece(wire::StreamPiece piece, ReplicaActions& effects);
+  /// True if this replica follows `stream`, or will follow it after it has applied the pieces that it already has.
+  bool follows(const wire::StreamId& stream) const noexcept;
+  /// Refuses further changes from the primary of `primary_term`.
+  void seal(Epoch primary_term, ReplicaActions& effects);
+  bool is_sealed() const noexcept { return sealed_in_ == copy_.epoch; }
+  /// Takes no more pieces of the present stream.
+  void stop_taking() { followed_.stop_taking(); }
+  /// Like `stop_taking`, and also forgets a stream that waits for its beginning.
+  void leave_stream();
+  /// True if all received pieces are applied.
+  bool is_idle() const noexcept { return followed_.is_idle(); }
+
+ private:
+  /// The task of reading this copy's entries in the ranges of a piece.
+  struct RangeJob;
+
+  bool may_begin(const wire::StreamPiece& piece) const noexcept;
+  void follow_copy(const wire::StreamId& stream);
+  void resume_following(ReplicaActions& effects);
+  bool fits(const wire::StreamPiece& piece) const noexcept;
+  void on_followed_idle(ReplicaActions& effects);
+  void apply_pieces(ReplicaActions& effects);
+  std::optional<StorageWriteResult> forget_then_apply(const wire::StreamPiece& piece);
+  std::optional<StorageWriteResult> apply_piece(const wire::StreamPiece& piece);
+  std::optional<StorageWriteResult> await_piece(std::optional<StorageWriteResult> written);
+  void go_on_after(std::optional<StorageWriteResult> written, ReplicaActions& effects);
+  void end_piece(const StorageWriteResult& written, ReplicaActions& effects);
+  void acknowledge_when_durable(std::uint64_t index, ReplicaActions& effects);
+  void tell_position(ReplicaActions& effects);
+  void note_applied(wire::StreamPiece piece);
+  std::optional<StorageWriteResult> begin_ranges(const wire::StreamPiece& piece);
+  std::optional<StorageWriteResult> read_ranges(RangeJob& job);
+  std::optional<StorageWriteResult> finish_ranges(RangeJob& job);
+
+  PartitionCopy& copy_;
+  StreamReceiver followed_;
+  std::vector<wire::ScanRange> differing_;  ///< differing ranges that the next acknowledgement reports
+  std::optional<wire::StreamId> resuming_;  ///< the stream that begins when all received pieces are applied
+  Epoch sealed_until_ = 0;                  ///< refuse streams of this primary term and of older ones
+  Epoch sealed_in_ = 0;                     ///< the epoch in which the map called the primary down
+};
+
+}  // namespace dht::replica

@@ -1,0 +1,113 @@
+// PartitionCopy: what a replica has in every role: its entries, its place in the partition's history, and its journal.
+//
+// Durable storage: every change is stored together with the replica's new state (stored_replica_state.h). A replica
+// stores a fact before others rely on it: a new primary stores its term, then serves; a backup stores its position,
+// then reports it.
+//
+// Thread rule: guarded by the replica's lock.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <dht/defaults.h>
+#include <dht/membership.h>
+
+#include "base/hybrid_clock.h"
+#include "replica/journal.h"
+#include "replica/replication_log.h"
+#include "replica/storage_calls.h"
+#include "replica/stored_replica_state.h"
+
+namespace dht::replica {
+
+struct ReplicaOptions {
+  std::size_t chunk_bytes = 16 * 1024;  ///< size of the keys and values in one chunk of a scan
+  /// The limit of unacknowledged bytes to one learner. At the limit the primary reads no further chunk for this
+  /// learner. Live writes count, but are never held back. The session limits the sum of all streams to a node.
+  std::size_t window_bytes = 512 * 1024;
+  /// The size of one range when a learner's old copy is compared with the primary's entries. Each range has one digest.
+  std::size_t range_bytes = 4 * 1024;
+  /// How many changed keys the replica remembers for followers that return after an absence. Durable storage only.
+  std::size_t indexed_keys = 4096;
+  std::uint64_t scan_seed = 0;  ///< the `PartitionOptions::scan_seed` of the replica's storage
+  /// After a takeover, and after a time without a lease, entries do not expire for this time: see `Expiry`.
+  Duration grace = std::chrono::seconds(2);
+  /// An entry that expired this long ago is *overdue*: no grace protects it.
+  std::chrono::milliseconds overdue_after = std::chrono::seconds(5);
+  JournalBudget* journal_budget = nullptr;              ///< null means no limit
+  std::size_t max_value_bytes = kDefaultMaxValueBytes;  ///< for the results of edits
+};
+
+/// The upper bound of the cluster time. Expiries and remaining times count from it, so that no entry expires early.
+inline std::uint64_t upper_bound_ms(const ClusterTime& time) noexcept { return time.now_ms + time.uncertainty_ms; }
+
+/// The time of a client's operation. A write gets its version from `wall_ms`.
+struct OperationTime {
+  std::uint64_t wall_ms = 0;
+  ClusterTime cluster{};
+};
+
+enum class Role { learner, backup, primary };
+
+struct PartitionCopy {
+  /// The progress of one joining node's merge into this partition; see wire::LastMergedBatch.
+  struct MergeProgress {
+    std::uint64_t number = 0;
+    Revision by = 0;
+  };
+
+  /// Reads the state that a durable storage has from before a restart.
+  PartitionCopy(PartitionId id, std::unique_ptr<PartitionStorage> entries, ReplicaRunner& runner, CopyOwner& replica,
+                const ReplicaOptions& settings);
+
+  /// The position up to which this copy can be used without the primary. For an old copy that is being brought up to
+  /// date, this is its former position. Nullopt for an incomplete new copy.
+  std::optional<ReplicaPosition> usable_at() const noexcept {
+    return is_complete ? std::optional(history.position()) : patched_from;
+  }
+  std::vector<wire::LastMergedBatch> last_merged_batches() const;
+  void note_merge(const wire::LastMergedBatch& mark);
+  /// The encoded state as it will be after the next change; empty if the storage is not durable.
+  std::string state_after(const std::vector<wire::LastMergedBatch>& merged) const;
+  std::string state_after(const wire::StreamPiece& piece) const;
+  /// Makes the present state durable, then calls `then`.
+  void persist(SyncPurpose purpose, Function<void(ReplicaActions&)> then, ReplicaActions& effects);
+  void sync_then(SyncPurpose purpose, Function<void(ReplicaActions&)> then, ReplicaActions& effects);
+
+  const PartitionId partition;
+  const ReplicaOptions options;
+  CopyOwner& owner;
+  Role role = Role::learner;
+  Epoch epoch = 0;        ///< of the partition, in the map that gave the role
+  wire::StreamId stream;  ///< the stream that this replica follows; at a primary, its own term
+
+  // The state that is stored with the entries. History, clock and merges are also sent with every copy.
+  bool is_complete = false;  ///< the copy has every change up to its position
+  /// The former position of an old copy that is being brought up to date. The copy has every change up to this
+  /// position.
+  std::optional<ReplicaPosition> patched_from;
+  ReplicationLog history;
+  base::HybridClock clock;
+  std::map<NodeId, MergeProgress> merges;
+
+  // These outlast the terms of a primary.
+  Journal journal{options.journal_budget, options.scan_seed};
+  Seq committed = 0;
+  ScanCursor next_to_evict = 0;
+  /// A primary notes the key of each change that it numbers, whatever its cause, in `ReplicaActions::written_keys`. A
+  /// joining node must copy these keys again.
+  bool notes_written_keys = false;
+
+  StorageCalls storage;
+  const bool is_durable = storage.is_durable();
+
+ private:
+  StoredReplicaState state() const;
+};
+
+}  // namespace dht::replica

@@ -1,0 +1,51 @@
+// Expiry: decides which entries have expired at a primary.
+//
+// Only the primary ends such an entry, by an erase that is numbered and replicated like any other change. An operation
+// that meets the entry first makes this erase. So nobody is told that the entry is gone before every copy has the
+// erase, and no copy shows the entry again.
+//
+// Thread rule: guarded by the replica's lock.
+#pragma once
+
+#include <cstdint>
+
+#include "replica/primary/sequencer.h"
+
+namespace dht::replica {
+
+class Expiry {
+ public:
+  Expiry(PartitionCopy& copy, Sequencer& sequencer) noexcept : copy_(copy), sequencer_(sequencer) {}
+
+  /// Entries that exist now do not expire for `ReplicaOptions::grace`, because their clients could not renew them
+  /// while nobody served. Newer entries expire on time. Call this when the replica begins to serve. `note_lease`
+  /// calls it after a time without a lease. The grace runs on the steady clock, because the leader may correct this
+  /// node's cluster time just after a restart. See also `ReplicaOptions::overdue_after`.
+  void begin_grace(Instant since) noexcept;
+  void note_lease(const ClusterTime& time) noexcept {
+    if (time.lease_since > grace_since_) begin_grace(time.lease_since);
+  }
+  bool is_in_grace(Instant now) const noexcept { return grace_left(now) > Duration{0}; }
+  /// True if the entry has expired and may be ended now.
+  bool may_end(const StoredEntry& entry, const ClusterTime& time) noexcept;
+  /// Entries whose expiry is at or before this cluster time are overdue.
+  std::uint64_t overdue_up_to_ms(const ClusterTime& time) const noexcept;
+  /// Erases the entries of `scanned` that may expire, and removes them from it.
+  void erase_expired(StorageScanResult& scanned, const ClusterTime& time, ReplicaActions& effects);
+  /// Before this cluster time no entry must be ended.
+  std::uint64_t next_expiry_ms(const ClusterTime& time) const noexcept;
+  /// False if no stored entry is overdue.
+  bool may_have_overdue(const ClusterTime& time) const noexcept {
+    return copy_.storage.next_expiry_ms() <= overdue_up_to_ms(time);
+  }
+
+ private:
+  Duration grace_left(Instant now) const noexcept { return grace_since_ + copy_.options.grace - now; }
+
+  PartitionCopy& copy_;
+  Sequencer& sequencer_;
+  Instant grace_since_{};    ///< when the last grace began
+  Version grace_up_to_ = 0;  ///< entries up to this version are older than the grace
+};
+
+}  // namespace dht::replica

@@ -1,0 +1,296 @@
+#include "replica/primary/followers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/fetch.h"
+
+namespace dht::replica {
+namespace {
+
+/// Wait twice as long for learners as for backups: when a learner's stream ends, its copy is lost.
+constexpr int kMorePatience = 2;
+
+}  // namespace
+
+void Followers::begin(const PartitionRecord& record, ReplicaActions& effects) {
+  for (const NodeId backup : record.backups)
+    take_up(streams_.emplace_back(StreamSender::to_backup(copy_.partition, record.primary_term, backup)), effects);
+}
+
+void Followers::configure(const PartitionRecord& record, ReplicaActions& effects) {
+  std::erase_if(streams_, [&](const StreamSender& stream) {
+    if (record.has_backup(stream.follower())) return false;
+    return stream.is_backup() ||
+           std::find(record.learners.begin(), record.learners.end(), stream.record()) == record.learners.end();
+  });
+  for (StreamSender& stream : streams_) {
+    if (record.has_backup(stream.follower()) && !stream.is_backup()) stream.promote();
+  }
+  for (const LearnerRecord& learner : record.learners) {
+    const bool is_known = std::any_of(streams_.begin(), streams_.end(),
+                                      [&](const StreamSender& stream) { return stream.follower() == learner.node; });
+    if (!is_known) begin_copy(learner, effects);
+  }
+}
+
+void Followers::add_to(PartitionReport& report) const {
+  for (const StreamSender& stream : streams_) {
+    if (stream.is_backup()) {
+      if (stream.is_lost()) report.lost_backups.push_back(stream.follower());
+    } else if (stream.is_lost()) {
+      report.lost.push_back(stream.record());
+    } else if (stream.is_level()) {
+      report.level.push_back(stream.record());
+    }
+  }
+}
+
+void Followers::fetch_ahead(unsigned step) const noexcept {
+  for (const StreamSender& stream : streams_)
+    step == 1 ? base::fetch_object(stream) : stream.fetch_ahead();
+}
+
+StreamSender* Followers::find_stream(NodeId follower, const wire::StreamId& id) noexcept {
+  const auto found = std::find_if(streams_.begin(), streams_.end(), [&](const StreamSender& stream) {
+    return stream.follower() == follower && stream.id() == id;
+  });
+  return found == streams_.end() ? nullptr : &*found;
+}
+
+// Changes.
+
+bool Followers::is_counting() const noexcept {
+  return std::any_of(streams_.begin(), streams_.end(), [](const StreamSender& stream) { return stream.is_counted(); });
+}
+
+Seq Followers::confirmed_up_to(Seq stored) const noexcept {
+  Seq everywhere = stored;
+  for (const StreamSender& stream : streams_) {
+    if (stream.is_counted()) everywhere = std::min(everywhere, stream.confirmed());
+  }
+  return everywhere;
+}
+
+bool Followers::is_level(const StreamSender& stream) const noexcept {
+  return (stream.is_level() || stream.is_absent()) && stream.confirmed() == copy_.history.seq();
+}
+
+bool Followers::are_backups_level() const noexcept {
+  return std::ranges::none_of(streams_, [this](const StreamSender& stream) {
+    return stream.is_backup() && (!stream.is_flowing() || !is_level(stream));
+  });
+}
+
+bool Followers::are_counted_level() const noexcept {
+  return std::ranges::all_of(streams_,
+                             [this](const StreamSender& stream) { return !stream.is_counted() || is_level(stream); });
+}
+
+void Followers::send_change(const ReplicationLog::LoggedChange& change, const std::optional<wire::JournalState>& feeds,
+                            ReplicaActions& effects) {
+  for (StreamSender& stream : streams_) {
+    if (stream.is_absent()) lose(stream, effects);
+    if (!stream.is_flowing()) continue;  // the follower gets the change when its stream begins again
+    send(stream,
+         {.seq = change.seq, .merges = change.merges, .changes = change.changes, .mark = change.mark, .journal = feeds},
+         effects);
+  }
+}
+
+void Followers::send(StreamSender& stream, wire::StreamPiece piece, ReplicaActions& effects) {
+  piece.last_version = copy_.clock.last();
+  piece.committed = copy_.committed;
+  effects.pieces.push_back({stream.follower(), stream.next_piece(std::move(piece))});
+}
+
+StreamSender* Followers::on_ack(NodeId follower, const wire::StreamAck& ack, ReplicaActions& effects) {
+  StreamSender* stream = find_stream(follower, ack.stream);
+  if (stream == nullptr || stream->is_lost() || stream->is_broken() || stream->is_absent()) return nullptr;
+  const bool was_level = stream->is_level();
+  if (ack.refused || stream->awaits_position() != ack.position.has_value()) {
+    lose(*stream, effects);
+    return nullptr;
+  }
+  if (ack.position) {
+    stream->is_backup() ? bring_level(*stream, *ack.position, effects) : bring_up_to_date(*stream, ack, effects);
+  } else if (!stream->acknowledge(ack.index)) {
+    lose(*stream, effects);
+    return nullptr;
+  }
+  for (const wire::ScanRange& range : ack.differing)
+    stream->note_difference(range);
+  if (stream->is_level() != was_level) effects.learner_is_level = true;
+  return stream;
+}
+
+// Beginning a stream, and losing it.
+
+void Followers::take_up(StreamSender& stream, ReplicaActions& effects) {
+  wire::StreamPiece piece = stream.take_up();
+  piece.last_version = copy_.clock.last();
+  effects.pieces.push_back({stream.follower(), std::move(piece)});
+}
+
+/// Sends the backup the changes after its `position`. If this is not possible, asks the leader to remove the backup.
+void Followers::bring_level(StreamSender& stream, const ReplicaPosition& position, ReplicaActions& effects) {
+  if (!copy_.history.contains(position) || !copy_.history.has_all_after(position.seq) ||
+      position.seq < stream.confirmed()) {
+    lose(stream, effects);
+    return;
+  }
+  send_missing(stream, position.seq, effects);
+}
+
+void Followers::bring_up_to_date(StreamSender& stream, const wire::StreamAck& ack, ReplicaActions& effects) {
+  const ReplicaPosition& position = *ack.position;
+  // Two copies at position 0 may differ: they may have begun with different entries, before the first change.
+  const bool is_told_apart = position.seq != 0;
+  const bool is_prefix = is_told_apart && copy_.history.contains(position);
+  if (is_prefix && copy_.history.has_all_after(position.seq)) {
+    send_missing(stream, position.seq, effects);
+    return end_copy(stream, effects);
+  }
+  if (ack.has_copy) {
+    stream.begin_comparison();
+    if (const auto changed = is_prefix ? copy_.history.changed_after(position.seq) : std::nullopt)
+      stream.set_all_differences(*changed);
+    return send_copy(stream, wire::PieceKind::compare, effects);
+  }
+  stream.begin_copy();
+  send_copy(stream, wire::PieceKind::copy, effects);
+}
+
+/// Sends the follower the changes after number `after`.
+void Followers::send_missing(StreamSender& stream, Seq after, ReplicaActions& effects) {
+  stream.resume_after(after);
+  std::size_t recorded = 0;
+  for (std::size_t i = 0; i < copy_.history.kept().size(); ++i)
+    recorded += copy_.history.kept()[i].seq > after && copy_.history.kept()[i].mark;
+  send(stream, {.seq = after, .starts = copy_.history.starts(), .journal = copy_.journal.state(0, recorded)}, effects);
+  for (std::size_t i = 0; i < copy_.history.kept().size(); ++i) {
+    const ReplicationLog::LoggedChange& logged = copy_.history.kept()[i];
+    if (logged.seq <= after) continue;
+    wire::StreamPiece piece{.seq = logged.seq, .merges = logged.merges, .changes = logged.changes, .mark = logged.mark};
+    send(stream, std::move(piece), effects);
+  }
+}
+
+void Followers::on_backup_down(NodeId backup, bool may_stay, ReplicaActions& effects) {
+  for (StreamSender& stream : streams_) {
+    if (stream.follower() != backup || !stream.is_backup() || stream.is_lost()) continue;
+    may_stay&& stream.confirmed() == copy_.history.seq() ? stream.set_absent() : lose(stream, effects);
+  }
+}
+
+void Followers::on_backup_up(NodeId backup, ReplicaActions& effects) {
+  for (StreamSender& stream : streams_) {
+    if (stream.follower() != backup || !stream.is_absent()) continue;
+    stream.end_absence();
+    take_up(stream, effects);
+  }
+}
+
+void Followers::on_follower_unreachable(NodeId follower, ReplicaActions& effects) {
+  for (StreamSender& stream : streams_) {
+    if (stream.follower() != follower || stream.is_lost()) continue;
+    stream.break_off();
+    if (stream.is_lost()) effects.report_changed = true;
+  }
+}
+
+void Followers::lose(StreamSender& stream, ReplicaActions& effects) {
+  stream.lose();
+  effects.report_changed = true;
+}
+
+std::vector<NodeId> Followers::check_followers(Instant now, Duration patience, ReplicaActions& effects) {
+  std::vector<NodeId> missing;
+  for (StreamSender& stream : streams_) {
+    if (stream.is_out_of_patience(now, stream.is_backup() ? patience : patience * kMorePatience)) {
+      stream.is_backup() ? missing.push_back(stream.follower()) : lose(stream, effects);
+    } else if (stream.is_broken()) {
+      take_up(stream, effects);
+    }
+  }
+  return missing;
+}
+
+void Followers::add_followers_silent_since(Instant time, std::set<NodeId>& followers) const {
+  for (const StreamSender& stream : streams_) {
+    if (stream.waits_since() && *stream.waits_since() <= time) followers.insert(stream.follower());
+  }
+}
+
+bool Followers::awaits_followers() const noexcept {
+  return std::any_of(streams_.begin(), streams_.end(),
+                     [](const StreamSender& stream) { return !stream.is_lost() && stream.is_waiting(); });
+}
+
+// Copies.
+
+void Followers::begin_copy(const LearnerRecord& learner, ReplicaActions& effects) {
+  StreamSender& stream = streams_.emplace_back(StreamSender::to_learner(copy_.partition, copy_.stream.term, learner));
+  if (stream.has_old_copy()) return take_up(stream, effects);
+  send_copy(stream, wire::PieceKind::copy, effects);
+}
+
+/// Sends the piece that begins a copy or a comparison, with the term starts and the progress of all merges. Then asks
+/// for the first chunk.
+void Followers::send_copy(StreamSender& stream, wire::PieceKind start, ReplicaActions& effects) {
+  send(stream,
+       {.start = start,
+        .seq = copy_.history.seq(),
+        .starts = copy_.history.starts(),
+        .merges = copy_.last_merged_batches()},
+       effects);
+  feed(stream, effects);
+}
+
+void Followers::feed(StreamSender& stream, ReplicaActions& effects) {
+  if (!stream.wants_chunk(copy_.options.window_bytes)) return;
+  stream.begin_chunk();
+  effects.chunk_asks.push_back({stream.follower(), stream.id()});
+}
+
+/// The learner also gets the end of the journal, so that watches go on if it becomes the primary.
+void Followers::send_copied(StreamSender& stream, ReplicaActions& effects) {
+  constexpr std::size_t kCopiedJournalBytes = std::size_t{256} * 1024;
+  send(stream,
+       {.start = wire::PieceKind::copied,
+        .seq = copy_.history.seq(),
+        .journal = copy_.journal.state(kCopiedJournalBytes)},
+       effects);
+}
+
+/// Ends the copy after everything that the learner lacked is sent.
+void Followers::end_copy(StreamSender& stream, ReplicaActions& effects) {
+  send_copied(stream, effects);
+  stream.end_copy();
+}
+
+std::optional<std::size_t> Followers::chunk_bytes_in_flight(const ReplicaActions::ChunkRequest& ask) const {
+  for (const StreamSender& stream : streams_) {
+    if (stream.follower() == ask.learner && stream.id() == ask.stream && stream.is_sending_copy())
+      return stream.chunk_bytes_in_flight(copy_.options.chunk_bytes);
+  }
+  return std::nullopt;
+}
+
+bool Followers::is_sending_copy() const noexcept {
+  return std::ranges::any_of(streams_, &StreamSender::is_sending_copy);
+}
+
+bool Followers::awaits_chunk_acknowledgement() const noexcept {
+  return std::ranges::any_of(streams_, [](const StreamSender& stream) {
+    return stream.is_sending_copy() && stream.chunk_bytes_in_flight(0) != 0;
+  });
+}
+
+void Followers::give_up_copies(ReplicaActions& effects) {
+  for (StreamSender& stream : streams_) {
+    if (stream.is_sending_copy()) lose(stream, effects);
+  }
+}
+
+}  // namespace dht::replica

@@ -1,0 +1,137 @@
+#include "replica/primary/sequencer.h"
+
+#include <algorithm>
+#include <memory>
+
+#include "base/transaction_run.h"
+
+namespace dht::replica {
+
+std::optional<StorageWriteResult> Sequencer::make_change(std::span<const StorageChange> changes,
+                                                         std::optional<ChangeCause> cause, ReplicaActions& effects,
+                                                         std::vector<wire::LastMergedBatch> merges) {
+  if (!may_answer()) return StorageWriteResult{.error = Errc::not_applied};
+  const bool is_nothing = changes.empty() && !copy_.is_durable;
+  const auto written = is_nothing ? StorageWriteResult{} : copy_.storage.apply(changes, copy_.state_after(merges));
+  if (written && written->error) return written;
+  for (const StorageChange& change : changes)
+    effects.is_due_earlier |= change.expires_at_ms != 0;
+  if (!written || !copy_.is_durable) {
+    number_and_send(changes, cause, std::move(merges), written.has_value(), effects);
+    return written;
+  }
+  const auto synced = copy_.storage.sync(SyncPurpose::answer);
+  const auto ticket = number_and_send(changes, cause, std::move(merges), synced && !synced->error, effects);
+  if (!synced) {
+    await_stored(ticket);
+  } else if (synced->error) {
+    copy_.owner.on_storage_failure(effects);
+  }
+  return written;
+}
+
+void Sequencer::await_change(std::string_view scope, OperationQueue::Task then) {
+  await<StorageWriteResult>(
+      std::string(scope), [this, ticket = stored_.last(), then = std::move(then)](const StorageWriteResult& written,
+                                                                                  ReplicaActions& effects) mutable {
+        const auto synced = written.error || !copy_.is_durable ? written : copy_.storage.sync(SyncPurpose::answer);
+        synced ? on_stored(ticket, *synced, effects) : await_stored(ticket);
+        if (then) then(effects);
+      });
+}
+
+void Sequencer::await_stored(const UnsyncedChanges::Ticket& ticket) {
+  copy_.storage.await<StorageWriteResult>(
+      [this, ticket](StorageWriteResult synced, ReplicaActions& effects) { on_stored(ticket, synced, effects); });
+}
+
+void Sequencer::on_stored(const UnsyncedChanges::Ticket& ticket, const StorageWriteResult& synced,
+                          ReplicaActions& effects) {
+  if (synced.error) return copy_.owner.on_storage_failure(effects);
+  stored_.end(ticket);
+  commit_what_is_acknowledged(effects);
+}
+
+UnsyncedChanges::Ticket Sequencer::number_and_send(std::span<const StorageChange> changes,
+                                                   std::optional<ChangeCause> cause,
+                                                   std::vector<wire::LastMergedBatch> merges, bool is_stored,
+                                                   ReplicaActions& effects) {
+  copy_.history.extend(copy_.history.seq() + 1, changes);
+  UnsyncedChanges::Ticket ticket;
+  if (!is_stored || !stored_.is_idle()) ticket = stored_.begin(copy_.history.seq());
+  if (is_stored && ticket.seq != 0) stored_.end(ticket);
+  if (followers_.is_counting() || !stored_.is_idle()) pending_.add(copy_.history.seq(), changes);
+  if (!waiting_reads_.empty()) wake_readers(changes, effects);
+  const std::optional<wire::JournalState> feeds =
+      copy_.journal.has_unsent_feeds() ? copy_.journal.take_unsent_feeds() : std::nullopt;
+  const bool is_recorded = copy_.journal.has_feeds() && cause && copy_.journal.covers(changes);
+  if (followers_.empty() && !is_recorded) return ticket;
+  ReplicationLog::LoggedChange logged{copy_.history.seq(), std::move(merges), wire::Changes(changes)};
+  if (is_recorded) {
+    logged.mark = copy_.journal.record(logged.changes, *cause);
+    on_record_(logged.changes, effects);
+  }
+  followers_.send_change(logged, feeds, effects);
+  if (followers_.is_counting()) copy_.history.keep(std::move(logged));
+  return ticket;
+}
+
+StorageChange Sequencer::end_of(std::string_view key, const StoredEntry& entry, ReplicaActions& effects) const {
+  if (copy_.notes_written_keys) effects.written_keys.push_back({std::string(key), entry.version, entry.copy_of});
+  return {.kind = StorageChange::Kind::erase, .key = key};
+}
+
+void Sequencer::commit_what_is_acknowledged(ReplicaActions& effects) {
+  if (!status_.is_begun) return;
+  const Seq everywhere = followers_.confirmed_up_to(stored_.reached(copy_.history.seq()));
+  copy_.committed = std::max(copy_.committed, everywhere);
+  pending_.commit(everywhere, effects);
+  copy_.history.forget(everywhere);
+}
+
+void Sequencer::answer_when_committed(DoneHandler handler, ReplicaActions& effects) {
+  if (!may_answer()) {
+    effects.done.push_back({std::move(handler), Errc::not_applied});
+  } else if (pending_.empty()) {
+    effects.done.push_back({std::move(handler), {}});
+  } else {
+    pending_.hold(copy_.history.seq(), ReplicaActions::Done{std::move(handler), {}});
+  }
+}
+
+void Sequencer::fail_pending(ReplicaActions& effects) {
+  stored_.clear();
+  pending_.fail(effects);
+}
+
+void Sequencer::wake_readers(std::span<const StorageChange> changes, ReplicaActions& effects) {
+  constexpr std::size_t kLargestCopiedValue = 1024;
+  for (const StorageChange& change : changes) {
+    const bool is_put = change.kind == StorageChange::Kind::put;
+    std::vector<WaitingReads::WaitingRead> reads = waiting_reads_.take(change.key);
+    const bool is_shared = reads.size() > 1 && change.value.size() > kLargestCopiedValue;
+    const auto shared = is_shared ? std::make_shared<const std::string>(change.value) : nullptr;
+    for (WaitingReads::WaitingRead& read : reads) {
+      if (read.known == (is_put ? change.version : 0)) {
+        waiting_reads_.add(change.key, std::move(read));  // the version is the same; only `copy_of` has changed
+        continue;
+      }
+      ReadOutcome outcome;
+      if (is_put && change.expires_at_ms != 0 && change.expires_at_ms <= now_ms_) {
+        // A joining node may bring an expired entry. The read is repeated, and `may_end` then decides.
+        outcome.error = Errc::not_applied;
+      } else if (is_put) {
+        outcome.entry = Entry{.value = is_shared ? Value() : Value(change.value),
+                              .version = change.version,
+                              .ttl = base::ttl_at(now_ms_, change.expires_at_ms)};
+      }
+      if (pending_.contains(copy_.history.seq())) {
+        pending_.hold(copy_.history.seq(), ReplicaActions::Read{std::move(read.handler), std::move(outcome), shared});
+      } else {
+        effects.reads.push_back({std::move(read.handler), std::move(outcome), shared});
+      }
+    }
+  }
+}
+
+}  // namespace dht::replica

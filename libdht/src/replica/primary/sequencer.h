@@ -1,0 +1,113 @@
+// Sequencer: the order at a primary. It decides when an operation may use the storage, numbers and sends each change,
+// and keeps answers back until the changes that they depend on are committed.
+//
+// A change gets its version and its number (seq) when the primary gives it to the storage. Streams and storage keep the
+// order of the numbers. The primary sends the change to the followers at once. If the storage refuses a change at once,
+// the change gets no number and is not sent. If a change fails later, the replica confirms nothing any more, because
+// the content of its storage is unknown (see dht/storage.h).
+//
+// Thread rule: guarded by the replica's lock.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "replica/primary/followers.h"
+#include "replica/primary/operation_queue.h"
+#include "replica/primary/pending_writes.h"
+#include "replica/primary/unsynced_changes.h"
+#include "replica/primary/waiting_reads.h"
+
+namespace dht::replica {
+
+/// How far a primary has come in its term.
+struct TermStatus {
+  bool is_begun = false;    ///< the term is durable
+  bool is_open = false;     ///< the takeover is complete
+  bool is_deposed = false;  ///< another node may already be the primary
+  bool is_stopping = false;
+  bool is_drained = false;  ///< `is_stopping` is true, and nothing is pending
+
+  bool is_serving() const noexcept { return is_open && !is_stopping; }
+};
+
+class Sequencer {
+ public:
+  using RecordHandler = Function<void(const wire::Changes&, ReplicaActions&)>;
+
+  /// `on_record` gets each change that the journal has recorded.
+  Sequencer(PartitionCopy& copy, const TermStatus& status, Followers& followers, RecordHandler on_record)
+      : copy_(copy), status_(status), followers_(followers), on_record_(std::move(on_record)) {}
+
+  const TermStatus& status() const noexcept { return status_; }
+  /// False if another node may be the primary. This replica's entries may then be outdated.
+  bool may_answer() const noexcept { return !status_.is_deposed; }
+  bool is_idle() const noexcept { return turns_.is_idle() && pending_.empty(); }
+  OperationQueue& turns() noexcept { return turns_; }
+  const OperationQueue& turns() const noexcept { return turns_; }
+  PendingWrites& pending() noexcept { return pending_; }
+  WaitingReads& waiting_reads() noexcept { return waiting_reads_; }
+  void fetch_ahead() const noexcept { pending_.fetch_ahead(); }
+
+  /// Occupies `scope`, a key or kWholePartition, until the latest storage call completes. Then calls `then`.
+  template <typename Result, typename Then>
+  void await(std::string scope, Then then) {
+    turns_.occupy(scope);
+    copy_.storage.await<Result>(
+        [this, scope = std::move(scope), then = std::move(then)](Result result, ReplicaActions& effects) mutable {
+          turns_.continue_with(scope, effects, [&] { then(std::move(result), effects); });
+        });
+  }
+  /// For a storage call that has the whole partition. Calls `then` with its result, at once or later.
+  template <typename Result, typename Then>
+  void when_done(std::optional<Result> result, ReplicaActions& effects, Then then) {
+    result ? then(*std::move(result), effects) : await<Result>({}, std::move(then));
+  }
+
+  /// Stores `changes`, gives them the next number of the history, and sends them to the followers. After an error
+  /// nothing was done. Nullopt means that the storage completes later: call `await_change`. Watchers do not see a
+  /// change without a `cause`.
+  std::optional<StorageWriteResult> make_change(std::span<const StorageChange> changes,
+                                                std::optional<ChangeCause> cause, ReplicaActions& effects,
+                                                std::vector<wire::LastMergedBatch> merges = {});
+  void await_change(std::string_view scope, OperationQueue::Task then = nullptr);
+  /// Call it before a change with puts. Waiting reads count the remaining times of these entries from `time`.
+  void set_time(const ClusterTime& time) noexcept { now_ms_ = upper_bound_ms(time); }
+  void note_written(std::string_view key, Version version_before, ReplicaActions& effects) const {
+    if (copy_.notes_written_keys) effects.written_keys.push_back({std::string(key), version_before});
+  }
+  /// Returns the erase of an entry that has expired or is evicted, and notes its key.
+  StorageChange end_of(std::string_view key, const StoredEntry& entry, ReplicaActions& effects) const;
+
+  void commit_what_is_acknowledged(ReplicaActions& effects);
+  /// Reports success when all changes that are numbered so far are committed.
+  void answer_when_committed(DoneHandler handler, ReplicaActions& effects);
+  /// Fails all answers that wait for a commit; see `PendingWrites::fail`.
+  void fail_pending(ReplicaActions& effects);
+
+ private:
+  /// `is_stored`: this node's storage has the changes, and has synced them if it is durable. Otherwise the result is
+  /// their ticket in `stored_`.
+  UnsyncedChanges::Ticket number_and_send(std::span<const StorageChange> changes, std::optional<ChangeCause> cause,
+                                          std::vector<wire::LastMergedBatch> merges, bool is_stored,
+                                          ReplicaActions& effects);
+  void await_stored(const UnsyncedChanges::Ticket& ticket);
+  void on_stored(const UnsyncedChanges::Ticket& ticket, const StorageWriteResult& synced, ReplicaActions& effects);
+  /// Answers the reads that wait for one of these changes.
+  void wake_readers(std::span<const StorageChange> changes, ReplicaActions& effects);
+
+  PartitionCopy& copy_;
+  const TermStatus& status_;
+  Followers& followers_;
+  RecordHandler on_record_;
+  OperationQueue turns_;
+  PendingWrites pending_;  ///< empty if no follower is counted and the storage has all changes
+  UnsyncedChanges stored_;
+  WaitingReads waiting_reads_;
+  std::uint64_t now_ms_ = 0;
+};
+
+}  // namespace dht::replica

@@ -1,0 +1,159 @@
+#include "replica/primary/transactions.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/assert.h"
+
+namespace dht::replica {
+
+std::optional<TransactionOutcome> Transactions::transact(std::span<const TransactionStep> steps,
+                                                         const OperationTime& time, TransactionHandler& handler,
+                                                         ReplicaActions& effects) {
+  DHT_ASSERT(sequencer_.status().is_serving());
+  TransactionJob job(steps, time);
+  if (sequencer_.turns().is_free(job.scope())) return read_entries(job, handler, effects);
+  job.run.own_bytes();
+  const std::string scope(job.scope());
+  sequencer_.turns().wait(
+      scope,
+      [this, job = std::move(job), handler = std::move(handler)](ReplicaActions& later) mutable {
+        later.answer(handler, read_entries(job, handler, later));
+      },
+      effects);
+  return std::nullopt;
+}
+
+void Transactions::run_in_turn(std::span<const TransactionStep> steps, const OperationTime& time,
+                               TransactionHandler handler, ReplicaActions& effects) {
+  TransactionJob job(steps, time);
+  effects.answer(handler, read_entries(job, handler, effects));
+}
+
+std::optional<TransactionOutcome> Transactions::read_entries(TransactionJob& job, TransactionHandler& handler,
+                                                             ReplicaActions& effects) {
+  while (!job.is_read()) {
+    const base::TransactionRun::KeyState& state = job.run.keys()[job.next];
+    auto read = state.needs_value ? copy_.storage.get(state.key) : copy_.storage.get_version(state.key);
+    if (!read) {
+      std::string scope(job.scope());
+      job.run.own_bytes();
+      sequencer_.await<StorageReadResult>(std::move(scope), [this, job = std::move(job), handler = std::move(handler)](
+                                                                StorageReadResult late, ReplicaActions& later) mutable {
+        if (late.error) return later.answer(handler, TransactionOutcome{.error = Errc::not_applied});
+        job.take(std::move(late));
+        later.answer(handler, read_entries(job, handler, later));
+      });
+      return std::nullopt;
+    }
+    if (read->error) return TransactionOutcome{.error = Errc::not_applied};
+    job.take(std::move(*read));
+  }
+  return end_entries(job, handler, effects);
+}
+
+std::optional<TransactionOutcome> Transactions::end_entries(TransactionJob& job, TransactionHandler& handler,
+                                                            ReplicaActions& effects) {
+  if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::not_applied};
+  std::vector<StorageChange> erases;
+  for (base::TransactionRun::KeyState& state : job.run.keys()) {
+    if (!state.entry || !expiry_.may_end(*state.entry, job.time.cluster)) continue;
+    erases.push_back(sequencer_.end_of(state.key, *state.entry, effects));
+    state.entry.reset();
+    state.version_before = 0;
+  }
+  if (erases.empty()) return run_steps(job, handler, effects);
+  effects.expired += erases.size();
+  copy_.clock.next();  // a later put must be newer than the erases
+  const auto written = sequencer_.make_change(erases, ChangeCause::expiry, effects);
+  if (written && written->error) return TransactionOutcome{.error = Errc::not_applied};
+  if (written) return run_steps(job, handler, effects);
+  job.run.own_bytes();
+  const std::string_view scope = job.scope();
+  sequencer_.await_change(scope,
+                          [this, job = std::move(job), handler = std::move(handler)](ReplicaActions& later) mutable {
+                            later.answer(handler, run_steps(job, handler, later));
+                          });
+  return std::nullopt;
+}
+
+std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, TransactionHandler& handler,
+                                                          ReplicaActions& effects) {
+  if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::not_applied};
+  expiry_.note_lease(job.time.cluster);
+  const std::error_code error = job.run.run(upper_bound_ms(job.time.cluster), copy_.options.max_value_bytes,
+                                            [&] { return copy_.clock.next(job.time.wall_ms); });
+  TransactionOutcome outcome{error, std::move(job.run.result())};
+  const std::span<const StorageChange> changes = error ? std::span<const StorageChange>() : job.run.changes();
+  if (changes.empty()) return answer_unchanged(job, std::move(outcome), handler);
+  sequencer_.set_time(job.time.cluster);
+  const auto written = sequencer_.make_change(changes, ChangeCause::client, effects);
+  if (written && written->error) return TransactionOutcome{.error = Errc::not_applied};
+  for (const base::TransactionRun::KeyState& state : job.run.keys()) {
+    if (state.is_changed) sequencer_.note_written(state.key, state.version_before, effects);
+  }
+  if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::outcome_unknown};
+  if (written && !sequencer_.pending().contains(copy_.history.seq())) return outcome;
+  sequencer_.pending().hold(copy_.history.seq(), ReplicaActions::Transaction{std::move(handler), std::move(outcome),
+                                                                             true, job.time.cluster.at});
+  if (!written) sequencer_.await_change(job.scope());
+  return std::nullopt;
+}
+
+/// Answers a transaction that changed nothing. The answer depends on the present entries, so it waits for the pending
+/// writes of their keys.
+std::optional<TransactionOutcome> Transactions::answer_unchanged(const TransactionJob& job, TransactionOutcome outcome,
+                                                                 TransactionHandler& handler) {
+  Seq seen = 0;
+  for (const base::TransactionRun::KeyState& state : job.run.keys())
+    seen = std::max(seen, sequencer_.pending().last_of(state.key));
+  if (seen == 0) return outcome;
+  sequencer_.pending().hold(seen, ReplicaActions::Transaction{std::move(handler), std::move(outcome), false});
+  return std::nullopt;
+}
+
+bool Transactions::end_expired(const OperationTime& time, std::size_t most, ReplicaActions& effects) {
+  const auto steady_ms = static_cast<std::uint64_t>(time.cluster.at.since_start / std::chrono::milliseconds(1));
+  sequencer_.waiting_reads().end_reads(steady_ms, [&](std::string_view key, WaitingReads::WaitingRead ended) {
+    ReplicaActions::Read answer{std::move(ended.handler), {.error = Errc::unchanged}};
+    // The answer may depend on a pending write, which could still be lost.
+    if (const Seq seen = sequencer_.pending().last_of(key); seen != 0)
+      return sequencer_.pending().hold(seen, std::move(answer));
+    effects.reads.push_back(std::move(answer));
+  });
+  // If operations wait for the storage, try again later: a scan for expired entries would delay them further.
+  if (!sequencer_.status().is_serving() || !sequencer_.turns().is_idle()) return false;
+  expiry_.note_lease(time.cluster);
+  // During the grace most expired entries must stay. Check only overdue entries, and then the keys of waiting reads;
+  // `may_end` decides.
+  const bool is_in_grace = expiry_.is_in_grace(time.cluster.at);
+  const std::uint64_t up_to_ms = is_in_grace ? expiry_.overdue_up_to_ms(time.cluster) : time.cluster.now_ms;
+  if (copy_.storage.next_expiry_ms() > up_to_ms) {
+    if (is_in_grace) end_keys(sequencer_.waiting_reads().keys(SIZE_MAX), time, effects);
+    return false;
+  }
+  const auto end_scanned = [this, time](const StorageScanResult& scanned, ReplicaActions& later) {
+    std::vector<std::string> keys;
+    for (const ScannedEntry& expired : scanned.chunk.entries)
+      keys.push_back(expired.key);
+    end_keys(keys, time, later);
+  };
+  auto scanned = copy_.storage.scan_expired(up_to_ms, most);
+  const bool may_have_more = scanned && scanned->chunk.entries.size() == most;
+  sequencer_.when_done(std::move(scanned), effects, end_scanned);
+  return may_have_more;
+}
+
+/// Erases the expired entries among `keys`. A transaction that only reads the keys does this: see `end_entries`.
+void Transactions::end_keys(const std::vector<std::string>& keys, const OperationTime& time, ReplicaActions& effects) {
+  if (keys.empty() || !sequencer_.status().is_serving()) return;
+  std::vector<TransactionStep> steps;
+  for (const std::string& key : keys)
+    steps.push_back({.key = key});
+  run_in_turn(
+      steps, time, [](std::error_code, const TransactionResult&) {}, effects);
+}
+
+}  // namespace dht::replica

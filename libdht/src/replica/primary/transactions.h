@@ -1,0 +1,67 @@
+// Transactions: runs transactions at a primary: reads the entries, ends those that have expired, runs the steps, and
+// stores the changes.
+//
+// A transaction first erases its expired entries, in a separate change, and then checks its conditions. The erases stay
+// even if a condition fails. The answer waits for the erases, because the answer may say that a key is absent. The time
+// is read once for the whole transaction.
+//
+// Thread rule: guarded by the replica's lock.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string_view>
+
+#include "base/transaction_run.h"
+#include "replica/primary/expiry.h"
+
+namespace dht::replica {
+
+struct TransactionJob {
+  TransactionJob(std::span<const TransactionStep> steps, const OperationTime& at) : run(steps), time(at) {}
+
+  base::TransactionRun run;
+  OperationTime time;
+  std::size_t next = 0;  ///< index of the key whose entry is read next
+
+  /// What the transaction occupies in the queue. A transaction on several keys needs the whole partition: otherwise two
+  /// of them could wait for each other.
+  std::string_view scope() const noexcept { return run.keys().size() == 1 ? run.keys().front().key : kWholePartition; }
+  bool is_read() const noexcept { return next == run.keys().size() || run.has_read_too_much(); }
+  void take(StorageReadResult read) noexcept { run.set_entry(next++, std::move(read.entry)); }
+};
+
+class Transactions {
+ public:
+  Transactions(PartitionCopy& copy, Sequencer& sequencer, Expiry& expiry) noexcept
+      : copy_(copy), sequencer_(sequencer), expiry_(expiry) {}
+
+  /// Answers like the calls of KeyOperations. All keys of `steps`, of which there is at least one, must be in this
+  /// partition.
+  std::optional<TransactionOutcome> transact(std::span<const TransactionStep> steps, const OperationTime& time,
+                                             TransactionHandler& handler, ReplicaActions& effects);
+  /// For an operation that already has the turn of the keys. Answers through `effects`.
+  void run_in_turn(std::span<const TransactionStep> steps, const OperationTime& time, TransactionHandler handler,
+                   ReplicaActions& effects);
+  /// Ends up to `most` entries that have expired, and reads that have waited long enough. Call it regularly. Returns
+  /// true if more entries may have expired.
+  bool end_expired(const OperationTime& time, std::size_t most, ReplicaActions& effects);
+
+ private:
+  std::optional<TransactionOutcome> read_entries(TransactionJob& job, TransactionHandler& handler,
+                                                 ReplicaActions& effects);
+  std::optional<TransactionOutcome> end_entries(TransactionJob& job, TransactionHandler& handler,
+                                                ReplicaActions& effects);
+  std::optional<TransactionOutcome> run_steps(TransactionJob& job, TransactionHandler& handler,
+                                              ReplicaActions& effects);
+  std::optional<TransactionOutcome> answer_unchanged(const TransactionJob& job, TransactionOutcome outcome,
+                                                     TransactionHandler& handler);
+  void end_keys(const std::vector<std::string>& keys, const OperationTime& time, ReplicaActions& effects);
+
+  PartitionCopy& copy_;
+  Sequencer& sequencer_;
+  Expiry& expiry_;
+};
+
+}  // namespace dht::replica

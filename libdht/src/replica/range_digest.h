@@ -1,0 +1,35 @@
+// Digest: the digest of a range of entries, by which two copies are compared. It covers all parts of the entries.
+//
+// Thread rule: plain values.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include <dht/storage.h>
+
+#include "base/sip_hash.h"
+
+namespace dht::replica {
+
+class Digest {
+ public:
+  Digest() noexcept : hash_(kKey0, kKey1) {}
+  void add(std::string_view key, const StoredEntry& entry) noexcept {
+    hash_.add(std::uint64_t{key.size()});
+    hash_.add(key);
+    hash_.add(entry.version);
+    hash_.add(entry.copy_of.value);
+    hash_.add(entry.expires_at_ms);
+    hash_.add(std::uint64_t{entry.value.view().size()});
+    hash_.add(entry.value.view());
+  }
+  std::uint64_t finish() noexcept { return hash_.finish(); }
+
+ private:
+  static constexpr std::uint64_t kKey0 = 0x6c69626468742d31U;
+  static constexpr std::uint64_t kKey1 = 0x72616e6765733031U;
+  base::SipHash hash_;
+};
+
+}  // namespace dht::replica

@@ -1,0 +1,61 @@
+// Merge and DropCopies: the requests of a joining node. Their replies have no fields. See kind.h.
+#pragma once
+
+#include <variant>
+
+#include "request/kind.h"
+
+namespace dht::request {
+
+struct Merge {
+  static constexpr Traits kTraits{MessageType::merge, MessageType::done_reply, Traits::Origin::join};
+  using Result = std::monostate;
+
+  wire::MergeBatch batch{};
+
+  static Facts facts() { return {Effect::idempotent}; }
+
+  void put(auto& out) const {
+    out.put(batch.joiner.value);
+    out.put(batch.from.value);
+    out.put(batch.number);
+    out.put(static_cast<std::uint32_t>(batch.changes.size()));
+    for (const wire::Change& change : batch.changes)
+      wire::put(out, wire::view_of(change));
+    out.put(batch.by);
+  }
+  static Merge read(FixedReader& in) {
+    wire::MergeBatch batch{{in.get<std::uint64_t>()}, {in.get<std::uint64_t>()}, in.get<std::uint64_t>()};
+    batch.changes.resize(wire::get_change_count(in));
+    for (wire::Change& change : batch.changes)
+      change = wire::owned(wire::get_change(in));
+    batch.by = in.get<Revision>();
+    return {std::move(batch)};
+  }
+  static void put_result(auto& /*out*/, Result /*none*/) {}
+  static Result read_result(FixedReader& /*in*/) { return {}; }
+
+  void run(auto& primary, Duration /*wait*/, auto& handler) { primary.merge(std::move(batch), std::move(handler)); }
+};
+
+struct DropCopies {
+  static constexpr Traits kTraits{MessageType::drop_copies, MessageType::done_reply, Traits::Origin::join};
+  using Result = std::monostate;
+
+  ClusterId cluster{};
+
+  static Facts facts() { return {Effect::idempotent}; }
+
+  void put(auto& out) const { out.put(cluster.value); }
+  static DropCopies read(FixedReader& in) {
+    const ClusterId cluster{in.get<std::uint64_t>()};
+    if (!cluster) in.fail();
+    return {cluster};
+  }
+  static void put_result(auto& /*out*/, Result /*none*/) {}
+  static Result read_result(FixedReader& /*in*/) { return {}; }
+
+  void run(auto& primary, Duration /*wait*/, auto& handler) { primary.drop_copies(cluster, std::move(handler)); }
+};
+
+}  // namespace dht::request

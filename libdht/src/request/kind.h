@@ -1,0 +1,106 @@
+// What a kind of request consists of. A kind is a struct with the fields of the request, and with:
+//
+//   kTraits, facts()         how nodes and clients treat the request, and whether it may be repeated
+//   Result                   what its handler gets; `Result{}` after an error
+//   put, read                the bytes of the request after its header (libdht/doc/internals/wire_format.md)
+//   put_result, read_result  the bytes of the reply after its header
+//   for_each_view            if it borrows bytes: lets a waiting request replace them by copies
+//   run                      for PeerKinds: runs it on a node::Primary. It returns the outcome, or takes the handler
+//   start                    for ClientKinds: begins it on a Table
+//
+// Thread rule: plain values. A decoded request borrows the bytes that were decoded.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <dht/table.h>
+
+#include "wire/data_codec.h"
+
+namespace dht::request {
+
+using wire::FixedReader;
+using wire::MessageType;
+
+struct Traits {
+  /// Only requests of clients count for the limit of memory. Those of watches wait most of the time.
+  enum class Origin : std::uint8_t { client, join, watch };
+  /// A request for a `fixed_partition` names places of one cluster, and cannot go on in another one. A request for a
+  /// `node` never goes to another node.
+  enum class Target : std::uint8_t { primary, fixed_partition, node };
+
+  MessageType type{};
+  MessageType reply_type{};
+  Origin origin = Origin::client;
+  Target target = Target::primary;
+};
+
+enum class Effect : std::uint8_t {
+  reads,       ///< may be repeated, and is tried again after Errc::not_applied
+  idempotent,  ///< may be repeated, because it takes effect once
+  writes,      ///< is sent again only if it has certainly not been applied
+};
+
+/// Names a client's request in the server's metrics.
+enum class Label : std::uint8_t { get, wait, put, erase, transact, list, watch, publish, subscribe, receive };
+
+struct Facts {
+  Effect effect = Effect::reads;
+  Label label{};
+  std::string_view key{};  ///< selects the primary; empty if the sender names the partition
+  bool waits_for_change = false;
+  bool needs_protocol_3 = false;
+};
+
+template <typename Kind>
+using Handler = Function<void(std::error_code, typename Kind::Result)>;
+
+template <typename Kind>
+struct Request {
+  wire::RequestHeader header{};
+  Kind body{};
+};
+
+template <typename Kind>
+struct Reply {
+  wire::ReplyHeader header{};
+  typename Kind::Result result{};
+};
+
+/// The result is valid until this thread encodes another request.
+template <typename Kind>
+std::string_view encode_request(const wire::RequestHeader& header, const Kind& request) {
+  return wire::encode_fixed_briefly([&](auto& out) {
+    wire::put(out, header);
+    request.put(out);
+  });
+}
+
+/// The result is valid until this thread encodes another reply.
+template <typename Kind>
+std::string_view encode_reply(const wire::ReplyHeader& header, const typename Kind::Result& result) {
+  return wire::encode_fixed_briefly([&](auto& out) {
+    wire::put(out, header);
+    Kind::put_result(out, result);
+  });
+}
+
+// These return nullopt if the bytes are not exactly one valid message.
+
+template <typename Kind>
+std::optional<Request<Kind>> decode_request(std::string_view bytes) {
+  FixedReader in(bytes);
+  return wire::checked(Request<Kind>{wire::get_request_header(in), Kind::read(in)}, in);
+}
+
+template <typename Kind>
+std::optional<Reply<Kind>> decode_reply(std::string_view bytes) {
+  FixedReader in(bytes);
+  return wire::checked(Reply<Kind>{wire::get_reply_header(in), Kind::read_result(in)}, in);
+}
+
+}  // namespace dht::request
