@@ -9,7 +9,7 @@ namespace dht::request {
 
 template <typename Kind>
 std::string encode(const Request<Kind>& message) {
-  return std::string(encode_request(message.header, message.body));
+  return encode_request(message.header, message.body);
 }
 
 template <typename Kind>

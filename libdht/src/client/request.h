@@ -68,7 +68,7 @@ template <typename Kind>
 Request make_request(const Kind& kind, std::chrono::milliseconds time, request::Handler<Kind> handler) {
   const request::Facts facts = kind.facts();
   return {.type = Kind::kTraits.type,
-          .payload = std::string(request::encode_request({}, kind)),
+          .payload = request::encode_request({}, kind),
           .key = std::string(facts.key),
           .time = time,
           .may_write = facts.effect == request::Effect::writes,

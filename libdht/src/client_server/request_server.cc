@@ -168,7 +168,7 @@ void RequestServer::start(std::uint64_t request, OpenRequest open, Label label, 
     if (host->runs_here() && starting_ != nullptr && starting_request_ == request)
       return reply<Kind>(request, *std::exchange(starting_, nullptr), error, std::move(result));
     // One write may wake many reads, and the host counts their replies only on its own thread.
-    const std::size_t bytes = waits_for_change(label) ? extra_bytes<Kind>(result) : 0;
+    const std::size_t bytes = waits_for_change(label) && !error ? extra_bytes<Kind>(result) : 0;
     if (woken_bytes_.fetch_add(bytes) > kMostWokenBytes && bytes > 0 && label != Label::receive) {
       error = label == Label::watch ? Errc::unchanged : Errc::overloaded;
       result = decltype(result)();

@@ -1,7 +1,6 @@
-// EditFallback: applies a transaction with edits whose primary speaks only protocol version 2, or whose transport
-// does not tell the version. It reads the
-// entries, runs the steps on this node, and writes the changed entries if no other client has changed them. Otherwise
-// the transaction is routed again.
+// EditFallback: applies a transaction with edits if its primary speaks only protocol version 2, or the transport does
+// not tell. It reads the entries, runs the steps on this node, and writes the changed entries if no other client has
+// changed them. Otherwise the transaction is routed again.
 //
 // The caller's operation stays in the table meanwhile, so that it can be cancelled and ends at its deadline. It counts
 // as parked until the write begins.

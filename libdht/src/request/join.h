@@ -35,7 +35,7 @@ struct Merge {
   static void put_result(auto& /*out*/, Result /*none*/) {}
   static Result read_result(FixedReader& /*in*/) { return {}; }
 
-  void run(auto& primary, Duration /*wait*/, auto& handler) { primary.merge(std::move(batch), std::move(handler)); }
+  void run(auto& primary, Duration /*wait*/, auto& handler) { primary.merge(batch, std::move(handler)); }
 };
 
 struct DropCopies {

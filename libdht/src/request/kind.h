@@ -5,6 +5,8 @@
 //   put, read                the bytes of the request after its header (libdht/doc/internals/wire_format.md)
 //   put_result, read_result  the bytes of the reply after its header
 //   for_each_view            if it borrows bytes: lets a waiting request replace them by copies
+//   last_field               optional: a view that nodes send without a copy if it is large
+//   fits                     optional: lets a client refuse a result that does not match the request
 //   run                      for PeerKinds: runs it on a node::Primary. It returns the outcome, or takes the handler
 //   start                    for ClientKinds: begins it on a Table
 //
@@ -53,7 +55,7 @@ struct Facts {
   Label label{};
   std::string_view key{};  ///< selects the primary; empty if the sender names the partition
   bool waits_for_change = false;
-  bool needs_protocol_3 = false;
+  bool needs_protocol_3 = false;  ///< only for Transact: see node/edit_fallback.h
 };
 
 template <typename Kind>
@@ -71,13 +73,18 @@ struct Reply {
   typename Kind::Result result{};
 };
 
-/// The result is valid until this thread encodes another request.
+/// For `wire::encode_fixed` or `wire::encode_fixed_briefly`.
 template <typename Kind>
-std::string_view encode_request(const wire::RequestHeader& header, const Kind& request) {
-  return wire::encode_fixed_briefly([&](auto& out) {
+auto fields_of(const wire::RequestHeader& header, const Kind& request) {
+  return [&header, &request](auto& out) {
     wire::put(out, header);
     request.put(out);
-  });
+  };
+}
+
+template <typename Kind>
+std::string encode_request(const wire::RequestHeader& header, const Kind& request) {
+  return wire::encode_fixed(fields_of(header, request));
 }
 
 /// The result is valid until this thread encodes another reply.

@@ -60,12 +60,12 @@ struct LeavingHost final : RequestHost {
 };
 
 std::pair<MessageType, std::string> get(std::uint64_t request, std::optional<Version> changed_from = {}) {
-  return {MessageType::get, std::string(encode_request({request, 1000}, request::Get{"key", changed_from}))};
+  return {MessageType::get, encode_request({request, 1000}, request::Get{"key", changed_from})};
 }
 
 std::pair<MessageType, std::string> put(std::uint64_t request) {
   return {MessageType::write,
-          std::string(encode_request({request, 1000}, request::Write{{WriteRequest::Kind::put, "key", "value"}}))};
+          encode_request({request, 1000}, request::Write{{WriteRequest::Kind::put, "key", "value"}})};
 }
 
 TEST_CASE("a connection serves nothing before its greeting") {

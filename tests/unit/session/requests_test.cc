@@ -113,6 +113,9 @@ TEST_CASE("Forwarder: an edit waits for its connection, and falls back only if t
   const bool is_new = one.transport.protocol == kWatchProtocol;
   CHECK(one.fallbacks == (is_new ? 0 : 1));
   CHECK((answer == std::error_code()) == is_new);
+  handler = [](std::error_code, const TransactionResult&) {};
+  one.session.requests().submit(request::Transact{{&step, 1}}, 5s, handler, {});
+  CHECK(one.fallbacks == (is_new ? 0 : 2));
 }
 
 TEST_CASE("Forwarder: a malformed reply to a write is an unknown outcome") {

@@ -69,8 +69,7 @@ std::error_code Forwarder::send_under_lock(const Destination& way, Operation& op
   if (is_barred(way.peer.node, &PeerRecord::is_cut_off)) return Errc::not_applied;
   if (operation.facts.needs_protocol_3 && way.least_protocol == kBaseProtocol) {
     const std::uint16_t protocol = parts_.transport.protocol_of(way.peer, Lane::request);
-    if (protocol == 0 && !std::exchange(operation.has_probed, true))
-      return std::make_error_code(std::errc::not_connected);
+    if (protocol != 0 || operation.has_probed) is_protocol_untold_ = protocol == 0;
     if (protocol <= kBaseProtocol) return Errc::incompatible;
   }
   const wire::RequestHeader header{operation.id, milliseconds_left(way.now, operation.deadline), operation.partition,
@@ -94,8 +93,7 @@ void Forwarder::set_cut_off_peers(const std::set<NodeId>& peers) {
 }
 
 void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_code error) {
-  if (error == std::errc::not_connected) return probe_for(id, way);
-  if (error == Errc::incompatible) return parts_.host.run_edit_fallback(id);
+  if (error == Errc::incompatible && divert_edit(way, id)) return;
   if (error != Errc::unreachable) {
     if (auto operation = parts_.operations.take(id)) operation->fail(error);
     return;
@@ -108,17 +106,22 @@ void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_co
   retries_.add(id);
 }
 
-void Forwarder::probe_for(OperationId id, const Destination& way) {
+bool Forwarder::divert_edit(const Destination& way, OperationId id) {
+  const bool may_be_new =
+      !is_protocol_untold_ && parts_.transport.protocol_of(way.peer, Lane::request) != kBaseProtocol;
+  bool is_edit = false;
   OperationPtr probe;
-  parts_.operations.visit(id, [&](const Operation& waiting) {
+  parts_.operations.visit(id, [&](Operation& waiting) {
+    is_edit = waiting.facts.needs_protocol_3 && waiting.traits.type == wire::MessageType::transact;
+    if (!is_edit || !may_be_new || std::exchange(waiting.has_probed, true)) return;
     const TransactionStep look{.key = waiting.facts.key};
-    probe = make_operation(
-        request::Transact{{&look, 1}},
-        [&host = parts_.host, id](std::error_code, const TransactionResult&) { host.route_in_current_session(id); },
-        parts_.operations.next_id(), waiting.deadline, waiting.partition);
+    const auto go_on = [&host = parts_.host, id](auto...) { host.route_in_current_session(id); };
+    probe = make_operation(request::Transact{{&look, 1}}, go_on, parts_.operations.next_id(), waiting.deadline,
+                           waiting.partition);
     probe->in_cluster = waiting.in_cluster;
   });
-  if (probe) add_and_send(way, probe);
+  if (is_edit) probe ? static_cast<void>(add_and_send(way, probe)) : parts_.host.run_edit_fallback(id);
+  return is_edit;
 }
 
 void Forwarder::note_failed_connection(NodeId node) {

@@ -80,8 +80,9 @@ class Forwarder {
   /// Call this under the operation table's lock: `on_broken` must find every operation that was sent over a connection.
   std::error_code send_under_lock(const Destination& way, Operation& operation);
   void end_unsent(const Destination& way, OperationId id, std::error_code error);
-  /// Opens the connection with a read, to learn the primary's protocol. Then the operation is routed again.
-  void probe_for(OperationId id, const Destination& way);
+  /// Passes an edit to the EditFallback. But if the primary's protocol is not known, first opens the connection with a
+  /// read, and routes the edit again. Returns false if the operation is no edit.
+  bool divert_edit(const Destination& way, OperationId id);
   OperationId on_wrong_node(const wire::ReplyHeader& header);
   /// True if the peer's record has this mark.
   bool is_barred(NodeId node, bool PeerRecord::*mark) const;
@@ -93,6 +94,7 @@ class Forwarder {
   RetryList& retries_;
   /// Connections that have brought a reply, by their id modulo the size. Used under the operation table's lock.
   std::array<ConnectionId, 64> answering_{};
+  std::atomic<bool> is_protocol_untold_ = false;  ///< by the transport, even after a probe
   std::atomic<bool> has_barred_peers_ = false;
   mutable base::Mutex mutex_;  ///< no other lock is taken under it
   std::map<NodeId, PeerRecord> peers_ DHT_GUARDED_BY(mutex_);

@@ -61,7 +61,7 @@ struct Operation : DeadlineWheel::Link {
   State state = State::parked;
   ClusterId in_cluster{};     ///< the cluster of the session that handles it
   PartitionId partition = 0;  ///< for an operation with a key the router sets it
-  bool has_probed = false;    ///< see `Forwarder::probe_for`
+  bool has_probed = false;    ///< see `Forwarder::divert_edit`
 
   // In the state `sent`.
   NodeId sent_to{};

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -21,8 +22,8 @@ class RequestOperation final : public Operation {
     if (keeps_request) request_ = std::move(request);
     if constexpr (requires(void (*visit)(std::string_view&)) { request_.for_each_view(visit); }) {
       if (keeps_request) own_bytes();
-      facts.key = request_.facts().key;
     }
+    if (!facts.key.empty()) facts.key = request_.facts().key;
   }
 
   /// The handler for an answer of this node's replica. A read that was not carried out is tried again, in the session
@@ -55,11 +56,14 @@ class RequestOperation final : public Operation {
                               {kType, wire::with_size_of(rest.bytes, encode_request(header, front)), &rest});
       }
     }
-    return transport.send(peer, Lane::request, {kType, encode_request(header, request_)});
+    if constexpr (Kind::kTraits.origin == request::Traits::Origin::join)  // no thread should keep a batch's buffer
+      return transport.send(peer, Lane::request, {kType, encode_request(header, request_)});
+    return transport.send(peer, Lane::request, {kType, wire::encode_fixed_briefly(fields_of(header, request_))});
   }
   std::size_t request_bytes() const override {
     wire::EncodedSize counter;
     request_.put(counter);
+    if constexpr (requires { request_.owned; }) return counter.size() + std::span(request_.owned).size_bytes();
     return counter.size();
   }
 
