@@ -1,6 +1,5 @@
 #include "node/edit_fallback.h"
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>

@@ -98,23 +98,11 @@ void Node::Impl::stop() {
 }
 
 Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
-  const node::SessionParts parts{id_,
-                                 *this,
-                                 strand_,
-                                 *parts_.transport,
-                                 *parts_.storage,
-                                 drops_,
-                                 *parts_.partitioner,
-                                 *membership_,
-                                 operations_,
-                                 memory_,
-                                 *request_memory_,
-                                 metrics_,
-                                 options_.log,
-                                 view_,
-                                 journal_bytes(),
-                                 options_.max_value_bytes};
-  return std::make_shared<node::ClusterSession>(parts, std::move(map));
+  return std::make_shared<node::ClusterSession>(
+      node::SessionParts{id_, *this, strand_, *parts_.transport, *parts_.storage, drops_, *parts_.partitioner,
+                         *membership_, operations_, memory_, *request_memory_, metrics_, options_.log, view_,
+                         journal_bytes(), options_.max_value_bytes},
+      std::move(map));
 }
 
 Node::Impl::SessionPtr Node::Impl::current() const {
@@ -262,7 +250,8 @@ void Node::Impl::abandon_join(Function<void()> done) {
       given_up = std::exchange(joining_, nullptr);
     }
     // End the join's batches with an error: `retire` would route them to this node's own table.
-    for (const node::OperationPtr& operation : operations_.take_in(given_up->cluster()))
+    const auto is_of_join = [&](const node::Operation& one) { return one.in_cluster == given_up->cluster(); };
+    for (const node::OperationPtr& operation : operations_.take_if(is_of_join))
       operation->fail(Errc::not_applied);
     given_up->retire();
     done();

@@ -136,7 +136,8 @@ void Node::Impl::run_housekeeping() {
   if (joining_) joining_->retry();
   if (former_) {
     former_->retry();
-    if (!needs_former_ && !operations_.has_in(former_->cluster())) forget_former();
+    const auto is_former = [this](const node::Operation& one) { return one.in_cluster == former_->cluster(); };
+    if (!needs_former_ && !operations_.has(is_former)) forget_former();
   }
   broker_->run(membership_->may_serve(now));
   const Instant wake_at = session->tick(now);

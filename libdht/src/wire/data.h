@@ -4,7 +4,6 @@
 // Thread rule: plain values. Views in decoded messages borrow the bytes that were decoded.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>

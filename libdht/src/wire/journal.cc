@@ -1,7 +1,5 @@
 #include "wire/journal.h"
 
-#include <utility>
-
 #include <dht/partitioner.h>
 
 namespace dht::wire {

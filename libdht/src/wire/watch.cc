@@ -1,9 +1,6 @@
 #include "wire/watch.h"
 
-#include <algorithm>
 #include <array>
-#include <chrono>
-#include <utility>
 
 #include "base/crc32c.h"
 #include "codec/fixed.h"

@@ -122,9 +122,8 @@ TEST_CASE("a broken connection affects only the operations that were sent over i
   const OperationId read = add_sent(7, request::Effect::reads);
   const OperationId write = add_sent(7, request::Effect::writes);
   const OperationId elsewhere = add_sent(8, request::Effect::writes);
-  std::vector<OperationId> parked;
-  const auto lost = table.take_sent(
-      7, [](const Operation& operation) { return !operation.is_repeatable(); }, parked);
+  const auto lost = table.take_if([](const Operation& one) { return one.connection == 7 && !one.is_repeatable(); });
+  const std::vector<OperationId> parked = table.park_sent([](const Operation& one) { return one.connection == 7; });
   REQUIRE(lost.size() == 1);
   CHECK(lost[0]->id == write);
   CHECK(parked == std::vector<OperationId>{read});

@@ -131,7 +131,7 @@ void JoinUpload::next_step() {
 void JoinUpload::finish(StatusHandler done) {
   DHT_ASSERT(own_.table().is_paused() && phase_ == Phase::rounds);
   if (!handler_) handler_ = std::move(done);
-  if (operations_.has_in_replica()) {
+  if (operations_.has([](const Operation& one) { return one.state == Operation::State::in_replica; })) {
     // Wait for changes that are still running in the storage: their results must be copied, too.
     drain_timer_ = scheduler_.call_later(kDrainPoll, [this] { finish({}); });
     return;

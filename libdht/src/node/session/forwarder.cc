@@ -198,10 +198,11 @@ void Forwarder::on_broken(ConnectionId connection, std::error_code reason) {
   // A connection that was never established delivered nothing.
   const bool delivered_nothing =
       reason == Errc::unreachable || reason == Errc::incompatible || reason == Errc::access_denied;
-  std::vector<OperationId> again;
-  const std::vector<OperationPtr> unknown = parts_.operations.take_sent(
-      connection, [&](const Operation& operation) { return !delivered_nothing && !operation.is_repeatable(); }, again);
-  for (const OperationId id : again)
+  const std::vector<OperationPtr> unknown = parts_.operations.take_if([&](const Operation& one) {
+    return one.state == Operation::State::sent && one.connection == connection && !delivered_nothing &&
+           !one.is_repeatable();
+  });
+  for (const OperationId id : parts_.operations.park_sent([&](auto& one) { return one.connection == connection; }))
     retries_.add(id);
   for (const OperationPtr& operation : unknown)
     operation->fail(Errc::outcome_unknown);
@@ -222,10 +223,10 @@ void Forwarder::note_changed_members(const ClusterMap& before, const ClusterMap&
 
 void Forwarder::release_reads(const ClusterMap& map) {
   const auto is_lost = [&](const Operation& waiting) {
-    return waiting.traits.target != request::Traits::Target::node && waiting.in_cluster == map.cluster &&
-           map.partitions[waiting.partition].primary != waiting.sent_to;
+    return waiting.is_repeatable() && waiting.traits.target != request::Traits::Target::node &&
+           waiting.in_cluster == map.cluster && map.partitions[waiting.partition].primary != waiting.sent_to;
   };
-  for (const OperationId id : parts_.operations.park_repeatable(is_lost))
+  for (const OperationId id : parts_.operations.park_sent(is_lost))
     retries_.add(id);
 }
 
@@ -239,11 +240,12 @@ void Forwarder::end_writes_to_down_members(Instant now, const std::set<NodeId>& 
     due[node] = now - *record.down_since >= lease * 5 / 4 || excluded.contains(node);
     if (due[node]) record.down_since.reset();
   });
-  for (const auto& [node, ends_all] : due) {
-    const auto is_due = [this, is_over = ends_all](const Operation& write) {
-      return is_over || answering_[write.connection % answering_.size()] == write.connection;
+  for (const auto& member : due) {
+    const auto is_due = [&](const Operation& write) {
+      const bool has_answered = answering_[write.connection % answering_.size()] == write.connection;
+      return write.is_sent_to(member.first) && !write.is_repeatable() && (member.second || has_answered);
     };
-    for (const OperationPtr& write : parts_.operations.take_writes_sent_to(node, is_due))
+    for (const OperationPtr& write : parts_.operations.take_if(is_due))
       write->fail(Errc::outcome_unknown);
   }
 }
@@ -254,7 +256,7 @@ void Forwarder::disconnect_former_members() {
     if (record.former) former.insert(*record.former);
   });
   for (const Peer& peer : former) {
-    if (parts_.operations.has_sent_to(peer.node)) continue;
+    if (parts_.operations.has([&peer](const Operation& one) { return one.is_sent_to(peer.node); })) continue;
     parts_.transport.disconnect(peer);
     const base::Lock lock(mutex_);
     peers_[peer.node].former.reset();

@@ -44,6 +44,7 @@ struct Operation : DeadlineWheel::Link {
 
   /// True if the operation may be sent again even if it may have been carried out.
   bool is_repeatable() const { return facts.effect != request::Effect::writes; }
+  bool is_sent_to(NodeId node) const { return state == State::sent && sent_to == node; }
   bool is_tried_again_after(std::error_code error) const {
     return error && facts.effect == request::Effect::reads && error == Errc::not_applied;
   }

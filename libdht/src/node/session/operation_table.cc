@@ -26,8 +26,7 @@ OperationPtr OperationTable::remove(Operation& operation) {
   return OperationPtr(&operation);
 }
 
-template <typename Wanted>
-std::vector<Operation*> OperationTable::find_all(Wanted is_wanted) const {
+std::vector<Operation*> OperationTable::find_all(const Filter& is_wanted) const {
   std::vector<Operation*> found;
   operations_.for_each([&](OperationId, Operation* operation) {
     if (is_wanted(*operation)) found.push_back(operation);
@@ -37,28 +36,12 @@ std::vector<Operation*> OperationTable::find_all(Wanted is_wanted) const {
   return found;
 }
 
-std::vector<OperationPtr> OperationTable::remove_all(const std::vector<Operation*>& operations) {
+std::vector<OperationPtr> OperationTable::take_if(const Filter& is_wanted) {
+  std::lock_guard lock(mutex_);
   std::vector<OperationPtr> taken;
-  taken.reserve(operations.size());
-  for (Operation* const operation : operations)
+  for (Operation* const operation : find_all(is_wanted))
     taken.push_back(remove(*operation));
   return taken;
-}
-
-std::vector<OperationPtr> OperationTable::take_sent(ConnectionId connection,
-                                                    const std::function<bool(const Operation&)>& lost,
-                                                    std::vector<OperationId>& parked) {
-  std::lock_guard lock(mutex_);
-  std::vector<Operation*> taken = find_all([connection](const Operation& operation) {
-    return operation.state == Operation::State::sent && operation.connection == connection;
-  });
-  std::erase_if(taken, [&](Operation* operation) {
-    if (lost(*operation)) return false;
-    operation->state = Operation::State::parked;
-    parked.push_back(operation->id);
-    return true;
-  });
-  return remove_all(taken);
 }
 
 std::vector<OperationPtr> OperationTable::take_expired(Instant now) {
@@ -72,63 +55,37 @@ std::vector<OperationPtr> OperationTable::take_expired(Instant now) {
   return taken;
 }
 
-std::vector<OperationPtr> OperationTable::take_in(ClusterId cluster) {
-  std::lock_guard lock(mutex_);
-  return remove_all(find_all([cluster](const Operation& operation) { return operation.in_cluster == cluster; }));
-}
-
 std::vector<OperationPtr> OperationTable::take_all(bool close) {
-  std::lock_guard lock(mutex_);
-  closed_ = closed_ || close;
-  return remove_all(find_all([](const Operation&) { return true; }));
+  if (close) {
+    std::lock_guard lock(mutex_);
+    closed_ = true;
+  }
+  return take_if([](const Operation&) { return true; });
 }
 
-bool OperationTable::has_sent_to(NodeId node) const {
-  std::lock_guard lock(mutex_);
-  return !find_all([node](const Operation& operation) {
-            return operation.state == Operation::State::sent && operation.sent_to == node;
-          }).empty();
-}
-
-std::vector<OperationId> OperationTable::park_repeatable(const std::function<bool(const Operation&)>& is_lost) {
+std::vector<OperationId> OperationTable::park_sent(const Filter& is_lost) {
   std::lock_guard lock(mutex_);
   std::vector<OperationId> parked;
-  for (Operation* const operation : find_all([&](const Operation& waiting) {
-         return waiting.is_repeatable() && waiting.state == Operation::State::sent && is_lost(waiting);
-       })) {
+  for (Operation* const operation : find_all(is_lost)) {
+    if (operation->state != Operation::State::sent) continue;
     operation->state = Operation::State::parked;
     parked.push_back(operation->id);
   }
   return parked;
 }
 
-std::vector<OperationPtr> OperationTable::take_writes_sent_to(NodeId node,
-                                                              const std::function<bool(const Operation&)>& is_due) {
-  std::lock_guard lock(mutex_);
-  return remove_all(find_all([&](const Operation& operation) {
-    return operation.state == Operation::State::sent && operation.sent_to == node && !operation.is_repeatable() &&
-           is_due(operation);
-  }));
-}
-
 void OperationTable::add_nodes_awaited_since(Instant time, std::set<NodeId>& nodes) const {
   if (size() == 0) return;
   std::lock_guard lock(mutex_);
   operations_.for_each([&](OperationId, const Operation* operation) {
-    const bool may_wait = operation->facts.waits_for_change;
-    if (operation->state == Operation::State::sent && !may_wait && operation->sent_at <= time)
+    if (operation->state == Operation::State::sent && !operation->facts.waits_for_change && operation->sent_at <= time)
       nodes.insert(operation->sent_to);
   });
 }
 
-bool OperationTable::has_in_replica() const {
+bool OperationTable::has(const Filter& is_wanted) const {
   std::lock_guard lock(mutex_);
-  return !find_all([](const Operation& operation) { return operation.state == Operation::State::in_replica; }).empty();
-}
-
-bool OperationTable::has_in(ClusterId cluster) const {
-  std::lock_guard lock(mutex_);
-  return !find_all([cluster](const Operation& operation) { return operation.in_cluster == cluster; }).empty();
+  return !find_all(is_wanted).empty();
 }
 
 }  // namespace dht::node

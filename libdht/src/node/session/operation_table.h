@@ -22,6 +22,8 @@ namespace dht::node {
 
 class OperationTable {
  public:
+  using Filter = std::function<bool(const Operation&)>;
+
   OperationTable() = default;
   OperationTable(const OperationTable&) = delete;
   OperationTable& operator=(const OperationTable&) = delete;
@@ -60,28 +62,18 @@ class OperationTable {
     visitor(**found);
     return true;
   }
-  /// Call this when `connection` has broken. Of the operations sent over it, removes and returns those for which `lost`
-  /// is true. Parks the others, and adds their ids to `parked`.
-  std::vector<OperationPtr> take_sent(ConnectionId connection, const std::function<bool(const Operation&)>& lost,
-                                      std::vector<OperationId>& parked);
   /// Removes and returns the operations whose deadline has passed, in the order of their deadlines.
   std::vector<OperationPtr> take_expired(Instant now);
-  /// Removes and returns the operations of one cluster.
-  std::vector<OperationPtr> take_in(ClusterId cluster);
+  /// Removes and returns the wanted operations, oldest first.
+  std::vector<OperationPtr> take_if(const Filter& is_wanted);
   /// Removes and returns all operations. If `close` is true, no operation can be added afterwards.
   std::vector<OperationPtr> take_all(bool close);
-  /// Parks the operations that were sent and may be sent again, if `is_lost` is true for them. Returns their ids.
-  std::vector<OperationId> park_repeatable(const std::function<bool(const Operation&)>& is_lost);
-  /// Removes and returns the writes that were sent to `node`, and for which `is_due` is true.
-  std::vector<OperationPtr> take_writes_sent_to(NodeId node, const std::function<bool(const Operation&)>& is_due);
+  /// Parks the operations that were sent, if `is_lost` is true for them. Returns their ids.
+  std::vector<OperationId> park_sent(const Filter& is_lost);
   /// Adds the nodes that owe an answer to an operation sent at `time` or earlier, except to a read that waits for a
   /// change.
   void add_nodes_awaited_since(Instant time, std::set<NodeId>& nodes) const;
-
-  bool has_sent_to(NodeId node) const;
-  bool has_in_replica() const;
-  /// True if the table has an operation of this cluster.
-  bool has_in(ClusterId cluster) const;
+  bool has(const Filter& is_wanted) const;
   /// Does not count operations for which `is_background` is true.
   std::size_t size() const noexcept { return size_.load(std::memory_order_relaxed); }
 
@@ -91,10 +83,7 @@ class OperationTable {
 
   Operation& insert(OperationPtr& operation);
   OperationPtr remove(Operation& operation);
-  /// Returns the operations for which `is_wanted(operation)` is true, oldest first.
-  template <typename Wanted>
-  std::vector<Operation*> find_all(Wanted is_wanted) const;
-  std::vector<OperationPtr> remove_all(const std::vector<Operation*>& operations);
+  std::vector<Operation*> find_all(const Filter& is_wanted) const;
 
   mutable std::mutex mutex_;
   base::IdMap<Operation*, kMostKept> operations_;  ///< owned by this table

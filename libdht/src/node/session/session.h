@@ -7,7 +7,6 @@
 
 #include <memory>
 #include <set>
-#include <vector>
 
 #include "node/session/copy_sender.h"
 #include "node/session/evictor.h"

@@ -113,7 +113,7 @@ void PrimaryRole::check_drained(ReplicaActions& effects) {
 
 void PrimaryRole::send_readers_back(ReplicaActions& effects) {
   polls_.send_back(effects);
-  for (const std::string& key : sequencer_.waiting_reads().keys(SIZE_MAX)) {
+  for (const std::string& key : sequencer_.waiting_reads().keys()) {
     for (WaitingReads::WaitingRead& read : sequencer_.waiting_reads().take(key))
       effects.reads.push_back({std::move(read.handler), {.error = Errc::not_applied}});
   }

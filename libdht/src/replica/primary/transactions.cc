@@ -131,7 +131,7 @@ bool Transactions::end_expired(const OperationTime& time, std::size_t most, Repl
   const bool is_in_grace = expiry_.is_in_grace(time.cluster.at);
   const std::uint64_t up_to_ms = is_in_grace ? expiry_.overdue_up_to_ms(time.cluster) : time.cluster.now_ms;
   if (copy_.storage.next_expiry_ms() > up_to_ms) {
-    if (is_in_grace) end_keys(sequencer_.waiting_reads().keys(SIZE_MAX), time, effects);
+    if (is_in_grace) end_keys(sequencer_.waiting_reads().keys(), time, effects);
     return false;
   }
   const auto end_scanned = [this, time](const StorageScanResult& scanned, ReplicaActions& later) {

@@ -52,13 +52,10 @@ class WaitingReads {
       at = at->second.empty() ? reads_.erase(at) : std::next(at);
     }
   }
-  /// Up to `most` keys that reads wait for.
-  std::vector<std::string> keys(std::size_t most) const {
+  std::vector<std::string> keys() const {
     std::vector<std::string> keys;
-    for (const auto& [key, reads] : reads_) {
-      if (keys.size() == most) break;
+    for (const auto& [key, reads] : reads_)
       keys.push_back(key);
-    }
     return keys;
   }
 
