@@ -125,5 +125,19 @@ TEST_CASE("Replica: a read that returns to a former primary fails, and the next 
   CHECK(host.get("a")->outcome.entry.value().value.view() == "1");
 }
 
+TEST_CASE("Replica: a write that has read its entry before a deposition is not applied in a later term") {
+  Host host;
+  host.serve(1);
+  host.disk.slow = host.disk.early_effect = true;
+  const auto write = host.put("a", "1", Precondition::absent());
+  host.back_up({.epoch = 2, .primary_term = 2});
+  host.serve(3);
+  CHECK_FALSE(host.replica().is_serving());
+  host.disk.complete_all();
+  CHECK(write->error() == Errc::not_applied);
+  CHECK(host.replica().is_serving());
+  CHECK(host.entries().empty());
+}
+
 }  // namespace
 }  // namespace dht::replica::roles_test

@@ -17,13 +17,14 @@ void PrimaryRole::fetch_ahead(unsigned step) const noexcept {
 }
 
 void PrimaryRole::take_over(const PartitionRecord& record) {
-  status_ = {};
+  status_ = {.is_deposed = status_.is_deposed};
   followers_.clear();  // acknowledgements of an earlier term do not count, even if this node was primary
   to_activate_ = record;
 }
 
 void PrimaryRole::activate(ReplicaActions& effects) {
   const PartitionRecord record = *std::exchange(to_activate_, std::nullopt);
+  status_.is_deposed = false;
   copy_.history.begin_term(record.primary_term);
   copy_.journal.begin_term(record.floor);
   copy_.is_complete = true;

@@ -48,7 +48,8 @@ class PrimaryRole {
 
   /// Enters the term of `record`. Call `activate` when the copy has applied all pieces of its former primary.
   void take_over(const PartitionRecord& record);
-  bool awaits_activation() const noexcept { return to_activate_.has_value(); }
+  /// Operations from before a deposition must fail first: what they have read may be outdated.
+  bool awaits_activation() const noexcept { return to_activate_ && !(status_.is_deposed && waits_for_storage()); }
   void activate(ReplicaActions& effects);
   /// Takes the followers from a newer map with the same primary. Writes no longer wait for those that it lacks.
   void configure(const PartitionRecord& record, ReplicaActions& effects);
