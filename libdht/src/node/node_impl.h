@@ -134,8 +134,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
                     options_.max_memory_bytes == 0 ? UINT64_MAX : options_.max_memory_bytes / 10);
   }
   Instant deadline_after(std::chrono::milliseconds time) const { return strand_.now() + std::min(time, kLongestTime); }
-  std::error_code check_node() const;
-  std::error_code check_request(std::string_view key) const;
+  std::error_code check_node(std::error_code own = {}) const;
   std::error_code check_transaction(std::span<const TransactionStep> steps) const;
   struct ListCall;
   void ask_next_partition(const std::shared_ptr<ListCall>& call);

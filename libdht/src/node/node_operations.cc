@@ -20,25 +20,21 @@ constexpr Duration kEvictionInterval = std::chrono::milliseconds(10);
 
 // Each check returns the reason to refuse a new request, or no error.
 
-std::error_code Node::Impl::check_node() const {
+/// The state of the node counts before `own`, the fault of the request.
+std::error_code Node::Impl::check_node(std::error_code own) const {
   if (has_failed_) return Errc::stopped;
   if (!has_cluster_) return Errc::no_cluster;
   if (operations_.size() >= options_.max_requests_in_flight) return Errc::overloaded;
-  return {};
-}
-
-std::error_code Node::Impl::check_request(std::string_view key) const {
-  const std::error_code error = check_node();
-  return error ? error : base::check_key(key, options_.max_key_bytes);
+  return own;
 }
 
 OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, GetHandler handler) {
   return current()->requests().submit(request::Get{key, options.changed_from}, options.deadline, handler,
-                                      check_request(key));
+                                      check_node(base::check_key(key, options_.max_key_bytes)));
 }
 
 OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
-  std::error_code error = check_request(request.key);
+  std::error_code error = check_node(base::check_key(request.key, options_.max_key_bytes));
   if (!error && request.value.size() > options_.max_value_bytes) error = Errc::too_large;
   if (!error && !options.ttl.is_valid()) error = Errc::invalid_argument;
   return current()->requests().submit(request::Write{request, options.precondition, options.ttl}, options.deadline,
@@ -58,9 +54,8 @@ std::error_code Node::Impl::check_transaction(std::span<const TransactionStep> s
 
 OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                                  TransactionHandler handler) {
-  const std::error_code error = check_node();
-  return current()->requests().submit(request::Transact{steps}, options.deadline, handler,
-                                      error ? error : check_transaction(steps));
+  const std::error_code error = check_node(check_transaction(steps));
+  return current()->requests().submit(request::Transact{steps}, options.deadline, handler, error);
 }
 
 struct Node::Impl::ListCall {

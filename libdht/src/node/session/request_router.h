@@ -67,9 +67,9 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
   }
   time = std::min(time, kLongestTime);
   const OperationId id = operations_.next_id();
-  const request::Facts facts = request.facts();
-  const PartitionId partition = refusal ? 0 : table_.partition_of(facts.key);
+  const PartitionId partition = refusal ? 0 : table_.partition_of(request.facts().key);
   const auto make = [&](Operation::State state) -> OperationPtr {
+    const request::Facts facts = request.facts();
     // A write that this node's replica has taken is never sent again.
     const bool may_run_again = state == Operation::State::parked || facts.effect != request::Effect::writes;
     auto operation = std::make_unique<RequestOperation<Kind>>(request, std::move(handler), !refusal && may_run_again);

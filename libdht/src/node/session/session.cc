@@ -77,7 +77,10 @@ void ClusterSession::before_unlock(PartitionSlot& slot, ReplicaActions& effects)
 }
 
 void ClusterSession::after_unlock(ReplicaActions& effects) {
-  add_to_metrics(effects);
+  if (effects.expired != 0) parts_.metrics.expired += effects.expired;
+  if (effects.evicted != 0) parts_.metrics.evicted += effects.evicted;
+  if (effects.copied_bytes != 0) parts_.metrics.copied_bytes += effects.copied_bytes;
+  if (!effects.writes.empty() || !effects.transactions.empty()) measure_waits(effects);
   evictor_.keep_up();
   if (table_.journal_budget().is_tight()) parts_.host.wake_housekeeping();
   for (auto& read : effects.reads)
@@ -103,17 +106,13 @@ void ClusterSession::after_unlock(ReplicaActions& effects) {
   }
 }
 
-void ClusterSession::add_to_metrics(const ReplicaActions& effects) {
-  NodeMetrics& metrics = parts_.metrics;
-  if (effects.expired != 0) metrics.expired += effects.expired;
-  if (effects.evicted != 0) metrics.evicted += effects.evicted;
-  if (effects.copied_bytes != 0) metrics.copied_bytes += effects.copied_bytes;
+void ClusterSession::measure_waits(const ReplicaActions& effects) {
   std::optional<Instant> now;
   const auto add_waits = [&](const auto& answers) {
     for (const auto& answered : answers) {
       if (!answered.waited_since) continue;
       if (!now) now = parts_.scheduler.now();
-      metrics.replication_wait.add(*now - *answered.waited_since);
+      parts_.metrics.replication_wait.add(*now - *answered.waited_since);
     }
   };
   add_waits(effects.writes);

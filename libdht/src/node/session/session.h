@@ -102,7 +102,7 @@ class ClusterSession final : private EffectRunner {
   void before_unlock(PartitionSlot& slot, ReplicaActions& effects) override;
   void after_unlock(ReplicaActions& effects) override;
   void rerun(Parked parked) override;
-  void add_to_metrics(const ReplicaActions& effects);
+  void measure_waits(const ReplicaActions& effects);
   void close_malformed(const LinkInfo& from, std::string_view what);
   /// Logs how many conflicts in joins could not be decided for certain, because a clock was wrong. Does nothing while
   /// their number still grows.
