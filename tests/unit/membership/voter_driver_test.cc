@@ -1,6 +1,7 @@
 // VoterDriver, a node as a voter: which leader it confirms, and when it takes part in an election.
 #include "membership/drivers/voter_driver.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -184,6 +185,22 @@ TEST_CASE("only a voter that accepts an election tells how long ago it last said
   CHECK(bench.accept(true, VoterBench::map_of(4, 12)).confirmed_ms_ago == 1234);
   bench.pass(milliseconds(70));
   CHECK(bench.accept(true, VoterBench::map_of(4, 12)).confirmed_ms_ago == 70);
+}
+
+TEST_CASE("a leaving voter stands for election two leases after a healthy one") {
+  VoterBench bench;
+  ClusterMap map = *VoterBench::map_of(1, 10);
+  std::ranges::find(map.nodes, kVoter, &NodeRecord::id)->state = NodeState::leaving;
+  bench.member.become(std::make_shared<const ClusterMap>(map));
+  bench.seat.enter(bench.member.map(), agreement::newcomer_to(map));
+  const auto has_stood_after = [&bench](Duration time) {
+    bench.pass(time);
+    bench.seat.on_tick({});
+    bench.pass(milliseconds(1));
+    return bench.answer(bench.call(CallKind::confirm, NodeId{1})).reply.value().promised.node == kVoter;
+  };
+  CHECK_FALSE(has_stood_after(milliseconds(2900)));
+  CHECK(has_stood_after(milliseconds(400)));
 }
 
 }  // namespace dht::testing

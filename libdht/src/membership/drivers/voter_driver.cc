@@ -188,6 +188,8 @@ void VoterDriver::on_tick(Duration delay) {
   const Instant now = member_.scheduler().now();
   const bool leads = map->leader == member_.id() && !member_.names_former_process(*map);
   if (standing_in_ || leads || !may_lead(*map, member_.id())) return;
+  // A leaving voter stands only to learn a newer map. It goes last, because each attempt makes the others wait again.
+  if (map->find(member_.id())->state == NodeState::leaving) delay = 2 * member_.lease() + others_allowance_;
   // A winner leads only after a sync. So a voter with a slow disk lets the others go first, and if all disks are slow,
   // it does not begin an election while the last winner still waits for its disk.
   if (!duty_.is_takeover_due(now - own_allowance_ - delay)) return;
