@@ -1,11 +1,11 @@
 // VoterDriver, a node as a voter: which leader it confirms, and when it takes part in an election.
 #include "membership/drivers/voter_driver.h"
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -14,6 +14,7 @@
 #include <dht/testing/memory_network.h>
 
 #include "../map/maps.h"
+#include "map/map_change.h"
 
 namespace dht::testing {
 
@@ -189,8 +190,9 @@ TEST_CASE("only a voter that accepts an election tells how long ago it last said
 
 TEST_CASE("a leaving voter stands for election two leases after a healthy one") {
   VoterBench bench;
-  ClusterMap map = *VoterBench::map_of(1, 10);
-  std::ranges::find(map.nodes, kVoter, &NodeRecord::id)->state = NodeState::leaving;
+  cluster::MapChange change(*VoterBench::map_of(1, 10));
+  change.begin_leave(kVoter);
+  const ClusterMap map = std::move(change).finish();
   bench.member.become(std::make_shared<const ClusterMap>(map));
   bench.seat.enter(bench.member.map(), agreement::newcomer_to(map));
   const auto has_stood_after = [&bench](Duration time) {
