@@ -20,6 +20,10 @@ using namespace std::chrono_literals;
 
 Instant at(std::chrono::milliseconds time) { return Instant{time}; }
 
+OperationTable::Filter is_in(ClusterId cluster) {
+  return [cluster](const Operation& operation) { return operation.in_cluster == cluster; };
+}
+
 /// A get that counts its answers.
 OperationPtr get_operation(OperationTable& table, Instant deadline, int& answers) {
   const auto count = [&answers](std::error_code, const std::optional<Entry>&) { ++answers; };
@@ -152,13 +156,12 @@ TEST_CASE("operations are found by the node and by the cluster that they were se
   operation->sent_to = NodeId{5};
   operation->in_cluster = ClusterId{6};
   REQUIRE(table.add(operation));
-  CHECK(table.has_sent_to(NodeId{5}));
-  CHECK_FALSE(table.has_sent_to(NodeId{6}));
-  CHECK(table.has_in(ClusterId{6}));
-  CHECK_FALSE(table.has_in(ClusterId{5}));
-  CHECK_FALSE(table.has_in_replica());
-  CHECK(table.take_in(ClusterId{5}).empty());
-  CHECK(table.take_in(ClusterId{6}).size() == 1);
+  CHECK(table.has([](const Operation& one) { return one.is_sent_to(NodeId{5}); }));
+  CHECK_FALSE(table.has([](const Operation& one) { return one.is_sent_to(NodeId{6}); }));
+  CHECK(table.has(is_in(ClusterId{6})));
+  CHECK_FALSE(table.has(is_in(ClusterId{5})));
+  CHECK(table.take_if(is_in(ClusterId{5})).empty());
+  CHECK(table.take_if(is_in(ClusterId{6})).size() == 1);
   CHECK(table.size() == 0);
 }
 
