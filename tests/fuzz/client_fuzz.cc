@@ -64,7 +64,7 @@ std::string frames_in(std::string_view records) {
       continue;
     }
     wire::append_client_frame(bytes, {static_cast<std::uint16_t>(type % 64),
-                                      request::encode_request({number % 8, 1000}, request::BrokerCall{body})});
+                                      encode_request({number % 8, 1000}, dht::request::BrokerCall{body})});
   }
   return bytes;
 }
