@@ -24,6 +24,7 @@ namespace dht {
 class PrefixedTable final : public TableDecorator {
  public:
   PrefixedTable(Table& table, std::string prefix) : TableDecorator(table), prefix_(std::move(prefix)) {}
+  PrefixedTable(const PrefixedTable& other) : PrefixedTable(other.inner(), other.prefix_) {}
 
   const std::string& prefix() const noexcept { return prefix_; }
 

@@ -15,7 +15,8 @@ namespace dht {
 class TableDecorator : public Table {
  public:
   explicit TableDecorator(Table& table) noexcept : inner_(table) {}
-  /// Wraps another decorator. Otherwise the copy constructor would match, and skip the overrides of `table`.
+  /// A copy would skip the overrides of the original. To wrap an object of your own class, cast it to `Table&`.
+  TableDecorator(const TableDecorator&) = delete;
   explicit TableDecorator(std::derived_from<TableDecorator> auto& table) noexcept : inner_(table) {}
 
  protected:

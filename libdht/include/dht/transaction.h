@@ -65,6 +65,9 @@ struct TransactionStep {
   OnlyIf only_if = OnlyIf::always;
   Returns returns = Returns::nothing;  ///< which value goes into `StepResult::value`
 
+  /// False for a read, and for an edit that only searches, such as that of `Hash::get`.
+  bool may_write() const noexcept;
+
   static TransactionStep read(std::string_view key, const Precondition& condition = {}) {
     return {.action = Action::read, .key = key, .condition = condition, .returns = Returns::value_after};
   }

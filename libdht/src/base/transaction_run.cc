@@ -12,6 +12,10 @@
 #include "base/edit.h"
 #include "base/integer_text.h"
 
+bool dht::TransactionStep::may_write() const noexcept {
+  return action != Action::read && (action != Action::edit || !base::is_search(value));
+}
+
 namespace dht::base {
 namespace {
 

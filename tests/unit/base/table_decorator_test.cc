@@ -1,11 +1,13 @@
 // TableDecorator: each virtual function of Table reaches the inner table.
 #include <array>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
 
+#include <dht/collections.h>
 #include <dht/prefixed_table.h>
 #include <dht/table_decorator.h>
 
@@ -111,6 +113,17 @@ TEST_CASE("a decorator of a decorator wraps it, and does not copy it") {
   std::error_code error;
   table.get("a", error);
   CHECK(inner.calls.front() == "get p/a");
+}
+
+TEST_CASE("a decorator cannot be copied by mistake, and can tell the steps that write") {
+  struct Own final : TableDecorator {
+    using TableDecorator::TableDecorator;
+  };
+  static_assert(!std::is_constructible_v<Own, Own&>);
+  CHECK_FALSE(TransactionStep::read("k").may_write());
+  CHECK_FALSE(Edit(Edit::Kind::find_fields, {"f"}).on("k").may_write());
+  CHECK(Edit(Edit::Kind::put_fields, {"f", "v"}).on("k").may_write());
+  CHECK(TransactionStep::erase("k").may_write());
 }
 
 TEST_CASE("a prefixed table passes on no hint with keys that lack the prefix") {

@@ -3,7 +3,6 @@
 #include <dht/prefixed_table.h>
 
 #include "access/account_broker.h"
-#include "base/transaction_run.h"
 
 namespace dhtd::access {
 namespace {
@@ -77,7 +76,7 @@ dht::OperationId Account::do_write(const dht::WriteRequest& request, const dht::
 dht::OperationId Account::do_transact(std::span<const dht::TransactionStep> steps,
                                       const dht::TransactionOptions& options, dht::TransactionHandler handler) {
   for (std::size_t i = 0; i < steps.size(); ++i) {
-    const Role needed = dht::base::is_read(steps[i]) ? Role::read : Role::write;
+    const Role needed = steps[i].may_write() ? Role::write : Role::read;
     if (!authorize(needed, steps[i].key)) return deny(handler, {.failed_step = i});
   }
   return inner().transact(steps, options, std::move(handler));
