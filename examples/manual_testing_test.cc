@@ -120,7 +120,7 @@ TEST_CASE("a cluster works with the program's own parts") {
   CHECK(cluster.node(2).map()->settings.partitioner == "tenant-v1");
 }
 
-/// Counts the reads of single keys.
+/// Counts the calls of `get`.
 class CountingTable final : public dht::TableDecorator {
  public:
   using TableDecorator::TableDecorator;
