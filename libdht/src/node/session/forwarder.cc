@@ -198,11 +198,13 @@ void Forwarder::on_broken(ConnectionId connection, std::error_code reason) {
   // A connection that was never established delivered nothing.
   const bool delivered_nothing =
       reason == Errc::unreachable || reason == Errc::incompatible || reason == Errc::access_denied;
+  const auto may_be_resent = [&](const Operation& one) {
+    return one.connection == connection && (delivered_nothing || one.is_repeatable());
+  };
   const std::vector<OperationPtr> unknown = parts_.operations.take_if([&](const Operation& one) {
-    return one.state == Operation::State::sent && one.connection == connection && !delivered_nothing &&
-           !one.is_repeatable();
+    return one.state == Operation::State::sent && one.connection == connection && !may_be_resent(one);
   });
-  for (const OperationId id : parts_.operations.park_sent([&](auto& one) { return one.connection == connection; }))
+  for (const OperationId id : parts_.operations.park_sent(may_be_resent))
     retries_.add(id);
   for (const OperationPtr& operation : unknown)
     operation->fail(Errc::outcome_unknown);
