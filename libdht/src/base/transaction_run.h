@@ -34,6 +34,10 @@ inline std::error_code check_key(std::string_view key, std::size_t max_key_bytes
   if (key.empty()) return Errc::invalid_argument;
   return key.size() > max_key_bytes ? Errc::too_large : std::error_code();
 }
+/// Returns the reason to refuse these steps, or no error. Does not compare the hash slots of the keys.
+std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,
+                            std::size_t max_value_bytes) noexcept;
+
 inline bool only_reads(std::span<const TransactionStep> steps) noexcept {
   return std::ranges::none_of(steps, &TransactionStep::may_write);
 }
