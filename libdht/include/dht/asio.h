@@ -104,6 +104,9 @@ struct TcpTransportOptions {
   /// oldest is closed. At least 1.
   std::size_t max_unauthenticated = 256;
   LogSink log{};
+  /// If set, the connections of the control lane run on this loop, and no others. It is the loop of
+  /// `NodeParts::control_scheduler`.
+  asio::io_context* control_loop = nullptr;
 };
 
 /// True for a loopback address, also in the form that it has on an IPv6 socket (::ffff:127.0.0.1).

@@ -55,6 +55,9 @@ struct NodeMetrics {
   std::atomic<std::uint64_t> copied_bytes = 0;
   std::atomic<std::uint64_t> published_messages = 0;  ///< by the clients of this node
   std::atomic<std::uint64_t> message_gaps = 0;        ///< how often this node has ended all its subscriptions
+  /// How long a task waits for an event loop, sampled four times in a lease. Empty if the membership has no thread of
+  /// its own.
+  DurationHistogram loop_delay{};
 };
 
 }  // namespace dht

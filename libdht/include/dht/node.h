@@ -105,7 +105,7 @@ struct NodeOptions {
   /// With durable storage: how long a member may be down before other nodes get its copies and its vote. If a restart
   /// takes less time, no data moves. But during the restart the member's entries have one copy less.
   std::chrono::milliseconds return_patience = kDefaultReturnPatience;
-  /// The number of the node's own event-loop threads, 1 to kMostThreads.
+  /// The number of the node's own event-loop threads, 1 to kMostThreads. The membership has one more.
   unsigned threads = 1;
   /// For the node's own TCP transport. By default only nodes on the same machine can connect, over loopback.
   /// Without `security.tls` the node logs a warning for "https://", in its options and in `Node::join`.
@@ -161,6 +161,13 @@ struct NodeParts {
   Membership* membership = nullptr;  ///< see dht/cluster_membership.h
   /// For dht::Server, which shares this budget with its connections. It replaces `NodeOptions::max_request_bytes`.
   std::shared_ptr<RequestMemory> request_memory{};
+  /// A scheduler on another thread, with the same clock, for heartbeats and elections. Then no load on `scheduler`
+  /// costs the node its lease. A node that makes its own `scheduler` makes this one, too. An injected `membership`
+  /// always runs on `scheduler`. See also `TcpTransportOptions::control_loop`.
+  Scheduler* control_scheduler = nullptr;
+  /// With a `control_scheduler`: the other event loops that serve this node. If one of them or `scheduler` runs no task
+  /// for two leases, the node lets its lease end, and other members take over.
+  std::vector<Scheduler*> watched_loops{};
 };
 
 struct MemberStatus {

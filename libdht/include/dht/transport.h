@@ -153,6 +153,9 @@ class Transport {
   /// False if a reply of this size would leave too little of the connection's queue for other replies. Many reads may
   /// end at the same moment. A node then refuses some of them, so that the connection stays open.
   virtual bool has_room_for_reply(LinkId /*link*/, std::size_t /*bytes*/) { return true; }
+  /// True if so many bytes are queued for `peer` that `send` may soon fail with Errc::overloaded. A node then refuses
+  /// large writes, so that it does not lose a backup.
+  virtual bool is_congested(const Peer& /*peer*/, Lane /*lane*/) { return false; }
   /// Sends the frames that are queued for `peer`, then closes the connections that this node opened to `peer`.
   /// `on_broken` follows.
   virtual void disconnect(const Peer& peer) = 0;

@@ -28,6 +28,8 @@ Duration ask_interval(Duration lease) { return lease / 4; }
 
 Duration claim_patience(Duration lease) { return lease / 16; }
 
+Duration report_patience(Duration lease) { return lease / 16; }
+
 Duration tick_interval(Duration lease) { return lease / 8; }
 
 Duration wait_of_new_leader(Duration lease, Duration confirmed_ago) {

@@ -33,6 +33,8 @@ Duration ask_interval(Duration lease);
 
 /// How long a heartbeat or its answer waits for a claim to be stored. After that it goes on without the claim.
 Duration claim_patience(Duration lease);
+/// How long a heartbeat waits for the node's report. After that it repeats the last one.
+Duration report_patience(Duration lease);
 /// The longest time between two ticks of a leader or voter.
 Duration tick_interval(Duration lease);
 

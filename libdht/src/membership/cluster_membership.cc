@@ -25,6 +25,7 @@ constexpr Duration kLongestTick = std::chrono::milliseconds(125);
 
 void ClusterMembership::stop() {
   stopped_ = true;
+  member_.data().stop();
   end_requests({Errc::stopped, "the node is being stopped"});
   statistics_.stop();
   member_.stop();
@@ -139,7 +140,9 @@ void ClusterMembership::end_unusable(std::string sentence, bool may_start_again)
   member_.log(LogLevel::error, sentence);
   fall_silent();
   end_requests({Errc::stopped, sentence});
-  member_.client().on_unusable(std::move(sentence), may_start_again);
+  member_.data().notify([sentence = std::move(sentence), may_start_again](MembershipCallbacks& node) {
+    node.on_unusable(sentence, may_start_again);
+  });
 }
 
 void ClusterMembership::on_superseded() {
@@ -151,13 +154,16 @@ void ClusterMembership::on_superseded() {
 }
 
 void ClusterMembership::tick() {
+  member_.loops().on_tick(member_.scheduler().now(), member_.lease());
   SymptomMonitor& symptoms = heartbeats_.symptoms();
   symptoms.on_tick();
   voter_.set_disk_allowances(symptoms.own_allowance(), symptoms.allowance());
   leader_.on_tick();
-  voter_.on_tick(symptoms.election_delay());
-  roll_call_.on_tick();
-  possible_loss_.update(heartbeats_.may_serve(member_.scheduler().now()));
+  if (!member_.is_stalled()) {
+    voter_.on_tick(symptoms.election_delay());
+    roll_call_.on_tick();
+  }
+  possible_loss_.update(heartbeats_.holds_lease());
   const Duration pause = std::min(kLongestTick, lease::tick_interval(member_.lease()));
   tick_timer_ = member_.scheduler().call_later(pause, [this] { tick(); });
 }
@@ -253,7 +259,7 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   if (call.kind == hello) {
     // Use the caller's address only while there is no leader. Later the map's address counts, because the caller may be
     // a second process of a member.
-    const bool has_leader = heartbeats_.may_serve(member_.scheduler().now());
+    const bool has_leader = heartbeats_.holds_lease();
     if (!has_leader && call.node.id != member_.id()) member_.note_address(call.node.id, call.node.address);
     return answer(greet(call));
   }
@@ -282,11 +288,9 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   if (call.map) member_.exclude_older_peers(*call.map);
   switch (call.kind) {
     case push_map:
-      return answer(on_push(call));
+      return on_push(call, std::move(answer));
     case hand_over:
-      for (const wire::HandOverOrder& order : call.hand_overs) {
-        member_.client().on_hand_over(order.partition, order.epoch);
-      }
+      member_.hand_over(std::move(call.hand_overs));
       return answer({});
     case prepare:
     case accept:
@@ -320,7 +324,10 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   greeting.who = member_.id();
   greeting.boot = member_.boot();
   greeting.is_padded = hello.is_padded;
-  if (hello.wants_no_map) return greeting;
+  if (hello.wants_no_map) {
+    greeting.try_later = member_.loops().is_behind();  // see LinkProbes
+    return greeting;
+  }
   if (search_.is_seeking()) {
     search_.bootstrap().add_to(greeting);
     return greeting;
@@ -330,7 +337,7 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   greeting.remembered = member_.rollbacks().remembered(hello.node.id);
   greeting.recovers = recovery_.is_running() || roll_call_.announces_recovery();
   greeting.try_later = !join_handlers_.empty();
-  greeting.holds_lease = heartbeats_.may_serve(member_.scheduler().now());
+  greeting.holds_lease = heartbeats_.holds_lease();
   greeting.has_entries = heartbeats_.cluster_has_entries();
   // Send this voter's accepted map, too: a forced recovery needs it, and perhaps no other node has it.
   const ClusterMapPtr& accepted = voter_.accepted_map();
@@ -338,14 +345,15 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   return greeting;
 }
 
-wire::Answer ClusterMembership::on_push(const wire::Call& call) {
+void ClusterMembership::on_push(const wire::Call& call, LeaderDriver::Answerer answer) {
   if (!call.map || call.map->cluster != member_.map()->cluster) {
-    return refusal(Errc::incompatible, "the node belongs to another cluster");
+    return answer(refusal(Errc::incompatible, "the node belongs to another cluster"));
   }
   member_.adopt(call.map);
   // If this process is about to end, do not acknowledge the map: the leader would count this node as alive.
-  if (heartbeats_.has_given_lease_back()) return refusal(Errc::stopped, "the process is about to end");
-  return {};
+  if (heartbeats_.has_given_lease_back()) return answer(refusal(Errc::stopped, "the process is about to end"));
+  if (member_.is_stalled()) return answer(refusal(Errc::not_applied, "an event loop of the node stands still"));
+  member_.data().when_applied([answer = std::move(answer)]() mutable { answer({}); });
 }
 
 std::unique_ptr<Membership> make_cluster_membership(MemberOptions options, Scheduler& scheduler, Transport& transport) {

@@ -1,8 +1,8 @@
 // ClusterMembership: the default membership of a node. It passes messages to its parts, and the requests of the node's
 // user to the procedures (join, leave, recover).
 //
-// Thread rule: see dht/membership.h. Private functions except `request` run on the strand, which runs no task after
-// `stop`.
+// Thread rule: see dht/membership.h. Private functions except `take` and `request` run on the strand, which runs no
+// task after `stop`.
 #pragma once
 
 #include <algorithm>
@@ -103,28 +103,28 @@ class ClusterMembership final : public Membership {
   }
 
   void join(std::vector<NamedAddress> peers, JoinGoal goal, StatusHandler handler) override {
-    request({.kind = Request::Kind::join, .peers = std::move(peers), .goal = goal, .handler = std::move(handler)});
+    take({.kind = Request::Kind::join, .peers = std::move(peers), .goal = goal, .handler = std::move(handler)});
   }
-  void leave(StatusHandler handler) override { request({.kind = Request::Kind::leave, .handler = std::move(handler)}); }
+  void leave(StatusHandler handler) override { take({.kind = Request::Kind::leave, .handler = std::move(handler)}); }
   void leave_for_good(StatusHandler handler) override {
-    request({.kind = Request::Kind::leave_for_good, .handler = std::move(handler)});
+    take({.kind = Request::Kind::leave_for_good, .handler = std::move(handler)});
   }
   void step_aside(StatusHandler handler) override {
-    request({.kind = Request::Kind::step_aside, .handler = std::move(handler)});
+    take({.kind = Request::Kind::step_aside, .handler = std::move(handler)});
   }
   void forget(std::string names, StatusHandler handler) override {
-    request({.kind = Request::Kind::forget, .names = std::move(names), .handler = std::move(handler)});
+    take({.kind = Request::Kind::forget, .names = std::move(names), .handler = std::move(handler)});
   }
   void recover(StatusHandler handler) override {
-    request({.kind = Request::Kind::recover, .handler = std::move(handler)});
+    take({.kind = Request::Kind::recover, .handler = std::move(handler)});
   }
   void raise_protocol(StatusHandler handler) override {
-    request({.kind = Request::Kind::raise_protocol, .handler = std::move(handler)});
+    take({.kind = Request::Kind::raise_protocol, .handler = std::move(handler)});
   }
 
   void fetch_statistics(StatisticsHandler handler) override {
     if (!may_serve(member_.scheduler().now())) return handler(Errc::unreachable, nullptr);
-    statistics_.add(std::move(handler));
+    statistics_.add(member_.data().for_user(std::move(handler)));
   }
 
   void on_request(const LinkInfo& from, std::uint16_t type, std::string payload) override;
@@ -172,6 +172,11 @@ class ClusterMembership final : public Membership {
     std::string names{};
     std::vector<StatusHandler> handlers{};
   };
+  /// Like `request`, for a request of the user.
+  void take(Request asked) {
+    asked.handler = member_.data().for_user(std::move(asked.handler));
+    request(std::move(asked));
+  }
   void request(Request request);
   std::vector<Request> take_requests();
   /// Answers all requests with `status`, and refuses new ones from now on.
@@ -211,7 +216,7 @@ class ClusterMembership final : public Membership {
   void answer_call(const LinkInfo& from, wire::Call call, LeaderDriver::Answerer answer);
   void admit(wire::Call join, LeaderDriver::Answerer answer);
   wire::Answer greet(const wire::Call& hello);
-  wire::Answer on_push(const wire::Call& call);
+  void on_push(const wire::Call& call, LeaderDriver::Answerer answer);
 
   LocalMember member_;
   VoterDriver voter_;

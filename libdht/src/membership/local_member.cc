@@ -100,7 +100,7 @@ bool LocalMember::adopt(const ClusterMapPtr& map) {
     for (const MapLogLine& item : describe_changes(*before, *map, id()))
       log(item.level, item.line);
   }
-  client_->on_map(map);
+  data_.apply([map](MembershipCallbacks& node) { node.on_map(map); });
   on_adopted_();
   return true;
 }
@@ -156,6 +156,13 @@ void LocalMember::become(const ClusterMapPtr& map) {
   std::erase_if(moved_, [&](const auto& item) { return map->find(item.first) == nullptr; });
   std::lock_guard lock(mutex_);
   map_ = map;
+}
+
+void LocalMember::hand_over(std::vector<wire::HandOverOrder> orders) {
+  data_.notify([orders = std::move(orders)](MembershipCallbacks& node) {
+    for (const wire::HandOverOrder& order : orders)
+      node.on_hand_over(order.partition, order.epoch);
+  });
 }
 
 void LocalMember::set_target(ClusterMapPtr map) {
@@ -362,6 +369,7 @@ void LocalMember::stop() {
   calls_.stop();
   store_.stop();
   rollbacks_.stop();
+  data_.fall_silent();
   delayed_.clear();
 }
 

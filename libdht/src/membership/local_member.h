@@ -22,7 +22,9 @@
 
 #include "lease/cluster_clock.h"
 #include "membership/control_client.h"
+#include "membership/data_plane.h"
 #include "membership/membership_store.h"
+#include "membership/probes/loop_watchdog.h"
 #include "membership/rollback_detector.h"
 
 namespace dht::cluster {
@@ -52,6 +54,10 @@ struct MemberOptions {
   /// The lease of a cluster that this node founds, if `requested` has none.
   std::optional<std::chrono::milliseconds> default_lease{};
   bool keeps_protocol = false;  ///< see NodeOptions::keep_protocol
+  /// The node's strand, if it is not that of the membership.
+  Scheduler* data_strand = nullptr;
+  std::vector<Scheduler*> watched_loops{};   ///< see LoopWatchdog
+  DurationHistogram* loop_delays = nullptr;  ///< see NodeMetrics::loop_delay
 };
 
 /// In a cluster of up to this size, each node greets all other nodes and stores their counts of claims. In a larger
@@ -81,8 +87,11 @@ class LocalMember {
   /// elected itself.
   bool names_former_process(const ClusterMap& map) const;
 
-  void set_client(MembershipCallbacks& client) noexcept { client_ = &client; }
-  MembershipCallbacks& client() noexcept { return *client_; }
+  void set_client(MembershipCallbacks& client) noexcept { data_.attach(client); }
+  DataPlane& data() noexcept { return data_; }
+  LoopWatchdog& loops() noexcept { return loops_; }
+  /// True while other members should take this node's work, because one of its event loops stands still.
+  bool is_stalled() const { return loops_.is_stalled() && map()->nodes.size() > 1; }
 
   ClusterMapPtr map() const;
   Duration lease() const;
@@ -96,6 +105,9 @@ class LocalMember {
   void expect_removal(bool expected) noexcept { expects_removal_ = expected; }
   /// Moves this node into the cluster of `map`. The caller must tell the client.
   void become(const ClusterMapPtr& map);
+
+  /// Passes the leader's orders to the client.
+  void hand_over(std::vector<wire::HandOverOrder> orders);
 
   /// Call it before `map` may be sent to another node, because a node of an older protocol version must not get it.
   void exclude_older_peers(const ClusterMap& map) {
@@ -182,7 +194,8 @@ class LocalMember {
   MembershipStore store_;
   RollbackDetector rollbacks_;
   const std::uint64_t boot_;
-  MembershipCallbacks* client_ = nullptr;
+  DataPlane data_{scheduler_, options_.data_strand};
+  LoopWatchdog loops_{options_.watched_loops, options_.loop_delays, options_.log};
   Function<void(wire::Call, AnswerHandler)> ask_self_;
   Function<void()> on_adopted_;
   Function<void()> on_forgotten_;

@@ -211,7 +211,7 @@ void ClusterMembership::begin_recovery(Request request) {
         {Errc::conflict, "a join or leave is under way; nothing was changed. Wait until it has ended"});
   }
   // A leader may recover the cluster although it holds a lease: if the next voters are gone, it cannot change the map.
-  if (heartbeats_.may_serve(member_.scheduler().now()) && !leader_.is_leading() && !search_.is_seeking()) {
+  if (heartbeats_.holds_lease() && !leader_.is_leading() && !search_.is_seeking()) {
     return request.handler({Errc::conflict,
                             "nothing was changed: this node holds a lease, so a majority of the voters runs. To remove "
                             "members that are down, forget them. If that is not answered, recover at the leader"});

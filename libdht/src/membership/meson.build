@@ -1,6 +1,7 @@
 dht_membership_sources = files(
   'cluster_membership.cc',
   'control_client.cc',
+  'data_plane.cc',
   'durable_record.cc',
   'local_member.cc',
   'map_history.cc',
@@ -23,6 +24,7 @@ dht_membership_sources = files(
   'join/peer_search.cc',
   'join/rejoin_procedure.cc',
   'probes/link_probes.cc',
+  'probes/loop_watchdog.cc',
   'probes/symptom_monitor.cc',
   'recovery/directory_check.cc',
   'recovery/majority_loss_recovery.cc',

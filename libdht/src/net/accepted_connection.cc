@@ -9,6 +9,7 @@
 
 #include "net/accepted_connections.h"
 #include "net/printable.h"
+#include "net/socket_options.h"
 #include "wire/handshake.h"
 
 namespace dht::net {
@@ -37,10 +38,9 @@ void AcceptedConnection::start(Prelude prelude) {
     connected();
     set_deadline(context().options().handshake_timeout, Errc::unreachable, LogLevel::warning,
                  "did not complete the handshake in time; closed");
-    if (prelude.has_request) {
-      phase_ = Phase::hello;
-      write_first(kPeerResponse);
-    }
+    has_moved_ = prelude.has_moved;
+    if (prelude.has_request) phase_ = Phase::hello;
+    if (prelude.has_request && !has_moved_) write_first(kPeerResponse);
     input().append(prelude.received);
     take_input();
   });
@@ -60,6 +60,7 @@ bool AcceptedConnection::consume_input() {
     case Phase::confirm:
     case Phase::proof:
       return true;
+    case Phase::moving:
     case Phase::waiting:
       return false;
     case Phase::open:
@@ -80,6 +81,16 @@ void AcceptedConnection::after_write() {
   if (!paused_ || is_congested()) return;
   paused_ = false;
   take_input();
+}
+
+void AcceptedConnection::after_flush() {
+  if (phase_ != Phase::moving) return;
+  auto [socket, tls] = release();
+  end(Errc::outcome_unknown, LogLevel::debug, {});
+  const ReceiverGate::ReceiverAccess pass(context().gate());  // after `stop` the control loop may be gone
+  if (!pass) return;
+  links_->add(move_to(*context().options().control_loop, std::move(socket)),
+              {true, hello_ + std::string(input().bytes()), std::move(tls), true});
 }
 
 std::error_code AcceptedConnection::reply(Frame frame) {
@@ -123,7 +134,13 @@ void AcceptedConnection::take_hello() {
   const auto payload = take_handshake_frame(wire::kHelloType);
   if (!payload) return;
   const auto hello = wire::decode_hello(*payload);
-  hello ? answer(*hello, *payload) : refuse("sent a malformed handshake; closed");
+  if (!hello) return refuse("sent a malformed handshake; closed");
+  const bool moves = hello->lane == Lane::control && context().options().control_loop != nullptr && !has_moved_ &&
+                     !wire::denies_access(access_verdict(*hello));
+  if (!moves) return answer(*hello, *payload);
+  phase_ = Phase::moving;
+  wire::append_frame(hello_, {wire::kHelloType, *payload}, hello->lane);
+  write_first(std::string_view());  // `after_flush` follows
 }
 
 wire::HandshakeResult AcceptedConnection::access_verdict(const wire::Hello& hello) const {

@@ -2,6 +2,9 @@
 // older connection for the same lane has ended, and then receives requests and sends replies. While too many replies
 // wait to be sent, it reads no requests.
 //
+// Only the peer's Hello tells the lane. A connection of the control lane then passes its socket on to a new connection
+// on `TcpTransportOptions::control_loop`.
+//
 // Thread rule: as for PeerConnection. `start`, `reply` and `give_way` may be called from any thread, `start` only once.
 #pragma once
 
@@ -31,6 +34,7 @@ class AcceptedConnection final : public PeerConnection {
     bool has_request = false;
     std::string received{};
     std::unique_ptr<TlsSession> tls{};
+    bool has_moved = false;  ///< a connection on another loop has answered the request
   };
 
   /// Begins the handshake.
@@ -48,10 +52,11 @@ class AcceptedConnection final : public PeerConnection {
   const LinkInfo& info() const noexcept { return info_; }
 
  private:
-  enum class Phase : std::uint8_t { first_byte, request, hello, confirm, proof, waiting, open, refused };
+  enum class Phase : std::uint8_t { first_byte, request, hello, moving, confirm, proof, waiting, open, refused };
 
   bool consume_input() override;
   void after_write() override;
+  void after_flush() override;
   void after_end(std::error_code reason) override;
   void log(LogLevel level, std::string_view what) override;
 
@@ -72,6 +77,8 @@ class AcceptedConnection final : public PeerConnection {
   asio::ip::tcp::endpoint remote_;  ///< 0.0.0.0 if the peer was gone at once
   Phase phase_ = Phase::first_byte;
   bool paused_ = false;  ///< too many replies wait, so no requests are read
+  bool has_moved_ = false;
+  std::string hello_;  ///< while the connection is moving: the frame that its successor must answer
   std::uint64_t nonce_ = 0;
   std::vector<Function<void()>> successors_;  ///< functions to call when this connection has ended
 };

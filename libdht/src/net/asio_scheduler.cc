@@ -14,6 +14,7 @@
 #include <dht/asio.h>
 
 #include "base/assert.h"
+#include "base/time_slice.h"
 
 namespace dht {
 namespace {
@@ -145,6 +146,7 @@ class AsioScheduler::Core : public std::enable_shared_from_this<Core> {
   }
 
   void drain() {
+    base::TimeSlice slice;
     std::unique_lock lock(mutex_);
     for (int left = kBatch; left > 0 && !ready_.empty(); --left) {
       Function<void()> task = std::move(ready_.front());
@@ -156,6 +158,7 @@ class AsioScheduler::Core : public std::enable_shared_from_this<Core> {
       lock.lock();
       running_.reset();
       idle_.notify_all();
+      if (!ready_.empty() && slice.is_over()) break;
     }
     draining_ = false;
     arm_timer();

@@ -47,6 +47,11 @@ std::uint16_t OpenedConnections::protocol_of(const Peer& peer, Lane lane) const 
   return connection ? connection->protocol() : 0;
 }
 
+bool OpenedConnections::is_congested(const Peer& peer, Lane lane) const {
+  const ConnectionPtr connection = find({peer, lane});
+  return connection && connection->is_congested();
+}
+
 /// Takes only a shared lock, so that senders do not wait for each other.
 OpenedConnections::ConnectionPtr OpenedConnections::find(const Key& key) const {
   std::shared_lock lock(mutex_);
@@ -73,8 +78,11 @@ OpenedConnections::ConnectionPtr OpenedConnections::find_or_open(const Key& key,
 }
 
 OpenedConnections::ConnectionPtr OpenedConnections::make_connection(const Key& key, const Slot& slot) {
-  // Control connections use the first loop, because usually a thread of that loop handles all control messages.
-  asio::io_context& loop = key.lane == Lane::control ? *loops_.front() : *loops_[next_loop_++ % loops_.size()];
+  // Without a loop of their own, control connections use the first one, which usually runs the membership.
+  asio::io_context* const control = context_->options().control_loop;
+  asio::io_context& loop = key.lane != Lane::control ? *loops_[next_loop_++ % loops_.size()]
+                           : control != nullptr      ? *control
+                                                     : *loops_.front();
   const OpenedConnection::Target target{.id = ++last_id_,
                                         .peer = key.peer,
                                         .lane = key.lane,

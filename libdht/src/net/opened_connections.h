@@ -29,6 +29,7 @@ class OpenedConnections : public std::enable_shared_from_this<OpenedConnections>
 
   SendResult send(const Peer& peer, Lane lane, Frame frame);
   std::uint16_t protocol_of(const Peer& peer, Lane lane) const;
+  bool is_congested(const Peer& peer, Lane lane) const;
   void disconnect(const Peer& peer);
   /// Ends all connections, and refuses later frames.
   void stop();

@@ -88,6 +88,15 @@ void PeerConnection::take_input() {
   if (consume_input() && !ended_) read();
 }
 
+void PeerConnection::take_input_later() {
+  // Not on the strand at once: the strand would run this task before the loop polls its other sockets.
+  asio::post(socket_.get_executor(), [this, self = shared_from_this()] {
+    asio::post(strand_, [this, self] {
+      if (!ended_) take_input();
+    });
+  });
+}
+
 void PeerConnection::read() {
   const auto space = input_.space();
   socket_.async_read_some(asio::buffer(space.data(), space.size()),
@@ -199,8 +208,7 @@ void PeerConnection::flush() {
   if (ended_) return;
   const bool finished = collect_output();
   if (writing_.empty()) {
-    if (finished) finish_sending();
-    return;
+    return finished ? finish_sending() : after_flush();
   }
   if (tls_) encrypt_output();
   if (tls_ && tls_->state() == TlsSession::State::failed) return PeerConnection::tls_failed(tls_->failure());
@@ -286,6 +294,12 @@ void PeerConnection::end(std::error_code reason, LogLevel level, std::string_vie
   close_socket();
   if (!why.empty()) log(level, why);
   after_end(reason);
+}
+
+std::pair<asio::ip::tcp::socket, std::unique_ptr<TlsSession>> PeerConnection::release() {
+  std::lock_guard lock(mutex_);
+  severable_handle_ = -1;
+  return {std::move(socket_), std::move(tls_)};
 }
 
 void PeerConnection::close_socket() {

@@ -3,9 +3,9 @@
 //
 // Implementations: OpenedConnection, AcceptedConnection.
 //
-// Thread rule: `enqueue`, `has_room`, `close_after_flush`, `retire` and `sever` may be called from any thread;
-// everything else runs on the connection's strand. Handlers in the io_context share the ownership, so a connection may
-// outlive its transport. Then it uses only objects that it owns or shares.
+// Thread rule: `enqueue`, `has_room`, `is_congested`, `close_after_flush`, `retire` and `sever` may be called from any
+// thread; everything else runs on the connection's strand. Handlers in the io_context share the ownership, so a
+// connection may outlive its transport. Then it uses only objects that it owns or shares.
 #pragma once
 
 #include <atomic>
@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include <asio/any_io_executor.hpp>
@@ -26,6 +27,7 @@
 
 #include <dht/transport.h>
 
+#include "base/time_slice.h"
 #include "net/read_buffer.h"
 #include "net/received_frames.h"
 #include "net/secret_proof.h"
@@ -57,6 +59,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   Queued enqueue(Frame frame, Lane lane);
   /// True if the queue is empty, or if a quarter of it stays free after `bytes` more.
   bool has_room(std::size_t bytes);
+  /// True if so many bytes wait to be sent that no further work should begin.
+  bool is_congested();
   /// Sends everything that is queued, then ends the connection.
   void close_after_flush();
   /// From now on, `enqueue` refuses frames and returns `retired`.
@@ -73,6 +77,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   /// Parses the bytes in `input()`. Returns false if nothing more may be read before a call of `take_input`.
   virtual bool consume_input() = 0;
   virtual void after_write() {}
+  /// Called when all output is written.
+  virtual void after_flush() {}
   /// Called once, when the connection has ended.
   virtual void after_end(std::error_code reason) = 0;
   /// Ends the connection after a failed read. `error` is asio::error::eof if the peer has closed the connection.
@@ -106,6 +112,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   /// Call this when the socket is connected. Sets the socket's options, and allows `sever` to shut the socket down.
   void connected();
   void close_socket();
+  /// Gives up the socket and its TLS session. Nothing may be read or written at this moment.
+  std::pair<asio::ip::tcp::socket, std::unique_ptr<TlsSession>> release();
   void read();
   /// Parses the bytes that were already received, and then reads more.
   void take_input();
@@ -121,11 +129,10 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void end(std::error_code reason, LogLevel level, std::string_view why);
   bool ended() const noexcept { return ended_; }
   bool is_closing() const noexcept { return closing_; }
-  /// True if so many bytes wait to be sent that this node should read no further requests.
-  bool is_congested();
 
   /// Calls `deliver(TransportReceiver&, Frame)` for each complete frame, until a call returns false. If there are
-  /// several frames, first calls `TransportReceiver::expect`. Returns false if reading must stop.
+  /// several frames, first calls `TransportReceiver::expect`. Returns false if reading must stop. At the end of a
+  /// TimeSlice it also returns false, and continues in another task.
   template <typename Deliver>
   bool deliver_frames(ClusterId cluster, Lane lane, Deliver deliver);
 
@@ -142,6 +149,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
 
  private:
   Queued enqueue_long(Frame message, Lane lane);
+  void take_input_later();
   void request_flush();  // call this under the mutex
   void flush();
   bool collect_output();
@@ -184,10 +192,16 @@ bool PeerConnection::deliver_frames(ClusterId cluster, Lane lane, Deliver delive
   bool go_on = true;
   State state = State::complete;
   ReceivedFrames batch;
+  base::TimeSlice slice;
+  bool yields = false;
   const auto take = [&](TransportReceiver& receiver, Frame frame) {
-    if (frame.type != wire::kProofType) return deliver(receiver, frame);
-    if (proof_) proof_->set_peer_proof(frame.payload);
-    return true;
+    if (frame.type == wire::kProofType) {
+      if (proof_) proof_->set_peer_proof(frame.payload);
+      return true;
+    }
+    if (!deliver(receiver, frame)) return false;
+    yields = slice.is_over();
+    return !yields;
   };
   {
     const ReceiverGate::ReceiverAccess pass(context_->gate());
@@ -221,6 +235,7 @@ bool PeerConnection::deliver_frames(ClusterId cluster, Lane lane, Deliver delive
   }
   if (!go_on || state == State::incomplete) {
     input_.consume(taken);
+    if (yields) take_input_later();
     return go_on;
   }
   end(Errc::outcome_unknown, LogLevel::error,

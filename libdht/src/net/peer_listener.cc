@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "base/assert.h"
+#include "net/socket_options.h"
 
 namespace dht::net {
 namespace {
@@ -37,17 +38,6 @@ std::vector<tcp::endpoint> resolve(asio::io_context& loop, const Address& addres
 /// True if this machine does not have the address, for example because the machine has no IPv6.
 bool is_absent_here(std::error_code error) {
   return error == std::errc::address_not_available || error == std::errc::address_family_not_supported;
-}
-
-/// Moves an accepted socket to another loop. Accepting directly into a socket of that loop would make the two loops
-/// depend on each other, but they may be destroyed in any order.
-tcp::socket move_to(asio::io_context& loop, tcp::socket socket) {
-  std::error_code error;
-  const tcp protocol = socket.local_endpoint(error).protocol();
-  const auto handle = socket.release(error);
-  tcp::socket moved(loop);
-  if (!error) moved.assign(protocol, handle, error);
-  return moved;
 }
 
 }  // namespace

@@ -32,4 +32,13 @@ void use_small_segments(asio::ip::tcp::socket& socket) {
   ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_MAXSEG, &kSegmentBytes, sizeof kSegmentBytes);
 }
 
+asio::ip::tcp::socket move_to(asio::io_context& loop, asio::ip::tcp::socket socket) {
+  std::error_code error;
+  const asio::ip::tcp protocol = socket.local_endpoint(error).protocol();
+  const auto handle = socket.release(error);
+  asio::ip::tcp::socket moved(loop);
+  if (!error) moved.assign(protocol, handle, error);
+  return moved;
+}
+
 }  // namespace dht::net

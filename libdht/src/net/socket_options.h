@@ -5,6 +5,7 @@
 
 #include <chrono>
 
+#include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
 namespace dht::net {
@@ -16,5 +17,9 @@ void set_peer_socket_options(asio::ip::tcp::socket& socket, std::chrono::millise
 /// Limits the segments of both directions to a size that passes a path with a wrong MTU. The socket must be open, and
 /// not yet connected.
 void use_small_segments(asio::ip::tcp::socket& socket);
+
+/// Moves a connected socket to another loop. Accepting directly into a socket of that loop would make the two loops
+/// depend on each other, but they may be destroyed in any order.
+asio::ip::tcp::socket move_to(asio::io_context& loop, asio::ip::tcp::socket socket);
 
 }  // namespace dht::net

@@ -53,6 +53,7 @@ class TcpTransportImpl final : public TcpTransport {
     const auto connection = links_->find(link);
     return !connection || connection->has_room(bytes);
   }
+  bool is_congested(const Peer& peer, Lane lane) override { return peers_->is_congested(peer, lane); }
   void disconnect(const Peer& peer) override { peers_->disconnect(peer); }
   void close_link(LinkId link) override {
     if (const auto connection = links_->find(link)) connection->close_after_flush();

@@ -52,17 +52,16 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
       past_(parts_.membership != nullptr ? std::nullopt : node::recall(*parts_.storage, options_, *parts_.partitioner)),
       id_(choose_id(options_, given, past_, *parts_.scheduler)),
       strand_(*parts_.scheduler),
+      own_control_(parts_.control_scheduler != nullptr
+                       ? std::make_unique<base::ClosableScheduler>(*parts_.control_scheduler)
+                       : nullptr),
       drops_(*parts_.storage, strand_),
       request_memory_(parts_.request_memory ? parts_.request_memory : make_request_memory(options_)),
       memory_(options_.max_memory_bytes, options_.max_value_bytes, *parts_.storage),
       copies_(
           strand_, [this] { return current()->copies().give_chunk(options_.move_bytes_per_s); },
           options_.move_bytes_per_s),
-      own_membership_(parts_.membership != nullptr ? nullptr
-                                                   : cluster::make_cluster_membership(
-                                                         node::member_options(options_, id_, address_, *parts_.storage,
-                                                                              *parts_.partitioner, past_),
-                                                         strand_, *parts_.transport)),
+      own_membership_(parts_.membership != nullptr ? nullptr : make_membership()),
       membership_(parts_.membership != nullptr ? parts_.membership : own_membership_.get()),
       has_cluster_(membership_->origin().has_cluster) {
   const ClusterMapPtr map = membership_->map();
@@ -80,10 +79,23 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   own_.start();
 }
 
+std::unique_ptr<Membership> Node::Impl::make_membership() {
+  cluster::MemberOptions options =
+      node::member_options(options_, id_, address_, *parts_.storage, *parts_.partitioner, past_);
+  if (own_control_) {
+    options.data_strand = &strand_;
+    options.watched_loops = parts_.watched_loops;
+    options.watched_loops.insert(options.watched_loops.begin(), parts_.scheduler);
+    options.loop_delays = &metrics_.loop_delay;
+  }
+  return cluster::make_cluster_membership(std::move(options), control_, *parts_.transport);
+}
+
 void Node::Impl::stop() {
   const base::HandlerScope scope;  // handlers are called below
   parts_.storage->on_failure(nullptr);
   own_.stop();
+  control_.close();
   strand_.close();
   parts_.transport->stop();
   membership_->stop();
@@ -306,7 +318,7 @@ void Node::Impl::on_lease() {
 }
 
 void Node::Impl::on_storage_failed(const std::string& sentence) {
-  membership_->fall_silent();
+  own_control_ ? control_.post([this] { membership_->fall_silent(); }) : membership_->fall_silent();
   if (options_.log) {
     options_.log(LogLevel::error, fmt::format("the storage has failed, and this node refuses all requests; other "
                                               "members take over the partitions that they have copies of. {}",
@@ -339,7 +351,7 @@ void Node::Impl::forget_former() {
 void Node::Impl::on_request(const LinkInfo& from, Frame frame) {
   const base::HandlerScope scope;
   if (from.lane == Lane::control) {
-    strand_.post([this, from, type = frame.type, payload = std::string(frame.payload)]() mutable {
+    control_.post([this, from, type = frame.type, payload = std::string(frame.payload)]() mutable {
       membership_->on_request(from, type, std::move(payload));
     });
     return;
@@ -351,7 +363,7 @@ void Node::Impl::on_request(const LinkInfo& from, Frame frame) {
 void Node::Impl::on_reply(const Peer& peer, Lane lane, Frame frame) {
   const base::HandlerScope scope;
   if (lane == Lane::control) {
-    strand_.post([this, peer, type = frame.type, payload = std::string(frame.payload)]() mutable {
+    control_.post([this, peer, type = frame.type, payload = std::string(frame.payload)]() mutable {
       membership_->on_reply(peer, type, std::move(payload));
     });
     return;
@@ -363,7 +375,7 @@ void Node::Impl::on_reply(const Peer& peer, Lane lane, Frame frame) {
 void Node::Impl::on_broken(const Peer& peer, Lane lane, ConnectionId connection, std::error_code reason) {
   const base::HandlerScope scope;
   if (lane == Lane::control) {
-    strand_.post([this, peer, connection, reason] { membership_->on_broken(peer, connection, reason); });
+    control_.post([this, peer, connection, reason] { membership_->on_broken(peer, connection, reason); });
     return;
   }
   if (lane == pubsub::kPubSubLane) broker_->on_broken(peer, connection);

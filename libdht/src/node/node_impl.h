@@ -1,7 +1,7 @@
 // Node::Impl: connects the parts of a node and owns its cluster sessions.
 //
-// Thread rule: as in dht/node.h. The membership calls this object on the strand, which is the node's scheduler. The
-// transport calls it on the transport's threads.
+// Thread rule: as in dht/node.h. The membership runs on the control strand, and calls this object on the strand, which
+// is the node's scheduler. Both may be the same. The transport calls this object on the transport's threads.
 #pragma once
 
 #include <algorithm>
@@ -123,6 +123,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   bool limits_copies(Instant now) const override { return copies_.is_at_rate_limit(now); }
   void hold(ClusterId cluster, request::Hold request, node::PartitionHold::Handler handler) override;
 
+  std::unique_ptr<Membership> make_membership();
   SessionPtr current() const;
   /// Makes `next` the current session, and returns the former one. Call this under `sessions_mutex_`.
   SessionPtr replace_session(SessionPtr next);
@@ -159,6 +160,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   const NodeId id_;
   NodeMetrics metrics_;
   base::ClosableScheduler strand_;
+  const std::unique_ptr<base::ClosableScheduler> own_control_;  ///< null if the membership runs on `strand_`
+  base::ClosableScheduler& control_ = own_control_ ? *own_control_ : strand_;
   node::PartitionDropper drops_;
   const std::shared_ptr<RequestMemory> request_memory_;
   node::MemoryLimit memory_;

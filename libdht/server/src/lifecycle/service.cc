@@ -4,6 +4,7 @@
 #include <chrono>
 #include <ctime>
 #include <filesystem>
+#include <ranges>
 #include <stdexcept>
 #include <utility>
 
@@ -152,14 +153,20 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   transport_ = dht::make_tcp_transport(loops(), {.max_queue_bytes = dht::queue_bytes_for(options.max_value_bytes),
                                                  .security = credentials_.peer_security(),
                                                  .max_unauthenticated = budget_.peers / 2,
-                                                 .log = log_});
+                                                 .log = log_,
+                                                 .control_loop = membership_thread_.loops().front()});
+  std::vector<dht::Scheduler*> other_loops;
+  for (asio::io_context& loop : serving_ | std::views::drop(1))
+    other_loops.push_back(&other_schedulers_.emplace_back(loop));
   storage_ = open_storage(parts);
   if (!storage_) throw std::invalid_argument("ServerParts::open_data_dir has returned no storage");
   node_ = std::make_unique<dht::Node>(node_options(), dht::NodeParts{.scheduler = &*scheduler_,
                                                                      .transport = transport_.get(),
                                                                      .storage = storage_,
                                                                      .partitioner = parts.partitioner,
-                                                                     .request_memory = request_memory_});
+                                                                     .request_memory = request_memory_,
+                                                                     .control_scheduler = &membership_scheduler_,
+                                                                     .watched_loops = std::move(other_loops)});
   admin_ = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound), [this](std::string_view peers) {
     warn_of_https(options_, "the request to join", peers);
   });
@@ -221,6 +228,7 @@ void Service::end(std::optional<dht::Status> result) {
 
 Service::~Service() {
   // Stop the loops first: no task may run while the objects that it uses are destroyed.
+  membership_thread_.stop();
   busy_.clear();
   for (auto& loop : serving_)
     loop.stop();
@@ -397,6 +405,7 @@ void Service::announce(const listener::ListeningSockets& bound) const {
 }
 
 void Service::start() {
+  membership_thread_.start();
   for (auto& loop : serving_) {
     busy_.push_back(asio::make_work_guard(loop));
     threads_.emplace_back([&loop] {

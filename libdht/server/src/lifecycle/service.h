@@ -1,8 +1,9 @@
 // Service: one run of a dht::Server, with its event loops, transport, storage, node and listener. A node that restarts
 // as a new member gets a new Service.
 //
-// Each serving thread has an event loop. The node's scheduler runs on the first of these loops. The loop of `run` waits
-// for `end`, polls the credential files, and refreshes the view of Redis' cluster clients.
+// Each serving thread has an event loop. The node's scheduler runs on the first of these loops. The membership
+// has a thread of its own. The loop of `run` waits for `end`, polls the credential files, and refreshes the view of
+// Redis' cluster clients.
 //
 // Thread rule: `begin_stop`, `abort`, `table` and `node` from any thread; the other methods from one thread at a time.
 #pragma once
@@ -31,6 +32,7 @@
 #include "lifecycle/closable_table.h"
 #include "lifecycle/stop_sequence.h"
 #include "listener/listener.h"
+#include "net/own_threads.h"
 #include "redis/service.h"
 #include "routes/http_router.h"
 
@@ -90,12 +92,15 @@ class Service {
   dht::DurationHistogram storage_syncs_;
   asio::io_context control_;  ///< the loop of `run`
   std::list<asio::io_context> serving_;
+  dht::net::OwnThreads membership_thread_{1};
   asio::steady_timer cluster_view_timer_{control_};
   asio::steady_timer credentials_timer_{control_};
   std::unique_ptr<StopSequence> stop_sequence_;
   /// The scheduler runs on the first serving loop. So messages of other nodes that arrive on this loop need no other
   /// thread.
   std::optional<dht::AsioScheduler> scheduler_;
+  std::list<dht::AsioScheduler> other_schedulers_;  ///< of the other serving loops, for the membership's watchdog
+  dht::AsioScheduler membership_scheduler_{*membership_thread_.loops().front()};
   std::unique_ptr<listener::Listener> listener_;
   std::optional<ProgramRoutes> program_routes_;
   std::unique_ptr<HttpRouter> router_;

@@ -232,8 +232,6 @@ void Bootstrap::enter(const ClusterMapPtr& map, Function<void()> then) {
   round_.reset();
   const bool is_founded_now = map->revision == 1;
   const auto vote = is_founded_now ? agreement::founder_of(map) : agreement::newcomer_to(*map);
-  // The copies must exist before another founder sends changes to them.
-  auto make_copies = [this, map] { member_.client().enter(map); };
   go_on_in(
       parts_, {.id = member_.id(), .map = map, .voter = vote},
       [this, map, is_founded_now, then = std::move(then)]() mutable {
@@ -252,7 +250,7 @@ void Bootstrap::enter(const ClusterMapPtr& map, Function<void()> then) {
         parts_.heartbeats.send_soon();
         then();
       },
-      std::move(make_copies));
+      true);
 }
 
 void Bootstrap::found_alone(StatusHandler done) {

@@ -74,7 +74,7 @@ void ClusterSearch::look() {
   }
   member_.later(kSearchInterval, [this] { look(); });
   const Instant now = member_.scheduler().now();
-  const bool is_served = !is_seeking() && parts_.heartbeats.may_serve(now);
+  const bool is_served = !is_seeking() && parts_.heartbeats.holds_lease();
   if (is_served && !watch_.suspects_split_brain() && now < next_member_look_) return;
   next_member_look_ = is_served ? now + kMemberInterval : now;
   // Decide now, without waiting for silent addresses.

@@ -23,7 +23,7 @@ ClusterWatch::ClusterWatch(MembershipParts parts)
     : parts_(parts), member_(parts.member), started_at_(member_.scheduler().now()) {}
 
 std::optional<Address> ClusterWatch::consider(const FoundPeers& peers) {
-  const bool holds_lease = parts_.heartbeats.may_serve(member_.scheduler().now());
+  const bool holds_lease = parts_.heartbeats.holds_lease();
   look_for_split_brain(peers, holds_lease);
   return holds_lease && !suspects_split_brain() ? look_for_other_origin(peers) : std::nullopt;
 }
@@ -75,7 +75,7 @@ void ClusterWatch::end_split_brain() {
   resumed_at_ns_.store(member_.scheduler().now().since_start.count(), std::memory_order_relaxed);
   refuses_requests_.store(false, std::memory_order_release);
   member_.log(LogLevel::info, "this node sees no second cluster of its origin any more, and takes requests again");
-  member_.client().on_lease();
+  member_.data().notify([](MembershipCallbacks& node) { node.on_lease(); });
 }
 
 std::optional<Address> ClusterWatch::look_for_other_origin(const FoundPeers& peers) {

@@ -41,9 +41,9 @@ void Heartbeats::start() {
 }
 
 void Heartbeats::begin() {
-  lease_ = lease::NodeLease();
   logged_loss_ = false;
-  publish(lease_.until());
+  forget_report();
+  drop_lease();
 }
 
 void Heartbeats::follow(const ClusterMap& map) {
@@ -55,18 +55,17 @@ void Heartbeats::follow(const ClusterMap& map) {
 void Heartbeats::stop() {
   is_running_ = false;
   timer_.reset();
+  report_timer_.reset();
 }
 
 void Heartbeats::give_up() {
   stop();
-  lease_ = lease::NodeLease();
-  publish(lease_.until());
+  drop_lease();
 }
 
 void Heartbeats::give_lease_back() {
   has_given_lease_back_ = true;
-  lease_ = lease::NodeLease();
-  publish(lease_.until());
+  drop_lease();
 }
 
 void Heartbeats::keep_pace() {
@@ -77,7 +76,7 @@ void Heartbeats::beat() {
   on_beat_();
   log_loss();
   member_.keep_time();
-  leader_.renew();
+  if (!member_.is_stalled()) leader_.renew();
   send();
   last_beat_ = member_.scheduler().now();
   // A voter sends its heartbeat when the leader asks it for confirmation (`keep_pace`). So a voter's timer is an eighth
@@ -90,19 +89,15 @@ void Heartbeats::beat() {
 
 void Heartbeats::log_loss() {
   const bool had_one = lease_.until() > Instant{Duration::min()};
-  if (logged_loss_ || !had_one || may_serve(member_.scheduler().now())) return;
+  if (logged_loss_ || !had_one || holds_lease()) return;
   logged_loss_ = true;
+  if (member_.is_stalled()) return;  // the LoopWatchdog has logged the cause
   member_.log(LogLevel::warning,
               symptoms_.is_excluded()
                   ? "this node holds no lease any more: the leader has excluded it. It passes requests on where it "
                     "can, and returns by itself when the fault is over"
                   : "this node holds no lease any more: it has no contact with a majority of the voters. Requests are "
                     "refused until it has");
-}
-
-void Heartbeats::on_lease_again() {
-  if (std::exchange(logged_loss_, false)) member_.log(LogLevel::info, "this node holds a lease again");
-  member_.client().on_lease();
 }
 
 void Heartbeats::send_within(Duration time) {
@@ -118,8 +113,8 @@ void Heartbeats::send_within(Duration time) {
 }
 
 void Heartbeats::send() {
-  if (!is_running_) return;
-  send_own(member_.map());
+  if (!is_running_ || member_.is_stalled()) return;
+  ask_for_report();
   // Send heartbeats to the target cluster only while its map lists this node as joining. Later, the target's leader
   // would take a heartbeat as proof that this node has switched to that cluster.
   const ClusterMapPtr target = member_.target();
@@ -134,10 +129,29 @@ wire::LeaseRequest Heartbeats::ask_with(lease::NodeLease& lease) {
   return ask;
 }
 
-void Heartbeats::send_own(const ClusterMapPtr& map) {
+void Heartbeats::ask_for_report() {
+  if (member_.data().is_separate() && !report_timer_) {
+    report_timer_ = member_.scheduler().call_later(lease::report_patience(member_.lease()), [this] { send_own(); });
+  }
+  asks_again_ = std::exchange(is_asking_, true);
+  if (asks_again_) return;
+  member_.data().ask([](const MembershipCallbacks& node) { return node.report(); },
+                     [this, map = member_.map(), drops = drops_](NodeReport report) {
+                       is_asking_ = false;
+                       if (drops == drops_) report_ = Report{map, std::move(report)};
+                       const bool asks_again = std::exchange(asks_again_, false);
+                       send_own();
+                       if (asks_again && is_running_) ask_for_report();
+                     });
+}
+
+void Heartbeats::send_own() {
+  report_timer_.reset();
+  const ClusterMapPtr map = member_.map();
+  if (!is_running_ || !report_ || report_->map->cluster != map->cluster) return;
   wire::Call call = member_.make_call(wire::CallKind::heartbeat);
-  call.revision = map->revision;
-  call.report = member_.client().report();
+  call.revision = report_->map->revision;
+  call.report = report_->content;
   symptoms_.add_to(call.report);
   call.conditions_version = conditions_.version();
   has_own_entries_ = call.report.statistics.entries > 0;
@@ -201,8 +215,10 @@ void Heartbeats::on_answer(const ClusterMapPtr& map, Instant asked, std::error_c
   if (error == Errc::stopped) return;
   const bool is_own = map->cluster == member_.map()->cluster;
   if (!error && !answer.error) member_.note_leader_heard(map->cluster);
-  if (!error && !answer.error && is_own && map->leader != member_.id())
-    member_.client().on_leader_answer(member_.scheduler().now() - asked);
+  if (!error && !answer.error && is_own && map->leader != member_.id()) {
+    member_.data().notify(
+        [trip = member_.scheduler().now() - asked](MembershipCallbacks& node) { node.on_leader_answer(trip); });
+  }
   // Take the time before the lease: a node must not serve by a wrong time.
   if (!error) member_.note_time(map->cluster, answer, asked);
   // Take the map before the lease: a node that was down must not serve by its old map.
@@ -224,15 +240,14 @@ void Heartbeats::on_own_answer(const wire::Answer& answer) {
     update_view(answer);
   }
   if (!answer.grant || has_given_lease_back_) return;
-  const Instant now = member_.scheduler().now();
-  const bool had_ended = !may_serve(now);
+  const bool had_ended = !holds_lease();
   log_loss();
   lease_.on_grant(*answer.grant);
-  if (had_ended) lease_since_ns_.store(now.since_start.count(), std::memory_order_relaxed);
-  publish(lease_.until());
-  if (!had_ended) return;
-  if (may_serve(now)) return on_lease_again();
-  if (now - leader_since_ > member_.lease()) return;
+  if (holds_lease() && std::exchange(logged_loss_, false)) member_.log(LogLevel::info, "this node holds a lease again");
+  member_.data().when_applied([this, until = lease_.until(), drops = drops_] {
+    if (drops == drops_) publish(until);
+  });
+  if (!had_ended || holds_lease() || member_.scheduler().now() - leader_since_ > member_.lease()) return;
   // A new leader may not be able to grant leases yet: ask again soon.
   member_.later(lease::ask_interval(member_.lease()) / 5, [this] { send_soon(); });
 }
@@ -252,10 +267,25 @@ void Heartbeats::update_view(const wire::Answer& answer) {
   for (const auto& [node, member] : members)
     view.members.push_back(member);
   symptoms_.add_to(view);
-  member_.client().on_view(view);
+  // An exclusion must be in force before the next renewal.
+  const bool may_exclude = std::exchange(has_told_symptoms_, !view.symptoms.empty()) || !view.symptoms.empty();
+  auto tell = [view](MembershipCallbacks& node) { node.on_view(view); };
+  may_exclude ? member_.data().apply(std::move(tell)) : member_.data().notify(std::move(tell));
   member_.set_view(std::move(view));
 }
 
-void Heartbeats::publish(Instant until) { lease_until_ns_.store(until.since_start.count(), std::memory_order_release); }
+void Heartbeats::drop_lease() {
+  ++drops_;
+  lease_ = lease::NodeLease();
+  publish(lease_.until());
+}
+
+void Heartbeats::publish(Instant until) {
+  const Instant now = member_.scheduler().now();
+  const bool begins = !may_serve(now) && now < until;
+  if (begins) lease_since_ns_.store(now.since_start.count(), std::memory_order_relaxed);
+  lease_until_ns_.store(until.since_start.count(), std::memory_order_release);
+  if (begins) member_.data().notify([](MembershipCallbacks& node) { node.on_lease(); });
+}
 
 }  // namespace dht::cluster

@@ -4,7 +4,11 @@
 // A durable node makes a claim with each heartbeat (rollback_detector.h). If its disk is slow, the heartbeat goes out
 // without the claim. Otherwise slow disks would end all leases.
 //
-// Thread rule: the membership's strand; `may_serve` from any thread.
+// Requests see a renewal only after the node has applied each map that came before it. Otherwise a member that returns
+// would serve partitions that it has lost. A node that is too busy to report still renews its lease: the heartbeat
+// repeats the last report.
+//
+// Thread rule: the membership's strand; `may_serve` and `lease_since` from any thread.
 #pragma once
 
 #include <atomic>
@@ -53,7 +57,10 @@ class Heartbeats {
   /// True if any member had entries at its last heartbeat.
   bool cluster_has_entries() const { return has_own_entries_ || member_.view().entries_elsewhere > 0; }
 
-  /// True if the node holds its lease at `now`.
+  bool holds_lease() const { return member_.scheduler().now() < lease_.until(); }
+  /// Call this when the node has another table than the one of its last report.
+  void forget_report() noexcept { report_.reset(); }
+  /// True if requests see a lease at `now`.
   bool may_serve(Instant now) const {
     return now.since_start.count() < lease_until_ns_.load(std::memory_order_acquire);
   }
@@ -61,13 +68,18 @@ class Heartbeats {
   Instant lease_since() const noexcept { return {Duration{lease_since_ns_.load(std::memory_order_relaxed)}}; }
 
  private:
+  struct Report {
+    ClusterMapPtr map{};  ///< the map that the node followed
+    NodeReport content{};
+  };
+
   void beat();
   /// If the lease has ended, logs once that the node refuses all requests.
   void log_loss();
-  void on_lease_again();
   void send();
   wire::LeaseRequest ask_with(lease::NodeLease& lease);
-  void send_own(const ClusterMapPtr& map);
+  void ask_for_report();
+  void send_own();
   /// `claims`: the node's number of claims, as in `call`. Zero if `call` has no claim.
   void send_call(const ClusterMapPtr& map, wire::Call call, std::uint64_t claims);
   void send_to_target(const ClusterMapPtr& target);
@@ -75,6 +87,8 @@ class Heartbeats {
   void on_answer(const ClusterMapPtr& map, Instant asked, std::error_code error, const wire::Answer& answer);
   void on_own_answer(const wire::Answer& answer);
   void update_view(const wire::Answer& answer);
+  void drop_lease();
+  /// Lets requests see a lease that ends at `until`.
   void publish(Instant until);
 
   LocalMember& member_;
@@ -92,13 +106,19 @@ class Heartbeats {
   Instant last_beat_{Duration::min() / 2};
   std::uint64_t last_sent_ask_ = 0;
   std::uint64_t sent_claims_ = 0;  ///< the highest count in a heartbeat
+  std::optional<Report> report_;   ///< the last one that the node has given
+  bool is_asking_ = false;         ///< for a report
+  bool asks_again_ = false;        ///< the report that is on its way may lack the latest news
+  std::uint64_t drops_ = 0;  ///< counts the calls of `drop_lease`, which void the renewals that requests do not see yet
   KnownConditions conditions_;
   SymptomMonitor symptoms_{member_, [this] { send_soon(); }};
   bool has_own_entries_ = false;
+  bool has_told_symptoms_ = false;  ///< the last view for the node had symptoms
   bool is_running_ = false;
   bool logged_loss_ = false;
   bool has_given_lease_back_ = false;
   std::unique_ptr<Scheduler::Timer> timer_;
+  std::unique_ptr<Scheduler::Timer> report_timer_;  ///< set while a heartbeat waits for a report
   std::atomic<std::int64_t> lease_until_ns_;
   std::atomic<std::int64_t> lease_since_ns_;  ///< written before `lease_until_ns_`
 };

@@ -60,8 +60,23 @@ void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait) {
   leader_->set_closed(closed_);
   member_.note_leader_heard(map->cluster);
   renew();
+  acknowledge_own(map->revision, {});
+}
+
+void LeaderDriver::acknowledge_own(Revision revision, LeaderActions effects) {
+  if (member_.data().has_applied_all()) {
+    leader_->on_acknowledged(member_.id(), revision, member_.scheduler().now(), effects);
+    return carry_out(std::move(effects));
+  }
+  carry_out(std::move(effects));
+  member_.data().when_applied([this, revision, times_led = times_led_] {
+    if (leader_ && times_led == times_led_) on_acknowledged(member_.id(), revision);
+  });
+}
+
+void LeaderDriver::on_acknowledged(NodeId node, Revision revision) {
   LeaderActions effects;
-  leader_->on_acknowledged(member_.id(), map->revision, now, effects);
+  leader_->on_acknowledged(node, revision, member_.scheduler().now(), effects);
   carry_out(std::move(effects));
 }
 
@@ -293,8 +308,7 @@ void LeaderDriver::on_proposed(const ClusterMapPtr& map, std::error_code error, 
   leader_->on_chosen(map, now, effects);
   member_.adopt(map);
   if (!leader_) return;  // the new map names another leader
-  leader_->on_acknowledged(member_.id(), map->revision, now, effects);
-  carry_out(std::move(effects));
+  acknowledge_own(map->revision, std::move(effects));
 }
 
 void LeaderDriver::find_out(const ClusterMapPtr& map) {
@@ -324,20 +338,14 @@ void LeaderDriver::push(const ClusterMapPtr& map, const std::vector<NodeId>& nod
     member_.calls().send_map(member_.peer_of(*map, node), std::move(call), member_.options().step_timeout,
                              [this, node, revision = map->revision, times_led = times_led_](
                                  std::error_code error, const wire::Answer& answer) {
-                               if (error || answer.error || !leader_ || times_led != times_led_) return;
-                               LeaderActions effects;
-                               leader_->on_acknowledged(node, revision, member_.scheduler().now(), effects);
-                               carry_out(std::move(effects));
+                               if (!error && !answer.error && leader_ && times_led == times_led_)
+                                 on_acknowledged(node, revision);
                              });
   }
 }
 
 void LeaderDriver::order(const LeaderActions::Order& order) {
-  if (order.primary == member_.id()) {
-    for (const wire::HandOverOrder& one : order.hand_overs)
-      member_.client().on_hand_over(one.partition, one.epoch);
-    return;
-  }
+  if (order.primary == member_.id()) return member_.hand_over(order.hand_overs);
   wire::Call call = member_.make_call(wire::CallKind::hand_over);
   call.hand_overs = order.hand_overs;
   // Ignore the answer: the leader's logic repeats the order until the primary has reported that it stopped.

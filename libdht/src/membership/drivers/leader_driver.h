@@ -63,6 +63,9 @@ class LeaderDriver {
   Answerer logged(const NodeRecord& joiner, Answerer answer);
   void dispatch(const wire::Call& call, Ticket ticket, LeaderActions& effects);
   void carry_out(LeaderActions effects);
+  /// Carries out `effects`, and notes that this node follows `revision` as soon as that is true.
+  void acknowledge_own(Revision revision, LeaderActions effects);
+  void on_acknowledged(NodeId node, Revision revision);
   void propose(ClusterMapPtr map);
   void on_proposed(const ClusterMapPtr& map, std::error_code error, const ClusterMapPtr& newest);
   void find_out(const ClusterMapPtr& map);

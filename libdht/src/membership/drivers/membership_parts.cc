@@ -8,21 +8,27 @@
 
 namespace dht::cluster {
 
-void go_on_in(MembershipParts parts, const StoredMembership& as, Function<void()> then,
-              Function<void()> before_contact) {
+void go_on_in(MembershipParts parts, const StoredMembership& as, Function<void()> then, bool has_no_copies) {
   parts.leader.stop_leading();
   parts.member.store().keep(as);
-  parts.member.store().when_durable(
-      [parts, as, then = std::move(then), before_contact = std::move(before_contact)]() mutable {
-        LocalMember& member = parts.member;
-        member.become(as.map);
-        parts.voter.enter(as.map, as.voter);
-        parts.heartbeats.begin();
-        if (before_contact) before_contact();
-        member.transport().set_identity({as.id, as.map->cluster, member.options().address});
-        member.client().on_map(as.map);
-        then();
-      });
+  auto enter = [parts, as, then = std::move(then)]() mutable {
+    LocalMember& member = parts.member;
+    parts.leader.stop_leading();
+    member.become(as.map);
+    parts.voter.enter(as.map, as.voter);
+    parts.heartbeats.begin();
+    member.transport().set_identity({as.id, as.map->cluster, member.options().address});
+    then();
+  };
+  parts.member.store().when_durable([parts, map = as.map, has_no_copies, enter = std::move(enter)]() mutable {
+    parts.heartbeats.begin();  // the former cluster's lease does not cover the new map
+    // The copies must exist before another member can connect and send changes to them.
+    parts.member.data().apply([map, has_no_copies](MembershipCallbacks& node) {
+      if (has_no_copies) node.enter(map);
+      node.on_map(map);
+    });
+    parts.member.data().when_applied(std::move(enter));
+  });
 }
 
 void stand_alone(MembershipParts parts, StatusHandler done) {
@@ -38,16 +44,20 @@ void stand_alone(MembershipParts parts, StatusHandler done) {
   parts.voter.enter(alone, agreement::founder_of(alone));
   parts.heartbeats.begin();
   member.transport().set_identity({member.id(), cluster, member.options().address});
-  member.client().stand_alone(alone, [parts, alone, done = std::move(done)](Status status) mutable {
+  auto on_founded = member.data().on_control([parts, alone, done = std::move(done)](Status status) mutable {
+    parts.heartbeats.forget_report();
     // `on_standing_alone` drops the copies of the former cluster, so the new membership must be on disk first.
     MembershipStore& store = parts.member.store();
     store.keep({parts.member.id(), alone, agreement::founder_of(alone)});
     store.when_durable([parts, alone, status = std::move(status), done = std::move(done)]() mutable {
-      parts.member.client().on_standing_alone();
+      parts.member.data().notify([](MembershipCallbacks& node) { node.on_standing_alone(); });
       parts.leader.begin_leading(alone, lease::length_of(alone->settings));
       parts.heartbeats.send_soon();
       done(std::move(status));
     });
+  });
+  member.data().apply([alone, on_founded = std::move(on_founded)](MembershipCallbacks& node) mutable {
+    node.stand_alone(alone, std::move(on_founded));
   });
 }
 

@@ -20,9 +20,8 @@ struct MembershipParts {
 };
 
 /// Moves this node, with its copies, into the cluster of `as.map`. First stores `as` on disk, then moves the node, then
-/// calls `then`. `before_contact` is called just before other members of that cluster can connect to this node.
-void go_on_in(MembershipParts parts, const StoredMembership& as, Function<void()> then,
-              Function<void()> before_contact = nullptr);
+/// calls `then`. `has_no_copies`: see `MembershipCallbacks::enter`.
+void go_on_in(MembershipParts parts, const StoredMembership& as, Function<void()> then, bool has_no_copies = false);
 
 /// Founds a cluster of this node alone, with a copy of the entries that the node was primary for. The node leaves its
 /// former cluster at once. Calls `done` when the copy is complete and the new membership is on disk.

@@ -66,7 +66,10 @@ void JoinProcedure::on_found(const PeerSearch::Result& found) {
     return end(
         {Errc::conflict, "some of the peers are in another cluster; this node waits until they join its own cluster"});
   }
-  check_members(*found.cluster, found.peer, [this, found] { on_members_reached(found); });
+  check_members(*found.cluster, found.peer, [this, found] {
+    member_.data().ask([](const MembershipCallbacks& node) { return node.is_table_whole(); },
+                       [this, found](bool is_table_whole) { on_members_reached(found, is_table_whole); });
+  });
 }
 
 void JoinProcedure::check_members(const ClusterMap& target, NodeId peer, Function<void()> then) {
@@ -98,13 +101,13 @@ void JoinProcedure::check_members(const ClusterMap& target, NodeId peer, Functio
   on_checked({});
 }
 
-void JoinProcedure::on_members_reached(const PeerSearch::Result& found) {
+void JoinProcedure::on_members_reached(const PeerSearch::Result& found, bool is_table_whole) {
   const ClusterMapPtr own = member_.map();
   const bool hosting = std::any_of(own->nodes.begin(), own->nodes.end(),
                                    [](const NodeRecord& node) { return node.state == NodeState::joining; });
   // A node that is alone may not be ready to join: it may still be copying its entries, or restarting.
   const bool stands_alone = is_alone(*own, member_.id());
-  const bool is_founding = stands_alone && !(leader_.is_leading() && member_.client().is_table_whole());
+  const bool is_founding = stands_alone && !(leader_.is_leading() && is_table_whole);
   // A busy peer is itself joining a cluster, perhaps this node's cluster. Wait for the result before this node leaves.
   if (hosting || is_founding || (!stands_alone && found.is_busy)) return try_again({});
   if (stands_alone) {
@@ -202,19 +205,20 @@ void JoinProcedure::try_again(const wire::Answer& answer) {
 
 void JoinProcedure::copy(bool drop_copies) {
   const JoinCopyOptions options{.drop_copies = drop_copies, .time_ahead = member_.target_time_ahead()};
-  member_.client().copy_into(member_.target(), options, [this](Status status) {
-    if (status) return give_up(std::move(status));
-    member_.client().finish_copy([this](Status finished) {
-      if (finished) return give_up(std::move(finished));
-      activate();
-    });
-  });
+  StatusHandler done =
+      member_.data().on_control([this](Status status) { status ? give_up(std::move(status)) : activate(); });
+  member_.data().notify(
+      [target = member_.target(), options, done = std::move(done)](MembershipCallbacks& node) mutable {
+        node.copy_into(target, options, [&node, done = std::move(done)](Status status) mutable {
+          status ? done(std::move(status)) : node.finish_copy(std::move(done));
+        });
+      });
 }
 
 void JoinProcedure::on_target_map(const ClusterMapPtr& map) {
   if (!member_.target() || !is_newer(*map, *member_.target())) return;
   member_.set_target(map);
-  member_.client().on_target_map(map);
+  member_.data().notify([map](MembershipCallbacks& node) { node.on_target_map(map); });
 }
 
 bool JoinProcedure::may_host(ClusterId from) const {
@@ -249,8 +253,8 @@ void JoinProcedure::become_member(const ClusterMapPtr& map) {
   parts_.voter.enter(map, agreement::newcomer_to(*map));
   parts_.heartbeats.begin();
   member_.transport().set_identity({member_.id(), map->cluster, member_.options().address});
-  member_.client().switch_to(map);
-  settle();
+  member_.data().apply([map](MembershipCallbacks& node) { node.switch_to(map); });
+  member_.data().when_applied([this] { settle(); });
 }
 
 void JoinProcedure::settle() {
@@ -267,12 +271,14 @@ void JoinProcedure::settle() {
 void JoinProcedure::give_up(Status status) {
   if (status.code == Errc::stopped) return end(std::move(status));
   abandon();
-  member_.client().abandon_join([this, status = std::move(status)]() mutable {
+  auto done = member_.data().on_control([this, status = std::move(status)]() mutable {
     member_.set_target(nullptr);
     status.message = fmt::format("{}. {} Entries that were already copied into the other cluster stay there.",
                                  status.message, kept());
     end(std::move(status));
   });
+  member_.data().notify(
+      [done = std::move(done)](MembershipCallbacks& node) mutable { node.abandon_join(std::move(done)); });
 }
 
 std::string_view JoinProcedure::kept() const {

@@ -47,7 +47,7 @@ class JoinProcedure {
   /// Calls `then` if each living member of the cluster `target` answers at the address that it advertises. Otherwise
   /// this node could not pass requests on to that member. `peer` is the member that has just answered.
   void check_members(const ClusterMap& target, NodeId peer, Function<void()> then);
-  void on_members_reached(const PeerSearch::Result& found);
+  void on_members_reached(const PeerSearch::Result& found, bool is_table_whole);
   /// `is_trial`: see wire::Call.
   void ask_to_join(const ClusterMap& target, bool is_trial, Function<void(const wire::Answer&)> then);
   void leave_first();

@@ -76,8 +76,9 @@ void LinkProbes::probe(NodeId peer, Link& link) {
   wire::Call hello = member_.make_call(wire::CallKind::hello);
   hello.wants_no_map = true;
   member_.calls().call(as_member, hello, member_.lease(),
-                       [this, peer, number = link.probe](std::error_code error, const wire::Answer& /*answer*/) {
+                       [this, peer, number = link.probe](std::error_code error, const wire::Answer& answer) {
                          if (Link* still = find(peer, number)) still->has_small_answer = !error;
+                         if (!error && !answer.error && answer.try_later) on_probed(peer, number, true);
                        });
   hello.is_padded = true;
   const Peer as_guest{.address = as_member.address};

@@ -7,6 +7,9 @@
 // A link is broken if both the work and the probe stay unanswered for half a lease. Two connections rarely stall
 // together by chance, so packet loss does not break a link. A broken link is probed until a probe succeeds.
 //
+// A peer whose event loops are behind accepts the guest connection late. It says so in its answer to the small `hello`,
+// and the probe then counts as a success.
+//
 // Thread rule: the membership's strand.
 #pragma once
 

@@ -40,11 +40,26 @@ void SymptomMonitor::on_tick() {
 
   // A node that does not reach the leader either is cut off itself, and must not blame its peers after its return.
   if (has_heard_leader_within(lease * 3 / 4) || is_excluded()) {
-    probes_.on_tick(elapsed, member_.client().unresponsive_peers(), excluded_, is_accused_);
+    ask_for_unresponsive_peers();
+    probes_.on_tick(elapsed, unresponsive_, excluded_, is_accused_);
   } else {
     probes_.clear();
+    unresponsive_.clear();
   }
   publish();
+}
+
+void SymptomMonitor::ask_for_unresponsive_peers() {
+  if (std::exchange(is_asking_, true)) return;
+  member_.data().ask([](MembershipCallbacks& node) { return node.unresponsive_peers(); },
+                     [this](std::vector<NodeId> peers) {
+                       is_asking_ = false;
+                       const bool is_news = peers != unresponsive_;
+                       unresponsive_ = std::move(peers);
+                       // The tick that asked is over, and the first probe should not wait for the next one.
+                       if (is_news && member_.data().is_separate())
+                         probes_.on_tick(Duration{0}, unresponsive_, excluded_, is_accused_);
+                     });
 }
 
 void SymptomMonitor::on_answer(const wire::Answer& answer) {

@@ -49,6 +49,7 @@ class SymptomMonitor {
  private:
   bool has_heard_leader_within(Duration time) const { return member_.scheduler().now() - answered_at_ < time; }
   void add_disk_symptom(std::vector<Symptom>& symptoms) const;
+  void ask_for_unresponsive_peers();
   void publish();
 
   LocalMember& member_;
@@ -57,9 +58,11 @@ class SymptomMonitor {
   LinkProbes probes_;
   Instant last_tick_;
   Instant answered_at_{Duration::min() / 2};
-  std::vector<Symptom> told_;  ///< in the leader's last answer
-  std::set<NodeId> excluded_;  ///< by `told_`
-  bool is_accused_ = false;    ///< `told_` names a link of this node
+  std::vector<Symptom> told_;         ///< in the leader's last answer
+  std::set<NodeId> excluded_;         ///< by `told_`
+  bool is_accused_ = false;           ///< `told_` names a link of this node
+  std::vector<NodeId> unresponsive_;  ///< the node's last answer
+  bool is_asking_ = false;
 
   mutable std::mutex mutex_;  ///< the strand writes the next two fields under it
   std::vector<Symptom> shown_;

@@ -48,7 +48,7 @@ void RollCall::on_tick() {
 bool RollCall::is_needed() {
   const Instant now = member_.scheduler().now();
   const Instant long_ago = now - (kLeasesBeforeRollCall * member_.lease());
-  return may_run_() && !parts_.heartbeats.may_serve(now) && member_.leader_heard(member_.map()->cluster) <= long_ago;
+  return may_run_() && !parts_.heartbeats.holds_lease() && member_.leader_heard(member_.map()->cluster) <= long_ago;
 }
 
 void RollCall::begin_pass() {

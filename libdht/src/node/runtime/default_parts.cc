@@ -42,13 +42,21 @@ DefaultParts::DefaultParts(const NodeOptions& options, const NodeParts& given)
   warn_of_https(options, "NodeOptions::join", options.join);
   if (given.scheduler == nullptr || given.transport == nullptr)
     threads_ = std::make_unique<net::OwnThreads>(options.threads);
-  if (given.scheduler == nullptr) scheduler_ = std::make_unique<AsioScheduler>(*threads_->loops().front());
+  if (given.scheduler == nullptr) {
+    for (asio::io_context* const loop : threads_->loops())
+      schedulers_.push_back(std::make_unique<AsioScheduler>(*loop));
+  }
+  if (given.scheduler == nullptr && given.control_scheduler == nullptr && given.membership == nullptr) {
+    control_thread_ = std::make_unique<net::OwnThreads>(1);
+    control_scheduler_ = std::make_unique<AsioScheduler>(*control_thread_->loops().front());
+  }
   if (given.transport == nullptr) {
     TcpTransportOptions tcp;
     tcp.listen = parse_listen_address(options.listen);
     tcp.max_queue_bytes = queue_bytes_for(options.max_value_bytes);
     tcp.security = options.security;
     tcp.log = options.log;
+    if (control_thread_) tcp.control_loop = control_thread_->loops().front();
     transport_ = make_tcp_transport(threads_->loops(), std::move(tcp));
   }
   if (given.partitioner == nullptr) partitioner_ = std::make_unique<HashSlotPartitioner>();
@@ -58,7 +66,12 @@ DefaultParts::~DefaultParts() { stop(); }
 
 NodeParts DefaultParts::parts(const NodeParts& given) const {
   NodeParts all = given;
-  if (scheduler_) all.scheduler = scheduler_.get();
+  for (const auto& scheduler : schedulers_) {
+    if (all.scheduler != nullptr) all.watched_loops.push_back(scheduler.get());
+    if (all.scheduler == nullptr) all.scheduler = scheduler.get();
+  }
+  if (control_scheduler_) all.control_scheduler = control_scheduler_.get();
+  if (all.membership != nullptr) all.control_scheduler = nullptr;
   if (transport_) all.transport = transport_.get();
   if (!all.storage) all.storage = make_memory_storage();
   if (partitioner_) all.partitioner = partitioner_.get();
@@ -88,9 +101,11 @@ void DefaultParts::warn_of_https(const NodeOptions& options, std::string_view su
 
 void DefaultParts::start() {
   if (threads_) threads_->start();
+  if (control_thread_) control_thread_->start();
 }
 
 void DefaultParts::stop() {
+  if (control_thread_) control_thread_->stop();
   if (threads_) threads_->stop();
 }
 

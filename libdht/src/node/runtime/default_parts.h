@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <string_view>
+#include <vector>
 
 #include <dht/asio.h>
 #include <dht/node.h>
@@ -33,7 +34,9 @@ class DefaultParts {
  private:
   const bool is_plaintext_;  ///< false for an injected transport, whose encryption is unknown
   std::unique_ptr<net::OwnThreads> threads_;
-  std::unique_ptr<AsioScheduler> scheduler_;
+  std::unique_ptr<net::OwnThreads> control_thread_;
+  std::vector<std::unique_ptr<AsioScheduler>> schedulers_;  ///< one for each of `threads_`; the first is the node's
+  std::unique_ptr<AsioScheduler> control_scheduler_;
   std::unique_ptr<TcpTransport> transport_;
   std::unique_ptr<Partitioner> partitioner_;
 };

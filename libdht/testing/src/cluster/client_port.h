@@ -30,6 +30,7 @@ class ClientPort final : public Transport, private TransportReceiver {
   SendResult send(const Peer& peer, Lane lane, Frame frame) override { return inner_->send(peer, lane, frame); }
   std::error_code reply(LinkId link, Frame frame) override { return inner_->reply(link, frame); }
   bool has_room_for_reply(LinkId link, std::size_t bytes) override { return inner_->has_room_for_reply(link, bytes); }
+  bool is_congested(const Peer& peer, Lane lane) override { return inner_->is_congested(peer, lane); }
   void disconnect(const Peer& peer) override { inner_->disconnect(peer); }
   void close_link(LinkId link) override { inner_->close_link(link); }
   void resolve(const Address& name, ResolveHandler handler) override { inner_->resolve(name, std::move(handler)); }

@@ -55,6 +55,7 @@ constexpr std::array<FrozenFaultDescription, kFrozenFaults> kFrozenDescriptions{
     {FrozenFault::slow_disk, "slow_disk", "one disk takes more than a lease for a sync"},
     {FrozenFault::busy_disk, "busy_disk", "one disk takes most of a lease for a sync"},
     {FrozenFault::all_disks_slow, "all_disks_slow", "all disks take up to three leases for a sync"},
+    {FrozenFault::dead_loop, "dead_loop", "a member's event loop stands still, while its membership runs"},
 }};
 
 }  // namespace

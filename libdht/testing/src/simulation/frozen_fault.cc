@@ -44,6 +44,9 @@ class FaultInjector {
         note_death(leader_, "is paused");
         cluster_.pause(leader_);
         break;
+      case FrozenFault::dead_loop:
+        freeze_loop(draw_member());
+        break;
       case FrozenFault::hanging_disk:
         hang_disk();
         break;
@@ -130,6 +133,11 @@ class FaultInjector {
     fault_.text = fmt::format("{} {}", name(place), how);
   }
 
+  void freeze_loop(std::size_t member) {
+    note_death(member, "has an event loop that stands still");
+    world_.loops().freeze(member);
+  }
+
   void crash_member() {
     const std::size_t member = draw_member();
     const bool is_silent = plan_.fault == FrozenFault::silent_machine;
@@ -175,6 +183,7 @@ InjectedFault inject_frozen_fault(World& world, const LivenessPlan& plan, Dice& 
 void heal_frozen_fault(World& world, const LivenessPlan& plan) {
   Cluster& cluster = world.cluster();
   cluster.network().heal();
+  world.loops().resume_all();
   for (std::size_t place = 0; place < world.size(); ++place) {
     if (plan.setting.durable) cluster.disk(place).resume();
     if (cluster.is_paused(place)) cluster.resume(place);

@@ -53,6 +53,7 @@ class LivenessRun {
       if (is_watching_) watch_.on_new_map(map);
     });
     observer_.start();
+    world_.loops().set_longest_lags(plan_.longest_lag(), plan_.longest_lag());
     if (come_to_rest() && endure_fault() && heal()) check_data();
     is_watching_ = false;
     probes_.stop();

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "lagging_loops.h"
+
 namespace dht::testing::simulation {
 namespace {
 
@@ -56,7 +58,8 @@ void draw_copies_and_crash(LivenessPlan& plan, Dice& dice) {
   const bool would_lose_data = ends_process(plan.fault) && !plan.in_memory.empty();
   plan.setting.node.replicas = drawn < 10 && !would_lose_data ? 1 : drawn < 70 ? 2 : 3;
   const bool has_sick_member = plan.fault != FrozenFault::none && plan.fault != FrozenFault::all_disks_slow;
-  if (plan.setting.node.replicas == 1U || !has_sick_member || dice.percent(60)) return;
+  if (plan.setting.node.replicas == 1U || !has_sick_member || plan.fault == FrozenFault::dead_loop || dice.percent(60))
+    return;
   plan.crash = dice.percent(50) && !ends_process(plan.fault) ? LaterCrash::sick_member : LaterCrash::other_member;
 }
 
@@ -66,7 +69,11 @@ LivenessPlan draw_liveness_plan(Dice& dice, const SimulationOptions& options, bo
   LivenessPlan plan;
   Setting& setting = plan.setting;
   setting.is_liveness = true;
-  plan.fault = options.frozen_fault.value_or(static_cast<FrozenFault>(dice.below(kFrozenFaults)));
+  const auto any_fault = static_cast<FrozenFault>(dice.below(static_cast<std::size_t>(FrozenFault::dead_loop)));
+  Dice loop_dice = LaggingLoops::dice_of(options.seed);
+  setting.has_two_loops = loop_dice.percent(LaggingLoops::kPercent) || options.frozen_fault == FrozenFault::dead_loop;
+  const bool has_dead_loop = setting.has_two_loops && loop_dice.percent(20);
+  plan.fault = options.frozen_fault.value_or(has_dead_loop ? FrozenFault::dead_loop : any_fault);
   const std::size_t fewest = plan.fault == FrozenFault::member_cut ? 4 : 3;
   setting.places = options.nodes != 0 ? std::max(options.nodes, fewest) : dice.between(fewest, 5);
   setting.first_members = setting.places;
@@ -91,11 +98,11 @@ std::string describe(const LivenessPlan& plan) {
   const auto& moves = setting.node.max_moves_per_node;
   return fmt::format(
       "liveness run with {}: {}{} partitions, {} copies, {} moves at a time; lease {:.3f} s, return patience {:.3f} s; "
-      "latency up to {:.6f} s, sync up to {:.6f} s, a blocked connection breaks after {:.3f} s; drift {} ppm",
+      "latency up to {:.6f} s, sync up to {:.6f} s, a blocked connection breaks after {:.3f} s; drift {} ppm{}",
       to_string(plan.fault), nodes, *setting.node.partitions, *setting.node.replicas,
       moves ? std::to_string(*moves) : "the default", seconds(plan.lease()), seconds(setting.node.return_patience),
       seconds(setting.network.latency_max), seconds(setting.sync_delay_max), seconds(setting.network.patience),
-      setting.drift);
+      setting.drift, setting.has_two_loops ? "; two loops" : "");
 }
 
 }  // namespace dht::testing::simulation

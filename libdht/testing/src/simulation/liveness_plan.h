@@ -29,8 +29,9 @@ struct LivenessPlan {
   bool has_busy_past = false;  ///< all disks are busy until shortly before the fault, so timeouts are still stretched
 
   Duration lease() const { return *setting.node.lease; }
+  Duration longest_lag() const { return setting.has_two_loops ? lease() / 160 : Duration{0}; }
   /// The longest time for a message and its answer, with a sync at each end.
-  Duration round_trip() const { return (setting.network.latency_max + setting.sync_delay_max) * 2; }
+  Duration round_trip() const { return (setting.network.latency_max + setting.sync_delay_max + longest_lag()) * 2; }
   /// The true time that `count` leases and a few messages may take, by the slowest clock.
   Duration allowance(int count) const {
     return lease() * count + lease() * count / 1'000'000 * setting.drift + round_trip() * 10;

@@ -8,6 +8,7 @@ namespace dht::testing::simulation {
 namespace {
 
 constexpr int kOutageLeases = 3;
+constexpr int kOutageLeasesOfDeadLoop = 4;
 constexpr int kOutageLeasesOfLeader = 5;
 /// With all disks slow a write may wait for a running sync and for its own, at the primary and then at a backup.
 constexpr int kSyncsPerWrite = 4;
@@ -20,7 +21,9 @@ void LivenessWatch::on_fault(InjectedFault fault, const ClusterMap& map) {
   fault_ = std::move(fault);
   last_fault_at_ = world_.timeline().now();
   fault_.text += " since " + in_seconds(last_fault_at_);
-  outage_leases_ = sickness().suspects.contains(map.leader) ? kOutageLeasesOfLeader : kOutageLeases;
+  outage_leases_ = sickness().suspects.contains(map.leader) ? kOutageLeasesOfLeader
+                   : plan_.fault == FrozenFault::dead_loop  ? kOutageLeasesOfDeadLoop
+                                                            : kOutageLeases;
   for (PartitionId partition = 0; partition < map.partitions.size(); ++partition) {
     if (usable_copies(map, map.partitions[partition], sickness()) == 0) excused_.insert(partition);
   }
@@ -63,6 +66,15 @@ void LivenessWatch::look() {
     look_at_service(probe);
   }
   look_at_diagnosis();
+  if (plan_.fault == FrozenFault::dead_loop) look_at_dead_loop();
+}
+
+/// The frames of peers still reach such a member, so the probes alone would not notice that it stays.
+void LivenessWatch::look_at_dead_loop() {
+  if (sickness().dead.empty() || world_.timeline().now() - last_fault_at_ <= outage_limit()) return;
+  const NodeRecord* const member = map_->find(*sickness().dead.begin());
+  if (member != nullptr && member->state != NodeState::down)
+    fail("served in time", member->name + " is not failed over");
 }
 
 void LivenessWatch::fail(std::string property, const std::string& reason) {

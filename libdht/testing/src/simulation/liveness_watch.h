@@ -48,6 +48,7 @@ class LivenessWatch {
   void look_at_request(const Probe& probe);
   void look_at_symptoms(std::size_t place);
   void look_at_diagnosis();
+  void look_at_dead_loop();
 
   World& world_;
   const LivenessPlan& plan_;

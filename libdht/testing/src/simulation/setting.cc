@@ -206,7 +206,7 @@ std::string describe(const Setting& setting) {
       "{:.0f} ms, back-off {:.0f} ms; storage {:.3f} to {:.3f} ms{}; lease {}, join step {}; {} clients on {} "
       "keys, "
       "rest {:.1f} ms, deadline {}{}; faults for {:.1f} s every {:.0f} ms, {} % chase maps, {} % are given up at "
-      "once{}:{}",
+      "once{}{}:{}",
       setting.first_members, setting.places, zones, *setting.node.partitions, *setting.node.replicas,
       setting.node.max_moves_per_node ? std::to_string(*setting.node.max_moves_per_node) : "the default",
       ms(setting.network.latency_min), ms(setting.network.latency_max), ms(setting.network.connect_timeout),
@@ -221,7 +221,7 @@ std::string describe(const Setting& setting) {
       setting.duels   ? ", duels"
       : setting.moves ? ", moves"
                       : "",
-      faults.empty() ? " none" : faults);
+      setting.has_two_loops ? ", two loops" : "", faults.empty() ? " none" : faults);
 }
 
 }  // namespace dht::testing::simulation

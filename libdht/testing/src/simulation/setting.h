@@ -30,6 +30,7 @@ struct Setting {
   Duration sync_delay_max{0};
   std::int64_t drift = 0;  ///< millionths that a clock gains or loses at most
 
+  bool has_two_loops = false;      ///< see LaggingLoops
   bool has_default_sizes = false;  ///< see RunSizes::defaults
   bool is_liveness = false;        ///< a liveness run, which uses none of the fields from `faults` to `ballast`
 

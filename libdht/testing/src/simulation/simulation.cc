@@ -63,8 +63,11 @@ class Run {
     observer_.start();
     workload_.start();
     if (!setting_.faults.empty()) log_watch_.expect_faults();
+    const Duration lease = *setting_.node.lease;
+    if (!setting_.faults.empty()) world_.loops().set_longest_lags(lease / 4, lease / 16);
     faults_.start();
     world_.cluster().run_until([this] { return !findings_.empty(); }, setting_.duration);
+    world_.loops().set_longest_lags(lease / 1000, lease / 1000);
     faults_.heal();
     if (setting_.faults.contains(Fault::forced_recovery) && recovery_.run()) ++faults_.counts()[Fault::forced_recovery];
     const bool is_healed = findings_.empty() && healing_.run();
@@ -106,6 +109,7 @@ SimulationReport simulate_chaos(const SimulationOptions& options, bool has_defau
   Dice dice(options.seed);
   Setting setting = draw_setting(dice, options.faults, options.nodes, has_default_sizes);
   setting.group_commit = setting.durable && Dice(options.seed ^ (std::uint64_t{1} << 63U)).percent(kGroupCommitPercent);
+  setting.has_two_loops = LaggingLoops::dice_of(options.seed).percent(LaggingLoops::kPercent);
   if (options.trace) options.trace(describe(setting));
   return Run(options, dice, setting).run();
 }

@@ -15,6 +15,7 @@ Duration time_of_one_sync(const Setting& setting, Duration delay) { return setti
 
 World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook)
     : clock_limits_(setting),
+      loops_(setting.has_two_loops, seed),
       cluster_({.nodes = setting.is_large() ? 1 : setting.first_members,
                 .seed = seed,
                 .node = setting.node,
@@ -53,7 +54,9 @@ ProcessHook World::listening(const Setting& setting, ProcessHook hook) {
       places_[place].is_unusable = true;
       on_unusable_(place);
     };
-    return hook(process);
+    const std::shared_ptr<void> loops = loops_.give_to(process);
+    // The second is destroyed first, and may use the loops.
+    return std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(loops, hook(process));
   };
 }
 

@@ -15,6 +15,7 @@
 #include <dht/testing/cluster.h>
 
 #include "clock_limits.h"
+#include "lagging_loops.h"
 #include "setting.h"
 
 namespace dht::testing::simulation {
@@ -34,6 +35,7 @@ class World {
   World(const Setting& setting, std::uint64_t seed, ProcessHook hook);
 
   Cluster& cluster() noexcept { return cluster_; }
+  LaggingLoops& loops() noexcept { return loops_; }
   Timeline& timeline() noexcept { return cluster_.timeline(); }
   std::size_t size() const noexcept { return cluster_.size(); }
   std::string name(std::size_t i) const { return "node" + std::to_string(i); }
@@ -108,6 +110,7 @@ class World {
   Function<void(std::size_t)> on_unusable_ = [](std::size_t) {};
   Function<void(std::size_t)> on_end_ = [](std::size_t) {};
   const ClockLimits clock_limits_;
+  LaggingLoops loops_;
   Cluster cluster_;
   ClusterId home_;
   std::vector<Place> places_;

@@ -108,8 +108,9 @@ enum class FrozenFault : std::uint8_t {
   slow_disk,
   busy_disk,
   all_disks_slow,
+  dead_loop,
 };
-inline constexpr std::size_t kFrozenFaults = 13;
+inline constexpr std::size_t kFrozenFaults = 14;
 
 struct FrozenFaultDescription {
   FrozenFault fault;

@@ -57,6 +57,10 @@
 //   no false alarm       without a fault, or with all disks slow, every member keeps its lease and its copies;
 //                        without a fault the watchdog of copies never fires
 //
+// In three runs of ten each node has two event loops, as in dhtd: one for its membership and one for its data. They
+// fall behind independently. A member whose data loop stands still is failed over within four leases, or five if it
+// leads.
+//
 // A failed assertion inside a node ends the whole process, as with a real node.
 //
 // Thread rule: several threads may run a simulation each.
