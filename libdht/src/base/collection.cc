@@ -10,6 +10,7 @@ namespace {
 constexpr std::size_t kMarkBytes = 16;
 constexpr std::size_t kChecksumBytes = 4;
 static_assert(kHashMark.size() == kMarkBytes && kSetMark.size() == kMarkBytes && kHashMark[0] == kSetMark[0]);
+static_assert(kMarkBytes + kChecksumBytes == kCollectionOverheadBytes);
 
 /// Little-endian.
 std::string checksum_of(std::string_view bytes) {
@@ -21,16 +22,21 @@ std::string checksum_of(std::string_view bytes) {
 
 }  // namespace
 
-std::optional<Collection> Collection::parse(std::string_view value) noexcept {
-  const bool is_hash = value.starts_with(kHashMark);
-  if ((!is_hash && !value.starts_with(kSetMark)) || value.size() <= kMarkBytes + kChecksumBytes) return std::nullopt;
+std::optional<std::string_view> checked_items(std::string_view value, ValueType type) noexcept {
+  if (!value.starts_with(type == ValueType::hash ? kHashMark : kSetMark) || value.size() <= kCollectionOverheadBytes)
+    return std::nullopt;
   const std::string_view checked = value.substr(0, value.size() - kChecksumBytes);
-  if (!value.ends_with(checksum_of(checked))) return std::nullopt;
-  Collection collection(is_hash ? ValueType::hash : ValueType::set);
-  collection.items_ = checked.substr(kMarkBytes);
-  for (std::string_view rest = collection.items_; !rest.empty(); ++collection.size_) {
-    if (!take_item(rest) || (is_hash && !take_item(rest))) return std::nullopt;
-  }
+  return value.ends_with(checksum_of(checked)) ? std::optional(checked.substr(kMarkBytes)) : std::nullopt;
+}
+
+std::optional<Collection> Collection::parse(std::string_view value) noexcept {
+  const ValueType type = value.starts_with(kHashMark) ? ValueType::hash : ValueType::set;
+  const std::optional<std::string_view> items = checked_items(value, type);
+  std::size_t size = 0;
+  if (!items || !walk_items(*items, type, [&size](const Element&) { ++size; })) return std::nullopt;
+  Collection collection(type);
+  collection.items_ = *items;
+  collection.size_ = size;
   return collection;
 }
 

@@ -20,6 +20,8 @@ namespace dht::base {
 
 inline constexpr std::string_view kHashMark = "\377dht-fields/hash";
 inline constexpr std::string_view kSetMark = "\377dht-members/set";
+/// The mark and the checksum.
+inline constexpr std::size_t kCollectionOverheadBytes = 20;
 
 inline void append_item(std::string& out, std::string_view item) {
   wire::append_varint(out, item.size());
@@ -48,6 +50,21 @@ struct Element {
   std::string_view value{};
   std::string_view bytes{};  ///< its items
 };
+
+/// Returns the items of a value that has the mark of `type` and the right checksum. They may still be malformed.
+std::optional<std::string_view> checked_items(std::string_view value, ValueType type) noexcept;
+
+/// Calls `visit` with each Element. Returns false if the items are malformed.
+bool walk_items(std::string_view items, ValueType type, auto visit) {
+  while (!items.empty()) {
+    const char* const first = items.data();
+    const auto name = take_item(items);
+    const auto value = type == ValueType::hash ? take_item(items) : std::string_view();
+    if (!name || !value) return false;
+    visit(Element{*name, *value, {first, items.data()}});
+  }
+  return true;
+}
 
 class Collection {
  public:

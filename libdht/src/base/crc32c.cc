@@ -39,15 +39,51 @@ std::uint32_t advance_one(std::uint32_t crc, char byte) noexcept {
 }
 
 #if defined(__x86_64__)
+/// The instruction takes three cycles, but a new one can begin in each cycle. So three blocks are done side by side.
+constexpr std::size_t kBlockBytes = 1024;
+using ShiftTable = std::array<std::array<std::uint32_t, 256>, sizeof(std::uint32_t)>;
+
+/// Advances a checksum by a block of zero bytes, one table for each of its bytes. The operation is linear.
+constexpr ShiftTable make_shift_table() {
+  ShiftTable table{};
+  for (std::size_t bit = 0; bit < 32; ++bit) {
+    std::uint32_t crc = std::uint32_t{1} << bit;
+    for (std::size_t zeros = 0; zeros < kBlockBytes; ++zeros)
+      crc = (crc >> 8) ^ kTable[0][crc & 0xFF];
+    const std::size_t mask = std::size_t{1} << bit % 8;
+    for (std::size_t lower = 0; lower < mask; ++lower)
+      table[bit / 8][mask | lower] = table[bit / 8][lower] ^ crc;
+  }
+  return table;
+}
+constexpr ShiftTable kShiftTable = make_shift_table();
+
+std::uint64_t shift_by_block(std::uint64_t crc) noexcept {
+  return kShiftTable[0][crc & 0xFF] ^ kShiftTable[1][(crc >> 8) & 0xFF] ^ kShiftTable[2][(crc >> 16) & 0xFF] ^
+         kShiftTable[3][(crc >> 24) & 0xFF];
+}
+
+std::uint64_t word_at(const char* bytes) noexcept {
+  std::uint64_t word;
+  std::memcpy(&word, bytes, sizeof word);
+  return word;
+}
+
 __attribute__((target("sse4.2"))) std::uint32_t extend_by_instruction(std::uint32_t crc,
                                                                       std::string_view bytes) noexcept {
   std::uint64_t wide = ~crc;
-  while (bytes.size() >= sizeof(std::uint64_t)) {
-    std::uint64_t word;
-    std::memcpy(&word, bytes.data(), sizeof word);
-    wide = _mm_crc32_u64(wide, word);
-    bytes.remove_prefix(sizeof word);
+  for (; bytes.size() >= 3 * kBlockBytes; bytes.remove_prefix(3 * kBlockBytes)) {
+    std::uint64_t second = 0;
+    std::uint64_t third = 0;
+    for (const char* at = bytes.data(); at != bytes.data() + kBlockBytes; at += sizeof wide) {
+      wide = _mm_crc32_u64(wide, word_at(at));
+      second = _mm_crc32_u64(second, word_at(at + kBlockBytes));
+      third = _mm_crc32_u64(third, word_at(at + 2 * kBlockBytes));
+    }
+    wide = shift_by_block(shift_by_block(wide) ^ second) ^ third;
   }
+  for (; bytes.size() >= sizeof wide; bytes.remove_prefix(sizeof wide))
+    wide = _mm_crc32_u64(wide, word_at(bytes.data()));
   auto narrow = static_cast<std::uint32_t>(wide);
   for (const char byte : bytes)
     narrow = _mm_crc32_u8(narrow, static_cast<unsigned char>(byte));

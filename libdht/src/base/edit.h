@@ -25,6 +25,10 @@ struct EditResult {
   std::optional<std::string> answer{};
 };
 
+/// An empty edit gets a number that no kind has.
+inline Edit::Kind kind_of_edit(std::string_view edit) noexcept {
+  return static_cast<Edit::Kind>(edit.empty() ? '\377' : edit.front());
+}
 std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words);
 /// True for the kinds that change nothing.
 bool is_search(std::string_view edit) noexcept;

@@ -3,6 +3,7 @@ dht_base_sources = files(
   'change_names.cc',
   'closable_scheduler.cc',
   'collection.cc',
+  'collection_editor.cc',
   'collections.cc',
   'crc32c.cc',
   'edit.cc',

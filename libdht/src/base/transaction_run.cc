@@ -147,6 +147,7 @@ std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_
   TransactionSize returned;
   for (std::size_t i = 0; i < steps_.size(); ++i) {
     std::error_code error = run_step(steps_[i], state_of_step(i), result_.steps[i], now_ms, next_version);
+    if (KeyState& state = state_of_step(i); state.editor && state.last_edit == i) close_editor(state);
     if (result_.steps[i].value) returned.add(result_.steps[i].value->size());
     if (returned.is_too_large()) error = Errc::too_large;
     if (!error) continue;
@@ -168,7 +169,7 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   if (needs_protocol_3(step)) {
     if (edited_bytes_ > kMaxEditedBytes) return Errc::too_large;
     const std::string_view value = entry ? entry->value.view() : "";
-    edited_bytes_ += value.size();
+    edited_bytes_ += state.editor ? state.editor->value_bytes() : value.size();
     if (step.returns == Returns::string_before && Collection::in(value)) result.error = Errc::wrong_type;
   }
   const Returns returns = result.error || step.action == Action::edit ? Returns::nothing : step.returns;
@@ -196,7 +197,7 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
         entry->expires_at_ms = next_end_ms;
         break;
       case Action::edit:
-        is_change = edit(step, entry, result, now_ms);
+        is_change = edit(step, state, result, now_ms);
         break;
       case Action::read:
         break;
@@ -217,15 +218,54 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   return {};
 }
 
+/// Lets one editor do the following edits of the key, too, up to a step that needs the value itself. The further edits
+/// are together no larger than the value, so that an editor that is closed early has cost little.
+void TransactionRun::open_editor(std::size_t first_step) {
+  KeyState& state = state_of_step(first_step);
+  const std::optional<ValueType> type = CollectionEditor::type_for(steps_[first_step].value);
+  if (!type || !state.entry) return;
+  std::vector<std::string_view> edits;
+  std::size_t further_bytes = 0;
+  for (std::size_t i = first_step; i < steps_.size(); ++i) {
+    const TransactionStep& step = steps_[i];
+    if (&state_of_step(i) != &state) continue;
+    const bool is_edit = step.action == Action::edit && CollectionEditor::type_for(step.value) == type;
+    const bool keeps_value =
+        (step.action == Action::expire || step.action == Action::read) && step.returns == Returns::nothing;
+    const bool looks_at_value =
+        step.condition.kind == Precondition::Kind::value || step.returns == Returns::string_before;
+    if (i != first_step) further_bytes += step.value.size();
+    if (i != first_step && (looks_at_value || (!is_edit && !keeps_value) || further_bytes > state.entry->value.size()))
+      break;
+    if (!is_edit) continue;
+    edits.push_back(step.value);
+    state.last_edit = i;
+  }
+  if (edits.size() < 2) return;
+  state.editor = std::make_unique<CollectionEditor>(state.entry->value.view(), edits);
+  if (!state.editor->has_right_type()) state.editor.reset();
+}
+
+void TransactionRun::close_editor(KeyState& state) {
+  const std::unique_ptr<CollectionEditor> editor = std::move(state.editor);
+  if (editor->is_changed() && state.entry) state.entry->value = Value(editor->value().value_or(""));
+}
+
 /// Returns true if the entry has changed.
-bool TransactionRun::edit(const TransactionStep& step, std::optional<StoredEntry>& entry, StepResult& result,
-                          std::uint64_t now_ms) {
-  EditResult edited =
-      apply_edit(step.value, entry ? std::optional(entry->value.view()) : std::nullopt, max_value_bytes_);
+bool TransactionRun::edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms) {
+  std::optional<StoredEntry>& entry = state.entry;
+  const auto number = static_cast<std::size_t>(&step - steps_.data());
+  // After an editor that was closed early, its edits run one by one.
+  if (!state.editor && number + 1 < steps_.size() && number >= state.last_edit) open_editor(number);
+  EditResult edited = state.editor ? state.editor->apply(step.value, max_value_bytes_)
+                                   : apply_edit(step.value, entry ? std::optional(entry->value.view()) : std::nullopt,
+                                                max_value_bytes_);
   result.error = edited.error;
   result.is_done = !edited.error;
   if (edited.answer) result.value = Value(*std::move(edited.answer));
   if (!edited.is_change) return false;
+  if (state.editor && state.editor->value_bytes() != 0) return true;
+  state.editor.reset();
   if (!edited.value) {
     entry.reset();
     return true;

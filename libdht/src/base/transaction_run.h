@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -19,6 +20,7 @@
 #include <dht/table.h>
 #include <dht/transaction.h>
 
+#include "base/collection_editor.h"
 #include "base/edit.h"
 
 namespace dht::base {
@@ -75,6 +77,7 @@ class TransactionSize {
     add(written);
     add(compared);
   }
+  std::size_t bytes() const noexcept { return largest_ + others_; }
   bool is_too_large() const noexcept { return others_ > kMaxTransactionBytes; }
 
  private:
@@ -91,6 +94,9 @@ class TransactionRun {
     Version version_before = 0;          ///< the version of the entry that the caller has read
     bool needs_value = false;            ///< false: `entry` may lack its value
     bool is_changed = false;
+    /// While this is set, it has the entry's value. It covers the edits of this key up to step `last_edit`.
+    std::unique_ptr<CollectionEditor> editor{};
+    std::size_t last_edit = 0;
   };
 
   /// The steps and their bytes must outlive this object, or stay valid until `own_bytes` is called.
@@ -113,6 +119,7 @@ class TransactionRun {
   void set_entry(std::size_t index, std::optional<StoredEntry> entry) noexcept;
   /// True if the values that were read exceed kMaxTransactionBytes. `run` then fails, so read no further entries.
   bool has_read_too_much() const noexcept { return read_.is_too_large(); }
+  std::size_t read_bytes() const noexcept { return read_.bytes(); }
 
   /// Carries out all steps at the cluster time `now_ms`. `next_version` gives the version of each change. After an
   /// error nothing may be stored, and `result()` names the step that failed, if any step ran. `max_value_bytes` limits
@@ -126,7 +133,9 @@ class TransactionRun {
   KeyState& state_of_step(std::size_t i) noexcept { return keys()[key_of_step(i)]; }
   std::error_code run_step(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms,
                            Function<Version()>& next_version);
-  bool edit(const TransactionStep& step, std::optional<StoredEntry>& entry, StepResult& result, std::uint64_t now_ms);
+  bool edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
+  void open_editor(std::size_t first_step);
+  static void close_editor(KeyState& state);
   static std::error_code add(const TransactionStep& step, std::optional<StoredEntry>& entry, std::uint64_t now_ms);
 
   std::span<const TransactionStep> steps_;

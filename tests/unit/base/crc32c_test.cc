@@ -33,5 +33,17 @@ TEST_CASE("the version with a table and the one with a CPU instruction agree at 
   }
 }
 
+TEST_CASE("long inputs, which the CPU takes in several lanes, agree with the table") {
+  std::mt19937_64 random(4);
+  std::string bytes(100'000, '\0');
+  for (char& byte : bytes)
+    byte = static_cast<char>(random());
+  for (int round = 0; round < 100; ++round) {
+    const std::string_view part = std::string_view(bytes).substr(random() % 8, random() % bytes.size());
+    const auto before = static_cast<std::uint32_t>(random());
+    CHECK(extend_crc32c(before, part) == extend_crc32c_by_table(before, part));
+  }
+}
+
 }  // namespace
 }  // namespace dht::base

@@ -5,6 +5,7 @@
 #include <random>
 
 #include "base/integer_text.h"
+#include "base/name_index.h"
 #include "redis/error_texts.h"
 #include "redis/scan_options.h"
 
@@ -15,7 +16,7 @@ constexpr std::size_t kLargestIntegerSet = 512;
 constexpr std::size_t kLargestSmallHash = 128;
 constexpr std::size_t kLongestItemOfSmallHash = 64;
 /// Up to this many names are searched one by one.
-constexpr std::size_t kFewNames = 16;
+constexpr std::size_t kFewNames = 2;
 /// Added to the size of each random element. Larger than its framing, so that it also limits the number of draws.
 constexpr std::size_t kPickOverheadBytes = 48;
 
@@ -117,12 +118,16 @@ std::vector<std::optional<std::string_view>> find_each(const Collection& collect
       values.push_back(collection.find(name));
     return values;
   }
-  std::vector<Element> sorted = elements_of(collection);
-  std::ranges::stable_sort(sorted, {}, &Element::name);
-  for (const std::string_view name : names) {
-    const auto at = std::ranges::lower_bound(sorted, name, {}, &Element::name);
-    values.push_back(at != sorted.end() && at->name == name ? std::optional(at->value) : std::nullopt);
+  dht::base::NameIndex index(names.size());
+  std::vector<std::size_t> numbers;
+  for (const std::string_view name : names)
+    numbers.push_back(index.add(name));
+  std::vector<std::optional<std::string_view>> found(index.names().size());
+  for (const Element& element : collection) {
+    if (const auto number = index.find(element.name); number && !found[*number]) found[*number] = element.value;
   }
+  for (const std::size_t number : numbers)
+    values.push_back(found[number]);
   return values;
 }
 

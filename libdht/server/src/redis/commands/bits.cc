@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstdint>
+#include <cstring>
 #include <iterator>
 #include <optional>
 #include <string>
@@ -89,11 +90,35 @@ unsigned bits_between(unsigned byte, std::int64_t from, std::int64_t end) noexce
 
 std::int64_t next_byte_boundary(std::int64_t bit) noexcept { return (bit / kBitsOfByte + 1) * kBitsOfByte; }
 
+constexpr std::int64_t kBitsOfWord = 64;
+
+/// True if a whole word of the range begins at `bit`.
+bool begins_word(std::int64_t bit, std::int64_t end) noexcept {
+  return bit % kBitsOfByte == 0 && end - bit >= kBitsOfWord;
+}
+
+std::uint64_t word_at(std::string_view value, std::int64_t bit) noexcept {
+  std::uint64_t word = 0;
+  std::memcpy(&word, &value[byte_of(bit)], sizeof word);
+  return word;
+}
+
+/// Adds in parallel within the word, since the processor may lack an instruction. Source: Warren, Hacker's Delight,
+/// 5-1.
+std::int64_t count_bits_in(std::uint64_t word) noexcept {
+  word -= (word >> 1U) & 0x5555555555555555U;
+  word = (word & 0x3333333333333333U) + ((word >> 2U) & 0x3333333333333333U);
+  return static_cast<std::int64_t>((((word + (word >> 4U)) & 0x0F0F0F0F0F0F0F0FU) * 0x0101010101010101U) >> 56U);
+}
+
 std::int64_t count_bits(std::string_view value, const BitRange& range) noexcept {
   if (range.start < 0 && range.end.value_or(-1) < range.start) return 0;
   std::int64_t count = 0;
-  for (auto [bit, end] = range.bits_in(value); bit < end; bit = next_byte_boundary(bit))
-    count += std::popcount(bits_between(static_cast<unsigned char>(value[byte_of(bit)]), bit, end));
+  for (auto [bit, end] = range.bits_in(value); bit < end; bit = next_byte_boundary(bit)) {
+    for (; begins_word(bit, end); bit += kBitsOfWord)
+      count += count_bits_in(word_at(value, bit));
+    if (bit < end) count += std::popcount(bits_between(static_cast<unsigned char>(value[byte_of(bit)]), bit, end));
+  }
   return count;
 }
 
@@ -101,6 +126,8 @@ std::int64_t count_bits(std::string_view value, const BitRange& range) noexcept 
 std::int64_t find_bit(std::string_view value, const BitRange& range, bool is_set) noexcept {
   const auto [first, end] = range.bits_in(value);
   for (std::int64_t bit = first; bit < end; bit = next_byte_boundary(bit)) {
+    while (begins_word(bit, end - 1) && word_at(value, bit) == (is_set ? 0 : UINT64_MAX))
+      bit += kBitsOfWord;
     const unsigned byte = static_cast<unsigned char>(value[byte_of(bit)]);
     const auto found = static_cast<std::uint8_t>(bits_between(is_set ? byte : ~byte, bit, end));
     if (found != 0) return bit / kBitsOfByte * kBitsOfByte + std::countl_zero(found);

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/edit.h"
+#include "base/name_index.h"
 #include "redis/collections.h"
 #include "redis/command_table.h"
 #include "redis/error_texts.h"
@@ -15,8 +16,11 @@ namespace {
 
 void write_members(ReplyWriter& out, const Collection& set) {
   out.set(set.size());
-  for (const Element& member : elements_of(set))
-    out.bulk(member.name);
+  const auto write = [&out](const auto& members) {
+    for (const Element& member : members)
+      out.bulk(member.name);
+  };
+  is_integer_set(set) ? write(elements_of(set)) : write(set);
 }
 
 // One set.
@@ -54,43 +58,64 @@ Translation spop(const CommandCall& call) {
 // Several sets.
 
 enum class SetOperation : std::uint8_t { intersection, union_of_all, difference };
-using SortedNames = std::vector<std::string_view>;
+using Names = std::vector<std::string_view>;
 
-SortedNames sorted_names(const Collection& set) {
-  SortedNames names;
-  for (const Element& member : set)
-    names.push_back(member.name);
-  std::ranges::sort(names);
+/// A larger result keeps the order of the sets.
+constexpr std::size_t kMostSortedNames = 4096;
+
+dht::base::NameIndex index_of(std::span<const Collection> sets) {
+  std::size_t members = 0;
+  for (const Collection& set : sets)
+    members += set.size();
+  dht::base::NameIndex index(members);
+  for (const Collection& set : sets) {
+    for (const Element& member : set)
+      index.add(member.name);
+  }
+  return index;
+}
+
+/// The members of the first set that all others have, or that none of them has.
+Names filter_first(std::span<const Collection> sets, SetOperation operation) {
+  const dht::base::NameIndex index = index_of(sets.first(1));
+  // For an intersection: in how many sets in a row the member is. For a difference: one if any has it.
+  std::vector<std::uint32_t> marks(index.names().size());
+  const bool intersects = operation == SetOperation::intersection;
+  for (std::uint32_t other = 1; other < sets.size() && !marks.empty(); ++other) {
+    for (const Element& member : sets[other]) {
+      const std::optional<std::size_t> found = index.find(member.name);
+      if (found && marks[*found] == (intersects ? other - 1 : 0)) ++marks[*found];
+    }
+  }
+  Names names;
+  for (std::size_t i = 0; i < marks.size(); ++i) {
+    if (marks[i] == (intersects ? sets.size() - 1 : 0)) names.push_back(index.names()[i]);
+  }
   return names;
 }
 
 /// Throws CommandError if a value is no set, or if the sets are too large.
-SortedNames combine(SetOperation operation, StepResults reads) {
-  // The event loop that sorts them also serves other clients, and sends heartbeats.
+Names combine(SetOperation operation, StepResults reads) {
+  // The event loop that combines them also serves other clients.
   constexpr std::size_t kMostMembers = 500'000;
   std::size_t members = 0;
-  SortedNames result;
+  std::vector<Collection> sets;
   for (const dht::StepResult& read : reads) {
     const std::optional<Collection> set = collection_in(read, ValueType::set);
     if (!set) throw CommandError(kWrongType);
     members += set->size();
     if (members > kMostMembers) throw CommandError(limit_text("the sets of one command have at most 500,000 members"));
-    const SortedNames names = sorted_names(*set);
-    if (operation == SetOperation::union_of_all || &read == reads.data()) {
-      result.insert(result.end(), names.begin(), names.end());
-      continue;
-    }
-    std::erase_if(result, [&](std::string_view name) {
-      return std::ranges::binary_search(names, name) == (operation == SetOperation::difference);
-    });
+    sets.push_back(*set);
   }
-  std::ranges::sort(result);
-  result.erase(std::unique(result.begin(), result.end()), result.end());
-  return result;
+  if (operation == SetOperation::intersection)
+    std::swap(sets.front(), *std::ranges::min_element(sets, {}, &Collection::size));
+  Names names = operation == SetOperation::union_of_all ? index_of(sets).names() : filter_first(sets, operation);
+  if (names.size() <= kMostSortedNames) std::ranges::sort(names);
+  return names;
 }
 
 /// Nullopt if there are no names.
-std::optional<std::string> set_of(const SortedNames& names) {
+std::optional<std::string> set_of(const Names& names) {
   dht::base::CollectionWriter set(ValueType::set);
   for (const std::string_view name : names)
     set.add(name);
@@ -118,9 +143,14 @@ Translation read_combined(Arguments keys, SetOperation operation, Reply reply) {
 
 template <SetOperation kOperation>
 Translation list_combined(const CommandCall& call) {
-  return read_combined(call.arguments.subspan(1), kOperation, [](ReplyWriter& out, const SortedNames& names) {
-    const std::string set = set_of(names).value_or("");
-    write_members(out, Collection::in(set).value_or(Collection(ValueType::set)));
+  return read_combined(call.arguments.subspan(1), kOperation, [](ReplyWriter& out, const Names& names) {
+    if (names.size() <= kMostSortedNames) {  // perhaps integers, which Redis sorts as numbers
+      const std::string set = set_of(names).value_or("");
+      return write_members(out, Collection::in(set).value_or(Collection(ValueType::set)));
+    }
+    out.set(names.size());
+    for (const std::string_view name : names)
+      out.bulk(name);
   });
 }
 
@@ -129,7 +159,7 @@ Translation store_combined(const CommandCall& call) {
   if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
   return {.steps = read_each(call.arguments.subspan(2)),
           .decide = [key = call.key(), limit = call.service.limits.max_value_bytes](StepResults reads) {
-            const SortedNames names = combine(kOperation, reads);
+            const Names names = combine(kOperation, reads);
             std::optional<std::string> set = set_of(names);
             if (!set) return Translation{{Step::erase(key)}, integer_reply(0).reply};
             if (set->size() > limit) throw CommandError(kCollectionTooLarge);
@@ -151,7 +181,7 @@ Translation sintercard(const CommandCall& call) {
     limit = to_integer(call[i + 1], kBadLimit);
     if (limit < 0) throw CommandError(kBadLimit);
   }
-  return read_combined(keys, SetOperation::intersection, [limit](ReplyWriter& out, const SortedNames& names) {
+  return read_combined(keys, SetOperation::intersection, [limit](ReplyWriter& out, const Names& names) {
     out.integer(std::min<std::int64_t>(std::ssize(names), limit == 0 ? INT64_MAX : limit));
   });
 }
