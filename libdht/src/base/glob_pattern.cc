@@ -55,7 +55,14 @@ GlobPattern::GlobPattern(std::string_view pattern) {
   if (pattern.size() > kLongestPattern) throw std::invalid_argument(kPatternTooLong);
   while (!pattern.empty() && pattern.front() != '*' && pattern.front() != '?' && pattern.front() != '[')
     prefix_ += static_cast<char>(take_literal(pattern));
+  literals_.push_back(prefix_);
   while (!pattern.empty()) {
+    if (pattern.front() != '*' && pattern.front() != '?' && pattern.front() != '[') {
+      std::string_view literal = pattern;
+      literals_.back() += static_cast<char>(take_literal(literal));
+    } else if (!literals_.back().empty()) {
+      literals_.emplace_back();
+    }
     if (take_if(pattern, '*')) {
       staying_[elements_] = true;
       continue;

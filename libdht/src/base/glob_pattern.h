@@ -24,6 +24,8 @@ class GlobPattern {
 
   /// Every matching text begins with these bytes.
   const std::string& prefix() const noexcept { return prefix_; }
+  /// The runs of literal bytes, the prefix included. Every matching text contains each of them.
+  const std::vector<std::string>& literals() const noexcept { return literals_; }
   bool matches(std::string_view text) const noexcept;
 
  private:
@@ -31,6 +33,7 @@ class GlobPattern {
   using States = std::bitset<kMostElements + 1>;
 
   std::string prefix_;
+  std::vector<std::string> literals_;
   std::size_t elements_ = 0;
   std::vector<States> advancing_;  ///< for each byte, the states whose next element matches this byte
   States staying_;                 ///< the states at a `*`

@@ -7,6 +7,8 @@
 namespace dht::pubsub {
 namespace {
 
+constexpr std::size_t kBytesBetweenWakes = std::size_t{16} << 10U;
+
 std::size_t share_of(const Delivery& delivery) noexcept {
   return sizeof(Delivery) + delivery.message->memory_bytes() / delivery.receivers;
 }
@@ -33,9 +35,10 @@ bool Inbox::add(Delivery delivery, Effects& effects) {
     wake(effects);
     return false;
   }
-  if (deliveries_.empty()) wake(effects);
+  const std::size_t grown_bytes = memory_bytes() + share_of(delivery);
+  if (deliveries_.empty() || grown_bytes / kBytesBetweenWakes != memory_bytes() / kBytesBetweenWakes) wake(effects);
   bytes_ += bytes;
-  memory_bytes_.store(memory_bytes() + share_of(delivery), std::memory_order_relaxed);
+  memory_bytes_.store(grown_bytes, std::memory_order_relaxed);
   deliveries_.push_back(std::move(delivery));
   return true;
 }

@@ -21,7 +21,8 @@ namespace dht::pubsub {
 
 class Inbox : public std::enable_shared_from_this<Inbox> {
  public:
-  /// `wake` is called on any thread when an empty inbox gets a message, and when the inbox is closed.
+  /// `wake` is called on any thread when an empty inbox gets a message, and when the inbox is closed. It is
+  /// also called each time the inbox has grown by some KiB, so that the subscriber can count this memory.
   Inbox(std::size_t max_bytes, std::function<void()> wake) : max_bytes_(max_bytes), wake_(std::move(wake)) {}
 
   /// From now on the inbox takes only channels with this prefix, and their next message closes it if `is_revoked` is

@@ -11,6 +11,8 @@ namespace {
 
 /// Replication shares the connection, and must not wait long behind messages.
 constexpr std::size_t kWindowBytes = std::size_t{4} << 20U;
+/// A delivery to one subscriber takes about as long as sending this many bytes.
+constexpr std::size_t kDeliveryBytes = 256;
 
 void answer(Outbox::Publication& publication, std::error_code error, Effects& effects) {
   if (publication.handler) effects.call(std::move(publication.handler), error, error ? 0 : publication.receivers);
@@ -101,14 +103,16 @@ void Outbox::advance(Effects& effects) {
   for (;;) {
     if (!in_flight_.empty() && (finished_ < acknowledged || !in_flight_.front().handler)) {
       answer(in_flight_.front(), {}, effects);
-      in_flight_bytes_ -= in_flight_.front().message->memory_bytes();
+      in_flight_bytes_ -= in_flight_.front().window_bytes;
+      recent_receivers_ = std::max(in_flight_.front().receivers, recent_receivers_ - recent_receivers_ / 8);
       in_flight_.pop_front();
       ++finished_;
     } else if (!waiting_.empty() && in_flight_bytes_ < kWindowBytes) {
       Publication& next = in_flight_.emplace_back(std::move(waiting_.front()));
       waiting_.pop_front();
-      in_flight_bytes_ += next.message->memory_bytes();
       next.receivers = subscribers_.deliver(next.message, effects);
+      next.window_bytes = next.message->memory_bytes() + kDeliveryBytes * std::max(next.receivers, recent_receivers_);
+      in_flight_bytes_ += next.window_bytes;
     } else {
       break;
     }

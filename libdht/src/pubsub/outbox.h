@@ -36,6 +36,7 @@ class Outbox {
     PublishHandler handler{};  ///< empty once it is answered
     RequestMemory::Reservation memory{};
     std::uint64_t receivers = 0;
+    std::size_t window_bytes = 0;  ///< what it counts for while it is in flight
   };
 
   /// The arguments must outlive the outbox. A message reaches `subscribers` when it is first sent.
@@ -81,7 +82,8 @@ class Outbox {
   std::uint64_t finished_ = 0;  ///< the number of the last message before `in_flight_`
   std::deque<Publication> in_flight_;
   std::size_t in_flight_bytes_ = 0;
-  std::deque<Publication> waiting_;  ///< these have no number yet
+  std::uint64_t recent_receivers_ = 0;  ///< a guess for the next message, since other members tell theirs only later
+  std::deque<Publication> waiting_;     ///< these have no number yet
 };
 
 }  // namespace dht::pubsub

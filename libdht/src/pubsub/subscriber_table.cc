@@ -13,8 +13,11 @@ std::error_code SubscriberTable::add(const std::shared_ptr<Inbox>& inbox, std::s
     if (topic.name.size() > kMaxChannelBytes) return Errc::too_large;
     Topics& known = topics_of(topic.kind);
     if (topic.kind == TopicKind::pattern && !known.contains(topic.name)) {
-      known.emplace(topic.name, Subscribers{.pattern = std::make_shared<const std::string>(topic.name),
-                                            .matcher = base::GlobPattern(topic.name)});
+      base::GlobPattern matcher(topic.name);
+      Subscribers& added = known[topic.name];
+      added.anchor = patterns_.add(matcher, &added);
+      added.pattern = std::make_shared<const std::string>(topic.name);
+      added.matcher = std::move(matcher);
     }
     known[topic.name].inboxes.push_back(inbox);
   }
@@ -29,7 +32,9 @@ void SubscriberTable::remove(const Inbox& inbox, std::span<const Topic> topics) 
     const auto found = known.find(topic.name);
     if (found == known.end()) continue;
     std::erase_if(found->second.inboxes, [&inbox](const auto& one) { return one.get() == &inbox; });
-    if (found->second.inboxes.empty()) known.erase(found);
+    if (!found->second.inboxes.empty()) continue;
+    if (found->second.matcher) patterns_.remove(found->second.anchor, &found->second);
+    known.erase(found);
   }
 }
 
@@ -42,14 +47,18 @@ std::uint64_t SubscriberTable::deliver(const std::shared_ptr<const Message>& mes
   };
   const Topics& channels = topics_of(message->kind);
   if (const auto found = channels.find(message->channel); found != channels.end()) deliver_to(found->second);
-  if (message->kind == TopicKind::shard_channel) return count;
-  for (const auto& [name, subscribers] : topics_of(TopicKind::pattern)) {
-    if (subscribers.matcher && subscribers.matcher->matches(message->channel)) deliver_to(subscribers);
-  }
+  if (message->kind == TopicKind::shard_channel || topics_of(TopicKind::pattern).empty()) return count;
+  std::vector<const Subscribers*> matching = patterns_.candidates_for(message->channel);
+  std::erase_if(matching,
+                [&](const Subscribers* one) { return !one->matcher || !one->matcher->matches(message->channel); });
+  std::ranges::sort(matching, {}, [](const Subscribers* one) -> const std::string& { return *one->pattern; });
+  for (const Subscribers* const subscribers : matching)
+    deliver_to(*subscribers);
   return count;
 }
 
 void SubscriberTable::close_all(std::error_code reason, Effects& effects) {
+  patterns_ = {};
   for (const Topics& topics : std::exchange(topics_, {})) {
     for (const auto& [name, subscribers] : topics) {
       for (const std::shared_ptr<Inbox>& inbox : subscribers.inboxes)

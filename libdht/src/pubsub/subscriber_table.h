@@ -17,10 +17,11 @@
 
 #include "base/glob_pattern.h"
 #include "pubsub/inbox.h"
+#include "pubsub/pattern_index.h"
 
 namespace dht::pubsub {
 
-/// For a channel or pattern. Every pattern is matched against the whole channel of each message.
+/// For a channel or pattern. The time to find and match patterns grows with the channel.
 inline constexpr std::size_t kMaxChannelBytes = 1024;
 
 inline bool is_too_large(const Message& message, std::size_t max_payload_bytes) noexcept {
@@ -45,12 +46,14 @@ class SubscriberTable {
     std::vector<std::shared_ptr<Inbox>> inboxes{};
     std::shared_ptr<const std::string> pattern{};  ///< null for a channel
     std::optional<base::GlobPattern> matcher{};
+    std::string anchor{};  ///< of the pattern, in `patterns_`
   };
   using Topics = std::map<std::string, Subscribers, std::less<>>;
 
   Topics& topics_of(TopicKind kind) { return topics_.at(static_cast<std::size_t>(kind)); }
 
   std::array<Topics, kTopicKinds> topics_;
+  PatternIndex<const Subscribers*> patterns_;
 };
 
 }  // namespace dht::pubsub

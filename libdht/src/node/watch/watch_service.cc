@@ -16,6 +16,7 @@ constexpr std::size_t kMostWatchers = 16384;
 constexpr std::size_t kMostPolls = 65536;
 constexpr std::size_t kMostPrefixes = 4096;
 constexpr std::size_t kWokenTogether = 16;
+constexpr std::size_t kBytesOfPagesTogether = std::size_t{256} << 10U;
 /// The polls of a prefix go on for at least this time after its last call, because its watchers ask again.
 constexpr Duration kPrefixLinger = std::chrono::seconds(5);
 /// If a partition has not answered for this time, an empty page would pretend that nothing has changed.
@@ -164,6 +165,8 @@ void WatchService::finish(Call& call, const Status& status) {
   const std::shared_ptr<ChangePageHandler> handler = call.handler;
   const bool is_unanswered = parts_.operations.take(call.id) != nullptr;
   ChangePage page = status ? ChangePage{.refusal = status.message} : call.page.finish(parts_.strand.now());
+  for (const WatchEvent& event : page.events)
+    given_bytes_ += sizeof event + event.entry.value.size();
   forget(call);
   if (is_unanswered) (*handler)(status.code, std::move(page));
 }
@@ -211,10 +214,12 @@ void WatchService::wake(const std::string& prefix) {
   if (was_idle && !woken_.empty()) parts_.strand.post([this] { advance_woken(); });
 }
 
-/// Takes only a few calls in one task. So many watchers do not hold up the heartbeats, and each copy of a large value
+/// Takes only a few calls in one task. So many watchers do not hold up other work, and each copy of a large value
 /// is sent before most of the others are made.
 void WatchService::advance_woken() {
-  for (std::size_t count = 0; count < kWokenTogether && !woken_.empty(); ++count) {
+  given_bytes_ = 0;
+  for (std::size_t count = 0; count < kWokenTogether && given_bytes_ < kBytesOfPagesTogether && !woken_.empty();
+       ++count) {
     later(woken_.front(), &WatchService::advance)();
     woken_.pop_front();
   }

@@ -67,6 +67,7 @@ class WatchService {
   std::map<OperationId, std::unique_ptr<Call>> calls_;
   std::map<std::string, Prefix> prefixes_;
   base::RingQueue<OperationId> woken_;
+  std::size_t given_bytes_ = 0;  ///< in the pages since `advance_woken` began
   std::unique_ptr<Scheduler::Timer> close_timer_;
 };
 
