@@ -89,6 +89,7 @@ struct NodeReport {
   std::vector<Symptom> symptoms{};    ///< the node's own; never `excluded`
   std::uint64_t sync_pending_ms = 0;  ///< for how long the node's present sync has been pending
   std::uint64_t sync_recent_ms = 0;   ///< the longest wait for a sync within the last two leases
+  std::uint32_t write_pressure = 0;   ///< see `Storage::write_pressure`
 
   bool operator==(const NodeReport&) const = default;
 };
@@ -232,6 +233,7 @@ struct MembershipView {
   std::string outage{};
   /// After a recovery from the loss of a majority: which data may be lost. Otherwise empty.
   std::string possible_loss{};
+  std::uint32_t write_pressure = 0;  ///< the highest `Storage::write_pressure` of a member
 };
 
 /// What a membership has when its node is made.

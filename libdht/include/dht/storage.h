@@ -231,6 +231,8 @@ struct PartitionOptions {
   bool notes_reads = false;
 };
 
+inline constexpr std::uint32_t kMostWritePressure = 1000;
+
 class Storage {
  public:
   virtual ~Storage() = default;
@@ -252,6 +254,9 @@ class Storage {
 
   // The following methods are for durable storages. Other storages keep the defaults.
 
+  /// How near the storage is to a stop of all writes, from 0 to kMostWritePressure. Above 0 all members slow down
+  /// their copies, and a dht::Server its heavy writers. Each heartbeat makes this call, so it must not wait for a disk.
+  virtual std::uint32_t write_pressure() const noexcept { return 0; }
   virtual bool is_durable() const noexcept { return false; }
   /// Returns the partitions that had entries or a state when the storage was opened.
   virtual std::vector<StoredPartitionId> stored() const { return {}; }

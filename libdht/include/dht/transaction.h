@@ -19,6 +19,9 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <tuple>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include <dht/entry.h>
@@ -128,8 +131,25 @@ struct TransactionResult {
   std::vector<StepResult> steps{};
   /// The index of the step that made the transaction fail: by its condition, by a failed change, or by its size.
   std::optional<std::size_t> failed_step{};
+  /// A measure of the cost: the bytes of values that the primary has read and written. Zero if that is not known.
+  std::size_t touched_bytes = 0;
 
-  bool operator==(const TransactionResult&) const = default;
+  /// Ignores the cost.
+  bool operator==(const TransactionResult& other) const {
+    return steps == other.steps && failed_step == other.failed_step;
+  }
+  /// For `auto [steps, failed_step] = table.transact(...)`.
+  template <std::size_t Index, typename Self>
+  requires std::is_same_v<std::remove_cvref_t<Self>, TransactionResult>
+  friend auto&& get(Self&& self) noexcept {
+    return std::get<Index>(std::forward_as_tuple(std::forward<Self>(self).steps, std::forward<Self>(self).failed_step));
+  }
 };
 
 }  // namespace dht
+
+template <>
+struct std::tuple_size<dht::TransactionResult> : std::integral_constant<std::size_t, 2> {};
+template <std::size_t Index>
+struct std::tuple_element<Index, dht::TransactionResult>
+    : std::tuple_element<Index, std::tuple<std::vector<dht::StepResult>, std::optional<std::size_t>>> {};

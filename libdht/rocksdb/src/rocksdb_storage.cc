@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/integer_text.h"
 #include "directory.h"
 #include "open_error.h"
 
@@ -119,11 +120,21 @@ void RocksdbStorage::watch_disk_and_memory(std::chrono::milliseconds each) {
     database_.rocks().GetIntProperty(rocksdb::DB::Properties::kBlockCacheUsage, &cached);
     database_.rocks().GetIntProperty(rocksdb::DB::Properties::kSizeAllMemTables, &buffered);
     cache_bytes_ = cached + buffered + entry_caches_.used.bytes();
+    measure_write_pressure();
     divide_cache();
     database_.reserve().check();
     batches_.write_all();  // no sync may follow a drop, and a compaction frees only what RocksDB knows of
     reclaimer_.check(is_full());
   } while (watcher_.pause(each));
+}
+
+void RocksdbStorage::measure_write_pressure() {
+  std::string files;
+  std::uint64_t pending_bytes = 0;
+  database_.rocks().GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &files);
+  database_.rocks().GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes, &pending_bytes);
+  write_pressure_ =
+      write_pressure_at(static_cast<std::uint64_t>(base::parse_integer(files).value_or(0)), pending_bytes);
 }
 
 /// The caches of entries shrink only when they are used. The block cache gets their memory when it is free.

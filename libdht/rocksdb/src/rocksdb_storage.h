@@ -38,6 +38,7 @@ class RocksdbStorage final : public Storage {
   std::vector<StoredPartitionId> stored() const override { return stored_; }
   bool is_full() const noexcept override { return database_.reserve().is_full(); }
   std::uint64_t cache_bytes() const noexcept override { return cache_bytes_; }
+  std::uint32_t write_pressure() const noexcept override { return write_pressure_; }
   void on_failure(Function<void(std::string)> handler) override;
   std::error_code raise_format() override;
 
@@ -52,6 +53,7 @@ class RocksdbStorage final : public Storage {
 
   void watch_disk_and_memory(std::chrono::milliseconds each);
   void divide_cache();
+  void measure_write_pressure();
 
   /// Called when a partition is closed. Keeps its record for the next `open`.
   void close(StoredPartitionId name, DurablePartition::Closed closed);
@@ -60,7 +62,8 @@ class RocksdbStorage final : public Storage {
   const std::string directory_;
   EntryCacheBudget entry_caches_;
   const std::uint64_t cache_limit_bytes_;
-  std::atomic<std::uint64_t> cache_bytes_ = 0;  ///< set by `watcher_`, because asking RocksDB takes a lock
+  std::atomic<std::uint64_t> cache_bytes_ = 0;     ///< set by `watcher_`, because asking RocksDB takes a lock
+  std::atomic<std::uint32_t> write_pressure_ = 0;  ///< likewise
   Database database_;
   OpenBatch batches_;
   std::map<StoredPartitionId, StoredPartitionState> closed_;  ///< records of partitions that are not open

@@ -19,6 +19,9 @@ namespace {
 
 /// Only the calling thread opens files. If RocksDB tried to start more threads and failed, it would abort the process.
 constexpr int kFileOpeningThreads = 1;
+/// RocksDB stops all writes at either of these.
+constexpr int kMostLevel0Files = 24;
+constexpr std::uint64_t kMostPendingCompactionBytes = std::uint64_t{256} << 30;
 
 /// Treats a failed flush or compaction as a failure of the whole storage. Confirmed writes are still in the log, but
 /// the storage cannot go on. There is one exception: a compaction that finds no disk space has changed nothing, and
@@ -90,10 +93,10 @@ void set_table(rocksdb::Options& made, std::shared_ptr<rocksdb::Cache> block_cac
 void set_stops(rocksdb::Options& made) {
   made.max_write_buffer_number = 3;  // with more, RocksDB slows writes down before it stops them
   made.level0_file_num_compaction_trigger = 4;
-  made.level0_slowdown_writes_trigger = 24;
-  made.level0_stop_writes_trigger = 24;
+  made.level0_slowdown_writes_trigger = kMostLevel0Files;
+  made.level0_stop_writes_trigger = kMostLevel0Files;
   made.soft_pending_compaction_bytes_limit = 0;  // zero: the same as the hard limit
-  made.hard_pending_compaction_bytes_limit = std::uint64_t{256} << 30;
+  made.hard_pending_compaction_bytes_limit = kMostPendingCompactionBytes;
 }
 
 void set_log(rocksdb::Options& made, bool sync_answers) {
@@ -114,6 +117,15 @@ void set_quiet(rocksdb::Options& made) {
 }
 
 }  // namespace
+
+std::uint32_t write_pressure_at(std::uint64_t level0_files, std::uint64_t pending_compaction_bytes) noexcept {
+  // The pressure rises from a third of the limit to five sixths.
+  const auto pressure = [](std::uint64_t debt, std::uint64_t limit) {
+    return (std::clamp(debt, limit / 3, limit / 3 + limit / 2) - limit / 3) * kMostWritePressure / (limit / 2);
+  };
+  return static_cast<std::uint32_t>(std::max(pressure(level0_files, kMostLevel0Files),
+                                             pressure(pending_compaction_bytes, kMostPendingCompactionBytes)));
+}
 
 rocksdb::Options looking_options(const Tuning& tuning) {
   rocksdb::Options made;

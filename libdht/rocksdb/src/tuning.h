@@ -39,6 +39,9 @@ constexpr std::uint64_t entry_cache_bytes(std::uint64_t cache_bytes, std::uint64
   return std::min(cache_bytes / 2, cache_bytes - std::min(cache_bytes, data_bytes / 25));
 }
 
+/// See `Storage::write_pressure`. The arguments are the two measures of RocksDB's compaction debt.
+std::uint32_t write_pressure_at(std::uint64_t level0_files, std::uint64_t pending_compaction_bytes) noexcept;
+
 /// Returns options to open a database for writing. `failure` gets background failures, and must outlive the database.
 rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
                                  std::shared_ptr<rocksdb::Cache> block_cache);

@@ -12,6 +12,7 @@
 #endif
 
 #define DHT_GUARDED_BY(mutex) DHT_LOCK_RULE(guarded_by(mutex))
+#define DHT_REQUIRES(mutex) DHT_LOCK_RULE(requires_capability(mutex))
 /// For a function that holds a varying number of locks, which clang cannot follow.
 #define DHT_UNCHECKED_LOCKS DHT_LOCK_RULE(no_thread_safety_analysis)
 

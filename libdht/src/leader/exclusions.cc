@@ -45,6 +45,7 @@ bool Exclusions::update(const LeaderContext& at) {
   links_.update(at);
   const SlowDisks disks(at, lease_);
   sync_median_ms_ = disks.median_ms();
+  write_pressure_ = disks.write_pressure();
   end_expired(at);
   exclude(find_culprits(disks, at), at);
   fence_or_drain(at);

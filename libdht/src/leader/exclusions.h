@@ -54,6 +54,7 @@ class Exclusions {
   /// What each member is told. The list is short, so that heartbeats do not grow with the cluster.
   const std::vector<Symptom>& symptoms() const noexcept { return symptoms_; }
   std::uint64_t sync_median_ms() const noexcept { return sync_median_ms_; }
+  std::uint32_t write_pressure() const noexcept { return write_pressure_; }
 
  private:
   struct Cause {
@@ -96,6 +97,7 @@ class Exclusions {
   std::map<NodeId, Former> former_;
   std::vector<Symptom> symptoms_;
   std::uint64_t sync_median_ms_ = 0;
+  std::uint32_t write_pressure_ = 0;
   Instant updated_at_{};
 };
 

@@ -108,6 +108,7 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   if (may_return && !call.report.symptoms.empty()) update_exclusions(now, effects);
   answer.symptoms = exclusions_.symptoms();
   answer.sync_median_ms = exclusions_.sync_median_ms();
+  answer.write_pressure = exclusions_.write_pressure();
   if (const NodeRecord* node = map_->find(call.node.id)) note_condition(*node, now);
   answer.conditions = conditions_.changes_since(call.conditions_version);
   answer.eviction_ppm = members_.evicting_backups(call.node.id, *map_);

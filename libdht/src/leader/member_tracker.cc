@@ -20,6 +20,7 @@ void TrackedMember::take_symptoms(const NodeReport& newer) {
   report.symptoms = newer.symptoms;
   report.sync_pending_ms = newer.sync_pending_ms;
   report.sync_recent_ms = newer.sync_recent_ms;
+  report.write_pressure = newer.write_pressure;
 }
 
 const PartitionReport* TrackedMember::find(PartitionId partition) const {

@@ -13,6 +13,7 @@ SlowDisks::SlowDisks(const LeaderContext& at, Duration lease) : lease_(lease) {
   for (const NodeRecord& node : at.map->nodes) {
     if (!node.is_durable || !at.is_in_contact(node.id)) continue;
     const TrackedMember& member = at.members.of(node.id);
+    if (node.state != NodeState::down) write_pressure_ = std::max(write_pressure_, member.report.write_pressure);
     if (member.reported_at || at.grants.boot_of(node.id) != 0) {
       recent_ms_.push_back(member.report.sync_recent_ms);
     } else {

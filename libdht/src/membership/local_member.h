@@ -23,8 +23,8 @@
 #include "lease/cluster_clock.h"
 #include "membership/control_client.h"
 #include "membership/data_plane.h"
+#include "membership/loop_watchdog.h"
 #include "membership/membership_store.h"
-#include "membership/probes/loop_watchdog.h"
 #include "membership/rollback_detector.h"
 
 namespace dht::cluster {

@@ -49,7 +49,7 @@ std::uint16_t OpenedConnections::protocol_of(const Peer& peer, Lane lane) const 
 
 bool OpenedConnections::is_congested(const Peer& peer, Lane lane) const {
   const ConnectionPtr connection = find({peer, lane});
-  return connection && connection->is_congested();
+  return connection && !connection->has_room(context_->options().max_queue_bytes / 4);  // half of it is used
 }
 
 /// Takes only a shared lock, so that senders do not wait for each other.

@@ -3,9 +3,9 @@
 //
 // Implementations: OpenedConnection, AcceptedConnection.
 //
-// Thread rule: `enqueue`, `has_room`, `is_congested`, `close_after_flush`, `retire` and `sever` may be called from any
-// thread; everything else runs on the connection's strand. Handlers in the io_context share the ownership, so a
-// connection may outlive its transport. Then it uses only objects that it owns or shares.
+// Thread rule: `enqueue`, `has_room`, `close_after_flush`, `retire` and `sever` may be called from any thread;
+// everything else runs on the connection's strand. Handlers in the io_context share the ownership, so a connection may
+// outlive its transport. Then it uses only objects that it owns or shares.
 #pragma once
 
 #include <atomic>
@@ -59,8 +59,6 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   Queued enqueue(Frame frame, Lane lane);
   /// True if the queue is empty, or if a quarter of it stays free after `bytes` more.
   bool has_room(std::size_t bytes);
-  /// True if so many bytes wait to be sent that no further work should begin.
-  bool is_congested();
   /// Sends everything that is queued, then ends the connection.
   void close_after_flush();
   /// From now on, `enqueue` refuses frames and returns `retired`.
@@ -129,6 +127,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void end(std::error_code reason, LogLevel level, std::string_view why);
   bool ended() const noexcept { return ended_; }
   bool is_closing() const noexcept { return closing_; }
+  /// True if so many bytes wait to be sent that this node should read no further requests.
+  bool is_congested();
 
   /// Calls `deliver(TransportReceiver&, Frame)` for each complete frame, until a call returns false. If there are
   /// several frames, first calls `TransportReceiver::expect`. Returns false if reading must stop. At the end of a

@@ -12,6 +12,7 @@ dht_node_sources = files(
   'runtime/default_parts.cc',
   'runtime/last_leave.cc',
   'runtime/node_setup.cc',
+  'session/admission.cc',
   'session/copy_queue.cc',
   'session/copy_sender.cc',
   'session/evictor.cc',

@@ -112,8 +112,8 @@ void Node::Impl::stop() {
 Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
   return std::make_shared<node::ClusterSession>(
       node::SessionParts{id_, *this, strand_, *parts_.transport, *parts_.storage, drops_, *parts_.partitioner,
-                         *membership_, operations_, memory_, *request_memory_, metrics_, options_.log, view_,
-                         journal_bytes(), options_.max_value_bytes},
+                         *membership_, operations_, admission_, memory_, *request_memory_, metrics_, options_.log,
+                         view_, journal_bytes(), options_.max_value_bytes},
       std::move(map));
 }
 

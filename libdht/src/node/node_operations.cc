@@ -58,6 +58,20 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
   return current()->requests().submit(request::Transact{steps}, options.deadline, handler, error);
 }
 
+void Node::Impl::start_admitted(OperationId id, node::Admission::Ticket ticket, Instant waited_since) {
+  const Instant now = strand_.now();
+  ClusterId cluster;
+  bool is_late = false;
+  const bool is_under_way = operations_.visit(id, [&](node::Operation& operation) {
+    // A refusal is better than an outcome that is unknown at the deadline.
+    is_late = now - waited_since > 3 * (operation.deadline - now);
+    cluster = operation.in_cluster;
+    operation.ticket = std::move(ticket);
+  });
+  if (is_under_way && !is_late) return session_in(cluster)->requests().route(id);
+  if (const node::OperationPtr late = operations_.take(id)) late->fail(Errc::overloaded);
+}
+
 struct Node::Impl::ListCall {
   SessionPtr session;
   node::Listing listing;
@@ -163,6 +177,9 @@ void Node::Impl::on_view(const MembershipView& view) {
       cut_off.insert(symptom.node == id_ ? symptom.peer : symptom.node);
   }
   current()->forwarder().set_cut_off_peers(cut_off);
+  const std::uint64_t pace = node::write_bytes_per_s(std::max(view.write_pressure, parts_.storage->write_pressure()));
+  admission_.pace_writes(pace);
+  copies_.set_pace(pace);
   memory_.set_view(view);
   if (!memory_.parts_of_members().empty()) wake_eviction();
 }

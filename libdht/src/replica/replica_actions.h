@@ -104,6 +104,7 @@ struct ReplicaActions {
   std::size_t evicted = 0;
   std::uint64_t grown_bytes = 0;  ///< what a client's write has added, in a cluster that evicts
   std::size_t copied_bytes = 0;   ///< the part of `pieces` that makes copies or brings them up to date
+  std::size_t touched_bytes = 0;  ///< of values, read and written for clients
   bool is_due_earlier = false;    ///< an entry may end, or a read may wait, that `ExpirySweep` does not know
   /// The replica now serves: call `Expiry::begin_grace` before the unlock. Waiting operations can then continue.
   bool opened = false;

@@ -30,6 +30,8 @@ class ReplicaRunner {
  public:
   /// Takes the replica's lock, runs the step and carries its effects out. Does nothing if the replica is gone.
   virtual void reenter(PartitionId partition, Step step) = 0;
+  /// See `Transport::is_congested`. Called under the replica's lock.
+  virtual bool has_congested_backup(PartitionId /*partition*/) { return false; }
 
  protected:
   ~ReplicaRunner() = default;

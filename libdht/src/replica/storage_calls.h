@@ -24,6 +24,7 @@
 
 #include "base/assert.h"
 #include "base/fetch.h"
+#include "base/request_memory.h"
 #include "replica/replica_runner.h"
 
 namespace dht::replica {
@@ -73,6 +74,12 @@ class StorageCalls {
   void await(Continuation<Result> continuation) {
     const bool is_new = awaited<Result>().emplace(last_ticket_, std::move(continuation)).second;
     DHT_ASSERT(is_new);
+  }
+
+  /// True if a client's change of this size must not be made now, because it could overflow the queue to a backup. That
+  /// would cost the partition its backup.
+  bool must_refuse(std::size_t changed_bytes) const {
+    return changed_bytes > kSmallRequestBytes && runner_.has_congested_backup(partition_);
   }
 
   bool is_idle() const noexcept {

@@ -39,6 +39,7 @@ struct Get {
     entry.value = Value(in.get_bytes());
     return (bits & is_found) != 0 ? Result(std::move(entry)) : std::nullopt;
   }
+  static std::size_t touched_bytes(const Result& entry) noexcept { return entry ? entry->value.size() : 0; }
 
   auto run(auto& primary, Duration wait, GetHandler& handler) { return primary.get(key, changed_from, wait, handler); }
   OperationId start(Table& table, std::chrono::milliseconds deadline, GetHandler handler) const {

@@ -6,6 +6,7 @@
 //   put_result, read_result  the bytes of the reply after its header
 //   for_each_view            if it borrows bytes: lets a waiting request replace them by copies
 //   last_field               optional: a view that nodes send without a copy if it is large
+//   touched_bytes            optional: what a result has cost, if the request does not tell that
 //   fits                     optional: lets a client refuse a result that does not match the request
 //   run                      for PeerKinds: runs it on a node::Primary. It returns the outcome, or takes the handler
 //   start                    for ClientKinds: begins it on a Table

@@ -111,6 +111,7 @@ struct Transact {
              return !has_sum || (result.value && base::parse_integer(result.value->view()));
            });
   }
+  static std::size_t touched_bytes(const Result& all) noexcept { return all.touched_bytes; }
 
   auto run(auto& primary, Duration /*wait*/, TransactionHandler& handler) { return primary.transact(steps(), handler); }
   OperationId start(Table& table, std::chrono::milliseconds deadline, TransactionHandler handler) const {

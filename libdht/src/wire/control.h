@@ -142,6 +142,7 @@ struct Answer {
   bool checks_process = false;
   std::vector<Symptom> symptoms{};   ///< for `heartbeat`: of all members
   std::uint64_t sync_median_ms = 0;  ///< for `heartbeat`: the median of the members' `NodeReport::sync_recent_ms`
+  std::uint32_t write_pressure = 0;  ///< for `heartbeat`: see MembershipView
 };
 
 std::string encode(const Call& call);

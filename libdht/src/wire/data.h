@@ -34,7 +34,8 @@ struct ReplyHeader {
   std::uint64_t request = 0;
   Code code = Code::done;
   std::uint8_t error = 0;  ///< an Errc, if `code` is `failed`
-  Revision revision = 0;   ///< revision of the map of the node that replies
+  /// For `wrong_node`. In a peer's reply to a transaction that is `done`: `TransactionResult::touched_bytes`.
+  Revision revision = 0;
 
   std::error_code error_code() const;
   bool operator==(const ReplyHeader&) const = default;

@@ -29,6 +29,7 @@ enum : std::uint32_t {
   symptom,
   sync_pending_ms,
   sync_recent_ms,
+  write_pressure,
 };  // never use 5 and 6 again
 }
 namespace symptom_tag {
@@ -286,6 +287,7 @@ TaggedWriter write(const NodeReport& report) {
     w.put_message(report_tag::symptom, write(symptom));
   if (report.sync_pending_ms != 0) w.put_u64(report_tag::sync_pending_ms, capped_ms(report.sync_pending_ms));
   if (report.sync_recent_ms != 0) w.put_u64(report_tag::sync_recent_ms, capped_ms(report.sync_recent_ms));
+  if (report.write_pressure != 0) w.put_u64(report_tag::write_pressure, report.write_pressure);
   return w;
 }
 
@@ -318,6 +320,9 @@ bool read(TaggedReader r, NodeReport& report) {
         break;
       case report_tag::sync_pending_ms:
         report.sync_pending_ms = r.u32();
+        break;
+      case report_tag::write_pressure:
+        report.write_pressure = r.u32();
         break;
       case report_tag::sync_recent_ms:
         report.sync_recent_ms = r.u32();

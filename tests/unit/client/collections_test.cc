@@ -1,4 +1,7 @@
 // The form of hashes and sets, and edits, held against standard containers.
+#include <algorithm>
+#include <array>
+#include <deque>
 #include <map>
 #include <random>
 #include <set>
@@ -80,6 +83,38 @@ TEST_CASE("random edits of a hash agree with a map") {
   }
 }
 
+TEST_CASE("random steps on one key give the same results in one transaction as one by one") {
+  const std::array kinds{Kind::put_fields,   Kind::put_fields,  Kind::put_absent_fields, Kind::erase_fields,
+                         Kind::add_to_field, Kind::find_fields, Kind::add_members,       Kind::erase_members};
+  for (unsigned seed = 0; seed < 300; ++seed) {
+    CAPTURE(seed);
+    std::minstd_rand random(seed);
+    std::deque<Edit> edits;
+    std::vector<TransactionStep> steps;
+    const std::string padding(random() % 300, 'p');
+    steps.push_back(edits.emplace_back(Edit(Kind::put_fields, {"0", padding})).on("k"));
+    while (steps.size() < 30) {
+      std::vector<std::string> words(2 + 2 * (random() % 4 / 3));
+      std::ranges::generate(words, [&] { return std::to_string(random() % 4); });
+      const Edit& edit = edits.emplace_back(kinds.at(random() % kinds.size()),
+                                            std::vector<std::string_view>(words.begin(), words.end()));
+      const std::array others{TransactionStep::read("k"), TransactionStep::erase("k"), edit.on("k"),
+                              TransactionStep::expire("k", 1s), TransactionStep::expire("k", 2s)};
+      steps.push_back(random() % 6 == 0 ? others.at(random() % others.size()) : edit.on("k"));
+      steps.back().skips = true;
+    }
+    steps.push_back(TransactionStep::read("k"));
+    testing::FakeTable together;
+    testing::FakeTable alone;
+    const TransactionResult all = together.transact(steps);
+    for (std::size_t i = 0; i < steps.size(); ++i) {
+      StepResult expected = alone.transact({steps[i]}).steps[0];
+      expected.version = all.steps[i].version;
+      REQUIRE(all.steps[i] == expected);
+    }
+  }
+}
+
 TEST_CASE("a pop takes each member equally often") {
   std::map<std::string, int> popped;
   for (int seed = 0; seed < 900; ++seed) {
@@ -131,9 +166,10 @@ TEST_CASE("a transaction rewrites only so many bytes") {
   table.put("k", std::string(kDefaultMaxValueBytes, 'x'));
   const Edit edit(Kind::overwrite, {"0", "y"});
   std::error_code error;
-  const auto result = table.transact(std::vector(kMaxTransactionSteps, edit.on("k")), {}, error);
+  const auto [results, failed_step] = table.transact(std::vector(kMaxTransactionSteps, edit.on("k")), {}, error);
   CHECK(error == Errc::too_large);
-  CHECK(result.failed_step == kMaxEditedBytes / kDefaultMaxValueBytes + 1);
+  CHECK(results.empty());
+  CHECK(failed_step == kMaxEditedBytes / kDefaultMaxValueBytes + 1);
 }
 
 }  // namespace

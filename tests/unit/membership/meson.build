@@ -1,6 +1,7 @@
 # unit tests of libdht/src/membership
 unit_membership = executable('unit_membership',
   files(
+    'data_plane_test.cc',
     'durable_record_test.cc',
     'found_peers_test.cc',
     'membership_store_test.cc',

@@ -8,6 +8,7 @@
 #include <doctest/doctest.h>
 
 #include "expiry_bound.h"
+#include "tuning.h"
 
 namespace dht::rocks {
 namespace {
@@ -75,6 +76,13 @@ TEST_CASE("few deletions are left to ordinary compaction, unless the disk is ful
   disk.usage.is_disk_full = true;
   disk.run(3600);
   CHECK(disk.compactions == 1);
+}
+
+TEST_CASE("the write pressure is at its highest before RocksDB stops all writes") {
+  CHECK(write_pressure_at(8, 0) == 0);
+  CHECK(write_pressure_at(14, 0) == kMostWritePressure / 2);
+  CHECK(write_pressure_at(20, 0) == kMostWritePressure);
+  CHECK(write_pressure_at(0, 250'000 * kMB) == kMostWritePressure);
 }
 
 TEST_CASE("a compaction that has failed is repeated after a pause") {

@@ -35,6 +35,7 @@ struct RecordingTransport final : Transport {
     return {};
   }
   std::uint16_t protocol_of(const Peer& /*peer*/, Lane /*lane*/) override { return protocol; }
+  bool is_congested(const Peer& /*peer*/, Lane /*lane*/) override { return has_full_queues; }
   void close_link(LinkId /*link*/) override { ++closed_links; }
   void start(const LocalIdentity& /*identity*/, TransportReceiver& /*receiver*/) override {}
   void set_identity(const LocalIdentity& /*identity*/) override {}
@@ -44,6 +45,7 @@ struct RecordingTransport final : Transport {
   std::vector<SentFrame> sent;
   std::vector<SentFrame> replies;  ///< the id of a link is its lane
   bool is_unreachable = false;
+  bool has_full_queues = false;
   int closed_links = 0;
   std::uint16_t protocol = 0;
 };
@@ -76,15 +78,17 @@ struct SessionBench final : node::SessionHost {
   struct Options {
     bool is_durable = false;
     std::uint64_t max_memory_bytes = 0;
+    std::size_t request_memory_bytes = 1000;
   };
 
   SessionBench(std::uint64_t id, const ClusterMap& map) : SessionBench(id, map, Options()) {}
   SessionBench(std::uint64_t id, const ClusterMap& map, const Options& options)
       : self{id},
         storage(options.is_durable ? disk.open(scheduler, {}) : make_memory_storage()),
+        request_memory(options.request_memory_bytes),
         memory(options.max_memory_bytes, 1024, *storage),
-        session({self, *this, scheduler, transport, *storage, drops, partitioner, membership, operations, memory,
-                 request_memory, metrics, log, view},
+        session({self, *this, scheduler, transport, *storage, drops, partitioner, membership, operations, admission,
+                 memory, request_memory, metrics, log, view},
                 std::make_shared<const ClusterMap>(map)) {
     memory.set_when_full(map.settings.when_full);
     session.follower().begin_empty_table();
@@ -155,7 +159,12 @@ struct SessionBench final : node::SessionHost {
   std::unique_ptr<Storage> storage;
   node::PartitionDropper drops{*storage, scheduler};
   HashSlotPartitioner partitioner;
-  RequestMemory request_memory{1000};
+  RequestMemory request_memory;
+  node::Admission admission{scheduler, [this](OperationId id, node::Admission::Ticket ticket, Instant) {
+                              operations.visit(
+                                  id, [&](node::Operation& operation) { operation.ticket = std::move(ticket); });
+                              session.requests().route(id);
+                            }};
   node::OperationTable operations;
   node::MemoryLimit memory;
   NodeMetrics metrics;

@@ -41,10 +41,10 @@ bool same(const VoterReply& a, const VoterReply& b) {
 
 bool same(const Answer& a, const Answer& b) {
   return a.id == b.id && a.error == b.error && a.is_padded == b.is_padded && a.checks_process == b.checks_process &&
-         a.symptoms == b.symptoms && a.sync_median_ms == b.sync_median_ms && a.try_later == b.try_later &&
-         a.message == b.message && a.drop_copies == b.drop_copies && same_pointee(a.map, b.map) &&
-         a.map_update == b.map_update && a.known_digest == b.known_digest && a.conditions == b.conditions &&
-         a.eviction_ppm == b.eviction_ppm && a.member_claims == b.member_claims &&
+         a.symptoms == b.symptoms && a.sync_median_ms == b.sync_median_ms && a.write_pressure == b.write_pressure &&
+         a.try_later == b.try_later && a.message == b.message && a.drop_copies == b.drop_copies &&
+         same_pointee(a.map, b.map) && a.map_update == b.map_update && a.known_digest == b.known_digest &&
+         a.conditions == b.conditions && a.eviction_ppm == b.eviction_ppm && a.member_claims == b.member_claims &&
          a.entries_elsewhere == b.entries_elsewhere && same_pointee(a.statistics, b.statistics) && a.grant == b.grant &&
          a.who == b.who && a.boot == b.boot && a.remembered == b.remembered && a.claims == b.claims &&
          a.recovers == b.recovers && a.holds_lease == b.holds_lease && a.reopened == b.reopened &&
@@ -125,6 +125,7 @@ class Maker {
     answer.checks_process = coin();
     answer.symptoms = symptoms();
     answer.sync_median_ms = capped_ms(number());
+    answer.write_pressure = static_cast<std::uint32_t>(answer.sync_median_ms % 1001);
     if (coin()) answer.reopened = static_cast<std::uint32_t>(number());
     if (coin()) answer.begun_empty = static_cast<std::uint32_t>(number());
     return answer;
@@ -155,6 +156,7 @@ class Maker {
     report.symptoms = symptoms();
     report.sync_pending_ms = capped_ms(number());
     report.sync_recent_ms = capped_ms(number());
+    report.write_pressure = static_cast<std::uint32_t>(report.sync_recent_ms % 1001);
     report.eviction_ppm = static_cast<std::uint32_t>(number());
     for (std::size_t n = random_() % 3; n > 0; --n)
       report.copies_of.push_back(ClusterId{number()});

@@ -263,7 +263,7 @@ void Heartbeats::update_view(const wire::Answer& answer) {
     member.alive = condition != wire::MemberCondition::silent;
     member.is_full = condition == wire::MemberCondition::full;
   }
-  MembershipView view{.entries_elsewhere = answer.entries_elsewhere};
+  MembershipView view{.entries_elsewhere = answer.entries_elsewhere, .write_pressure = answer.write_pressure};
   for (const auto& [node, member] : members)
     view.members.push_back(member);
   symptoms_.add_to(view);

@@ -66,6 +66,7 @@ void CopyThrottle::go_on() {
   const Duration work = std::min(now - begun, kLongestWork);
   Duration pause = bytes_per_s_ == 0 ? pause_for_load(work, bytes, *chunk)
                                      : std::max(kFullPaceFactor * work, pause_for_rate(bytes, now));
+  if (pace_bytes_per_s_ != 0) pause = std::max(pause, std::min(time_to_send(bytes, pace_bytes_per_s_), kLongestWork));
   if (chunk->is_held_back) pause = std::max(pause, kHeldBackPause);
   timer_ = strand_.call_later(pause, [this] { go_on(); });
 }

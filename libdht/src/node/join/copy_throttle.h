@@ -38,6 +38,8 @@ class CopyThrottle {
 
   /// Begins to send chunks, if this has not begun yet. Call this when a learner waits for a chunk.
   void wake();
+  /// Limits the rate for the sake of the members' disks; zero lifts the limit. On the strand.
+  void set_pace(std::uint64_t bytes_per_s) noexcept { pace_bytes_per_s_ = bytes_per_s; }
   /// True while the fixed rate allows no chunk. On the strand.
   bool is_at_rate_limit(Instant now) const noexcept { return now < next_chunk_at_; }
 
@@ -48,6 +50,7 @@ class CopyThrottle {
   Scheduler& strand_;
   Function<std::optional<Chunk>()> give_chunk_;
   const std::uint64_t bytes_per_s_;
+  std::uint64_t pace_bytes_per_s_ = 0;
   std::uint64_t total_bytes_ = 0;
   Instant next_chunk_at_{Duration::min()};  ///< by `bytes_per_s_`
   std::atomic<bool> is_awake_ = false;      ///< a call of `go_on` is planned or running

@@ -12,6 +12,7 @@
 
 #include "base/request_memory.h"
 #include "base/time_budget.h"
+#include "node/session/admission.h"
 #include "node/session/deadline_wheel.h"
 #include "request/kind.h"
 
@@ -71,6 +72,7 @@ struct Operation : DeadlineWheel::Link {
   ConnectionId connection = 0;
 
   RequestMemory::Reservation memory{};  ///< empty if this node's replica took the request
+  Admission::Ticket ticket{};           ///< empty if the operation belongs to no base::Flow, or waits
 };
 
 using OperationPtr = std::unique_ptr<Operation>;

@@ -69,6 +69,7 @@ class EffectRunner {
   virtual void before_unlock(PartitionSlot& slot, ReplicaActions& effects) = 0;
   virtual void after_unlock(ReplicaActions& effects) = 0;
   virtual void rerun(Parked parked) = 0;
+  virtual bool has_congested_backup(PartitionId partition) = 0;
 
  protected:
   ~EffectRunner() = default;
@@ -147,6 +148,7 @@ class PartitionTable final : public replica::ReplicaRunner {
     if (effects.opened) rerun_parked(partition);
   }
   void reenter(PartitionId partition, replica::Step run) override;
+  bool has_congested_backup(PartitionId partition) override { return runner_.has_congested_backup(partition); }
   /// Like `step`, but only if this node is the primary.
   void step_primary(PartitionId partition, auto&& run) {
     ReplicaActions effects;

@@ -87,7 +87,9 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
   const auto reply = [&transport = transport_, link = from.link, id = header.request,
                       is_refusable = facts.effect != request::Effect::writes](std::error_code error,
                                                                               typename Kind::Result result) {
-    send_reply<Kind>(transport, link, reply_header(id, error), std::move(result), is_refusable);
+    ReplyHeader ended = reply_header(id, error);
+    if constexpr (std::is_same_v<Kind, request::Transact>) ended.revision = error ? 0 : result.touched_bytes;
+    send_reply<Kind>(transport, link, ended, std::move(result), is_refusable);
   };
   if constexpr (Kind::kTraits.target == request::Traits::Target::node) {
     parts_.host.hold(from.cluster, message->body, reply);

@@ -33,6 +33,8 @@ class Primary {
       : parts_(parts), slot_(slot), role_(*slot.replica->primary()), now_(now), effects_(effects) {}
 
   Instant now() const noexcept { return now_; }
+  /// The bytes of values that the requests on this object have read and written so far.
+  std::int64_t touched_bytes() const noexcept { return static_cast<std::int64_t>(effects_.touched_bytes); }
   Revision revision() const noexcept { return slot_.revision; }
 
   // These three return the outcome, and leave `handler` untouched. Or they return nullopt, and call `handler` later.

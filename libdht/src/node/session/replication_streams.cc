@@ -1,5 +1,6 @@
 #include "node/session/replication_streams.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -40,6 +41,13 @@ std::error_code ReplicationStreams::send_piece(NodeId follower, const wire::Stre
   const std::string front = wire::encode_without_changes(piece);
   const SharedBytes rest{std::make_shared<const wire::Changes>(piece.changes), changes};
   return transport_.send(peer, Lane::replication, {kType, front, &rest}).error;
+}
+
+bool ReplicationStreams::has_congested_backup(PartitionId partition) const {
+  const ClusterMapPtr map = table_.map();
+  return std::ranges::any_of(map->partitions[partition].backups, [&](NodeId backup) {
+    return transport_.is_congested({map->find(backup)->address, map->cluster, backup}, Lane::replication);
+  });
 }
 
 void ReplicationStreams::watch_followers() {

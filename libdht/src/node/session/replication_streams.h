@@ -21,6 +21,8 @@ class ReplicationStreams {
 
   /// Queues the pieces in `effects`. Call this under the slot's lock.
   void send_pieces(PartitionSlot& slot, ReplicaActions& effects);
+  /// See `Transport::is_congested`.
+  bool has_congested_backup(PartitionId partition) const;
   void send_ack(LinkId link, const wire::StreamAck& ack);
   /// Returns false if the piece is malformed.
   bool on_piece(const LinkInfo& from, std::string_view payload);

@@ -3,6 +3,7 @@
 // Thread rule: as for Operation.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <span>
 #include <string>
@@ -31,7 +32,7 @@ class RequestOperation final : public Operation {
   static request::Handler<Kind> ender(RetryList& retries, OperationId id) {
     return [&retries, id](std::error_code error, typename Kind::Result result) {
       if (const OperationPtr ended = retries.take_or_add(id, error))
-        static_cast<RequestOperation&>(*ended).handler(error, std::move(result));
+        static_cast<RequestOperation&>(*ended).answer(error, std::move(result));
     };
   }
 
@@ -39,8 +40,10 @@ class RequestOperation final : public Operation {
   void fail(std::error_code error) override { handler(error, {}); }
   bool complete(std::string_view bytes) override {
     auto reply = request::decode_reply<Kind>(bytes);
-    if (reply) handler(reply->header.error_code(), std::move(reply->result));
-    return reply.has_value();
+    if (!reply) return false;
+    if constexpr (std::is_same_v<Kind, request::Transact>) reply->result.touched_bytes = reply->header.revision;
+    answer(reply->header.error_code(), std::move(reply->result));
+    return true;
   }
   void run(Primary& primary, RetryList& retries) override {
     if constexpr (Kind::kTraits.target != request::Traits::Target::node)
@@ -70,6 +73,14 @@ class RequestOperation final : public Operation {
   request::Handler<Kind> handler;
 
  private:
+  void answer(std::error_code error, typename Kind::Result&& result) {
+    if constexpr (requires { Kind::touched_bytes(result); }) {
+      // A failure tells no cost, or too low a one.
+      if (!error) ticket.settle(static_cast<std::int64_t>(std::min(Kind::touched_bytes(result), kMaxFramePayload)));
+    }
+    handler(error, std::move(result));
+  }
+
   void own_bytes() {
     std::size_t size = 0;
     request_.for_each_view([&size](std::string_view view) { size += view.size(); });

@@ -40,6 +40,20 @@ void RequestRouter::dispatch(OperationPtr operation, NodeId primary) {
   if (is_of_client) parts_.host.wake_housekeeping();
 }
 
+void RequestRouter::admit(OperationPtr operation, base::Flow& flow, const Admission::Claim& claim) {
+  // An operation without a primary waits for one, and should not hold back those that have one.
+  if (!claim.primary && flow.waiting == 0) return dispatch(std::move(operation), {});
+  operation->ticket = admission_.try_take(flow, claim);
+  if (operation->ticket) return dispatch(std::move(operation), claim.primary);
+  if (!reserve_memory(*operation)) return operation->fail(Errc::overloaded);
+  wait_for_admission(std::move(operation), flow, claim);
+}
+
+void RequestRouter::wait_for_admission(OperationPtr operation, base::Flow& flow, const Admission::Claim& claim) {
+  const OperationId id = operation->id;
+  add(operation) ? admission_.wait(flow, claim, id) : operation->fail(Errc::stopped);
+}
+
 void RequestRouter::begin_later(OperationPtr operation, std::error_code error) {
   const OperationId id = operation->id;
   if (!error && !reserve_memory(*operation)) error = Errc::overloaded;

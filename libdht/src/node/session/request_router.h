@@ -1,5 +1,6 @@
 // RequestRouter: takes the operations of this node's clients. It runs each one on this node, forwards it to its
-// primary, or parks it. An operation that is answered inside the call allocates nothing.
+// primary, or parks it. An operation that is answered inside the call allocates nothing. The operations of a
+// base::Flow pass the Admission first.
 //
 // Thread rule: all methods may be called from any thread.
 #pragma once
@@ -17,12 +18,13 @@ namespace dht::node {
 class RequestRouter {
  public:
   RequestRouter(const Primary::Parts& primaries, Forwarder& forwarder, RetryList& retries, OperationTable& operations,
-                RequestMemory& request_memory)
+                RequestMemory& request_memory, Admission& admission)
       : parts_(primaries),
         forwarder_(forwarder),
         retries_(retries),
         operations_(operations),
-        request_memory_(request_memory) {}
+        request_memory_(request_memory),
+        admission_(admission) {}
 
   /// For a request with a key, as in Table. If `refusal` is set, the operation only fails with it.
   template <typename Kind>
@@ -42,6 +44,9 @@ class RequestRouter {
   }
   void assign(Operation& operation) const;
   void dispatch(OperationPtr operation, NodeId primary);
+  /// Like `dispatch`, but the operation may have to wait for the Admission.
+  void admit(OperationPtr operation, base::Flow& flow, const Admission::Claim& claim);
+  void wait_for_admission(OperationPtr operation, base::Flow& flow, const Admission::Claim& claim);
   /// For handlers that are nested too deeply: a task on the strand begins the operation or, with `error`, fails it.
   void begin_later(OperationPtr operation, std::error_code error);
   bool reserve_memory(Operation& operation);
@@ -54,6 +59,7 @@ class RequestRouter {
   RetryList& retries_;
   OperationTable& operations_;
   RequestMemory& request_memory_;
+  Admission& admission_;
 };
 
 template <typename Kind>
@@ -67,11 +73,12 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
   }
   time = std::min(time, kLongestTime);
   const OperationId id = operations_.next_id();
-  const PartitionId partition = refusal ? 0 : table_.partition_of(request.facts().key);
+  const request::Facts facts = request.facts();
+  const bool writes = facts.effect == request::Effect::writes;
+  const PartitionId partition = refusal ? 0 : table_.partition_of(facts.key);
   const auto make = [&](Operation::State state) -> OperationPtr {
-    const request::Facts facts = request.facts();
     // A write that this node's replica has taken is never sent again.
-    const bool may_run_again = state == Operation::State::parked || facts.effect != request::Effect::writes;
+    const bool may_run_again = state == Operation::State::parked || !writes;
     auto operation = std::make_unique<RequestOperation<Kind>>(request, std::move(handler), !refusal && may_run_again);
     operation->id = id;
     operation->state = state;
@@ -84,18 +91,39 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
     begin_later(make(Operation::State::parked), refusal);
     return id;
   }
+  constexpr bool kIsCostExact = !requires(const typename Kind::Result& result) { Kind::touched_bytes(result); };
+  base::Flow* const flow = facts.waits_for_change ? nullptr : base::Flow::current();
+  const auto claim_at = [&](NodeId primary) {
+    wire::EncodedSize counter;
+    request.put(counter);
+    return Admission::Claim{primary, writes, kIsCostExact, static_cast<std::int64_t>(counter.size())};
+  };
   auto later = RequestOperation<Kind>::ender(retries_, id);
   decltype(request.run(std::declval<Primary&>(), time, later)) outcome;
   OperationPtr refused;
   NodeId remote;
+  bool must_wait = false;
   const auto serve = [&](Primary& primary) {
+    Admission::Ticket ticket;
+    if (flow != nullptr && !admission_.is_open_here(*flow, writes)) {
+      ticket = admission_.try_take(*flow, claim_at({}));
+      must_wait = !ticket;
+      if (must_wait) return;
+    }
     outcome = request.run(primary, time, later);
+    if (flow != nullptr) flow->turn_bytes += primary.touched_bytes();
+    if (flow != nullptr && !kIsCostExact && (outcome || primary.touched_bytes() != 0))
+      admission_.learn(*flow, primary.touched_bytes());
     if (outcome) return;
     OperationPtr operation = make(Operation::State::in_replica);
+    if (flow != nullptr) operation->ticket = ticket ? std::move(ticket) : admission_.take(*flow, claim_at({}));
     if (!add(operation)) refused = std::move(operation);
   };
-  if (!with_primary(parts_, partition, serve, [&](const PartitionSlot& slot) { remote = remote_primary(slot); }))
-    dispatch(make(Operation::State::parked), remote);
+  if (!with_primary(parts_, partition, serve, [&](const PartitionSlot& slot) { remote = remote_primary(slot); })) {
+    OperationPtr operation = make(Operation::State::parked);
+    flow != nullptr ? admit(std::move(operation), *flow, claim_at(remote)) : dispatch(std::move(operation), remote);
+  }
+  if (must_wait) wait_for_admission(make(Operation::State::parked), *flow, claim_at({}));
   if (refused) refused->fail(refused->given_up(Errc::stopped));
   if (!outcome) return id;
   auto& [error, result] = *outcome;

@@ -183,6 +183,7 @@ NodeReport ClusterSession::report() {
     const auto stalled_ms = (parts_.scheduler.now() - *since) / std::chrono::milliseconds(1);
     report.symptoms.push_back({Symptom::Kind::stalled_copies, parts_.self, {}, static_cast<std::uint64_t>(stalled_ms)});
   }
+  report.write_pressure = parts_.storage.write_pressure();
   report.usage.memory_bytes = parts_.storage.memory_bytes() + parts_.storage.cache_bytes();
   report.usage.memory_limit_bytes = parts_.memory.max_bytes();
   report.usage.operations_per_s = copies_.operations_per_s();

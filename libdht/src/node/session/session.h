@@ -40,6 +40,7 @@ struct SessionParts {
   const Partitioner& partitioner;
   Membership& membership;
   OperationTable& operations;
+  Admission& admission;
   MemoryLimit& memory;
   RequestMemory& request_memory;
   NodeMetrics& metrics;
@@ -102,6 +103,7 @@ class ClusterSession final : private EffectRunner {
   void before_unlock(PartitionSlot& slot, ReplicaActions& effects) override;
   void after_unlock(ReplicaActions& effects) override;
   void rerun(Parked parked) override;
+  bool has_congested_backup(PartitionId partition) override { return streams_.has_congested_backup(partition); }
   void measure_waits(const ReplicaActions& effects);
   void close_malformed(const LinkInfo& from, std::string_view what);
   /// Logs how many conflicts in joins could not be decided for certain, because a clock was wrong. Does nothing while
@@ -116,7 +118,7 @@ class ClusterSession final : private EffectRunner {
   RetryList retries_{table_, parts_.operations, parts_.host};
   Forwarder forwarder_{
       table_, retries_, {parts_.operations, parts_.transport, parts_.membership, parts_.host, parts_.metrics, log_}};
-  RequestRouter requests_{primaries_, forwarder_, retries_, parts_.operations, parts_.request_memory};
+  RequestRouter requests_{primaries_, forwarder_, retries_, parts_.operations, parts_.request_memory, parts_.admission};
   PeerServer peers_{primaries_, parts_.transport, parts_.membership, parts_.request_memory};
   ReplicationStreams streams_{table_, origins_, parts_.transport, parts_.host};
   CopySender copies_{table_, streams_, parts_.host, parts_.memory, parts_.metrics};

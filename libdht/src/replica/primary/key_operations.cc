@@ -43,6 +43,7 @@ std::optional<ReadOutcome> KeyOperations::finish_get(const ReadRequest& request,
   if (read.error || !sequencer_.may_answer()) return ReadOutcome{Errc::not_applied, std::nullopt};
   ReadOutcome outcome;
   if (read.entry) {
+    effects.touched_bytes += read.entry->value.size();
     outcome.entry = Entry{.value = std::move(read.entry->value), .version = read.entry->version};
     if (read.entry->expires_at_ms != 0) {
       if (expiry_.may_end(*read.entry, time)) {
@@ -163,6 +164,8 @@ std::optional<WriteOutcome> KeyOperations::apply_write(WriteJob& job, const Stor
   if (job.request.kind == WriteRequest::Kind::erase && !job.existed) {
     return answer_unchanged(job.key(), {{}, {0, false}}, handler);
   }
+  effects.touched_bytes += job.request.value.size();
+  if (copy_.storage.must_refuse(job.request.value.size())) return WriteOutcome{Errc::overloaded, {}};
   if (job.ttl.kind() != Ttl::Kind::none) {
     expiry_.note_lease(job.time.cluster);
     job.expires_at_ms = base::expiry_after(job.ttl, upper_bound_ms(job.time.cluster), ends_at_ms);

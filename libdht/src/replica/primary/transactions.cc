@@ -87,6 +87,12 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
                                             [&] { return copy_.clock.next(job.time.wall_ms); });
   TransactionOutcome outcome{error, std::move(job.run.result())};
   const std::span<const StorageChange> changes = error ? std::span<const StorageChange>() : job.run.changes();
+  std::size_t changed_bytes = 0;
+  for (const StorageChange& change : changes)
+    changed_bytes += change.value.size();
+  outcome.result.touched_bytes = job.run.read_bytes() + changed_bytes;
+  effects.touched_bytes += outcome.result.touched_bytes;
+  if (copy_.storage.must_refuse(changed_bytes)) return TransactionOutcome{.error = Errc::overloaded};
   if (changes.empty()) return answer_unchanged(job, std::move(outcome), handler);
   sequencer_.set_time(job.time.cluster);
   const auto written = sequencer_.make_change(changes, ChangeCause::client, effects);

@@ -58,6 +58,7 @@ class FaultyStorage final : public Storage {
   using Storage::open;
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId& partition, const PartitionOptions& options) override;
   std::uint64_t memory_bytes() const noexcept override { return below_->memory_bytes(); }
+  std::uint32_t write_pressure() const noexcept override { return below_->write_pressure(); }
   std::uint64_t cache_bytes() const noexcept override { return below_->cache_bytes(); }
   bool is_durable() const noexcept override { return below_->is_durable(); }
   std::vector<StoredPartitionId> stored() const override { return below_->stored(); }

@@ -1,4 +1,4 @@
-#include "membership/probes/loop_watchdog.h"
+#include "membership/loop_watchdog.h"
 
 #include <algorithm>
 #include <chrono>

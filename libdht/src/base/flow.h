@@ -1,0 +1,42 @@
+// Flow: the operations of one client, such as a connection. A server marks its thread with the flow that it is serving.
+// The node then knows whose operations it gets, although they pass through tables that know nothing of this.
+//
+// Thread rule: `tenant` and `turn_bytes` belong to the thread that serves the client. The other fields are atomic.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+#include "base/fair_queue.h"
+
+namespace dht::base {
+
+struct Flow : std::enable_shared_from_this<Flow> {
+  /// A client may touch this many bytes of entries in one turn. That takes about a millisecond.
+  static constexpr std::int64_t kTurnBytes = std::int64_t{2} << 20U;
+  static constexpr std::int64_t kUnknown = -1;
+
+  /// The flow that this thread is serving, or null.
+  static Flow* current() noexcept { return current_; }
+  static void set_current(Flow* flow) noexcept { current_ = flow; }
+
+  bool is_turn_over() const noexcept { return turn_bytes >= kTurnBytes; }
+  /// Notes what an operation has touched. The estimate follows a rise at once, and a fall slowly.
+  void note_cost(std::int64_t bytes) noexcept {
+    const std::int64_t before = estimate_bytes.load(std::memory_order_relaxed);
+    estimate_bytes.store(std::max(bytes, before - before / 4), std::memory_order_relaxed);
+  }
+
+  Tenant tenant = nullptr;
+  std::int64_t turn_bytes = 0;
+  std::atomic<std::int64_t> estimate_bytes = kUnknown;  ///< of the next read or transaction
+  std::atomic<std::uint32_t> in_flight = 0;
+  std::atomic<std::uint32_t> waiting = 0;
+
+ private:
+  static inline constinit thread_local Flow* current_ = nullptr;
+};
+
+}  // namespace dht::base

@@ -1,0 +1,166 @@
+#include "node/session/admission.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+
+#include <dht/storage.h>
+
+namespace dht::node {
+namespace {
+
+/// What the smallest operation counts for.
+constexpr std::int64_t kLeastBytes = 1024;
+/// Even if all new flows were light so far, only so many of them fit into a window as may all turn out to be heavy.
+constexpr std::int64_t kLeastFirstGuessBytes = std::int64_t{32} << 10U;
+constexpr std::size_t kStartsInTask = 64;
+/// Idle windows of former members are dropped above this number.
+constexpr std::size_t kKeptWindows = 256;
+/// Later writes make up for this much delay. Otherwise late timers would lower the rate.
+constexpr Duration kPaceCredit = std::chrono::milliseconds(20);
+/// Light writes never wait, so they could otherwise hold the others back for ever.
+constexpr Duration kLongestPaceDebt = std::chrono::seconds(1);
+
+}  // namespace
+
+std::uint64_t write_bytes_per_s(std::uint32_t pressure) noexcept {
+  constexpr double kFastestBytesPerS = 128 << 20U;
+  constexpr double kHalvings = 7;
+  const double level = static_cast<double>(std::min(pressure, kMostWritePressure)) / kMostWritePressure;
+  return pressure == 0 ? 0 : static_cast<std::uint64_t>(kFastestBytesPerS * std::exp2(-kHalvings * level));
+}
+
+Admission::Ticket Admission::take(base::Flow& flow, const Claim& claim) {
+  const base::Lock lock(mutex_);
+  return charge(window_for(claim), flow, cost_of(flow, claim));
+}
+
+Admission::Ticket Admission::try_take(base::Flow& flow, const Claim& claim) {
+  if (flow.waiting > 0 || (!claim.primary && flow.is_turn_over())) return {};
+  const std::int64_t bytes = cost_of(flow, claim);
+  const base::Lock lock(mutex_);
+  Window& window = window_for(claim);
+  const bool passes = (bytes <= kLightBytes && flow.in_flight == 0) || (window.queue.empty() && has_room(window));
+  return passes ? charge(window, flow, bytes) : Ticket();
+}
+
+void Admission::wait(base::Flow& flow, const Claim& claim, OperationId id) {
+  ++flow.waiting;
+  const base::Lock lock(mutex_);
+  const auto [at, is_new] = backlogs_.try_emplace(&flow, Backlog{flow.shared_from_this(), flow.tenant});
+  at->second.operations.push_back({id, claim, strand_.now()});
+  if (is_new) enqueue(at->second);
+}
+
+void Admission::pace_writes(std::uint64_t bytes_per_s) {
+  const base::Lock lock(mutex_);
+  if (std::exchange(write_bytes_per_s_, bytes_per_s) == bytes_per_s) return;
+  update(window_for({.writes = true}));
+}
+
+std::int64_t Admission::cost_of(const base::Flow& flow, const Claim& claim) const noexcept {
+  const std::int64_t estimate = claim.is_exact ? 0 : flow.estimate_bytes.load(std::memory_order_relaxed);
+  return std::max({kLeastBytes, claim.bytes, estimate == base::Flow::kUnknown ? first_guess_bytes_.load() : estimate});
+}
+
+void Admission::learn_first(std::int64_t bytes) noexcept {
+  const std::int64_t before = first_guess_bytes_;
+  first_guess_bytes_ = std::max({bytes, before - before / 64, kLeastFirstGuessBytes});
+}
+
+Admission::Window& Admission::window_for(const Claim& claim) {
+  const std::pair key(claim.primary, claim.writes);
+  if (const auto found = windows_.find(key); found != windows_.end()) return found->second;
+  if (windows_.size() >= kKeptWindows)
+    std::erase_if(windows_, [](const auto& item) { return item.second.used_bytes == 0 && item.second.queue.empty(); });
+  return windows_.emplace(key, Window{.is_here = !claim.primary, .is_of_writes = claim.writes}).first->second;
+}
+
+Admission::Ticket Admission::charge(Window& window, base::Flow& flow, std::int64_t bytes) {
+  window.used_bytes += bytes;
+  ++flow.in_flight;
+  if (window.is_of_writes && write_bytes_per_s_ != 0) {
+    const std::chrono::duration<double> time(static_cast<double>(bytes) / static_cast<double>(write_bytes_per_s_));
+    const Instant now = strand_.now();
+    next_write_at_ = std::min(std::max(next_write_at_, now - kPaceCredit) + std::chrono::duration_cast<Duration>(time),
+                              now + kLongestPaceDebt);
+  }
+  update(window);
+  Ticket ticket;
+  ticket.flow_ = flow.shared_from_this();
+  ticket.place_ = {this, &window, bytes};
+  return ticket;
+}
+
+void Admission::release(Ticket& ticket) {
+  --ticket.flow_->in_flight;
+  const base::Lock lock(mutex_);
+  ticket.place_.window->used_bytes -= ticket.place_.bytes;
+  update(*ticket.place_.window);
+}
+
+bool Admission::has_room(const Window& window) const {
+  const bool is_paced = window.is_of_writes && write_bytes_per_s_ != 0;
+  return window.used_bytes < kWindowBytes && (!is_paced || strand_.now() >= next_write_at_);
+}
+
+void Admission::enqueue(Backlog& backlog) {
+  const Claim& claim = backlog.operations.front().claim;
+  Window& window = window_for(claim);
+  window.queue.push(&backlog, backlog.tenant, cost_of(*backlog.flow, claim));
+  update(window);
+}
+
+void Admission::update(const Window& window) {
+  const bool is_full = window.used_bytes >= kWindowBytes;
+  if (window.is_here) {
+    const bool is_closed = is_full || !window.queue.empty() || (window.is_of_writes && write_bytes_per_s_ != 0);
+    (window.is_of_writes ? are_writes_closed_ : are_reads_closed_).store(is_closed, std::memory_order_relaxed);
+  }
+  if (!is_full && !window.queue.empty() && !std::exchange(is_starting_, true))
+    strand_.post([this] { start_waiting(); });
+}
+
+/// Takes the windows in turn.
+std::optional<Admission::Admitted> Admission::admit_next() {
+  const base::Lock lock(mutex_);
+  bool waits_for_pace = false;
+  auto at = windows_.upper_bound(last_served_);
+  for (std::size_t left = windows_.size(); left > 0; --left, ++at) {
+    if (at == windows_.end()) at = windows_.begin();
+    Window& window = at->second;
+    if (window.queue.empty()) continue;
+    if (!has_room(window)) {
+      waits_for_pace = waits_for_pace || window.used_bytes < kWindowBytes;
+      continue;
+    }
+    last_served_ = at->first;
+    Backlog& backlog = *window.queue.pop();
+    const Waiting operation = backlog.operations.front();
+    backlog.operations.pop_front();
+    Admitted admitted{operation, charge(window, *backlog.flow, cost_of(*backlog.flow, operation.claim))};
+    backlog.operations.empty() ? static_cast<void>(backlogs_.erase(admitted.ticket.flow_.get())) : enqueue(backlog);
+    return admitted;
+  }
+  is_starting_ = false;
+  if (waits_for_pace) {
+    pace_timer_ =
+        strand_.call_later(std::max(next_write_at_ - strand_.now(), Duration{0}), [this] { start_waiting(); });
+  }
+  return std::nullopt;
+}
+
+void Admission::start_waiting() {
+  std::int64_t bytes = 0;
+  for (std::size_t count = 0; count < kStartsInTask && bytes < base::Flow::kTurnBytes; ++count) {
+    std::optional<Admitted> next = admit_next();
+    if (!next) return;
+    const std::shared_ptr<base::Flow> flow = next->ticket.flow_;
+    start_(next->operation.id, std::move(next->ticket), next->operation.since);
+    --flow->waiting;  // only now may a later operation of the flow begin by itself
+    bytes += cost_of(*flow, next->operation.claim);
+  }
+  strand_.post([this] { start_waiting(); });
+}
+
+}  // namespace dht::node

@@ -1,0 +1,115 @@
+// Admission, as clients meet it. Node 1 is the primary of partition 0, and node 2 of partition 1.
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include "session_bench.h"
+
+namespace dht::testing::admission_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t kLargeBytes = std::size_t{1} << 20U;
+constexpr std::size_t kLargeInWindow = node::Admission::kWindowBytes / kLargeBytes;
+
+/// Each call is one turn of this client.
+struct Client {
+  template <typename Call>
+  SessionBench::Answer does(Call call) {
+    base::Flow::set_current(flow.get());
+    SessionBench::Answer answer = call();
+    base::Flow::set_current(nullptr);
+    flow->turn_bytes = 0;
+    return answer;
+  }
+  SessionBench::Answer put(const std::string& key, const std::string& value) {
+    return does([&] { return node.put(key, value); });
+  }
+  SessionBench::Answer get(const std::string& key) {
+    return does([&] { return node.get(key); });
+  }
+
+  SessionBench& node;
+  std::shared_ptr<base::Flow> flow = std::make_shared<base::Flow>();
+};
+
+struct TwoNodes {
+  static constexpr SessionBench::Options kOptions{.request_memory_bytes = 100 * kLargeBytes};
+
+  void deliver_all() {
+    for (one.scheduler.run_until_idle(); !one.transport.sent.empty(); one.scheduler.run_until_idle())
+      one.deliver_to(two);
+  }
+
+  SessionBench one{1, even_map(2, 2), kOptions};
+  SessionBench two{2, even_map(2, 2), kOptions};
+  const std::string here = one.key_in(0);
+  const std::string there = one.key_in(1);
+  const std::string large = std::string(kLargeBytes, 'v');
+  Client heavy{one};
+  Client light{one};
+};
+
+TEST_CASE_FIXTURE(TwoNodes, "Admission: reads of large values wait on their node, and a light client passes them") {
+  two.put(there, large);
+  heavy.get(there);
+  deliver_all();
+  std::vector<SessionBench::Answer> answers;
+  while (answers.size() < 50)
+    answers.push_back(heavy.get(there));
+  CHECK(one.transport.sent.size() == kLargeInWindow);
+  light.put(there, "v");
+  CHECK(one.transport.sent.size() == kLargeInWindow + 1);
+  deliver_all();
+  CHECK(std::ranges::all_of(answers, has_succeeded));
+}
+
+TEST_CASE_FIXTURE(TwoNodes, "Admission: a light write does not pass an earlier one of its client") {
+  for (std::size_t i = 0; i < 2 * kLargeInWindow; ++i)
+    heavy.put(there, large);
+  const auto last = heavy.put(there, "last");
+  CHECK(one.transport.sent.size() == kLargeInWindow);
+  deliver_all();
+  CHECK(has_succeeded(last));
+  std::string stored;
+  GetHandler keep = [&stored](std::error_code, const std::optional<Entry>& entry) { stored = entry->value; };
+  two.session.requests().submit(request::Get{there}, 1s, keep, {});
+  CHECK(stored == "last");
+}
+
+TEST_CASE_FIXTURE(TwoNodes, "Admission: a write whose deadline passes while it waits is not applied") {
+  for (std::size_t i = 0; i < kLargeInWindow; ++i)
+    heavy.put(there, large);
+  const auto late = heavy.put(there, large);
+  for (const node::OperationPtr& operation : one.operations.take_expired(one.scheduler.now() + 1min))
+    operation->fail(operation->given_up(Errc::not_applied));
+  CHECK(*late == Errc::not_applied);
+}
+
+TEST_CASE_FIXTURE(TwoNodes, "Admission: write pressure slows heavy writes to its rate, and no light one") {
+  one.admission.pace_writes(kLargeBytes);
+  std::vector<SessionBench::Answer> answers;
+  while (answers.size() < 4)
+    answers.push_back(heavy.put(here, large));
+  CHECK(has_succeeded(light.put(here, "v")));
+  one.scheduler.run_for(1500ms);
+  CHECK(std::ranges::count_if(answers, has_succeeded) == 2);
+  one.admission.pace_writes(0);
+  one.scheduler.run_until_idle();
+  CHECK(std::ranges::all_of(answers, has_succeeded));
+}
+
+TEST_CASE("Admission: the rate of heavy writes falls with the pressure") {
+  CHECK(node::write_bytes_per_s(0) == 0);
+  CHECK(node::write_bytes_per_s(1) > 100 * kLargeBytes);
+  CHECK(node::write_bytes_per_s(kMostWritePressure) == kLargeBytes);
+  CHECK(node::write_bytes_per_s(2 * kMostWritePressure) == kLargeBytes);
+}
+
+}  // namespace
+}  // namespace dht::testing::admission_test
