@@ -85,6 +85,16 @@ groups:
         annotations:
           summary: "Over 1% of the {{ $labels.protocol }} requests to {{ $labels.instance }} take more than 250 ms."
 
+      - alert: DhtdLoopStalled
+        expr: |
+          increase(dhtd_loop_step_seconds_count[10m])
+            - ignoring (le) increase(dhtd_loop_step_seconds_bucket{le="0.1"}[10m]) > 0.5
+          or increase(dhtd_loop_delay_seconds_count[10m])
+            - ignoring (le) increase(dhtd_loop_delay_seconds_bucket{le=~"1|1.0"}[10m]) > 0.5
+        labels: {severity: warning}
+        annotations:
+          summary: "A thread of {{ $labels.instance }} stood still, and its clients waited. The log names the cause."
+
       # Puts are refused from 90% of the memory limit on. A cluster that evicts is meant to be full.
       - alert: DhtdSpaceLow
         expr: |

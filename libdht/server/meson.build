@@ -154,6 +154,7 @@ server_runtime_sources = files(
   'src/listener/listener.cc',
   'src/listener/socket_handle.cc',
   'src/listener/syn_filter.cc',
+  'src/listener/turn_keeper.cc',
   'src/listener/watched_socket.cc',
   'src/listener/worker.cc',
   'src/metrics/metrics_page.cc',

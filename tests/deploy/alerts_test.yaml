@@ -174,6 +174,22 @@ tests:
         exp_samples:
           - {labels: '{alertname="DhtdRequestsSlow", instance="2-percent"}', value: 1}
 
+  - name: DhtdLoopStalled
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_loop_step_seconds_count{instance="long-step"}', values: 0+1000x20}
+      - {series: 'dhtd_loop_step_seconds_bucket{instance="long-step", le="0.1"}', values: 0+1000x9 9999+1000x10}
+      - {series: 'dhtd_loop_delay_seconds_count{instance="blocked"}', values: 0+240x20}
+      - {series: 'dhtd_loop_delay_seconds_bucket{instance="blocked", le="1"}', values: 0+240x9 2399+240x10}
+      - {series: 'dhtd_loop_step_seconds_count{instance="busy"}', values: 0+1000x20}
+      - {series: 'dhtd_loop_step_seconds_bucket{instance="busy", le="0.1"}', values: 0+1000x20}
+    promql_expr_test:
+      - expr: group by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdLoopStalled", instance="long-step"}', value: 1}
+          - {labels: '{alertname="DhtdLoopStalled", instance="blocked"}', value: 1}
+
   - name: DhtdSpaceLow
     interval: 1m
     input_series:

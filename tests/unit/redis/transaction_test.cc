@@ -31,6 +31,20 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "a failed EXEC has an error for each c
   CHECK(wire.ask("EXEC") == "*2\r\n" + repeated("-OOM command not allowed when used memory > 'maxmemory'.\r\n", 2));
 }
 
+TEST_CASE("an EXEC that takes many turns has the replies of one that takes one") {
+  const std::string commands =
+      "SADD {t}a 1 2 3\nSADD {t}b 2 3 4\nMULTI\n" +
+      repeated("SINTER {t}a {t}b\nINCR {t}n\nINCRBYFLOAT f 0.5\nSINTERSTORE {t}c {t}a {t}b\nGET f\n", 20) +
+      "EXEC\nGET {t}n";
+  const std::string expected = ServiceOver<FakeTable>().wire.ask(commands);
+  CHECK(expected.ends_with("$2\r\n10\r\n$2\r\n20\r\n"));
+  for (const int length : {1, 2, 7}) {
+    ServiceOver<FakeTable> sliced;
+    sliced.wire.limit_turns(length);
+    CHECK(sliced.wire.ask(commands) == expected);
+  }
+}
+
 TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "EXEC changes nothing") {
   SUBCASE("after a WATCH that has failed") {
     table.fail_next(dht::Errc::not_applied);

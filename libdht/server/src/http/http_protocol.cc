@@ -25,7 +25,10 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
       rest.remove_prefix(taken);
       if (taken == 0 && was_empty) break;
       if (const HttpFailure* failure = session_.refusal()) host_.log_refusal(failure->message);
-      if (!rest.empty()) batch_.handle();
+      if (rest.empty()) break;
+      batch_.handle();
+      host_.enter();
+      if (!host_.has_time()) break;
     }
     return bytes.size() - rest.size();
   }
@@ -54,6 +57,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
     return session_.client_has_ended() ? SessionEnd::close : SessionEnd::linger;
   }
   bool looks_complete_if_closed() const noexcept override { return session_.looks_complete_if_closed(); }
+  std::size_t last_operation() const noexcept override { return session_.last_operation(); }
   listener::Phase phase() const noexcept override { return session_.phase(); }
   std::uint64_t progress() const noexcept override { return session_.progress(); }
 
@@ -85,6 +89,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
     session_.when_unwanted(tag, std::move(action));
   }
   bool admit_client() override { return host_.admit_client(); }
+  void enter() override { host_.enter(); }
 
  private:
   std::shared_ptr<ResponseSink> sink() { return {host_.shared_from_this(), this}; }

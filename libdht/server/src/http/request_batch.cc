@@ -22,8 +22,10 @@ void RequestBatch::handle() {
   DHT_ASSERT(!handling_);
   handling_ = true;
   if (requests_.size() > 1) handler_.expect(requests_);
-  for (std::size_t i = 0; i < requests_.size(); ++i)
+  for (std::size_t i = 0; i < requests_.size(); ++i) {
+    askers_[i].sink->enter();
     handler_.handle(requests_[i], Responder(std::move(askers_[i].sink), askers_[i].tag));
+  }
   requests_.clear();
   askers_.clear();
   handling_ = false;

@@ -17,8 +17,8 @@
 
 namespace dhtd::http {
 
-/// Takes the answers; see http_protocol.cc. Thread rule: call `upgrade`, `admit_client` and `when_unwanted` on the
-/// connection's thread. All other methods may be called from any thread.
+/// Takes the answers; see http_protocol.cc. Thread rule: call `upgrade`, `admit_client`, `enter` and
+/// `when_unwanted` on the connection's thread. All other methods may be called from any thread.
 class ResponseSink {
  public:
   virtual ~ResponseSink() = default;
@@ -34,6 +34,8 @@ class ResponseSink {
   virtual void when_unwanted(RequestTag /*tag*/, dht::Function<void()> /*action*/) {}
   /// See SessionHost::admit_client.
   virtual bool admit_client() { return true; }
+  /// See SessionHost::enter.
+  virtual void enter() {}
 };
 
 class Responder {

@@ -107,6 +107,7 @@ RequestTag HttpSession::give_ticket(const Request& request, const RequestKind& k
                    .bytes = listener::kBytesPerRequest + request.path.size() + request.body.size(),
                    .is_refusable = kind.is_for_clients && request.method == Method::get});
   open_bytes_ += open_.back().bytes;
+  last_operation_ = kind.operation;
   const bool is_last = ending_ || !request.keep_alive;
   const RequestTag tag{next_ticket_++, request.method == Method::head, request.http_1_0, is_last};
   closing_ = closing_ || tag.close;

@@ -108,6 +108,7 @@ class HttpSession {
   /// protocol.
   bool upgraded() const noexcept { return upgraded_ && in_flight() == 0; }
 
+  std::size_t last_operation() const noexcept { return last_operation_; }
   listener::Phase phase() const noexcept;
   /// A counter that grows when the connection makes progress in its present phase.
   std::uint64_t progress() const noexcept;
@@ -157,6 +158,7 @@ class HttpSession {
   Parser parser_;
   DateLine date_;
 
+  std::size_t last_operation_ = 0;
   std::uint64_t next_ticket_ = 0;
   std::uint64_t first_unanswered_ = 0;
   dht::base::RingQueue<OpenRequest> open_;  ///< open_[i] is request number first_unanswered_ + i

@@ -302,10 +302,13 @@ redis::RedisParts Service::redis_parts() {
 std::string Service::metrics_page() const {
   std::error_code has_no_disk;
   const std::uint64_t free_bytes = std::filesystem::space(options_.data_dir, has_no_disk).available;
+  dht::DurationHistogram loop_steps;
+  listener_->add_step_times_to(loop_steps);
   return metrics::metrics_page({.version = DHTD_VERSION,
                                 .status = current_status(*admin_, state_),
                                 .node = node_->metrics(),
                                 .storage_syncs = storage_syncs_,
+                                .loop_steps = loop_steps,
                                 .audit = audit_,
                                 .protocols = {&http_requests_, &redis_requests_, &native_requests_},
                                 .unknown_commands = redis_->unsupported.commands(),

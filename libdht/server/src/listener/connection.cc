@@ -38,15 +38,26 @@ void Connection::start() {
 // Input.
 
 void Connection::join_round() {
-  if (!std::exchange(in_round_, true)) worker_.join_round(shared());
+  if (!std::exchange(in_round_, true) && !is_in_step_) worker_.join_round(shared());
+}
+
+/// The place in the next round depends on the cost of this turn.
+void Connection::leave_step() {
+  end_turn();
+  is_in_step_ = false;
+  if (open_) flow().tenant = &login_.account();
+  if (in_round_) worker_.join_round(shared());
 }
 
 void Connection::receive() {
   in_round_ = false;
+  is_in_step_ = true;
+  advancing_ = true;  // `end_round` writes the answers, so they need not wake the connection
   if (!open_) return;
   if (lingering_) return linger_read();
   // Do not read while there is leftover input: `advance` parses the leftover input first.
-  if (leftover_.empty() && session_->wants_input() && !input_ended_) read();
+  has_read_ = readable_ && leftover_.empty() && session_->wants_input() && !input_ended_;
+  if (has_read_) read();
 }
 
 void Connection::read() {
@@ -66,7 +77,6 @@ void Connection::read() {
   }
   input_ = {buffer_.data(), result.bytes};
   reads_more_ = result.has_more;
-  advancing_ = true;  // `end_round` calls `advance`, so answers need not schedule it
 }
 
 void Connection::take() {
@@ -98,11 +108,15 @@ void Connection::upgrade() {
   wake();
 }
 
-void Connection::end_round() {
-  if (!std::exchange(advancing_, false) || !open_) return;
+void Connection::end_round(RoundPacer& pacer) {
+  enter();
   leftover_.append(std::exchange(input_, {}));
-  if (std::exchange(reads_more_, false)) read_more();
+  if (has_tasks_) run_tasks();
+  advancing_ = false;
+  if (!open_) return;
+  if (std::exchange(reads_more_, false) && has_time()) read_more();
   write_and_continue();
+  if (std::exchange(has_read_, false)) pacer.count_read(read_count_, session_->phase() != Phase::answering);
 }
 
 /// Reads more input, into the large buffer. Called after the input has filled the small buffer.
@@ -162,21 +176,38 @@ void Connection::post(dht::Function<void()> task) {
     is_first = tasks_.empty();
     tasks_.push_back(std::move(task));
   }
-  if (is_first) asio::post(worker_.loop(), [self = shared()] { self->run_tasks(); });
+  if (!is_first) return;
+  if (runs_here()) return note_tasks();
+  asio::post(worker_.loop(), [self = shared()] { self->note_tasks(); });
 }
 
-/// Runs all posted tasks, and writes their answers to the socket together.
+void Connection::note_tasks() {
+  has_tasks_ = true;
+  join_round();
+}
+
+/// Runs at least one task. Their answers are written together.
 void Connection::run_tasks() {
-  std::vector<dht::Function<void()>> tasks;
-  {
+  if (due_tasks_.empty()) {
     std::lock_guard lock(tasks_mutex_);
-    tasks.swap(tasks_);
+    std::swap(due_tasks_, tasks_);
   }
-  advancing_ = true;
-  for (dht::Function<void()>& task : tasks)
-    task();
-  advancing_ = false;
-  advance();
+  has_tasks_ = false;
+  for (bool is_first = true; !due_tasks_.empty() && (is_first || has_time()); is_first = false) {
+    due_tasks_.front()();
+    due_tasks_.pop_front();
+  }
+  std::lock_guard lock(tasks_mutex_);
+  if (!due_tasks_.empty() || !tasks_.empty()) note_tasks();
+}
+
+void Connection::enter() { worker_.turns().enter(*this); }
+
+bool Connection::has_time() { return worker_.turns().has_time(); }
+
+std::string Connection::describe() {
+  return login_.account().client_name(login_.origin().address) + ", whose last request was " +
+         protocol_->meter().name_of(session_->last_operation());
 }
 
 bool Connection::admit_client() {
@@ -189,12 +220,7 @@ void Connection::log_refusal(std::string_view reason) { worker_.refused(login_.o
 // Output.
 
 void Connection::wake() {
-  if (advancing_ || advance_scheduled_) return;
-  advance_scheduled_ = true;
-  asio::post(worker_.loop(), [self = shared()] {
-    self->advance_scheduled_ = false;
-    self->advance();
-  });
+  if (!advancing_) join_round();
 }
 
 /// Outside of a round, each call is a step of its own for the RequestMeter.
@@ -210,14 +236,14 @@ void Connection::write_and_continue() {
   bool has_turn = true;
   do {
     if (!flush()) return;
-    has_turn = stream_.moved_bytes() < end_of_turn;
+    has_turn = stream_.moved_bytes() < end_of_turn && (leftover_.empty() || has_time());
   } while (open_ && has_turn && feed_leftover());
   if (!open_) return;
   if (!has_turn && !leftover_.empty()) wake();
   memory_.hold(session_->held_bytes() + leftover_.size() + stream_.held_bytes());
   // Some answers cannot be refused. If very many of them wait for their clients, do not wait for the sweeps.
   if (!session_->output().empty() && memory_.is_exceeded() &&
-      worker_.memory().used_bytes() / 2 > worker_.memory().limit_bytes())
+      worker_.memory().used_bytes() / 3 > worker_.memory().limit_bytes() / 2)
     return close_hoarder();
   if (unauthenticated_) track_authentication();
   switch (session_->output().empty() ? session_->end() : SessionEnd::none) {
@@ -267,7 +293,7 @@ void Connection::await_writable() {
   awaiting_writable_ = true;
   socket_.wait_writable([self = shared()] {
     self->awaiting_writable_ = false;
-    self->advance();
+    self->join_round();
   });
 }
 

@@ -22,20 +22,21 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
+#include "base/ring_queue.h"
 #include "listener/client_stream.h"
 #include "listener/hoarding_detector.h"
 #include "listener/progress_timeout.h"
 #include "listener/protocol.h"
 #include "listener/round_pacer.h"
+#include "listener/turn_keeper.h"
 #include "listener/watched_socket.h"
 
 namespace dhtd::listener {
 
 class Worker;
 
-class Connection final : public SessionHost {
+class Connection final : public SessionHost, public TurnAccount {
  public:
   /// `worker` must exist as long as this connection is used: see Worker. For `protocols` see ListenerPort.
   Connection(SocketHandle socket, Worker& worker, std::span<const std::unique_ptr<Protocol>> protocols);
@@ -48,16 +49,16 @@ class Connection final : public SessionHost {
   void start();
 
   // A worker serves its connections in rounds: it calls `receive` for all connections of a step, then `take` for
-  // all, then `end_round` for all.
+  // all, then `end_round` for all, and then `leave_step`.
   /// Reads only a part of the input, so that other connections get their turn.
   void receive();
   /// Parses the input and adds the requests to the batch of the worker.
   void take();
-  /// Reads and parses the rest of the input, and writes the answers that are ready. Call this after the batch is
-  /// handled.
-  void end_round();
-  /// Reports this round's read to `pacer`. Call this after `end_round`.
-  void count_read(RoundPacer& pacer) noexcept { pacer.count_read(read_count_, session_->phase() != Phase::answering); }
+  /// Runs the posted tasks, reads and parses the rest of the input, and writes the answers that are ready. Call this
+  /// after the batch is handled.
+  void end_round(RoundPacer& pacer);
+  /// Joins the next round if work is left.
+  void leave_step();
 
   /// Checks the time-outs. The worker's timer calls this regularly for all connections.
   void sweep();
@@ -72,6 +73,8 @@ class Connection final : public SessionHost {
   bool is_idle() const noexcept;
   bool is_client() const noexcept { return is_client_; }
   bool may_shake_hands() const noexcept { return stream_.may_shake_hands(); }
+  /// True if its earlier turns say little about the next one, which may also be one of very many.
+  bool is_unpredictable() const noexcept { return !has_had_turn() || (!readable_ && session_->has_subscription()); }
   /// For a connection that is not authenticated: true if it may be closed for a new one.
   bool has_had_its_chance() const noexcept;
   /// Closes a connection whose client has not authenticated itself, and logs why.
@@ -84,6 +87,9 @@ class Connection final : public SessionHost {
   bool runs_here() const noexcept override;
   void post(dht::Function<void()> task) override;
   void wake() override;
+  void enter() override;
+  bool has_time() override;
+  std::string describe() override;
   bool admit_client() override;
   access::Login& login() noexcept override { return login_; }
   MemoryShare& memory() noexcept override { return memory_; }
@@ -104,6 +110,7 @@ class Connection final : public SessionHost {
   void switch_to(Protocol& protocol);
   void upgrade();
   void join_round();
+  void note_tasks();
   void read();
   void read_more();
   void received(const ClientStream::ReadResult& result);
@@ -152,15 +159,18 @@ class Connection final : public SessionHost {
   unsigned careful_reads_ = kCarefulReads;
   bool awaiting_writable_ = false;
   bool advancing_ = false;
-  bool advance_scheduled_ = false;
+  bool is_in_step_ = false;
+  bool has_read_ = false;  ///< in this step
+  bool has_tasks_ = false;
   bool input_ended_ = false;
   bool lingering_ = false;
   unsigned linger_sweeps_ = 0;
   ListPosition place_;
   RoundPacer::ReadCount read_count_;
 
+  dht::base::RingQueue<dht::Function<void()>> due_tasks_;  ///< taken from `tasks_`, for which a turn had no time
   std::mutex tasks_mutex_;
-  std::vector<dht::Function<void()>> tasks_;
+  dht::base::RingQueue<dht::Function<void()>> tasks_;
 };
 
 }  // namespace dhtd::listener

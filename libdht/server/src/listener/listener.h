@@ -17,6 +17,8 @@
 
 #include <asio/io_context.hpp>
 
+#include <dht/metrics.h>
+
 #include "listener/bind.h"
 #include "listener/worker.h"
 
@@ -51,6 +53,11 @@ class Listener {
   /// `limit`.
   void write_last_answers(std::chrono::milliseconds limit);
   std::size_t connections() const noexcept { return service_.connections.taken(); }
+  /// Adds the CPU time of each step of the workers.
+  void add_step_times_to(dht::DurationHistogram& sum) const {
+    for (const Worker& worker : workers_)
+      sum.add(worker.step_times());
+  }
   std::size_t clients() const noexcept { return service_.clients.taken(); }
 
  private:

@@ -50,6 +50,11 @@ class SessionHost : public std::enable_shared_from_this<SessionHost> {
     post([] {});
   }
 
+  /// Call this before work on requests. The worker charges the time to this connection, and the node the operations.
+  virtual void enter() {}
+  /// False if the connection has had its turn. Then call `resume_later`, or post the rest of the work.
+  virtual bool has_time() { return true; }
+
   /// Counts this connection as a client until it closes. Returns false if there are too many clients.
   virtual bool admit_client() = 0;
   virtual access::Login& login() noexcept = 0;
@@ -90,6 +95,8 @@ class ProtocolSession {
   /// True while a read waits for a change. The client, and not the node, decides how long this takes.
   virtual bool has_waiting_read() const noexcept { return false; }
   virtual void end_waiting_reads() {}
+  /// True if another client's request can give this session work, as a message does for all its subscribers at once.
+  virtual bool has_subscription() const noexcept { return has_waiting_read(); }
   /// A request has not arrived in time.
   virtual void time_out() = 0;
   /// The client reads no answers, and its waiting requests take too much memory. Answers these and all later requests
@@ -113,6 +120,8 @@ class ProtocolSession {
   /// True if a normal end of the connection would make an incomplete answer look complete.
   virtual bool looks_complete_if_closed() const noexcept { return false; }
 
+  /// The last request that may have been costly, as an operation of the protocol's RequestMeter.
+  virtual std::size_t last_operation() const noexcept = 0;
   virtual Phase phase() const noexcept = 0;
   /// A counter that changes when the connection makes progress in its present phase.
   virtual std::uint64_t progress() const noexcept = 0;

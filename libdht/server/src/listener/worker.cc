@@ -24,7 +24,7 @@ using asio::ip::tcp;
 constexpr std::size_t kReadBuffer = 256u * 1024;
 /// The most connections that are accepted together. Then requests get their turn.
 constexpr unsigned kMostAccepted = 64;
-/// After this many connections the loop runs its other tasks, such as the heartbeats that renew the lease.
+/// After this many connections the loop runs its other tasks, such as the messages of other members.
 constexpr std::size_t kTurnsInStep = 64;
 /// Without a limit the kernel buffers megabytes for each client that does not read. A few thousand of them then use up
 /// the machine's memory for TCP, and the connections to other members stall.
@@ -91,8 +91,11 @@ void Worker::start() {
 /// The next step runs after the handlers that are ready now, so that their connections can join it, too.
 void Worker::join_round(std::shared_ptr<Connection> connection) {
   if (!std::exchange(is_serving_, true)) schedule_step();
-  auto& queue = connection->may_shake_hands() ? handshakes_ : waiting_;
-  queue.push_back(std::move(connection));
+  if (connection->may_shake_hands()) return handshakes_.push_back(std::move(connection));
+  const TurnAccount& account = *connection;
+  const bool is_guess = connection->is_unpredictable();
+  waiting_.push(std::move(connection), account.flow().tenant, std::chrono::nanoseconds(account.expected()).count(),
+                is_guess);
 }
 
 void Worker::schedule_step() {
@@ -105,30 +108,35 @@ void Worker::schedule_step_after_poll() {
   asio::post(loop_, [this] { schedule_step(); });
 }
 
-void Worker::run_step() {
-  is_serving_ = !waiting_.empty() || !handshakes_.empty();
-  if (!is_serving_) return;
+void Worker::choose_step() {
   if (turns_left_ == 0) {
     turns_left_ = waiting_.size();
     pacer_.begin_round(RoundPacer::Clock::now());
   }
-  for (; turns_left_ > 0 && step_.size() < kTurnsInStep; --turns_left_) {
-    step_.push_back(std::move(waiting_.front()));
-    waiting_.pop_front();
-  }
+  TurnAccount::Duration expected{};
+  for (; turns_left_ > 0 && step_.size() < kTurnsInStep && expected < dht::base::TimeSlice::kLength; --turns_left_)
+    expected += step_.emplace_back(waiting_.pop())->expected();
   for (std::size_t taken = 0; taken < kHandshakesInStep && !handshakes_.empty(); ++taken) {
     step_.push_back(std::move(handshakes_.front()));
     handshakes_.pop_front();
   }
+}
+
+void Worker::run_step() {
+  is_serving_ = !waiting_.empty() || !handshakes_.empty();
+  if (!is_serving_) return;
+  turns_.begin_step();
+  choose_step();
   for (const auto& connection : step_)
     connection->receive();
   for (const auto& connection : step_)
     connection->take();
   handle_batches();
-  for (const auto& connection : step_) {
-    connection->end_round();
-    connection->count_read(pacer_);
-  }
+  for (const auto& connection : step_)
+    connection->end_round(pacer_);
+  turns_.end_step();
+  for (const auto& connection : step_)
+    connection->leave_step();
   for (const Protocols& of_port : protocols_) {
     for (const std::unique_ptr<Protocol>& protocol : of_port)
       protocol->meter().end_step();

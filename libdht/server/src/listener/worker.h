@@ -3,19 +3,20 @@
 // Each worker has its own listening sockets on each port (SO_REUSEPORT). The kernel spreads new connections over
 // the workers.
 //
-// The worker serves its connections in rounds: each connection that has input gets one turn. A round has steps of up to
-// 64 connections. A step reads from all of them, then handles all requests, then writes all answers. So the code of
-// each part stays in the processor's caches, and the handler sees the requests of many connections together. Under load
-// from many connections the worker pauses between rounds: see RoundPacer.
+// All work of a connection is done in its turns: input, answers from other threads, and output. A FairQueue orders the
+// turns by their measured cost, among tokens first. The worker takes them in steps of about a millisecond. A step reads
+// from its connections, then handles all requests, then writes all answers. So the code of each part stays in the
+// processor's caches, and the handler sees the requests of many connections together. A round has one turn for each
+// connection that waits. Under load from many connections the worker pauses between rounds: see RoundPacer.
 //
 // A connection counts as a client's once the head of a client's request has arrived. Requests of operators and other
 // members do not count. If there are too many clients or too many connections, the worker closes its longest idle
 // connection for a new one. If the worker has no idle connection, the new client is refused or must wait. The other
 // workers then close idle connections, so that the next attempt can succeed.
 //
-// Thread rule: used from its loop's thread, or while the loop does not run. The constructor, `runs_here` and `loop` may
-// be called from any thread. Destroy the worker after all objects that may still answer requests, and before its loop.
-// The loop must have stopped.
+// Thread rule: used from its loop's thread, or while the loop does not run. The constructor, `runs_here`, `loop` and
+// `step_times` may be called from any thread. Destroy the worker after all objects that may still answer requests, and
+// before its loop. The loop must have stopped.
 #pragma once
 
 #include <atomic>
@@ -38,12 +39,14 @@
 #include <dht/log.h>
 #include <dht/security.h>
 
+#include "base/fair_queue.h"
 #include "base/log_budget.h"
 #include "listener/connection_quota.h"
 #include "listener/progress_timeout.h"
 #include "listener/protocol.h"
 #include "listener/round_pacer.h"
 #include "listener/socket_handle.h"
+#include "listener/turn_keeper.h"
 #include "listener/watched_socket.h"
 
 namespace dhtd::listener {
@@ -86,6 +89,7 @@ struct SharedWorkerState {
   dht::base::LogBudget turned_away{1};
   dht::base::LogBudget idle_closed{1};
   dht::base::LogBudget refusals{1};
+  dht::base::LogBudget stalls;
 };
 
 class Worker {
@@ -113,11 +117,13 @@ class Worker {
   const ListenerOptions& options() const noexcept { return service_.options; }
   access::AccessControl& access() noexcept { return service_.access; }
   dht::RequestMemory& memory() noexcept { return *service_.options.memory; }
+  TurnKeeper& turns() noexcept { return turns_; }
+  const dht::DurationHistogram& step_times() const noexcept { return turns_.steps(); }
   /// A buffer for the connection that is reading now. The next connection that reads overwrites the contents.
   std::span<char> read_buffer() noexcept { return read_buffer_; }
 
   // Only connections call these methods.
-  /// Adds a connection that may have input to the next round.
+  /// Adds a connection that has work to the next round.
   void join_round(std::shared_ptr<Connection> connection);
   /// Calls `handle_batch` of every protocol.
   void handle_batches();
@@ -147,6 +153,7 @@ class Worker {
   void schedule_step();
   void schedule_step_after_poll();
   void run_step();
+  void choose_step();
   void pause_between_rounds();
   void accept(ListeningSocket& door);
   void on_acceptable(ListeningSocket& door, std::error_code error);
@@ -171,9 +178,11 @@ class Worker {
   /// The longest idle connections are at the end. Only sweeps update this order, so it is not exact.
   std::list<std::shared_ptr<Connection>> connections_;
   std::list<std::shared_ptr<Connection>>::iterator next_visited_;  ///< where `for_each_connection` continues
-  std::deque<std::shared_ptr<Connection>> waiting_;     ///< the connections that wait for their turn, in order
+  /// The connections that wait for their turn. The costs are nanoseconds.
+  dht::base::FairQueue<std::shared_ptr<Connection>> waiting_{std::chrono::nanoseconds(TurnAccount::kLightTurn).count()};
   std::deque<std::shared_ptr<Connection>> handshakes_;  ///< the same before and during a TLS handshake
   std::vector<std::shared_ptr<Connection>> step_;       ///< the connections of the current step
+  TurnKeeper turns_{service_.stalls, service_.options.log};
   RoundPacer pacer_;
   std::size_t turns_left_ = 0;  ///< how many of `waiting_` belong to the present round
   bool is_serving_ = false;     ///< a step runs, or will run

@@ -165,6 +165,10 @@ void write_waits(PageWriter& page, const MetricsSources& sources) {
   page.histogram("dhtd_storage_sync_seconds", "Syncs of this node's disk.").buckets(sources.storage_syncs);
   page.histogram("dhtd_peer_round_trip_seconds", "From a heartbeat to the leader's answer. The leader measures none.")
       .buckets(sources.node.peer_round_trip);
+  page.histogram("dhtd_loop_step_seconds", "CPU time of the steps in which the event loops serve their clients.")
+      .buckets(sources.loop_steps);
+  page.histogram("dhtd_loop_delay_seconds", "How long a task waits for an event loop, sampled four times in a lease.")
+      .buckets(sources.node.loop_delay);
 }
 
 void write_process(PageWriter& page, const MetricsSources& sources) {

@@ -23,6 +23,7 @@ struct MetricsSources {
   dht::NodeStatus status;
   const dht::NodeMetrics& node;
   const dht::DurationHistogram& storage_syncs;
+  const dht::DurationHistogram& loop_steps;
   const access::AuditLog& audit;
   std::vector<const RequestMetrics*> protocols;
   std::uint64_t unknown_commands;

@@ -16,6 +16,7 @@
 #include <mutex>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -84,6 +85,9 @@ class RequestMeter {
   }
   void add_connections(std::int64_t count) noexcept { connections_ += count; }
 
+  std::string name_of(std::size_t operation) const {
+    return std::string(protocol_) + ' ' + std::string(operations_[operation].name);
+  }
   std::uint64_t count(std::size_t operation, RequestResult result) const noexcept {
     return counts_[operation][static_cast<std::size_t>(result)].load(std::memory_order_relaxed);
   }

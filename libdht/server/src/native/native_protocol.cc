@@ -58,8 +58,9 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
       : parts_(parts), host_(host), meter_(meter), expected_answer_(parts.limits.max_value_bytes) {}
 
   std::size_t take(std::string_view bytes) override {
+    host_.enter();
     std::string_view rest = bytes;
-    while (!rest.empty() && wants_input()) {
+    while (!rest.empty() && wants_input() && (rest.size() == bytes.size() || host_.has_time())) {
       if (skipped_bytes_ > 0) {
         const std::size_t count = std::min(skipped_bytes_, rest.size());
         skipped_bytes_ -= count;
@@ -100,6 +101,7 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
     return server_.has_said_goodbye() ? listener::SessionEnd::linger : listener::SessionEnd::none;
   }
 
+  std::size_t last_operation() const noexcept override { return last_operation_; }
   Phase phase() const noexcept override {
     if (!output().empty()) return Phase::writing;
     if (!has_input_ended_ && (!partial_.empty() || skipped_bytes_ > 0)) return Phase::body;
@@ -135,7 +137,10 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
     if (!is_refusable || bytes <= listener::kSmallRequestBytes) return true;
     return output().size() < kMostUnsentBytes && host_.memory().try_hold(held_bytes() + bytes);
   }
-  Admission note_begin(Label label) override { return {label, meter_.begin(static_cast<std::size_t>(label)).began}; }
+  Admission note_begin(Label label) override {
+    last_operation_ = static_cast<std::size_t>(label);
+    return {label, meter_.begin(last_operation_).began};
+  }
   void note_end(const Admission& request, std::error_code error, bool is_absent) override {
     meter_.end({request.began, static_cast<std::size_t>(request.label)}, result_of(error, is_absent));
   }
@@ -221,6 +226,7 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
   std::size_t partial_frame_bytes_ = 0;  ///< the size of that frame, once it is admitted
   std::size_t skipped_bytes_ = 0;        ///< the missing bytes of a refused frame
   std::uint64_t taken_bytes_ = 0;
+  std::size_t last_operation_ = 0;
   bool has_input_ended_ = false;
 };
 

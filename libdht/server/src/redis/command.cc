@@ -38,7 +38,7 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
   Translation translation = checked_translation(call.with(call.command, arguments.get()));
   run_key_job(call.context(), std::move(translation), call.client.version,
               [arguments = std::move(arguments), replier = std::move(replier)](JobResult result) mutable {
-                replier.send_raw(std::move(result).to_reply(replier.admin()));
+                replier.send_owned(std::move(result).to_reply(replier.admin()));
               });
 }
 
@@ -151,7 +151,7 @@ void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
 
 void run_walk(TableWalk& walk, Replier& replier) {
   walk.start([replier = std::move(replier)](JobResult result) mutable {
-    replier.send_raw(std::move(result).to_reply(replier.admin()));
+    replier.send_owned(std::move(result).to_reply(replier.admin()));
   });
 }
 

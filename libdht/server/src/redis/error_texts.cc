@@ -84,9 +84,9 @@ std::string limit_text(std::string_view limit, bool has_written) {
   return std::string(has_written ? kDoneInPart : "ERR the command was not carried out: ") + over(limit);
 }
 
-std::string dropped_reply_text() {
+std::string dropped_reply_text(std::error_code error) {
   return "OUTCOMEUNKNOWN all commands have run, so do not repeat them. Only their replies were dropped: " +
-         over(kReplyLimit);
+         (error == Errc::too_large ? over(kReplyLimit) : cause_of(error));
 }
 
 }  // namespace dhtd::redis

@@ -32,6 +32,6 @@ std::string size_limit(std::string_view what, std::size_t limit_bytes);
 /// The error of a command that has hit `limit`, before or after it has changed entries.
 std::string limit_text(std::string_view limit, bool has_written = false);
 /// The error of commands that have written, and were all applied, but whose reply is over kReplyLimit.
-std::string dropped_reply_text();
+std::string dropped_reply_text(std::error_code error);
 
 }  // namespace dhtd::redis

@@ -60,6 +60,8 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
       : context_(context), job_(std::move(job)), handler_(std::move(handler)) {}
 
   void start() {
+    result_.replies = std::move(job_.earlier_replies);
+    earlier_bytes_ = result_.replies.size();
     transactions_ = group_by_slot(job_, context_);
     if (const std::string_view limit = exceeded_limit_of(transactions_); !limit.empty())
       fail(dht::Errc::too_large, limit);
@@ -103,7 +105,20 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
             dht::TransactionResult result) {
     const std::size_t bytes = value_bytes_in(result);
     arrived_bytes_ -= bytes;
-    switch (transaction.take(error, std::move(result))) {
+    go_on(transaction, give_up_at, error, bytes, transaction.take(error, std::move(result)));
+  }
+
+  /// `bytes` is the size of the values in the last result.
+  void go_on(SlotTransaction& transaction, dht::Instant give_up_at, std::error_code error, std::size_t bytes,
+             SlotTransaction::Progress progress) {
+    while (progress == SlotTransaction::Progress::deciding) {
+      progress = transaction.decide_next();
+      if (progress != SlotTransaction::Progress::deciding || context_.host.has_time()) continue;
+      return context_.host.post([self = shared_from_this(), &transaction, give_up_at, bytes] {
+        self->go_on(transaction, give_up_at, {}, bytes, SlotTransaction::Progress::deciding);
+      });
+    }
+    switch (progress) {
       case SlotTransaction::Progress::send_again:
         if (!error || context_.service.now() < give_up_at) return send(transaction, give_up_at);
         fail(dht::Errc::conflict);
@@ -119,6 +134,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
       case SlotTransaction::Progress::too_large:
         fail(dht::Errc::too_large);
         break;
+      case SlotTransaction::Progress::deciding:
       case SlotTransaction::Progress::failed:
         fail(error);
         break;
@@ -136,33 +152,43 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   }
 
   void finish() {
-    context_.host.memory().release_collected(returned_bytes_);
-    if (!result_.error && !result_.has_watched_key_changed) build_replies();
-    result_.is_only_reply_dropped = result_.limit == kReplyLimit && done_ == transactions_.size();
-    handler_(std::move(result_));
+    if (result_.error || result_.has_watched_key_changed) return end();
+    write_replies(0, ReplyWriter(result_.replies, job_.version,
+                                 job_.max_reply_bytes ? earlier_bytes_ + kUnmeasuredReplyBytes : SIZE_MAX));
   }
 
-  /// The size of the results does not bound the replies: SRANDMEMBER, HRANDFIELD and HMGET may repeat an element.
-  void build_replies() {
-    const std::size_t size = write_replies(job_.max_reply_bytes ? kUnmeasuredReplyBytes : SIZE_MAX);
-    if (size > job_.max_reply_bytes.value_or(SIZE_MAX)) {
-      result_.replies.clear();
-      return fail(dht::Errc::too_large, kReplyLimit);
-    }
-    if (size == result_.replies.size()) return;
-    result_.replies.clear();
-    result_.replies.reserve(size);
-    write_replies(SIZE_MAX);
-  }
-
-  /// Keeps at most `capacity` bytes, and returns the full size. Stops after the command that exceeds the job's limit.
-  std::size_t write_replies(std::size_t capacity) {
-    ReplyWriter out(result_.replies, job_.version, capacity);
-    for (TranslatedCommand& command : job_.commands) {
+  /// Writes the replies from command `next` on, in as many turns as that takes. The size of the results does not bound
+  /// the replies: SRANDMEMBER, HRANDFIELD and HMGET may repeat an element.
+  void write_replies(std::size_t next, ReplyWriter out) {
+    while (next < job_.commands.size()) {
+      TranslatedCommand& command = job_.commands[next++];
       command.effective().reply(out, command.results);
-      if (out.size() > job_.max_reply_bytes.value_or(SIZE_MAX)) break;
+      if (out.size() > job_.max_reply_bytes.value_or(SIZE_MAX)) return drop_replies(dht::Errc::too_large, kReplyLimit);
+      if (next < job_.commands.size() && !context_.host.has_time())
+        return context_.host.post([self = shared_from_this(), next, out] { self->write_replies(next, out); });
     }
-    return out.size();
+    out.size() == result_.replies.size() ? end() : build_measured_replies(out.size());
+  }
+
+  void build_measured_replies(std::size_t size) {
+    returned_bytes_ += size;
+    if (!context_.host.memory().collect(size)) return drop_replies(dht::Errc::overloaded);
+    result_.replies.resize(earlier_bytes_);
+    result_.replies.reserve(size);
+    context_.host.post([this, self = shared_from_this()] { write_replies(0, {result_.replies, job_.version}); });
+  }
+
+  void drop_replies(std::error_code error, std::string_view limit = {}) {
+    result_.replies.clear();
+    fail(error, limit);
+    end();
+  }
+
+  void end() {
+    context_.host.memory().release_collected(returned_bytes_);
+    const bool is_about_replies = result_.limit == kReplyLimit || result_.error == dht::Errc::overloaded;
+    result_.is_only_reply_dropped = is_about_replies && done_ == transactions_.size();
+    handler_(std::move(result_));
   }
 
   const JobContext context_;
@@ -174,6 +200,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   std::size_t steps_under_way_ = 0;
   std::atomic<std::size_t> arrived_bytes_ = 0;
   std::size_t returned_bytes_ = 0;
+  std::size_t earlier_bytes_ = 0;  ///< see `KeyJob::earlier_replies`
   JobResult result_;
 };
 
@@ -185,7 +212,7 @@ std::string_view KeyJob::exceeded_limit(const JobContext& context) {
 
 std::string JobResult::to_reply(const ClusterAdmin& admin) && {
   if (!error) return std::move(replies);
-  if (has_written && is_only_reply_dropped) return error_reply(dropped_reply_text());
+  if (has_written && is_only_reply_dropped) return error_reply(dropped_reply_text(error));
   if (!limit.empty()) return error_reply(limit_text(limit, has_written));
   return error_reply(has_written ? error_text_after_changes(error) : error_text(error, admin));
 }

@@ -34,6 +34,7 @@ struct KeyJob {
   bool may_split_slots = false;
   /// If all replies together are larger, the job fails with kReplyLimit after its transactions, and builds no reply.
   std::optional<std::size_t> max_reply_bytes{};
+  std::string earlier_replies{};  ///< the job's replies follow them, and they count for the limit
 
   /// See SlotTransaction::exceeded_limit.
   std::string_view exceeded_limit(const JobContext& context);

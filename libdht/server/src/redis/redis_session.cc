@@ -1,6 +1,5 @@
 #include "redis/redis_session.h"
 
-#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,9 +14,6 @@ namespace {
 constexpr std::size_t kCommandsTogether = 32;
 /// After this many commands the other connections of the worker get their turn.
 constexpr std::uint64_t kCommandsInARow = 512;
-/// The same after this time, because a small command may work on a large entry.
-constexpr std::chrono::milliseconds kLongestTurn{5};
-constexpr std::uint64_t kCommandsPerClockReading = 8;
 /// An incomplete command makes progress each time this many more bytes have arrived.
 constexpr std::size_t kProgressBytes = 1024;
 /// EXEC answers all commands without keys in one step, and INFO or COMMAND take long.
@@ -157,16 +153,14 @@ void RedisSession::continue_refusing() {
 }
 
 void RedisSession::resume() {
+  host_.enter();
   write_messages();
   if (refusal_ && !is_closing_) return continue_refusing();
   std::uint64_t begun = 0;
-  dht::Instant end_of_turn{};
   while (!is_closing_ && read_commands()) {
     waits_for_room_ = !replies_.has_room();
     if (waits_for_room_) break;
-    if (begun == kCommandsPerClockReading) end_of_turn = service_.now() + kLongestTurn;
-    const bool reads_clock = begun > kCommandsPerClockReading && begun % kCommandsPerClockReading == 0;
-    if (begun == kCommandsInARow || (reads_clock && service_.now() > end_of_turn)) {
+    if (begun == kCommandsInARow || !host_.has_time()) {
       host_.resume_later();
       break;
     }
@@ -260,6 +254,7 @@ bool RedisSession::begin(Arguments arguments) {
                            .only_reads = client_.queued ? !client_.queued->writes : command->access == Access::reads,
                            .keys = client_.queued ? client_.queued->keys : key_arguments(*command, arguments).size(),
                            .bytes = client_.queued ? client_.queued->bytes : memory_of_command(arguments)};
+  if (command->answer == nullptr) last_operation_ = begun.operation;
   std::optional<Replier> replier;
   try {
     if (subscriber_.is_subscribed()) check_use_by_subscriber(*command, client_.version);

@@ -76,10 +76,12 @@ class RedisSession final : public listener::ProtocolSession {
   bool goes_on_without_client() const noexcept override;
   listener::SessionEnd end() const noexcept override;
 
+  std::size_t last_operation() const noexcept override { return last_operation_; }
   listener::Phase phase() const noexcept override;
   std::uint64_t progress() const noexcept override;
   /// Redis closes no idle connection, so its clients do not expect that.
   bool may_stay_idle() const noexcept override { return true; }
+  bool has_subscription() const noexcept override { return subscriber_.is_subscribed(); }
 
  private:
   /// The state after `refuse_backlog`.
@@ -115,6 +117,7 @@ class RedisSession final : public listener::ProtocolSession {
   Redirector redirector_;
   SlotBatch slot_batch_;  ///< empty outside of `resume`
   std::uint64_t begun_commands_ = 0;
+  std::size_t last_operation_ = commands_.size();
   std::optional<Refusal> refusal_;
   unsigned unauthenticated_commands_ = 0;  ///< in a row
   bool is_client_ = false;

@@ -18,6 +18,12 @@ metrics::RequestResult result_of(std::string_view reply, bool is_read) noexcept 
   return code == "OOM" ? full : rejected;
 }
 
+/// Copies `more` only if `text` is not empty.
+void move_to_end(std::string& text, std::string more) {
+  if (text.empty() && more.size() > text.capacity()) return text.swap(more);
+  text.append(more);
+}
+
 }  // namespace
 
 bool ReplyQueue::has_room() const noexcept {
@@ -85,9 +91,8 @@ void ReplyQueue::note_complete(CommandNumber number, std::string& text, std::siz
     pending_.pop_front();
     ++oldest_;
     if (pending_.empty()) break;
-    const std::string next = std::exchange(pending_.front().bytes, {});
-    pending_bytes_ -= next.size();
-    output_.text().append(next);
+    pending_bytes_ -= pending_.front().bytes.size();
+    move_to_end(output_.text(), std::exchange(pending_.front().bytes, {}));
   }
   host_.wake();
 }
@@ -120,11 +125,16 @@ void Replier::send_raw(std::string_view reply) {
   send([reply](ReplyWriter& out) { out.raw(reply); });
 }
 
+void Replier::send_owned(std::string reply) {
+  if (!host().runs_here()) return post(std::move(reply));
+  queue_->complete(number_, [&reply](std::string& bytes) { move_to_end(bytes, std::move(reply)); });
+}
+
 void Replier::send_error(std::error_code error) { send_raw(error_reply(error_text(error, admin()))); }
 
 void Replier::post(std::string reply) {
-  host().post([queue = queue_.get(), number = number_, reply = std::move(reply)] {
-    queue->complete(number, [&](std::string& bytes) { bytes.append(reply); });
+  host().post([queue = queue_.get(), number = number_, reply = std::move(reply)]() mutable {
+    queue->complete(number, [&](std::string& bytes) { move_to_end(bytes, std::move(reply)); });
   });
 }
 

@@ -1,7 +1,7 @@
 // ReplyQueue: the commands of one connection that are under way. They may end in any order, and the queue puts their
 // replies into the output in the order of the commands. A Replier gives one of these replies.
 //
-// Thread rule: used from the connection's thread. Any thread may call `Replier::send` and `send_raw`.
+// Thread rule: used from the connection's thread. Any thread may call `Replier::send`, `send_raw` and `send_owned`.
 #pragma once
 
 #include <cstddef>
@@ -151,6 +151,8 @@ class Replier {
     post(std::move(reply));
   }
   void send_raw(std::string_view reply);
+  /// Like `send_raw`, but avoids a copy of a large reply.
+  void send_owned(std::string reply);
   /// Replies with the text for an error of the table.
   void send_error(std::error_code error);
   /// See ReplyQueue::add_part.

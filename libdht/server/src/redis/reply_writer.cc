@@ -1,11 +1,23 @@
 #include "redis/reply_writer.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 
 namespace dhtd::redis {
 
-ReplyWriter& ReplyWriter::bulk(std::string_view bytes) { return head('$', bytes.size()).raw(bytes).raw("\r\n"); }
+ReplyWriter& ReplyWriter::bulk(std::string_view bytes) {
+  // A reply may have a million short elements, and each call of `raw` costs more than copying one.
+  constexpr std::size_t kShortBytes = 99;
+  if (bytes.size() > kShortBytes) return head('$', bytes.size()).raw(bytes).raw("\r\n");
+  std::array<char, kShortBytes + 8> text;
+  char* end = text.data();
+  *end++ = '$';
+  if (bytes.size() >= 10) *end++ = static_cast<char>('0' + bytes.size() / 10);
+  *end++ = static_cast<char>('0' + bytes.size() % 10);
+  end = std::copy_n("\r\n", 2, std::copy(bytes.begin(), bytes.end(), std::copy_n("\r\n", 2, end)));
+  return raw({text.data(), end});
+}
 
 ReplyWriter& ReplyWriter::verbatim(std::string_view text) {
   constexpr std::string_view kFormat = "txt:";

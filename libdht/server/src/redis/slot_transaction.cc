@@ -62,6 +62,19 @@ std::optional<Translation> try_command(Translation& translation, std::span<const
 
 }  // namespace
 
+struct SlotTransaction::Decision {
+  EntryCopies copies;
+  std::vector<Step> guards{};
+  std::vector<CommandStep> chosen{};
+  dht::base::TransactionSize computed{};
+  std::size_t next = 0;  ///< an index into `added_`
+};
+
+SlotTransaction::SlotTransaction(const WatchedVersions& watched, std::size_t max_value_bytes) noexcept
+    : watched_(watched), max_value_bytes_(max_value_bytes) {}
+
+SlotTransaction::~SlotTransaction() = default;
+
 void SlotTransaction::add(TranslatedCommand& command, std::size_t step) {
   added_.push_back({&command, step});
   if (command.translation.decide) is_reading_ = true;
@@ -80,7 +93,7 @@ SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::Tran
     return Progress::send_again;
   }
   if (error) return Progress::failed;
-  if (is_reading_) return decide(std::move(result.steps));
+  if (is_reading_) return begin_decision(std::move(result.steps));
   has_written_ = !dht::base::only_reads(steps_);
   std::size_t next = steps_.size() - sent_.size();
   steps_.clear();  // they refer to the values that are freed below
@@ -114,33 +127,32 @@ void SlotTransaction::prepare_reads() {
     steps_.push_back(Step::read(key));
 }
 
-SlotTransaction::Progress SlotTransaction::decide(std::vector<dht::StepResult> read) {
-  EntryCopies copies(max_value_bytes_);
-  std::vector<Step> guards;
+SlotTransaction::Progress SlotTransaction::begin_decision(std::vector<dht::StepResult> read) {
+  decision_ = std::make_unique<Decision>(Decision{EntryCopies(max_value_bytes_)});
   for (std::size_t i = 0; i < read.size(); ++i) {
-    guards.push_back(require_version(steps_[i].key, read[i].version));
-    copies.add(steps_[i].key, std::move(read[i]));
+    decision_->guards.push_back(require_version(steps_[i].key, read[i].version));
+    decision_->copies.add(steps_[i].key, std::move(read[i]));
   }
-  std::vector<CommandStep> chosen;
-  dht::base::TransactionSize computed;
-  for (auto next = added_.begin(); next != added_.end();) {
-    const auto first = next;
-    TranslatedCommand& command = *first->command;
-    std::vector<Step> own_steps;
-    for (; next != added_.end() && next->command == &command; ++next)
-      own_steps.push_back(command.translation.steps[next->index]);
-    command.decided = try_command(command.translation, own_steps, copies);
-    if (!command.decided) {
-      chosen.insert(chosen.end(), first, next);
-      continue;
-    }
-    if (command.decided->value) computed.add(command.decided->value->size());
-    if (computed.is_too_large()) return Progress::too_large;
-    for (std::size_t i = 0; i < command.decided->steps.size(); ++i)
-      chosen.push_back({&command, i});
+  return Progress::deciding;
+}
+
+SlotTransaction::Progress SlotTransaction::decide_next() {
+  auto& [copies, guards, chosen, computed, next] = *decision_;
+  if (next == added_.size()) {
+    prepare_writes(guards, std::move(chosen));
+    decision_.reset();
+    return Progress::send_again;
   }
-  prepare_writes(guards, std::move(chosen));
-  return Progress::send_again;
+  const std::size_t first = next;
+  TranslatedCommand& command = *added_[first].command;
+  std::vector<Step> own_steps;
+  for (; next < added_.size() && added_[next].command == &command; ++next)
+    own_steps.push_back(command.translation.steps[added_[next].index]);
+  command.decided = try_command(command.translation, own_steps, copies);
+  for (std::size_t i = 0; i < (command.decided ? command.decided->steps.size() : own_steps.size()); ++i)
+    chosen.push_back(command.decided ? CommandStep{&command, i} : added_[first + i]);
+  if (command.decided && command.decided->value) computed.add(command.decided->value->size());
+  return computed.is_too_large() ? Progress::too_large : Progress::deciding;
 }
 
 void SlotTransaction::prepare_writes(std::span<const Step> guards, std::vector<CommandStep> steps) {

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -36,11 +37,11 @@ struct TranslatedCommand {
 
 class SlotTransaction {
  public:
-  enum class Progress { send_again, done, watched_key_changed, too_large, failed };
+  enum class Progress { send_again, deciding, done, watched_key_changed, too_large, failed };
 
   /// `watched` and the added commands must outlive this object, and must not move.
-  SlotTransaction(const WatchedVersions& watched, std::size_t max_value_bytes) noexcept
-      : watched_(watched), max_value_bytes_(max_value_bytes) {}
+  SlotTransaction(const WatchedVersions& watched, std::size_t max_value_bytes) noexcept;
+  ~SlotTransaction();
   /// Adds step number `step` of the command's translation. Add the commands in their order.
   void add(TranslatedCommand& command, std::size_t step);
   std::size_t size() const noexcept { return added_.size() + watched_.size(); }
@@ -51,6 +52,8 @@ class SlotTransaction {
   std::span<const Step> steps();
   /// After `done` the commands have their results. After `failed`, `error` is the outcome of the transaction.
   Progress take(std::error_code error, dht::TransactionResult result);
+  /// Call this after `deciding`. It runs one command on the copies of the entries.
+  Progress decide_next();
   /// True after `done` if one of the steps was not a read. A skipped step counts, too.
   bool has_written() const noexcept { return has_written_; }
 
@@ -60,9 +63,11 @@ class SlotTransaction {
     std::size_t index = 0;
   };
 
+  struct Decision;
+
   std::set<std::string_view> keys() const;
   void prepare_reads();
-  Progress decide(std::vector<dht::StepResult> read);
+  Progress begin_decision(std::vector<dht::StepResult> read);
   void prepare_writes(std::span<const Step> guards, std::vector<CommandStep> steps);
 
   const WatchedVersions& watched_;
@@ -72,6 +77,7 @@ class SlotTransaction {
   bool has_written_ = false;
   std::vector<Step> steps_;  ///< the reads; or version checks of watched and read keys, then the steps of `sent_`
   std::vector<CommandStep> sent_;
+  std::unique_ptr<Decision> decision_;
 };
 
 }  // namespace dhtd::redis

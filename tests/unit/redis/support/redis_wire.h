@@ -6,6 +6,7 @@
 
 #include <deque>
 #include <initializer_list>
+#include <limits>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -54,6 +55,8 @@ class RedisWire {
 
   listener::ProtocolSession& session() noexcept { return *host_->session; }
 
+  /// A turn is over when the session has asked for time so often.
+  void limit_turns(int length) { host_->time_left = host_->turn_length = length; }
   /// The session gets the bytes when it wants input.
   void send(std::string_view bytes) {
     unread_.append(bytes);
@@ -81,6 +84,7 @@ class RedisWire {
   /// Does what a worker does, until nothing is left to do.
   void run() {
     for (;;) {
+      host_->time_left = host_->turn_length;
       if (is_open_) session().resume();
       if (is_open_) host_->memory().hold(session().held_bytes());
       if (!host_->tasks.empty()) {
@@ -105,6 +109,7 @@ class RedisWire {
       if (takes_tasks) tasks.push_back(std::move(task));
     }
     void wake() override {}
+    bool has_time() override { return time_left-- > 0; }
     bool admit_client() override { return true; }
     access::Login& login() noexcept override { return its_login; }
     listener::MemoryShare& memory() noexcept override { return its_memory; }
@@ -115,6 +120,8 @@ class RedisWire {
     std::unique_ptr<listener::ProtocolSession> session;
     std::deque<dht::Function<void()>> tasks;
     bool takes_tasks = true;
+    int turn_length = std::numeric_limits<int>::max();
+    int time_left = turn_length;
   };
 
   redis::RedisProtocol protocol_;

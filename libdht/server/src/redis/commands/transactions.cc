@@ -20,21 +20,27 @@ namespace {
 
 /// The most bytes of replies to commands without keys. EXEC makes all of them in one turn.
 constexpr std::size_t kMostPreparedBytes = 1024 * 1024;
+/// A transaction with more commands is translated in several turns.
+constexpr std::size_t kMostPreparedAtOnce = 1024;
 
 /// Carries out the queued commands. A command on the whole table runs after the commands before it have ended.
 class ExecRun : public std::enable_shared_from_this<ExecRun> {
  public:
   ExecRun(const CommandCall& call, Replier replier)
-      : context_(call.context()), queued_(*std::move(call.client.queued)), replier_(std::move(replier)) {
+      : call_(call), context_(call.context()), queued_(*std::move(call.client.queued)), replier_(std::move(replier)) {
     add_stage().job.watched = std::move(call.client.watched);
     call.client.end_transaction();
     ReplyWriter(result_.replies, replier_.version()).array(queued_.items.size());
-    for (const QueuedCommands::Item& item : queued_.items) {
-      if (prepared_bytes_ <= kMostPreparedBytes) prepare(call.with(*item.command, item.arguments.get()));
-    }
   }
 
-  void start() {
+  /// Translates the commands from number `next` on, and then runs them.
+  void start(std::size_t next = 0) {
+    for (; next < queued_.items.size() && prepared_bytes_ <= kMostPreparedBytes;) {
+      const QueuedCommands::Item& item = queued_.items[next++];
+      prepare(call_.with(*item.command, item.arguments.get()));
+      if (queued_.items.size() > kMostPreparedAtOnce && !context_.host.has_time())
+        return context_.host.post([self = shared_from_this(), next] { self->start(next); });
+    }
     // The first stage checks itself. The others must be checked before the first one writes.
     std::string_view limit = prepared_bytes_ > kMostPreparedBytes ? "commands without keys reply at most 1 MiB" : "";
     for (auto stage = stages_.begin() + 1; stage != stages_.end() && limit.empty(); ++stage)
@@ -81,13 +87,13 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   }
 
   void defer(const CommandCall& call) {
-    add({.reply = [this, &deferred = deferred_.emplace_back(Deferred{call})](ReplyWriter& out, StepResults) {
-      deferred.offset = result_.replies.size() + out.size();
+    add({.reply = [&deferred = deferred_.emplace_back(Deferred{call})](ReplyWriter& out, StepResults) {
+      deferred.offset = out.size();
     }});
   }
 
   void run_deferred() {
-    if (deferred_.empty()) return replier_.send_raw(result_.replies);
+    if (deferred_.empty()) return replier_.send_owned(std::move(result_.replies));
     missing_replies_ = 1;  // for all queries together
     for (Deferred& deferred : deferred_) {
       if (deferred.is_query()) continue;
@@ -139,7 +145,8 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     stages_.pop_front();
     JobHandler handler = [self = shared_from_this()](JobResult result) { self->take(std::move(result)); };
     if (stage.walk) return stage.walk->start(std::move(handler));
-    stage.job.max_reply_bytes = reply_room();
+    stage.job.max_reply_bytes = context_.service.limits.max_batch_bytes;
+    stage.job.earlier_replies = std::exchange(result_.replies, {});
     run_key_job(context_, std::move(stage.job), std::move(handler));
   }
 
@@ -160,7 +167,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     if (!stages_.empty() || !deferred_.empty()) stage.is_only_reply_dropped = false;
     if (stage.error) return fail(std::move(stage).to_reply(replier_.admin()));
     result_.has_written = stage.has_written;
-    result_.replies += std::exchange(stage.replies, {});
+    result_.replies = result_.replies.empty() ? std::move(stage.replies) : std::move(result_.replies) + stage.replies;
     stages_.empty() ? run_deferred() : run_next_stage();
   }
 
@@ -173,6 +180,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     });
   }
 
+  const CommandCall call_;  ///< its arguments have ended
   const JobContext context_;
   const QueuedCommands queued_;
   Replier replier_;
@@ -202,9 +210,12 @@ SlotUse slots_of_keys(const CommandCall& call) {
   return slots;
 }
 
-/// A transaction that publishes runs alone, so that the messages of the connection keep their order.
+/// A transaction that publishes runs alone, so that the messages of the connection keep their order. So does a long
+/// one, because later commands must not change the connection's state while it is translated.
 SlotUse slots_of_exec(const CommandCall& call) {
-  return call.client.queued && call.client.queued->calls_broker ? SlotUse::several() : slots_of_keys(call);
+  const std::optional<QueuedCommands>& queued = call.client.queued;
+  const bool runs_alone = queued && (queued->calls_broker || queued->items.size() > kMostPreparedAtOnce);
+  return runs_alone ? SlotUse::several() : slots_of_keys(call);
 }
 
 /// The hash slots of a transaction are found while it is queued, so it must stay in one database.
