@@ -1,4 +1,5 @@
 """Real nodes with the files, limits and surroundings that users have."""
+import contextlib
 import json
 import os
 import re
@@ -98,6 +99,19 @@ class Surroundings(ToolTest):
         self.assertIn(b"--max-batch-bytes", next(reply for reply in replies if reply.startswith(b"-")))
         self.assertTrue(replies[-1].startswith(b"-ERR"))
         self.servers.wait_for("the log tells it", lambda: "unread pipeline" in node.log())
+
+    def test_an_unread_pipeline_goes_on_when_another_frees_its_memory(self):
+        node = self.node("--max-memory=256M", "--idle-timeout=600")
+        pipeline = memoryview(encode("ECHO", "x" * 1000) * 30_000)
+        with Connection(node.port) as first, Connection(node.port, timeout=0.5) as second:
+            first.socket.sendall(pipeline)
+            with contextlib.suppress(TimeoutError):
+                while pipeline:
+                    pipeline = pipeline[second.socket.send(pipeline):]
+            first.close()
+            second.socket.settimeout(60)
+            second.socket.sendall(pipeline)
+            self.assertEqual(second.read_raw(), b"$1000\r\n" + b"x" * 1000 + b"\r\n")
 
     def test_answers_have_a_date_and_only_a_browser_is_led_to_the_page(self):
         url = f"http://{address(self.node())}/"

@@ -406,6 +406,8 @@ void Connection::sweep() {
     readable_ = true;
     join_round();
   }
+  // A session that took no input for lack of memory is not told when other connections free theirs.
+  if ((readable_ || !leftover_.empty()) && !input_ended_ && session_->wants_input()) join_round();
   const Timeouts& timeouts = worker_.options().timeouts;
   if (lingering_) {
     if (timeouts.sweep_period() * ++linger_sweeps_ >= timeouts.linger) close();
