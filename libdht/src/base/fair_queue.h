@@ -104,6 +104,7 @@ class FairQueue {
     return share;
   }
 
+  /// Once nothing waits, all tenants begin level again.
   void end_debts() {
     for (const Share& share : shares_)
       clock_ = std::max(clock_, share.served);

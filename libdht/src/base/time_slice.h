@@ -6,7 +6,6 @@
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
-#include <bit>
 #include <chrono>
 #include <cstdint>
 
@@ -26,7 +25,7 @@ class TimeSlice {
     if (is_over_) return true;
     const std::int64_t tick = coarse_ns();
     ++calls_;
-    if (tick == tick_ && calls_ % kCallsBetweenReads != 0 && !std::has_single_bit(calls_)) return false;
+    if (tick == tick_ && calls_ % kCallsBetweenReads != 0 && calls_ > 2) return false;
     tick_ = tick;
     is_over_ = Clock::now() >= end_;
     return is_over_;

@@ -51,8 +51,8 @@ void LoopWatchdog::log_change(std::size_t number) const {
   const Loop& loop = loops_[number];
   if (!loop.is_stalled) return log_(LogLevel::info, fmt::format("event loop {} runs again", number));
   log_(LogLevel::error,
-       fmt::format("event loop {} has stood still for {} ms. Until it runs again, this node renews no lease, and other "
-                   "members take over its partitions. Look for a handler that blocks",
+       fmt::format("event loop {} has stood still for {} ms. Until it runs again, other members, if there are any, "
+                   "take over this node's partitions. Look for a handler that blocks",
                    number, loop.wait / std::chrono::milliseconds(1)));
 }
 

@@ -137,7 +137,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   Instant deadline_after(std::chrono::milliseconds time) const { return strand_.now() + std::min(time, kLongestTime); }
   std::error_code check_node(std::error_code own = {}) const;
   std::error_code check_transaction(std::span<const TransactionStep> steps) const;
-  void start_admitted(OperationId id, node::Admission::Ticket ticket, Instant waited_since);
+  bool start_admitted(OperationId id, node::Admission::Ticket ticket, Instant waited_since);
   struct ListCall;
   void ask_next_partition(const std::shared_ptr<ListCall>& call);
   /// Ends operations whose deadline has passed, and gives the broker and the sessions their time. Runs on the strand,

@@ -58,7 +58,7 @@ OperationId Node::Impl::transact(std::span<const TransactionStep> steps, const T
   return current()->requests().submit(request::Transact{steps}, options.deadline, handler, error);
 }
 
-void Node::Impl::start_admitted(OperationId id, node::Admission::Ticket ticket, Instant waited_since) {
+bool Node::Impl::start_admitted(OperationId id, node::Admission::Ticket ticket, Instant waited_since) {
   const Instant now = strand_.now();
   ClusterId cluster;
   bool is_late = false;
@@ -68,8 +68,12 @@ void Node::Impl::start_admitted(OperationId id, node::Admission::Ticket ticket, 
     cluster = operation.in_cluster;
     operation.ticket = std::move(ticket);
   });
-  if (is_under_way && !is_late) return session_in(cluster)->requests().route(id);
-  if (const node::OperationPtr late = operations_.take(id)) late->fail(Errc::overloaded);
+  if (is_late) {
+    if (const node::OperationPtr late = operations_.take(id)) late->fail(Errc::overloaded);
+  } else if (is_under_way) {
+    session_in(cluster)->requests().route(id);
+  }
+  return is_under_way && !is_late;
 }
 
 struct Node::Impl::ListCall {

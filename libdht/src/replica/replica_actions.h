@@ -88,6 +88,9 @@ struct ReplicaActions {
     wire::StreamId stream{};
   };
 
+  /// Not defaulted: g++ would clear the whole object with a string instruction, which is slow at this size.
+  ReplicaActions() noexcept {}  // NOLINT(modernize-use-equals-default)
+
   std::vector<Read> reads{};
   std::vector<Write> writes{};
   std::vector<Transaction> transactions{};

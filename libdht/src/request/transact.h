@@ -111,7 +111,13 @@ struct Transact {
              return !has_sum || (result.value && base::parse_integer(result.value->view()));
            });
   }
-  static std::size_t touched_bytes(const Result& all) noexcept { return all.touched_bytes; }
+  /// A primary of 0.3.0 does not tell the cost.
+  static std::size_t touched_bytes(const Result& all) noexcept {
+    std::size_t returned_bytes = 0;
+    for (const StepResult& result : all.steps)
+      returned_bytes += result.value ? result.value->size() : 0;
+    return std::max(all.touched_bytes, returned_bytes);
+  }
 
   auto run(auto& primary, Duration /*wait*/, TransactionHandler& handler) { return primary.transact(steps(), handler); }
   OperationId start(Table& table, std::chrono::milliseconds deadline, TransactionHandler handler) const {

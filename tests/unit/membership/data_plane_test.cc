@@ -72,7 +72,7 @@ struct WatchedLoop {
   static constexpr Duration kLease = 1s;
 
   void tick_for(Duration time, bool does_loop_run) {
-    for (const Instant end = now + time; now < end; now += 50ms) {
+    for (const Instant end = now + time; now < end; now = now + 50ms) {
       watchdog.on_tick(now, kLease);
       if (does_loop_run) loop.run_until_idle();
     }
@@ -100,7 +100,7 @@ TEST_CASE_FIXTURE(WatchedLoop, "LoopWatchdog: a loop stands still after two leas
 
 TEST_CASE_FIXTURE(WatchedLoop, "LoopWatchdog: a pause of the whole process is no stall") {
   tick_for(50ms, false);
-  now += 1min;
+  now = now + 1min;
   tick_for(50ms, false);
   CHECK_FALSE(watchdog.is_stalled());
 }

@@ -104,6 +104,28 @@ TEST_CASE_FIXTURE(TwoNodes, "Admission: write pressure slows heavy writes to its
   CHECK(std::ranges::all_of(answers, has_succeeded));
 }
 
+TEST_CASE_FIXTURE(TwoNodes, "Admission: light writes at twice the rate do not starve a heavy one") {
+  one.admission.pace_writes(kLargeBytes);
+  heavy.put(here, large);
+  const auto second = heavy.put(here, large);
+  for (int ms = 0; ms < 3000; ++ms) {
+    light.put(here, std::string(2000, 'v'));
+    one.scheduler.run_for(1ms);
+  }
+  CHECK(has_succeeded(second));
+}
+
+TEST_CASE_FIXTURE(TwoNodes, "Admission: waiting writes count as request memory, and use no pace once they have ended") {
+  one.admission.pace_writes(kLargeBytes);
+  for (int i = 0; i < 20; ++i)
+    heavy.put(here, large);
+  CHECK(one.request_memory.used_bytes() > 18 * kLargeBytes);
+  one.operations.take_all(false);
+  const auto next = heavy.put(here, large);
+  one.scheduler.run_for(1100ms);
+  CHECK(has_succeeded(next));
+}
+
 TEST_CASE("Admission: the rate of heavy writes falls with the pressure") {
   CHECK(node::write_bytes_per_s(0) == 0);
   CHECK(node::write_bytes_per_s(1) > 100 * kLargeBytes);

@@ -161,9 +161,10 @@ struct SessionBench final : node::SessionHost {
   HashSlotPartitioner partitioner;
   RequestMemory request_memory;
   node::Admission admission{scheduler, [this](OperationId id, node::Admission::Ticket ticket, Instant) {
-                              operations.visit(
+                              const bool is_under_way = operations.visit(
                                   id, [&](node::Operation& operation) { operation.ticket = std::move(ticket); });
                               session.requests().route(id);
+                              return is_under_way;
                             }};
   node::OperationTable operations;
   node::MemoryLimit memory;

@@ -73,7 +73,7 @@ class Connection final : public SessionHost, public TurnAccount {
   bool is_idle() const noexcept;
   bool is_client() const noexcept { return is_client_; }
   bool may_shake_hands() const noexcept { return stream_.may_shake_hands(); }
-  /// True if its earlier turns say little about the next one, which may also be one of very many.
+  /// True for a new connection, and for a subscriber without input: a thousand of these may wake at once.
   bool is_unpredictable() const noexcept { return !has_had_turn() || (!readable_ && session_->has_subscription()); }
   /// For a connection that is not authenticated: true if it may be closed for a new one.
   bool has_had_its_chance() const noexcept;

@@ -14,6 +14,8 @@ namespace {
 constexpr std::size_t kCommandsTogether = 32;
 /// After this many commands the other connections of the worker get their turn.
 constexpr std::uint64_t kCommandsInARow = 512;
+/// Commands on large values do not add up meanwhile, because the node limits the bytes that one turn touches.
+constexpr std::uint64_t kCommandsBetweenClockReads = 4;
 /// An incomplete command makes progress each time this many more bytes have arrived.
 constexpr std::size_t kProgressBytes = 1024;
 /// EXEC answers all commands without keys in one step, and INFO or COMMAND take long.
@@ -160,7 +162,7 @@ void RedisSession::resume() {
   while (!is_closing_ && read_commands()) {
     waits_for_room_ = !replies_.has_room();
     if (waits_for_room_) break;
-    if (begun == kCommandsInARow || !host_.has_time()) {
+    if (begun == kCommandsInARow || (begun % kCommandsBetweenClockReads == 0 && !host_.has_time())) {
       host_.resume_later();
       break;
     }

@@ -9,17 +9,20 @@
 namespace dht::node {
 namespace {
 
-/// What the smallest operation counts for.
+/// What the smallest operation counts for in a window, and in the rate of writes.
 constexpr std::int64_t kLeastBytes = 1024;
-/// Even if all new flows were light so far, only so many of them fit into a window as may all turn out to be heavy.
+constexpr std::int64_t kLeastPacedBytes = 128;
+/// The least estimate for a new flow. It bounds the harm if many new flows all turn out to be heavy.
 constexpr std::int64_t kLeastFirstGuessBytes = std::int64_t{32} << 10U;
 constexpr std::size_t kStartsInTask = 64;
 /// Idle windows of former members are dropped above this number.
 constexpr std::size_t kKeptWindows = 256;
 /// Later writes make up for this much delay. Otherwise late timers would lower the rate.
 constexpr Duration kPaceCredit = std::chrono::milliseconds(20);
-/// Light writes never wait, so they could otherwise hold the others back for ever.
+/// One very large write holds the others back no longer than this.
 constexpr Duration kLongestPaceDebt = std::chrono::seconds(1);
+/// Light writes may be this far ahead of their rate before they wait, too.
+constexpr Duration kLightPaceLead = std::chrono::milliseconds(250);
 
 }  // namespace
 
@@ -40,8 +43,11 @@ Admission::Ticket Admission::try_take(base::Flow& flow, const Claim& claim) {
   const std::int64_t bytes = cost_of(flow, claim);
   const base::Lock lock(mutex_);
   Window& window = window_for(claim);
-  const bool passes = (bytes <= kLightBytes && flow.in_flight == 0) || (window.queue.empty() && has_room(window));
-  return passes ? charge(window, flow, bytes) : Ticket();
+  const bool is_light = bytes <= kLightBytes && flow.in_flight == 0 &&
+                        (!is_paced(claim.writes) || next_light_write_at_ < strand_.now() + kLightPaceLead);
+  if (!is_light && !(window.queue.empty() && has_room(window))) return {};
+  if (is_paced(claim.writes)) advance(is_light ? next_light_write_at_ : next_write_at_, bytes);
+  return charge(window, flow, bytes);
 }
 
 void Admission::wait(base::Flow& flow, const Claim& claim, OperationId id) {
@@ -60,7 +66,8 @@ void Admission::pace_writes(std::uint64_t bytes_per_s) {
 
 std::int64_t Admission::cost_of(const base::Flow& flow, const Claim& claim) const noexcept {
   const std::int64_t estimate = claim.is_exact ? 0 : flow.estimate_bytes.load(std::memory_order_relaxed);
-  return std::max({kLeastBytes, claim.bytes, estimate == base::Flow::kUnknown ? first_guess_bytes_.load() : estimate});
+  return std::max(
+      {kLeastPacedBytes, claim.bytes, estimate == base::Flow::kUnknown ? first_guess_bytes_.load() : estimate});
 }
 
 void Admission::learn_first(std::int64_t bytes) noexcept {
@@ -73,18 +80,13 @@ Admission::Window& Admission::window_for(const Claim& claim) {
   if (const auto found = windows_.find(key); found != windows_.end()) return found->second;
   if (windows_.size() >= kKeptWindows)
     std::erase_if(windows_, [](const auto& item) { return item.second.used_bytes == 0 && item.second.queue.empty(); });
-  return windows_.emplace(key, Window{.is_here = !claim.primary, .is_of_writes = claim.writes}).first->second;
+  return windows_.emplace(key, Window{.is_here = !claim.primary, .writes = claim.writes}).first->second;
 }
 
 Admission::Ticket Admission::charge(Window& window, base::Flow& flow, std::int64_t bytes) {
+  bytes = std::max(bytes, kLeastBytes);
   window.used_bytes += bytes;
   ++flow.in_flight;
-  if (window.is_of_writes && write_bytes_per_s_ != 0) {
-    const std::chrono::duration<double> time(static_cast<double>(bytes) / static_cast<double>(write_bytes_per_s_));
-    const Instant now = strand_.now();
-    next_write_at_ = std::min(std::max(next_write_at_, now - kPaceCredit) + std::chrono::duration_cast<Duration>(time),
-                              now + kLongestPaceDebt);
-  }
   update(window);
   Ticket ticket;
   ticket.flow_ = flow.shared_from_this();
@@ -100,22 +102,33 @@ void Admission::release(Ticket& ticket) {
 }
 
 bool Admission::has_room(const Window& window) const {
-  const bool is_paced = window.is_of_writes && write_bytes_per_s_ != 0;
-  return window.used_bytes < kWindowBytes && (!is_paced || strand_.now() >= next_write_at_);
+  return window.used_bytes < kWindowBytes && (!is_paced(window.writes) || strand_.now() >= next_write_at_);
+}
+
+void Admission::advance(Instant& next_at, std::int64_t bytes) const {
+  const std::chrono::duration<double> time(static_cast<double>(bytes) / static_cast<double>(write_bytes_per_s_));
+  const Instant now = strand_.now();
+  next_at = std::min(std::max(next_at, now - kPaceCredit) + std::chrono::duration_cast<Duration>(time),
+                     now + kLongestPaceDebt);
+}
+
+void Admission::pace(const Claim& claim, std::int64_t bytes) {
+  const base::Lock lock(mutex_);
+  if (is_paced(claim.writes)) advance(next_write_at_, bytes);
 }
 
 void Admission::enqueue(Backlog& backlog) {
   const Claim& claim = backlog.operations.front().claim;
   Window& window = window_for(claim);
-  window.queue.push(&backlog, backlog.tenant, cost_of(*backlog.flow, claim));
+  window.queue.push(&backlog, backlog.tenant, std::max(cost_of(*backlog.flow, claim), kLeastBytes));
   update(window);
 }
 
 void Admission::update(const Window& window) {
   const bool is_full = window.used_bytes >= kWindowBytes;
   if (window.is_here) {
-    const bool is_closed = is_full || !window.queue.empty() || (window.is_of_writes && write_bytes_per_s_ != 0);
-    (window.is_of_writes ? are_writes_closed_ : are_reads_closed_).store(is_closed, std::memory_order_relaxed);
+    const bool is_closed = is_full || !window.queue.empty() || is_paced(window.writes);
+    (window.writes ? are_writes_closed_ : are_reads_closed_).store(is_closed, std::memory_order_relaxed);
   }
   if (!is_full && !window.queue.empty() && !std::exchange(is_starting_, true))
     strand_.post([this] { start_waiting(); });
@@ -156,9 +169,13 @@ void Admission::start_waiting() {
     std::optional<Admitted> next = admit_next();
     if (!next) return;
     const std::shared_ptr<base::Flow> flow = next->ticket.flow_;
-    start_(next->operation.id, std::move(next->ticket), next->operation.since);
+    const auto& [id, claim, since] = next->operation;
+    const bool has_begun = start_(id, std::move(next->ticket), since);
     --flow->waiting;  // only now may a later operation of the flow begin by itself
-    bytes += cost_of(*flow, next->operation.claim);
+    if (!has_begun) continue;
+    const std::int64_t cost = cost_of(*flow, claim);
+    pace(claim, cost);
+    bytes += cost;
   }
   strand_.post([this] { start_waiting(); });
 }

@@ -76,8 +76,8 @@ class Admission {
     Place place_;
   };
 
-  /// Begins an operation that has waited since the given time. Called on the strand.
-  using Start = Function<void(OperationId, Ticket, Instant)>;
+  /// Begins an operation that has waited since the given time; returns false if it has ended. Called on the strand.
+  using Start = Function<bool(OperationId, Ticket, Instant)>;
 
   Admission(Scheduler& strand, Start start) : strand_(strand), start_(std::move(start)) {}
 
@@ -97,7 +97,7 @@ class Admission {
     if (flow.estimate_bytes.load(std::memory_order_relaxed) == base::Flow::kUnknown) learn_first(bytes);
     flow.note_cost(bytes);
   }
-  /// Limits all but light writes to this rate; zero lifts the limit.
+  /// Limits writes to this rate; zero lifts the limit. Light writes that need not wait have this rate once more.
   void pace_writes(std::uint64_t bytes_per_s);
 
  private:
@@ -116,7 +116,7 @@ class Admission {
   };
   struct Window {
     bool is_here = false;
-    bool is_of_writes = false;
+    bool writes = false;
     std::int64_t used_bytes = 0;
     base::FairQueue<Backlog*> queue{kLightBytes};
   };
@@ -130,10 +130,14 @@ class Admission {
   void release(Ticket& ticket);
   void start_waiting();
   std::optional<Admitted> admit_next();
+  void pace(const Claim& claim, std::int64_t bytes);
 
   Window& window_for(const Claim& claim) DHT_REQUIRES(mutex_);
   Ticket charge(Window& window, base::Flow& flow, std::int64_t bytes) DHT_REQUIRES(mutex_);
   bool has_room(const Window& window) const DHT_REQUIRES(mutex_);
+  bool is_paced(bool writes) const noexcept DHT_REQUIRES(mutex_) { return writes && write_bytes_per_s_ != 0; }
+  /// Moves `next_at` by the time that these bytes take at the present rate.
+  void advance(Instant& next_at, std::int64_t bytes) const DHT_REQUIRES(mutex_);
   void enqueue(Backlog& backlog) DHT_REQUIRES(mutex_);
   /// Call this after each change of a window.
   void update(const Window& window) DHT_REQUIRES(mutex_);
@@ -151,6 +155,7 @@ class Admission {
   std::unordered_map<const base::Flow*, Backlog> backlogs_ DHT_GUARDED_BY(mutex_);
   std::uint64_t write_bytes_per_s_ DHT_GUARDED_BY(mutex_) = 0;
   Instant next_write_at_ DHT_GUARDED_BY(mutex_);
+  Instant next_light_write_at_ DHT_GUARDED_BY(mutex_);
   bool is_starting_ DHT_GUARDED_BY(mutex_) = false;  ///< `start_waiting` runs or will run
 };
 

@@ -79,7 +79,7 @@ class Primary {
 /// If this node serves the partition, calls `serve(primary)`, carries out the effects and returns true. Otherwise calls
 /// `otherwise(slot)`. Both run under the slot's lock.
 template <typename Serve, typename Otherwise>
-bool with_primary(const Primary::Parts& parts, PartitionId partition, Serve serve, Otherwise otherwise) {
+bool with_primary(const Primary::Parts& parts, PartitionId partition, const Serve& serve, const Otherwise& otherwise) {
   PartitionTable& table = parts.table;
   ReplicaActions effects;
   const bool is_served = table.with_slot(partition, [&](PartitionSlot& slot) {

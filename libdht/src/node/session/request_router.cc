@@ -40,16 +40,12 @@ void RequestRouter::dispatch(OperationPtr operation, NodeId primary) {
   if (is_of_client) parts_.host.wake_housekeeping();
 }
 
-void RequestRouter::admit(OperationPtr operation, base::Flow& flow, const Admission::Claim& claim) {
-  // An operation without a primary waits for one, and should not hold back those that have one.
-  if (!claim.primary && flow.waiting == 0) return dispatch(std::move(operation), {});
+void RequestRouter::admit(OperationPtr operation, base::Flow& flow, Admission::Claim claim) {
+  if (!claim.primary)
+    claim.primary = table_.with_slot(operation->partition, [this](auto& slot) { return remote_primary(slot); });
   operation->ticket = admission_.try_take(flow, claim);
   if (operation->ticket) return dispatch(std::move(operation), claim.primary);
   if (!reserve_memory(*operation)) return operation->fail(Errc::overloaded);
-  wait_for_admission(std::move(operation), flow, claim);
-}
-
-void RequestRouter::wait_for_admission(OperationPtr operation, base::Flow& flow, const Admission::Claim& claim) {
   const OperationId id = operation->id;
   add(operation) ? admission_.wait(flow, claim, id) : operation->fail(Errc::stopped);
 }
@@ -96,7 +92,12 @@ void RequestRouter::route(OperationId id) {
     is_parked = !remote && !table_.is_retired() && !table_.is_detached();
     if (is_parked) slot.parked.operations.push_back(id);
   };
-  if (with_primary(parts_, partition, serve, find_primary) || is_parked) return;
+  if (with_primary(parts_, partition, serve, find_primary)) return;
+  if (is_parked) {
+    Admission::Ticket unused;  // operations for other partitions need its place
+    operations_.visit(id, [&unused](Operation& operation) { unused = std::move(operation.ticket); });
+    return;
+  }
   const std::optional<Forwarder::Destination> way = remote ? forwarder_.destination_of(remote) : std::nullopt;
   way ? forwarder_.send(*way, id) : retries_.add(id);
 }

@@ -38,6 +38,17 @@ class RequestRouter {
   void retry();
 
  private:
+  template <typename Kind>
+  static constexpr bool kIsCostExact = !requires(const typename Kind::Result& result) {
+    Kind::touched_bytes(result);
+  };
+  template <typename Kind>
+  static Admission::Claim claim_of(const Kind& request, bool writes, NodeId primary = {}) {
+    wire::EncodedSize counter;
+    request.put(counter);
+    return {primary, writes, kIsCostExact<Kind>, static_cast<std::int64_t>(counter.size())};
+  }
+
   /// The primary on another node, if an operation may be sent there now.
   NodeId remote_primary(const PartitionSlot& slot) const {
     return table_.is_retired() || table_.is_paused() || slot.primary == table_.self() ? NodeId{} : slot.primary;
@@ -45,8 +56,7 @@ class RequestRouter {
   void assign(Operation& operation) const;
   void dispatch(OperationPtr operation, NodeId primary);
   /// Like `dispatch`, but the operation may have to wait for the Admission.
-  void admit(OperationPtr operation, base::Flow& flow, const Admission::Claim& claim);
-  void wait_for_admission(OperationPtr operation, base::Flow& flow, const Admission::Claim& claim);
+  void admit(OperationPtr operation, base::Flow& flow, Admission::Claim claim);
   /// For handlers that are nested too deeply: a task on the strand begins the operation or, with `error`, fails it.
   void begin_later(OperationPtr operation, std::error_code error);
   bool reserve_memory(Operation& operation);
@@ -91,39 +101,29 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
     begin_later(make(Operation::State::parked), refusal);
     return id;
   }
-  constexpr bool kIsCostExact = !requires(const typename Kind::Result& result) { Kind::touched_bytes(result); };
   base::Flow* const flow = facts.waits_for_change ? nullptr : base::Flow::current();
-  const auto claim_at = [&](NodeId primary) {
-    wire::EncodedSize counter;
-    request.put(counter);
-    return Admission::Claim{primary, writes, kIsCostExact, static_cast<std::int64_t>(counter.size())};
-  };
   auto later = RequestOperation<Kind>::ender(retries_, id);
   decltype(request.run(std::declval<Primary&>(), time, later)) outcome;
   OperationPtr refused;
   NodeId remote;
-  bool must_wait = false;
   const auto serve = [&](Primary& primary) {
-    Admission::Ticket ticket;
-    if (flow != nullptr && !admission_.is_open_here(*flow, writes)) {
-      ticket = admission_.try_take(*flow, claim_at({}));
-      must_wait = !ticket;
-      if (must_wait) return;
-    }
     outcome = request.run(primary, time, later);
-    if (flow != nullptr) flow->turn_bytes += primary.touched_bytes();
-    if (flow != nullptr && !kIsCostExact && (outcome || primary.touched_bytes() != 0))
-      admission_.learn(*flow, primary.touched_bytes());
+    if (flow != nullptr) {
+      flow->turn_bytes += primary.touched_bytes();
+      if (!kIsCostExact<Kind> && (outcome || primary.touched_bytes() != 0))
+        admission_.learn(*flow, primary.touched_bytes());
+    }
     if (outcome) return;
     OperationPtr operation = make(Operation::State::in_replica);
-    if (flow != nullptr) operation->ticket = ticket ? std::move(ticket) : admission_.take(*flow, claim_at({}));
+    if (flow != nullptr) operation->ticket = admission_.take(*flow, claim_of(request, writes));
     if (!add(operation)) refused = std::move(operation);
   };
-  if (!with_primary(parts_, partition, serve, [&](const PartitionSlot& slot) { remote = remote_primary(slot); })) {
+  if ((flow != nullptr && !admission_.is_open_here(*flow, writes)) ||
+      !with_primary(parts_, partition, serve, [&](const PartitionSlot& slot) { remote = remote_primary(slot); })) {
     OperationPtr operation = make(Operation::State::parked);
-    flow != nullptr ? admit(std::move(operation), *flow, claim_at(remote)) : dispatch(std::move(operation), remote);
+    flow != nullptr ? admit(std::move(operation), *flow, claim_of(request, writes, remote))
+                    : dispatch(std::move(operation), remote);
   }
-  if (must_wait) wait_for_admission(make(Operation::State::parked), *flow, claim_at({}));
   if (refused) refused->fail(refused->given_up(Errc::stopped));
   if (!outcome) return id;
   auto& [error, result] = *outcome;
