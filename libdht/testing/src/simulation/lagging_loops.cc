@@ -10,14 +10,17 @@ namespace {
 constexpr unsigned kLatePercent = 25;
 /// The same for a loop that has just run a task.
 constexpr unsigned kLateAgainPercent = 2;
+/// After a pause of the process, a loop may be late by this many times its longest lag, as if it had been swapped out.
+/// The membership can then return before the node has seen the map in which it was down.
+constexpr int kLagsAfterPause = 6;
 
 }  // namespace
 
 /// Runs its tasks through the scheduler of the process, so they pause and crash with it.
 class LaggingLoops::Loop final : public Scheduler {
  public:
-  Loop(Scheduler& process, Dice& dice, const Duration& longest_lag)
-      : process_(process), dice_(dice), longest_lag_(longest_lag) {}
+  Loop(Scheduler& process, Dice& dice, const Duration& longest_lag, const Duration& pause)
+      : process_(process), dice_(dice), longest_lag_(longest_lag), pause_(pause) {}
 
   Instant now() const override { return process_.now(); }
   std::uint64_t wall_ms() const override { return process_.wall_ms(); }
@@ -51,10 +54,17 @@ class LaggingLoops::Loop final : public Scheduler {
     std::unique_ptr<Timer> due;
   };
 
+  Duration draw_lag(unsigned late_percent) {
+    if (longest_lag_ == Duration{0}) return Duration{0};
+    if (now() - last_run_ > pause_ && dice_.percent(50))
+      return dice_.any_scale(longest_lag_, kLagsAfterPause * longest_lag_);
+    return dice_.percent(late_percent) ? dice_.any_scale(longest_lag_ / 256, longest_lag_) : Duration{0};
+  }
+
   void plan_next(unsigned late_percent) {
     if (next_ || is_frozen_ || ready_.empty()) return;
-    const bool is_late = longest_lag_ > Duration{0} && dice_.percent(late_percent);
-    next_ = process_.call_later(is_late ? dice_.any_scale(longest_lag_ / 256, longest_lag_) : Duration{0}, [this] {
+    next_ = process_.call_later(draw_lag(late_percent), [this] {
+      last_run_ = now();
       Function<void()> task = std::move(ready_.front());
       ready_.pop_front();
       task();
@@ -66,6 +76,8 @@ class LaggingLoops::Loop final : public Scheduler {
   Scheduler& process_;
   Dice& dice_;
   const Duration& longest_lag_;
+  const Duration& pause_;
+  Instant last_run_ = process_.now();
   std::deque<Function<void()>> ready_;
   std::unique_ptr<Timer> next_;
   bool is_frozen_ = false;
@@ -73,8 +85,8 @@ class LaggingLoops::Loop final : public Scheduler {
 
 std::shared_ptr<void> LaggingLoops::give_to(const NewProcess& process) {
   if (!is_on_) return nullptr;
-  const auto data = std::make_shared<Loop>(process.scheduler, dice_, data_lag_);
-  const auto control = std::make_shared<Loop>(process.scheduler, dice_, control_lag_);
+  const auto data = std::make_shared<Loop>(process.scheduler, dice_, data_lag_, pause_);
+  const auto control = std::make_shared<Loop>(process.scheduler, dice_, control_lag_, pause_);
   process.parts.scheduler = data.get();
   process.parts.control_scheduler = control.get();
   data_loops_[process.node] = data;

@@ -31,6 +31,8 @@ class LaggingLoops {
     data_lag_ = data;
     control_lag_ = control;
   }
+  /// A loop that has run nothing for this long was paused, and may return much later than the other.
+  void lag_after_pauses_of(Duration pause) noexcept { pause_ = pause; }
   /// Stops the data loop of a process until `resume_all`.
   void freeze(std::size_t place);
   void resume_all();
@@ -42,6 +44,7 @@ class LaggingLoops {
   Dice dice_;
   Duration data_lag_{0};
   Duration control_lag_{0};
+  Duration pause_ = Duration::max();
   std::map<std::size_t, std::weak_ptr<Loop>> data_loops_;
 };
 

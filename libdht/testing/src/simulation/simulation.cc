@@ -65,6 +65,7 @@ class Run {
     if (!setting_.faults.empty()) log_watch_.expect_faults();
     const Duration lease = *setting_.node.lease;
     if (!setting_.faults.empty()) world_.loops().set_longest_lags(lease / 4, lease / 16);
+    world_.loops().lag_after_pauses_of(lease);
     faults_.start();
     world_.cluster().run_until([this] { return !findings_.empty(); }, setting_.duration);
     world_.loops().set_longest_lags(lease / 1000, lease / 1000);
