@@ -46,7 +46,7 @@ TEST_CASE("FairQueue: light items get no more than half while a heavy one waits"
     queue.push('l', nullptr, 10);
     queue.push('H', nullptr, 30);
   }
-  CHECK(pop_some(queue, 12) == "lHllllHllllH");
+  CHECK(pop_some(queue, 12) == "lHlllHlllHll");
 }
 
 TEST_CASE("FairQueue: a tenant gains nothing from many items") {

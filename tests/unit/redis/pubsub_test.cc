@@ -143,7 +143,7 @@ TEST_CASE_FIXTURE(FakeService, "a command combines only so many members") {
 }
 
 TEST_CASE_FIXTURE(FakeService, "a pipeline of slow commands lets other connections take their turn") {
-  wire.limit_turns(16);
+  wire.limit_turns(4);  // the session asks before every fourth command
   wire.session().take(repeated("PING\n", 30));
   wire.session().resume();
   CHECK(wire.session().output() == repeated("+PONG\r\n", 16));

@@ -77,7 +77,7 @@ TEST_CASE_FIXTURE(TwoNodes, "Admission: a light write does not pass an earlier o
   deliver_all();
   CHECK(has_succeeded(last));
   std::string stored;
-  GetHandler keep = [&stored](std::error_code, const std::optional<Entry>& entry) { stored = entry->value; };
+  GetHandler keep = [&stored](std::error_code, const std::optional<Entry>& entry) { stored = entry.value().value; };
   two.session.requests().submit(request::Get{there}, 1s, keep, {});
   CHECK(stored == "last");
 }

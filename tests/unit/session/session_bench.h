@@ -22,16 +22,20 @@ struct SentFrame {
   std::string payload{};
 };
 
+inline std::string all_bytes_of(Frame frame) {
+  return std::string(frame.payload).append(frame.rest != nullptr ? frame.rest->bytes : "");
+}
+
 struct RecordingTransport final : Transport {
   static constexpr ConnectionId kConnection = 7;
 
   SendResult send(const Peer& /*peer*/, Lane lane, Frame frame) override {
     if (is_unreachable) return {.error = Errc::unreachable};
-    sent.push_back({lane, frame.type, std::string(frame.payload)});
+    sent.push_back({lane, frame.type, all_bytes_of(frame)});
     return {.connection = kConnection};
   }
   std::error_code reply(LinkId link, Frame frame) override {
-    replies.push_back({static_cast<Lane>(link), frame.type, std::string(frame.payload)});
+    replies.push_back({static_cast<Lane>(link), frame.type, all_bytes_of(frame)});
     return {};
   }
   std::uint16_t protocol_of(const Peer& /*peer*/, Lane /*lane*/) override { return protocol; }

@@ -42,6 +42,8 @@ constexpr int kKeepAliveIdleSeconds = 300;
 /// The most connections that are examined to find an idle one. A longer search would make each new client expensive
 /// while most connections are busy.
 constexpr unsigned kMostExamined = 128;
+/// What a new connection counts for. With more, a burst of new clients would wait for several rounds of the others.
+constexpr std::chrono::microseconds kFirstTurnCost{20};
 /// By default Linux lets a thread sleep this much longer than the thread asks for.
 constexpr std::chrono::microseconds kTimerSlack{50};
 
@@ -92,10 +94,10 @@ void Worker::start() {
 void Worker::join_round(std::shared_ptr<Connection> connection) {
   if (!std::exchange(is_serving_, true)) schedule_step();
   if (connection->may_shake_hands()) return handshakes_.push_back(std::move(connection));
-  const TurnAccount& account = *connection;
+  const dht::base::Tenant tenant = connection->flow().tenant;
+  const std::chrono::nanoseconds cost = connection->has_had_turn() ? connection->expected() : kFirstTurnCost;
   const bool is_guess = connection->is_unpredictable();
-  waiting_.push(std::move(connection), account.flow().tenant, std::chrono::nanoseconds(account.expected()).count(),
-                is_guess);
+  waiting_.push(std::move(connection), tenant, cost.count(), is_guess);
 }
 
 void Worker::schedule_step() {
