@@ -10,6 +10,9 @@ endif
 
 if builds_apps
   subdir('processes')
+  benchmark('isolation', python, env: harness_env, timeout: 300,
+            args: ['-B', files('isolation/run.py'), dhtd_exe, '--seconds=2', '--redis-server=', 'multi-sinter', 'hset',
+                   'expire', 'subscribers'])
 endif
 
 # Microbenchmarks. As tests they only show that they run, and those named "large..." are left out. For figures build

@@ -88,9 +88,9 @@ class Servers:
                 if not has_passed:
                     self._print_logs()
 
-    def start_redis(self, *options):
+    def start_redis(self, *options, program="redis-server"):
         port = free_port()
-        command = ["redis-server", "--bind", HOST, "--port", port, "--save", "", "--dir", self.directory, *options]
+        command = [program, "--bind", HOST, "--port", port, "--save", "", "--dir", self.directory, *options]
         redis = Server(f"redis-{len(self._servers)}", port, command, self.directory)
         self._servers.append(redis)
         self.wait_for(f"{redis.name} listens", redis.is_listening)

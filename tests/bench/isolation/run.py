@@ -1,0 +1,116 @@
+"""Runs heavy loads on three nodes, beside a light client, and then on one Redis. Without LOAD, all loads run.
+
+Usage: PYTHONPATH=tests python3 -B tests/bench/isolation/run.py DHTD [LOAD...] [OPTION...]
+
+    p99, worst  the waits of the light client, which sends a SET and a GET every 5 ms
+    pipelines   how many of the heavy client's were answered
+    peak MiB    resident memory of the largest server
+    >10, >50    steps of the event loops that took more milliseconds of CPU time, the preparation included
+
+The exit code is 1 if a lease lapses, the map changes, or the light client gets an error. A slow figure fails nothing.
+"""
+import argparse
+import re
+import resource
+import sys
+from concurrent.futures import ProcessPoolExecutor
+from pathlib import Path
+
+from clients import Waits, run_heavy, run_light
+from harness import require
+from harness.nodes import Node, Server, Servers
+from harness.resp import Connection, encode, error_code, parse
+from loads import LOADS, Load
+
+
+def prepare(port: int, load: Load) -> None:
+    with Connection(port) as connection:
+        connection.socket.sendall(load.preparation + encode("PING"))
+        while (reply := parse(connection.read_raw())) != "PONG":
+            require(error_code(reply) is None, f"the preparation got {reply}")
+
+
+def peak_mib(server: Server) -> float:
+    if server.process is None:
+        return 0
+    status = Path(f"/proc/{server.process.pid}/status").read_text()
+    return int(status.partition("VmHWM:")[2].split()[0]) / 1024
+
+
+def total(nodes: list[Node], series: str) -> float:
+    pattern = re.compile(rf"^{re.escape(series)} (\S+)$".encode(), re.MULTILINE)
+    return sum(float(pattern.findall(node.get("/metrics"))[0]) for node in nodes)
+
+
+def steps_over(nodes: list[Node], seconds: str) -> float:
+    pages = [node.get("/metrics").decode() for node in nodes]
+    buckets = [dict(re.findall(r'^dhtd_loop_step_seconds_bucket\{le="(.*)"} (\d+)$', page, re.MULTILINE))
+               for page in pages]
+    return sum(int(counts["+Inf"]) - int(counts[seconds]) for counts in buckets)
+
+
+def measure(name: str, heavy_port: int, ports: list[int], load: Load, seconds: float) -> Waits:
+    with ProcessPoolExecutor(2) as pool:
+        heavy = pool.submit(run_heavy, heavy_port, load, seconds)
+        waits = pool.submit(run_light, ports, seconds).result()
+        print(f"{name:20} {waits.quantile_ms(0.99):7.1f} {waits.quantile_ms(1):9.1f} {heavy.result():10}", end="")
+    return waits
+
+
+def on_cluster(options: argparse.Namespace, name: str, load: Load) -> bool:
+    with Servers(options.dhtd) as servers:
+        nodes: list[Node] = []
+        for number in range(3):
+            storage = [f"--data-dir={servers.directory}/data{number}"] if options.disk else []
+            nodes.append(servers.start_node(f"--lease={options.lease}", *storage, join=nodes[0] if nodes else None))
+        servers.wait_until_safe(nodes)
+        leader = nodes[0].status()["leader"]
+        loaded = next(node for node in nodes if (node.name == leader) == options.at_leader)
+        prepare(loaded.redis_port, load)
+        revisions = total(nodes, "dhtd_map_revision")
+        waits = measure(name, loaded.redis_port, [node.redis_port for node in nodes], load, options.seconds)
+        print(f" {max(map(peak_mib, nodes)):9.0f} {steps_over(nodes, '0.01'):6.0f} {steps_over(nodes, '0.05'):6.0f}")
+        faults = waits.errors[:3] + [f"{node.name} lost its lease" for node in nodes if "holds no lease" in node.log()]
+        if total(nodes, "dhtd_map_revision") != revisions:
+            faults.append("the map has changed")
+        for fault in faults:
+            print(f"  FAULT: {fault}")
+        return not faults
+
+
+def on_redis(options: argparse.Namespace, load: Load) -> None:
+    with Servers(options.dhtd) as servers:
+        durable = ["--appendonly", "yes", "--appendfsync", "always"] if options.disk else []
+        redis = servers.start_redis(*durable, program=options.redis_server)
+        prepare(redis.port, load)
+        measure(f"  {Path(options.redis_server).name}", redis.port, [redis.port], load, options.seconds)
+        print(f" {peak_mib(redis):9.0f}")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+                                     usage=argparse.SUPPRESS)
+    parser.add_argument("dhtd", type=Path, metavar="DHTD")
+    parser.add_argument("loads", nargs="*", metavar="LOAD", help=", ".join(LOADS))
+    parser.add_argument("--seconds", type=float, default=10, help="for each load; default: 10")
+    parser.add_argument("--lease", type=int, default=1000, help="in milliseconds; default: 1000")
+    parser.add_argument("--disk", action="store_true", help="with data directories, in TMPDIR")
+    parser.add_argument("--at-leader", action="store_true", help="the heavy client talks to the leader")
+    parser.add_argument("--redis-server", default="redis-server", help="such as valkey-server; '' for none")
+    options = parser.parse_intermixed_args()
+    if unknown := set(options.loads) - set(LOADS):
+        parser.error(f"unknown load {min(unknown)}; the loads are {', '.join(LOADS)}")
+    _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    print(f"{'':20}  p99 ms  worst ms  pipelines  peak MiB    >10    >50")
+    has_passed = True
+    for name in options.loads or LOADS:
+        load = LOADS[name]()
+        has_passed = on_cluster(options, name, load) and has_passed
+        if options.redis_server:
+            on_redis(options, load)
+    return 0 if has_passed else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
