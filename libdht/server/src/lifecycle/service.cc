@@ -4,7 +4,7 @@
 #include <chrono>
 #include <ctime>
 #include <filesystem>
-#include <ranges>
+#include <iterator>
 #include <stdexcept>
 #include <utility>
 
@@ -156,8 +156,8 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                                  .log = log_,
                                                  .control_loop = membership_thread_.loops().front()});
   std::vector<dht::Scheduler*> other_loops;
-  for (asio::io_context& loop : serving_ | std::views::drop(1))
-    other_loops.push_back(&other_schedulers_.emplace_back(loop));
+  for (auto loop = std::next(serving_.begin()); loop != serving_.end(); ++loop)
+    other_loops.push_back(&other_schedulers_.emplace_back(*loop));
   storage_ = open_storage(parts);
   if (!storage_) throw std::invalid_argument("ServerParts::open_data_dir has returned no storage");
   node_ = std::make_unique<dht::Node>(node_options(), dht::NodeParts{.scheduler = &*scheduler_,
