@@ -19,8 +19,8 @@ struct Flow : std::enable_shared_from_this<Flow> {
   static constexpr std::int64_t kUnknown = -1;
 
   /// The flow that this thread is serving, or null.
-  static Flow* current() noexcept { return current_; }
-  static void set_current(Flow* flow) noexcept { current_ = flow; }
+  static Flow* current() noexcept { return of_this_thread; }
+  static void set_current(Flow* flow) noexcept { of_this_thread = flow; }
 
   bool is_turn_over() const noexcept { return turn_bytes >= kTurnBytes; }
   /// Notes what an operation has touched. The estimate follows a rise at once, and a fall slowly.
@@ -36,7 +36,7 @@ struct Flow : std::enable_shared_from_this<Flow> {
   std::atomic<std::uint32_t> waiting = 0;
 
  private:
-  static inline constinit thread_local Flow* current_ = nullptr;
+  static inline constinit thread_local Flow* of_this_thread = nullptr;
 };
 
 }  // namespace dht::base

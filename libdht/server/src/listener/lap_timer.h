@@ -8,9 +8,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ctime>
 #include <utility>
-
-#include <time.h>
 
 namespace dhtd::listener {
 
