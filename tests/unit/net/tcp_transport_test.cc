@@ -51,7 +51,8 @@ double cpu_seconds() {
   return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) * 1e-9;
 }
 
-TEST_CASE("no single step of sending a long frame takes a large part of the whole time") {
+/// The longest step of sending a long frame, as a share of the whole time.
+double longest_step_share() {
   ::mallopt(M_PERTURB, 0);  // Meson has glibc fill each block when it is allocated, which would be a long step
   TcpWorld world;
   Party anna(world, kAnna);
@@ -72,8 +73,16 @@ TEST_CASE("no single step of sending a long frame takes a large part of the whol
     before = now;
     return false;
   }));
-  MESSAGE("longest step ", longest * 1000, " ms of ", total * 1000, " ms");
-  CHECK(longest < total / 6);
+  return longest / total;
+}
+
+TEST_CASE("no single step of sending a long frame takes a large part of the whole time") {
+  // A step that copies the frame is long in every run. One in which the kernel was slow to provide memory is not.
+  constexpr double kMostShare = 1.0 / 6;
+  double least_share = 1;
+  for (int run = 0; run < 10 && least_share >= kMostShare; ++run)
+    least_share = std::min(least_share, longest_step_share());
+  CHECK(least_share < kMostShare);
 }
 
 TEST_CASE("listening on an address that is in use or does not exist throws system_error") {
