@@ -1,9 +1,11 @@
 // Fairness between connections: shares of memory, and turns.
+#include <ctime>
 #include <list>
 
 #include <doctest/doctest.h>
 
 #include "listener/hoarding_detector.h"
+#include "listener/turn_keeper.h"
 #include "support/served_table.h"
 
 namespace dhtd::testing {
@@ -140,6 +142,29 @@ TEST_CASE("a client is served before each giant pipeline has had more than two t
   modest.send(http_request("PUT /kv/modest"));
   REQUIRE(modest.receives("201 Created"));
   CHECK(answered(HttpOperation::get) - before <= two_rounds);
+}
+
+TEST_CASE("a turn of over 100 ms of CPU time is logged with its client, and counted") {
+  struct Account final : listener::TurnAccount {
+    std::string describe() override { return "the heavy client"; }
+  } account;
+  const auto thread_cpu_ms = [] {
+    timespec time{};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return time.tv_sec * 1000 + time.tv_nsec / 1'000'000;
+  };
+  std::string log;
+  const dht::LogSink sink = [&log](dht::LogLevel, std::string_view line) { log += line; };
+  dht::base::LogBudget budget;
+  listener::TurnKeeper turns(budget, sink);
+  turns.begin_step();
+  turns.enter(account);
+  for (const auto end_ms = thread_cpu_ms() + 200; thread_cpu_ms() < end_ms;) {
+  }
+  CHECK_FALSE(turns.has_time());
+  turns.end_step();
+  CHECK(log.ends_with("It worked for the heavy client"));
+  CHECK(turns.steps().sum_us() >= 100'000);
 }
 
 TEST_CASE("connections without a token displace each other, and no client that has one") {

@@ -22,6 +22,18 @@ TEST_CASE("ReplicationStreams: a write is answered when the backup has it") {
   CHECK(two.entries_in(0) == 1);
 }
 
+TEST_CASE("ReplicationStreams: while the queue to a backup is congested, only small writes are applied") {
+  SessionBench one(1, copied_map(2));
+  SessionBench two(2, copied_map(2));
+  one.deliver_to(two);
+  one.transport.has_full_queues = true;
+  CHECK(*one.put(one.key_in(0), std::string(kSmallRequestBytes + 1, 'v')) == Errc::overloaded);
+  CHECK(one.entries_in(0) == 0);
+  const auto small = one.put(one.key_in(0));
+  one.deliver_to(two);
+  CHECK(has_succeeded(small));
+}
+
 TEST_CASE("ReplicationStreams: a silent backup is named after a quarter of a lease, and given up after two") {
   SessionBench one(1, copied_map(2));
   SessionBench two(2, copied_map(2));
