@@ -28,8 +28,13 @@ ClusterMapPtr founded(const MemberOptions& options, Scheduler& scheduler) {
   settings.lease_ms = options.requested.lease_ms.value_or(settings.lease_ms);
   settings.when_full = options.requested.when_full.value_or(settings.when_full);
   if (!options.requested.partitioner.empty()) settings.partitioner = options.requested.partitioner;
-  return std::make_shared<const ClusterMap>(found_cluster(cluster, settings, options.id, options.name, options.address,
-                                                          options.storage != nullptr && options.storage->is_durable()));
+  ClusterMap map = found_cluster(cluster, settings, options.id, options.name, options.address,
+                                 options.storage != nullptr && options.storage->is_durable());
+  // The node serves before its first heartbeat has told the metadata.
+  NodeRecord self = map.nodes[0];
+  self.metadata = options.metadata;
+  map.nodes = std::vector<NodeRecord>{std::move(self)};
+  return std::make_shared<const ClusterMap>(std::move(map));
 }
 
 }  // namespace
