@@ -6,7 +6,7 @@ import itertools
 import socket
 import time
 
-from harness import HOST
+from harness import HOST, require
 from harness.resp import Connection, Error, encode
 from loads import Load
 
@@ -53,6 +53,7 @@ async def repeat(port: int, pipeline: bytes, done: list[int]) -> None:
                 received = await reader.read(1 << 20)
                 if not received:
                     raise ConnectionError("the server has closed a connection of the heavy client")
+                require(b"-ERR" not in received, "the heavy client is over a limit, so its load shows nothing")
                 tail = tail[-len(END) - 2:] + received[-len(END) - 2:]
             done[0] += 1
 

@@ -38,6 +38,13 @@ def small_sets(count: int) -> bytes:
     return b"".join(encode("SET", f"small{number}", "v") for number in range(count))
 
 
+def intersections() -> Load:
+    """Forty of them, in eight hash slots, because a transaction reads at most 8 MiB in each."""
+    pairs = [(f"{{{slot}}}a", f"{{{slot}}}b") for slot in range(8)]
+    return Load([transaction(b"".join(encode("SINTER", *pair) * 5 for pair in pairs))],
+                b"".join(collection("SADD", a) + collection("SADD", b, first=ELEMENTS - 100) for a, b in pairs))
+
+
 def patterns() -> Load:
     subscription = encode("PSUBSCRIBE", *(f"*:{number}:*" for number in range(10_000)))
     return Load([encode("PUBLISH", "c" * 60, "m") * 1000], silent=[subscription])
@@ -53,8 +60,7 @@ LOADS: dict[str, Callable[[], Load]] = {
     "none": lambda: Load([]),
     "set": lambda: Load([small_sets(10_000)] * 2),
     "multi-set": lambda: Load([transaction(small_sets(50_000))]),
-    "multi-sinter": lambda: Load([transaction(encode("SINTER", "{s}a", "{s}b") * 40)],
-                                 collection("SADD", "{s}a") + collection("SADD", "{s}b", first=ELEMENTS - 100)),
+    "multi-sinter": intersections,
     "hset": lambda: Load([encode("HSET", f"hash{number}", "000007", "w") * 100 for number in range(32)],
                          b"".join(collection("HSET", f"hash{number}", "v") for number in range(32))),
     "bitcount": lambda: Load([on_large_values("BITCOUNT")], large_values(32)),
