@@ -29,6 +29,13 @@ std::optional<std::string_view> checked_items(std::string_view value, ValueType 
   return value.ends_with(checksum_of(checked)) ? std::optional(checked.substr(kMarkBytes)) : std::nullopt;
 }
 
+Element first_element(std::string_view items, ValueType type) noexcept {
+  std::string_view rest = items;
+  const auto name = take_item(rest);
+  const auto value = type == ValueType::hash ? take_item(rest) : std::string_view();
+  return name && value ? Element{*name, *value, items.substr(0, items.size() - rest.size())} : Element();
+}
+
 std::optional<Collection> Collection::parse(std::string_view value) noexcept {
   const ValueType type = value.starts_with(kHashMark) ? ValueType::hash : ValueType::set;
   const std::optional<std::string_view> items = checked_items(value, type);

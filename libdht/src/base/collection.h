@@ -31,14 +31,7 @@ inline void append_item(std::string& out, std::string_view item) {
 /// Removes the first item from `bytes`. Returns nullopt if there is no complete one.
 inline std::optional<std::string_view> take_item(std::string_view& bytes) noexcept {
   std::uint64_t size = 0;
-  // Most items are short, and every use of a collection walks over all of them.
-  if (!bytes.empty() && static_cast<std::uint8_t>(bytes.front()) < 0x80) {
-    size = static_cast<std::uint8_t>(bytes.front());
-    bytes.remove_prefix(1);
-  } else if (!wire::take_varint(bytes, size)) {
-    return std::nullopt;
-  }
-  if (size > bytes.size()) return std::nullopt;
+  if (!wire::take_varint(bytes, size) || size > bytes.size()) return std::nullopt;
   const std::string_view item(bytes.data(), size);
   bytes.remove_prefix(size);
   return item;
@@ -54,14 +47,30 @@ struct Element {
 /// Returns the items of a value that has the mark of `type` and the right checksum. They may still be malformed.
 std::optional<std::string_view> checked_items(std::string_view value, ValueType type) noexcept;
 
+/// Returns the first element, whose `bytes` are empty if it is malformed.
+Element first_element(std::string_view items, ValueType type) noexcept;
+
+/// The same, and fast for short items: every use of a collection walks over all of them.
+[[gnu::always_inline]] inline Element front_of(std::string_view items, ValueType type) noexcept {
+  const std::size_t name_size = items.empty() ? 0 : static_cast<std::uint8_t>(items[0]);
+  if (name_size < 0x80 && name_size + 1 < items.size()) {
+    const char* const name = items.data() + 1;
+    if (type != ValueType::hash) return {{name, name_size}, {}, {items.data(), name_size + 1}};
+    const std::size_t value_size = static_cast<std::uint8_t>(name[name_size]);
+    if (const std::size_t size = name_size + value_size + 2; value_size < 0x80 && size <= items.size())
+      return {{name, name_size}, {name + name_size + 1, value_size}, {items.data(), size}};
+  }
+  const Element element = first_element(items, type);
+  return {element.name, element.value, element.bytes};
+}
+
 /// Calls `visit` with each Element. Returns false if the items are malformed.
-bool walk_items(std::string_view items, ValueType type, auto visit) {
+[[gnu::flatten]] bool walk_items(std::string_view items, ValueType type, auto visit) {
   while (!items.empty()) {
-    const char* const first = items.data();
-    const auto name = take_item(items);
-    const auto value = type == ValueType::hash ? take_item(items) : std::string_view();
-    if (!name || !value) return false;
-    visit(Element{*name, *value, {first, items.data()}});
+    const Element element = front_of(items, type);
+    if (element.bytes.empty()) return false;
+    items.remove_prefix(element.bytes.size());
+    visit(element);
   }
   return true;
 }
@@ -74,10 +83,8 @@ class Collection {
 
     const Element& operator*() const noexcept { return element_; }
     Iterator& operator++() noexcept {
-      const std::string_view from = rest_;
-      element_.name = take_item(rest_).value_or("");
-      if (type_ == ValueType::hash) element_.value = take_item(rest_).value_or("");
-      element_.bytes = from.substr(0, from.size() - rest_.size());
+      element_ = front_of(rest_, type_);
+      rest_.remove_prefix(element_.bytes.size());
       return *this;
     }
     bool operator==(std::default_sentinel_t /*end*/) const noexcept { return element_.bytes.empty(); }

@@ -80,17 +80,22 @@ CollectionEditor::CollectionEditor(std::optional<std::string_view> value, std::s
   if (!value) return;
   const std::optional<std::string_view> items = checked_items(*value, type_);
   has_right_type_ = items && walk_items(*items, type_, [this](const Element& element) {
-                      const std::optional<std::size_t> number = index_.find(element.name);
-                      if (!number) return;
-                      originals_.push_back({element.bytes, *number});
-                      // A program may have stored a name twice. The first one counts, and a change drops the others.
-                      Slot& slot = slots_[*number];
-                      if (!slot.value) slot = {.value = element.value, .rank = originals_.size()};
-                      slot.bytes += element.bytes.size();
+                      if (index_.may_contain(element.name)) note_original(element);
                     });
   items_ = items.value_or("");
   item_bytes_ = items_.size();
   last_rank_ = originals_.size();
+}
+
+/// Is not inlined, so that the walk over all other elements stays in registers.
+[[gnu::noinline]] void CollectionEditor::note_original(Element element) {
+  const std::optional<std::size_t> number = index_.find(element.name);
+  if (!number) return;
+  originals_.push_back({element.bytes, *number});
+  // A program may have stored a name twice. The first one counts, and a change drops the others.
+  Slot& slot = slots_[*number];
+  if (!slot.value) slot = {.value = element.value, .rank = originals_.size()};
+  slot.bytes += element.bytes.size();
 }
 
 EditResult CollectionEditor::apply(std::string_view edit, std::size_t max_value_bytes) {

@@ -50,6 +50,7 @@ class CollectionEditor {
     std::size_t slot = 0;
   };
 
+  void note_original(Element element);
   EditResult carry_out(Edit::Kind kind, std::span<const Element> named);
   EditResult add_to_field(Edit::Kind kind, const Element& field);
   EditResult find(std::span<const Element> named) const;

@@ -6,8 +6,10 @@
 
 #include <algorithm>
 #include <bit>
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 #include <random>
 #include <string_view>
@@ -21,13 +23,13 @@ namespace dht::base {
 class NameIndex {
  public:
   /// At most `capacity` names may be added.
-  explicit NameIndex(std::size_t capacity)
-      : cells_(capacity <= 1 ? 0 : std::bit_ceil(capacity * (capacity <= kFewNames ? 16 : 2))) {
+  explicit NameIndex(std::size_t capacity) : cells_(capacity <= 1 ? 0 : std::bit_ceil(2 * capacity)) {
     names_.reserve(capacity);
   }
 
   /// Returns the number of the name, which may have been added before.
   std::size_t add(std::string_view name) {
+    filter_[filter_bit_of(name)] = true;
     if (cells_.empty()) {
       if (names_.empty()) names_.push_back(name);
       DHT_ASSERT(names_.front() == name);
@@ -43,13 +45,12 @@ class NameIndex {
     return cell.count - 1;
   }
 
+  /// Far cheaper than `find`, and rarely true for another name while there are few names.
+  [[gnu::always_inline]] bool may_contain(std::string_view name) const noexcept { return filter_[filter_bit_of(name)]; }
+
   std::optional<std::size_t> find(std::string_view name) const noexcept {
-    if (cells_.empty()) {
-      // The names of a collection often differ only at their ends.
-      const bool may_match = !names_.empty() && names_.front().size() == name.size() &&
-                             (name.empty() || names_.front().back() == name.back());
-      return may_match && names_.front() == name ? std::optional<std::size_t>(0) : std::nullopt;
-    }
+    if (!may_contain(name)) return std::nullopt;
+    if (cells_.empty()) return names_.front() == name ? std::optional<std::size_t>(0) : std::nullopt;
     const Cell& cell = cells_[place_of(name, hash_(name))];
     return cell.count == 0 ? std::nullopt : std::optional<std::size_t>(cell.count - 1);
   }
@@ -57,8 +58,7 @@ class NameIndex {
   const std::vector<std::string_view>& names() const noexcept { return names_; }
 
  private:
-  /// Their table is sparse, because most searches in it are for other names, and should end at once.
-  static constexpr std::size_t kFewNames = 256;
+  static constexpr unsigned kFilterBitsLog2 = 12;
 
   struct Cell {
     std::uint32_t tag = 0;
@@ -72,6 +72,16 @@ class NameIndex {
     }();
     return kHash;
   }
+  /// Takes the ends of the name, where the names of a collection usually differ.
+  [[gnu::always_inline]] static std::size_t filter_bit_of(std::string_view name) noexcept {
+    std::uint32_t first = name.empty() ? 0 : static_cast<std::uint8_t>(name.front());
+    std::uint32_t last = name.empty() ? 0 : static_cast<std::uint8_t>(name.back());
+    if (name.size() >= sizeof last) {
+      std::memcpy(&first, name.data(), sizeof first);
+      std::memcpy(&last, name.data() + name.size() - sizeof last, sizeof last);
+    }
+    return ((std::uint64_t{first} << 32U | last) * 0x9E3779B97F4A7C15U) >> (64 - kFilterBitsLog2);
+  }
   static std::uint32_t tag_of(std::uint64_t hash) noexcept { return static_cast<std::uint32_t>(hash >> 32U); }
 
   /// The cell that has the name, or else the free cell for it.
@@ -84,6 +94,7 @@ class NameIndex {
   }
 
   SeededHash hash_ = process_hash();
+  std::bitset<std::size_t{1} << kFilterBitsLog2> filter_;
   std::vector<Cell> cells_;  ///< empty for a single name
   std::vector<std::string_view> names_;
 };
