@@ -43,7 +43,7 @@ struct RandomPick {
       all.empty() ? out.null() : out.bulk(all[random() % all.size()].name);
       return;
     }
-    if (*count < 0 && !all.empty()) return write_with_repeats(out, all, random);
+    if (*count < 0 && !all.empty()) return write_with_repeats(out, all, random());
     std::vector<Element> picked;
     if (*count > 0) std::ranges::sample(all, std::back_inserter(picked), *count, random);
     write_head(out, picked.size());
@@ -51,12 +51,25 @@ struct RandomPick {
       write(out, element);
   }
 
-  /// Draws the same elements twice, because the reply must be measured without memory for each element.
-  void write_with_repeats(ReplyWriter& out, const std::vector<Element>& all, std::minstd_rand random) const {
-    std::minstd_rand trial = random;
+  /// Draws the same elements twice, because the reply must be measured without memory for each draw.
+  void write_with_repeats(ReplyWriter& out, const std::vector<Element>& all, std::uint64_t state) const {
+    // Knuth's generator of MMIX, and a multiplication instead of a remainder: a reply may have a million draws.
+    const auto draw = [count = all.size()](std::uint64_t& from) {
+      from = from * 6364136223846793005U + 1442695040888963407U;
+      return (from >> 32U) * count >> 32U;
+    };
+    std::string text;
+    std::vector<std::size_t> starts{0};
+    ReplyWriter encoder(text, out.is_resp3() ? RespVersion::three : RespVersion::two);
+    const bool repeats_often = *count < -2 * std::ssize(all);
+    for (std::size_t i = 0; repeats_often && i < all.size(); ++i) {
+      write(encoder, all[i]);
+      starts.push_back(text.size());
+    }
+    std::uint64_t trial = state;
     std::size_t bytes = 0;
     for (std::int64_t left = *count; left < 0 && bytes <= max_reply_bytes; ++left) {
-      const Element& element = all[trial() % all.size()];
+      const Element& element = all[draw(trial)];
       bytes += kPickOverheadBytes + element.name.size() + (with_values ? element.value.size() : 0);
     }
     if (bytes > max_reply_bytes) {
@@ -64,8 +77,10 @@ struct RandomPick {
       return;
     }
     write_head(out, static_cast<std::size_t>(-*count));
-    for (std::int64_t left = *count; left < 0; ++left)
-      write(out, all[random() % all.size()]);
+    for (std::int64_t left = *count; left < 0; ++left) {
+      const std::size_t i = draw(state);
+      repeats_often ? void(out.raw({&text[starts[i]], starts[i + 1] - starts[i]})) : write(out, all[i]);
+    }
   }
 
   void write_head(ReplyWriter& out, std::size_t elements) const {

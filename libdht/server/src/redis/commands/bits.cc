@@ -97,26 +97,42 @@ bool begins_word(std::int64_t bit, std::int64_t end) noexcept {
   return bit % kBitsOfByte == 0 && end - bit >= kBitsOfWord;
 }
 
-std::uint64_t word_at(std::string_view value, std::int64_t bit) noexcept {
+std::uint64_t word_at(std::string_view value, std::size_t byte) noexcept {
   std::uint64_t word = 0;
-  std::memcpy(&word, &value[byte_of(bit)], sizeof word);
+  std::memcpy(&word, &value[byte], sizeof word);
   return word;
 }
 
-/// Adds in parallel within the word, since the processor may lack an instruction. Source: Warren, Hacker's Delight,
-/// 5-1.
-std::int64_t count_bits_in(std::uint64_t word) noexcept {
-  word -= (word >> 1U) & 0x5555555555555555U;
-  word = (word & 0x3333333333333333U) + ((word >> 2U) & 0x3333333333333333U);
-  return static_cast<std::int64_t>((((word + (word >> 4U)) & 0x0F0F0F0F0F0F0F0FU) * 0x0101010101010101U) >> 56U);
+/// `words` has a whole number of words.
+[[gnu::always_inline]] inline std::int64_t count_bits_in(std::string_view words) noexcept {
+  std::int64_t count = 0;
+#pragma GCC unroll 8
+  for (std::size_t at = 0; at < words.size(); at += sizeof(std::uint64_t))
+    count += std::popcount(word_at(words, at));
+  return count;
+}
+
+#if defined(__x86_64__)
+/// The baseline of x86-64 lacks the instruction.
+[[gnu::target("popcnt")]] std::int64_t count_bits_by_instruction(std::string_view words) noexcept {
+  return count_bits_in(words);
+}
+#endif
+
+std::int64_t count_bits_of_words(std::string_view words) noexcept {
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("popcnt")) return count_bits_by_instruction(words);
+#endif
+  return count_bits_in(words);
 }
 
 std::int64_t count_bits(std::string_view value, const BitRange& range) noexcept {
   if (range.start < 0 && range.end.value_or(-1) < range.start) return 0;
   std::int64_t count = 0;
   for (auto [bit, end] = range.bits_in(value); bit < end; bit = next_byte_boundary(bit)) {
-    for (; begins_word(bit, end); bit += kBitsOfWord)
-      count += count_bits_in(word_at(value, bit));
+    const std::int64_t bits_of_words = begins_word(bit, end) ? (end - bit) / kBitsOfWord * kBitsOfWord : 0;
+    count += count_bits_of_words(value.substr(byte_of(bit), byte_of(bits_of_words)));
+    bit += bits_of_words;
     if (bit < end) count += std::popcount(bits_between(static_cast<unsigned char>(value[byte_of(bit)]), bit, end));
   }
   return count;
@@ -126,7 +142,7 @@ std::int64_t count_bits(std::string_view value, const BitRange& range) noexcept 
 std::int64_t find_bit(std::string_view value, const BitRange& range, bool is_set) noexcept {
   const auto [first, end] = range.bits_in(value);
   for (std::int64_t bit = first; bit < end; bit = next_byte_boundary(bit)) {
-    while (begins_word(bit, end - 1) && word_at(value, bit) == (is_set ? 0 : UINT64_MAX))
+    while (begins_word(bit, end - 1) && word_at(value, byte_of(bit)) == (is_set ? 0 : UINT64_MAX))
       bit += kBitsOfWord;
     const unsigned byte = static_cast<unsigned char>(value[byte_of(bit)]);
     const auto found = static_cast<std::uint8_t>(bits_between(is_set ? byte : ~byte, bit, end));
