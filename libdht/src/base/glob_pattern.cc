@@ -44,11 +44,6 @@ ByteSet take_set(std::string_view& pattern) noexcept {
   return is_negated ? ~bytes : bytes;
 }
 
-ByteSet take_element(std::string_view& pattern) {
-  if (take_if(pattern, '?')) return ~ByteSet();
-  return take_if(pattern, '[') ? take_set(pattern) : ByteSet().set(take_literal(pattern));
-}
-
 }  // namespace
 
 GlobPattern::GlobPattern(std::string_view pattern) {
@@ -68,12 +63,31 @@ GlobPattern::GlobPattern(std::string_view pattern) {
       continue;
     }
     if (elements_ == kMostElements) throw std::invalid_argument(kPatternTooLong);
-    const ByteSet bytes = take_element(pattern);
-    advancing_.resize(bytes.size());
-    for (std::size_t byte = 0; byte < bytes.size(); ++byte)
-      advancing_[byte][elements_] = bytes[byte];
-    ++elements_;
+    add_element(pattern);
   }
+}
+
+void GlobPattern::add_element(std::string_view& pattern) {
+  if (take_if(pattern, '?')) {
+    for (States& states : advancing_)
+      states[elements_] = true;
+  } else if (take_if(pattern, '[')) {
+    const ByteSet bytes = take_set(pattern);
+    for (std::size_t byte = 0; byte < bytes.size(); ++byte) {
+      if (bytes[byte]) advance_on(static_cast<unsigned char>(byte));
+    }
+  } else {
+    advance_on(take_literal(pattern));
+  }
+  ++elements_;
+}
+
+void GlobPattern::advance_on(unsigned char byte) {
+  if (places_[byte] == 0) {
+    places_[byte] = static_cast<std::uint16_t>(advancing_.size());
+    advancing_.push_back(advancing_.front());
+  }
+  advancing_[places_[byte]][elements_] = true;
 }
 
 bool GlobPattern::matches(std::string_view text) const noexcept {
@@ -82,7 +96,7 @@ bool GlobPattern::matches(std::string_view text) const noexcept {
   if (elements_ == 0) return text.empty() || staying_[0];
   States states = 1;
   for (const char byte : text)
-    states = ((states & advancing_[static_cast<unsigned char>(byte)]) << 1) | (states & staying_);
+    states = ((states & advancing_[places_[static_cast<unsigned char>(byte)]]) << 1) | (states & staying_);
   return states[elements_];
 }
 

@@ -6,8 +6,10 @@
 // Thread rule: immutable, usable from any thread.
 #pragma once
 
+#include <array>
 #include <bitset>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,11 +34,17 @@ class GlobPattern {
   /// Bit i: the first i elements have matched.
   using States = std::bitset<kMostElements + 1>;
 
+  /// Takes the next element from `pattern`.
+  void add_element(std::string_view& pattern);
+  void advance_on(unsigned char byte);
+
   std::string prefix_;
   std::vector<std::string> literals_;
   std::size_t elements_ = 0;
-  std::vector<States> advancing_;  ///< for each byte, the states whose next element matches this byte
-  States staying_;                 ///< the states at a `*`
+  /// For each byte, its place in `advancing_`. The bytes that the pattern does not name share the first one.
+  std::array<std::uint16_t, 256> places_{};
+  std::vector<States> advancing_ = {States()};  ///< the states whose next element matches the byte
+  States staying_;                              ///< the states at a `*`
 };
 
 }  // namespace dht::base

@@ -22,7 +22,7 @@ struct Topic {
   std::string name{};
 
   auto operator<=>(const Topic&) const = default;
-  /// About what a subscription to it costs. A compiled pattern has a table for all bytes.
+  /// About what a subscription to it costs. A compiled pattern may have a table for all bytes.
   std::size_t memory_bytes() const noexcept { return 3 * name.size() + (kind == TopicKind::pattern ? 9000 : 300); }
 };
 

@@ -397,7 +397,7 @@ bool Connection::has_client_read() {
 }
 
 void Connection::sweep() {
-  if (close_if_abusive()) return;
+  if (!open_ || close_if_abusive()) return;
   // A connection that takes no input does not see the end of its input.
   if (session_->has_waiting_read() && !session_->wants_input() && socket_.has_client_closed())
     session_->end_waiting_reads();

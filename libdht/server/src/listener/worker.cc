@@ -302,9 +302,18 @@ void Worker::schedule_sweep() {
   sweep_timer_.expires_after(service_.options.timeouts.sweep_period());
   sweep_timer_.async_wait([this](std::error_code stopped) {
     if (stopped) return;
-    for_each_connection(&Connection::sweep);
-    schedule_sweep();
+    unswept_.assign(connections_.rbegin(), connections_.rend());
+    sweep();
   });
+}
+
+/// Takes several steps, because it may close many connections that hold much memory.
+void Worker::sweep() {
+  for (dht::base::TimeSlice slice; !unswept_.empty(); unswept_.pop_back()) {
+    if (slice.is_over()) return asio::post(loop_, [this] { sweep(); });
+    if (const auto connection = unswept_.back().lock(); connection) connection->sweep();
+  }
+  schedule_sweep();
 }
 
 void Worker::for_each_connection(void (Connection::*action)()) {

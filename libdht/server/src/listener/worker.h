@@ -168,6 +168,7 @@ class Worker {
   bool close_oldest_unauthenticated();
   void ask_other_workers();
   void schedule_sweep();
+  void sweep();
   void log(dht::base::LogBudget& budget, dht::LogLevel level, std::string line) const;
 
   asio::io_context& loop_;
@@ -178,6 +179,7 @@ class Worker {
   /// The longest idle connections are at the end. Only sweeps update this order, so it is not exact.
   std::list<std::shared_ptr<Connection>> connections_;
   std::list<std::shared_ptr<Connection>>::iterator next_visited_;  ///< where `for_each_connection` continues
+  std::vector<std::weak_ptr<Connection>> unswept_;                 ///< the rest of the present sweep
   /// The connections that wait for their turn. The costs are nanoseconds.
   dht::base::FairQueue<std::shared_ptr<Connection>> waiting_{std::chrono::nanoseconds(TurnAccount::kLightTurn).count()};
   std::deque<std::shared_ptr<Connection>> handshakes_;  ///< the same before and during a TLS handshake

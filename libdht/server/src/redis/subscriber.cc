@@ -10,6 +10,15 @@
 namespace dhtd::redis {
 namespace {
 
+constexpr std::size_t kTopicsInSlice = 128;
+
+std::deque<Topic> topics_in(TopicKind kind, Arguments names) {
+  std::deque<Topic> topics;
+  for (const std::string_view name : names)
+    topics.push_back({kind, std::string(name)});
+  return topics;
+}
+
 void write_message(const dht::pubsub::Delivery& delivery, ReplyQueue& replies, RespVersion version) {
   const dht::pubsub::Message& message = *delivery.message;
   ReplyWriter out(replies.output().text(), version);
@@ -38,71 +47,105 @@ void Subscriber::subscribe(std::string_view command, TopicKind kind, Arguments n
       if (const auto host = weak.lock()) host->resume_later();
     });
   }
-  pending_.emplace(PendingReply{.replier = std::move(replier), .earlier_messages = inbox_->size()});
-  std::vector<Topic> added;
-  for (const std::string_view name : names) {
-    if (const auto [topic, is_new] = topics_.insert({kind, std::string(name)}); is_new) {
-      added.push_back(*topic);
-      topic_bytes_ += topic->memory_bytes();
-      if (kind == TopicKind::shard_channel) ++shard_channels_;
-    }
-    write_confirmation(command, kind, name);
-  }
-  broker->subscribe(inbox_, added, kDeadline,
-                    [this, host = host_.shared_from_this(), added](std::error_code error) mutable {
-                      host->post([this, error, added = std::move(added)] { confirm(error, added); });
-                    });
+  pending_.emplace(PendingReply{std::move(replier), command, topics_in(kind, names)}).earlier_messages = inbox_->size();
+  add_slice();
 }
 
-void Subscriber::confirm(std::error_code error, const std::vector<Topic>& added) {
+void Subscriber::add_slice() {
   if (!pending_) return;
-  pending_->is_confirmed = true;
-  if (!error) return;
-  pending_->bytes = error_reply(message_error_text(error));
-  for (const Topic& topic : added)
-    forget(topic);
-  remove(added);
+  std::vector<Topic> added;
+  for (std::size_t left = kTopicsInSlice; left > 0 && !pending_->due.empty(); --left, pending_->due.pop_front()) {
+    const Topic& topic = pending_->due.front();
+    if (topics_.insert(topic).second) {
+      added.push_back(pending_->added.emplace_back(topic));
+      topic_bytes_ += topic.memory_bytes();
+      if (topic.kind == TopicKind::shard_channel) ++shard_channels_;
+    }
+    write_confirmation(topic.kind, topic.name);
+  }
+  broker_->subscribe(inbox_, added, kDeadline, [this, host = host_.shared_from_this()](std::error_code error) {
+    host->post([this, error] { confirm_slice(error); });
+  });
+}
+
+void Subscriber::confirm_slice(std::error_code error) {
+  if (!pending_) return;
+  if (error) {
+    pending_->error = error;
+    pending_->due = std::move(pending_->added);
+    return remove_slice();
+  }
+  pending_->is_confirmed = pending_->due.empty();
+  if (!pending_->is_confirmed) add_slice();
 }
 
 void Subscriber::unsubscribe(std::string_view command, TopicKind kind, Arguments names, Replier replier) {
-  pending_.emplace(PendingReply{.replier = std::move(replier), .is_confirmed = true});
-  std::vector<Topic> removed;
-  for (const std::string_view name : names)
-    removed.push_back({kind, std::string(name)});
+  pending_.emplace(PendingReply{std::move(replier), command, topics_in(kind, names)});
   for (auto at = topics_.lower_bound({kind}); names.empty() && at != topics_.end() && at->kind == kind; ++at)
-    removed.push_back(*at);
-  for (const Topic& topic : removed) {
-    forget(topic);
-    write_confirmation(command, kind, topic.name);
+    pending_->due.push_back(*at);
+  if (pending_->due.empty()) write_confirmation(kind, std::nullopt);
+  remove_slice();
+}
+
+void Subscriber::remove_slice() {
+  if (!pending_) return;
+  std::vector<Topic> removed;
+  for (; removed.size() < kTopicsInSlice && !pending_->due.empty(); pending_->due.pop_front()) {
+    const Topic& topic = removed.emplace_back(std::move(pending_->due.front()));
+    if (topics_.erase(topic) != 0) {
+      topic_bytes_ -= topic.memory_bytes();
+      if (topic.kind == TopicKind::shard_channel) --shard_channels_;
+    }
+    write_confirmation(topic.kind, topic.name);
   }
-  if (removed.empty()) write_confirmation(command, kind, std::nullopt);
-  remove(removed);
-  if (inbox_) pending_->earlier_messages = inbox_->size();
+  if (inbox_) broker_->unsubscribe(*inbox_, removed);
+  if (!pending_->due.empty()) return host_.post([this] { remove_slice(); });
+  if (pending_->error) pending_->bytes = error_reply(message_error_text(pending_->error));
+  if (inbox_ && !pending_->error) pending_->earlier_messages = inbox_->size();
+  pending_->is_confirmed = true;
   host_.resume_later();
 }
 
 void Subscriber::clear() {
-  remove({topics_.begin(), topics_.end()});
-  topics_.clear();
+  if (inbox_) {
+    ended_.push_back({broker_, std::move(inbox_), std::exchange(topics_, {})});
+    remove_ended_slice();
+    remove_ended_later();
+  }
   shard_channels_ = topic_bytes_ = 0;
-  inbox_.reset();
   pending_.reset();
 }
 
-void Subscriber::remove(const std::vector<Topic>& topics) {
-  if (inbox_) broker_->unsubscribe(*inbox_, topics);
+Subscriber::~Subscriber() {
+  if (inbox_) ended_.push_back({broker_, inbox_, std::move(topics_)});
+  while (!ended_.empty())
+    remove_ended_slice();
 }
 
-void Subscriber::forget(const Topic& topic) {
-  if (topics_.erase(topic) == 0) return;
-  topic_bytes_ -= topic.memory_bytes();
-  if (topic.kind == TopicKind::shard_channel) --shard_channels_;
+void Subscriber::remove_ended_slice() {
+  if (ended_.empty()) return;
+  Ended& ended = ended_.back();
+  std::vector<Topic> removed;
+  while (removed.size() < kTopicsInSlice && !ended.topics.empty())
+    removed.push_back(std::move(ended.topics.extract(ended.topics.begin()).value()));
+  ended.broker->unsubscribe(*ended.inbox, removed);
+  if (ended.topics.empty()) ended_.pop_back();
 }
 
-void Subscriber::write_confirmation(std::string_view command, TopicKind kind, std::optional<std::string_view> name) {
+void Subscriber::remove_ended_later() {
+  if (ended_.empty()) return;
+  dht::pubsub::Effects effects;
+  ended_.back().inbox->close(dht::Errc::cancelled, effects);
+  host_.post([this] {
+    remove_ended_slice();
+    remove_ended_later();
+  });
+}
+
+void Subscriber::write_confirmation(TopicKind kind, std::optional<std::string_view> name) {
   if (!pending_) return;
   ReplyWriter out(pending_->bytes, pending_->replier.version());
-  out.push(3).bulk(command);
+  out.push(3).bulk(pending_->command);
   name ? out.bulk(*name) : out.null();
   out.integer(kind == TopicKind::shard_channel ? shard_channels_ : topics_.size() - shard_channels_);
 }

@@ -2,13 +2,14 @@
 //
 // A message must not precede the confirmation of its topic, or follow the reply that ends the subscription. So the
 // reply to such a command waits for the messages that have arrived before, and later messages wait for the reply. These
-// commands run alone.
+// commands run alone, and take several turns if they have many topics.
 //
 // Thread rule: used from the connection's thread.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <set>
@@ -29,11 +30,11 @@ class Subscriber {
  public:
   /// `host` must own this object.
   explicit Subscriber(listener::SessionHost& host) noexcept : host_(host) {}
-  ~Subscriber() { clear(); }
+  ~Subscriber();
   Subscriber(const Subscriber&) = delete;
   Subscriber& operator=(const Subscriber&) = delete;
 
-  /// `command` is the first word of each confirmation.
+  /// `command` is the first word of each confirmation, and must outlive this object.
   void subscribe(std::string_view command, TopicKind kind, Arguments names, std::shared_ptr<dht::pubsub::Broker> broker,
                  Replier replier);
   /// No names mean all topics of this kind.
@@ -50,15 +51,28 @@ class Subscriber {
  private:
   struct PendingReply {
     Replier replier;
+    std::string_view command;
+    std::deque<Topic> due{};    ///< the topics that the command has not dealt with
+    std::deque<Topic> added{};  ///< to take back after an error
+    std::error_code error{};
     std::string bytes{};
     std::size_t earlier_messages = 0;
     bool is_confirmed = false;
   };
 
-  void confirm(std::error_code error, const std::vector<Topic>& added);
-  void remove(const std::vector<Topic>& topics);
-  void forget(const Topic& topic);
-  void write_confirmation(std::string_view command, TopicKind kind, std::optional<std::string_view> name);
+  /// Subscriptions that have ended, but that the broker still knows.
+  struct Ended {
+    std::shared_ptr<dht::pubsub::Broker> broker;
+    std::shared_ptr<dht::pubsub::Inbox> inbox;
+    std::set<Topic> topics;
+  };
+
+  void add_slice();
+  void confirm_slice(std::error_code error);
+  void remove_slice();
+  void remove_ended_slice();
+  void remove_ended_later();
+  void write_confirmation(TopicKind kind, std::optional<std::string_view> name);
   void end_pending_reply();
 
   listener::SessionHost& host_;
@@ -68,6 +82,7 @@ class Subscriber {
   std::size_t shard_channels_ = 0;
   std::size_t topic_bytes_ = 0;
   std::optional<PendingReply> pending_;
+  std::vector<Ended> ended_;
 };
 
 }  // namespace dhtd::redis
