@@ -35,26 +35,49 @@ builds_tests = is_wanted[get_option('tests')]
 
 threads_dep = dependency('threads')
 fmt_dep = dependency('fmt', version: '>=9')
-
-# Debian 12's Asio has no .pc file, so the header decides; the wrap serves systems without it.
-asio_dep = dependency('asio', required: false, allow_fallback: false)
-if not asio_dep.found()
-  if cpp.has_header('asio.hpp', args: '-DASIO_STANDALONE', dependencies: threads_dep)
-    asio_dep = declare_dependency(dependencies: threads_dep)
-  else
-    asio_dep = dependency('asio', fallback: ['asio', 'asio_dep'])
+# The installed libraries name this fmt by its file, because a program may bring another version.
+fmt_file = ''
+if fmt_dep.type_name() == 'pkgconfig'
+  fmt_libdir = fmt_dep.get_variable('libdir')
+  foreach suffix : ['a', 'so']
+    if import('fs').exists(fmt_libdir / 'libfmt.' + suffix)
+      fmt_file = fmt_libdir / 'libfmt.' + suffix
+    endif
+  endforeach
+  if fmt_file != ''
+    fmt_dep = declare_dependency(include_directories: fmt_dep.get_variable('includedir'),
+                                 dependencies: cpp.find_library('fmt', dirs: fmt_libdir))
   endif
 endif
-asio_args = ['-DASIO_STANDALONE', '-DASIO_NO_DEPRECATED']
-if cpp.get_id() == 'clang'
-  asio_args += '-DASIO_HAS_CO_AWAIT'  # dht/asio.h says why
+
+# Debian 12's Asio has no .pc file, so the header decides; the wrap serves systems without it.
+found_asio_dep = dependency('asio', required: false, allow_fallback: false)
+if not found_asio_dep.found()
+  found_asio_dep = cpp.has_header('asio.hpp') ? threads_dep : dependency('asio', fallback: ['asio', 'asio_dep'])
 endif
+asio_version = 0
+if found_asio_dep.type_name() == 'internal'
+  parts = found_asio_dep.version().split('.')
+  asio_version = 100000 * parts[0].to_int() + 100 * parts[1].to_int() + parts[2].to_int()
+else
+  asio_version = cpp.get_define('ASIO_VERSION', prefix: '#include <asio/version.hpp>', dependencies: found_asio_dep).to_int()
+endif
+# dht/asio.h says why. It is the only macro of Asio that a program gets from us, and later versions define it anyway.
+coroutine_args = asio_version < 102400 ? ['-DASIO_HAS_CO_AWAIT'] : []
+program_asio_dep = declare_dependency(compile_args: cpp.get_id() == 'clang' ? coroutine_args : [],
+                                      dependencies: [found_asio_dep, threads_dep])
+# Asio consists of inline functions, and the linker keeps one of each name. So the library's Asio has a name of its own,
+# as have the classes of dht/asio.h on it.
+asio_args = ['-DASIO_NO_DEPRECATED']
+if get_option('private_asio')
+  asio_args += ['-Dasio=dht_asio', '-DAsioScheduler=OwnAsioScheduler', '-DTcpTransport=OwnTcpTransport',
+                '-DTcpTransportOptions=OwnTcpTransportOptions']
+endif
+asio_dep = declare_dependency(compile_args: asio_args, dependencies: program_asio_dep)
 if get_option('b_sanitize').contains('thread')
   # The thread sanitizer does not know fences; Asio has another way.
-  asio_args += '-DASIO_DISABLE_FENCED_BLOCK'
+  add_project_arguments('-DASIO_DISABLE_FENCED_BLOCK', language: 'cpp')
 endif
-asio_dep = declare_dependency(compile_args: asio_args,
-                              dependencies: [asio_dep, threads_dep])
 
 # Debian's doctest has no .pc file, and Meson reads its CMake files only if CMake is installed. So the header decides.
 if builds_tests
@@ -72,6 +95,9 @@ in_units = get_option('unity') == 'off' ? ['unity=on', 'unity_size=8'] : []
 lightly_optimized = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
 # For code that a sanitized test runs only briefly, such as a command line.
 rarely_run = get_option('b_sanitize') == 'none' ? lightly_optimized : ['optimization=0']
+
+# For code that parses input. The fuzz targets link the same objects as the tests.
+fuzzed = get_option('fuzz') ? ['-fsanitize=fuzzer-no-link'] : []
 
 subdir('libdht')
 if builds_apps

@@ -144,6 +144,12 @@ void lock(dht::Table& table) {
   check(!table.get("lock:report") && lock && lock->is_held(), "the first lock is released, and the second is held");
 }
 
+void guarded_write(dht::Table& table) {
+  const dht::Lock lock{table, "{report}lock"};
+  table.transact({lock.guard(), dht::TransactionStep::put("{report}text", "done")});
+  check(table.get("{report}text").has_value(), "the holder has written");
+}
+
 void transact(dht::Table& table) {
   using Step = dht::TransactionStep;
   const std::optional<dht::TransactionResult> result = table.try_transact({
@@ -324,8 +330,9 @@ void serve_from_disk() {
 
 int main() try {
   dht::Node node{{.listen = "localhost:0"}};
-  for (const auto section : {put_get_erase, handle_errors, update, typed_values, share_by_prefix, expire, count, lock,
-                             transact, list, wait_for_change, mirror, watch, hashes_and_sets, publish_and_subscribe}) {
+  for (const auto section :
+       {put_get_erase, handle_errors, update, typed_values, share_by_prefix, expire, count, lock, guarded_write,
+        transact, list, wait_for_change, mirror, watch, hashes_and_sets, publish_and_subscribe}) {
     section(node);
   }
   use_a_cluster();

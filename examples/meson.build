@@ -10,8 +10,10 @@ foreach name : examples
        suite: 'examples', timeout: 60)
 endforeach
 
-# This program needs a cluster. tests/tool has its test.
-client_example_exe = executable('example_client', 'client.cc', dependencies: dht_dep,
+# These programs need a cluster. tests/tool has their tests.
+coroutine_service_exe = executable('example_coroutine_service', 'coroutine_service.cc', dependencies: dht_client_dep,
+                                   override_options: 'optimization=0')
+client_example_exe = executable('example_client', 'client.cc', dependencies: dht_client_dep,
                                 override_options: 'optimization=0')
 
 if dht_server_dep.found()
@@ -32,7 +34,7 @@ endif
 # Classes to copy from, each in a header, with tests that show how to test such a class.
 if builds_tests
   foreach name : ['session_store', 'rate_limiter', 'leader_election', 'job_queue', 'live_config', 'service_registry',
-                  'manual_testing']
+                  'coroutine_service', 'manual_testing']
     test(name, executable('example_' + name + '_test', name + '_test.cc',
                           dependencies: [dht_testing_dep, doctest_header_dep], override_options: ['optimization=0']),
          suite: 'examples', timeout: 60)

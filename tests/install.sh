@@ -18,7 +18,7 @@ esac
 
 packages_to_build="g++ meson ninja-build pkg-config libasio-dev libfmt-dev libspdlog-dev $llhttp_package libcli11-dev nlohmann-json3-dev libjemalloc-dev librocksdb-dev libgnutls28-dev libcurl4-gnutls-dev libsimdjson-dev"
 packages_to_test='doctest-dev libbenchmark-dev libhiredis-dev curl git iproute2 python3'
-packages_for_clang='clang libclang-rt-dev llvm'
+packages_for_clang='clang libclang-rt-dev lld llvm'
 packages_for_docs='curl doxygen python3 redis-tools'
 packages_to_lint='clang-format clang-tidy mypy shellcheck'
 packages_to_load='wrk redis-server redis-tools'
@@ -29,7 +29,7 @@ packages_for_security='curl iproute2 openssl python3 redis-tools'
 packages_for_ui='chromium fonts-inter'
 packages_to_break='gcc iproute2 libc6-dev nftables python3'
 packages_to_package='build-essential debhelper curl redis-tools wrk'
-packages_to_consume='cmake git'
+packages_to_consume='cmake git locales'
 packages_to_boot='iproute2 mmdebstrap systemd-container'
 packages_to_bootstrap='debian-archive-keyring iproute2 mmdebstrap'
 packages_to_compare='libhiredis-dev wrk nginx-light redis-server redis-tools etcd-server gnuplot-nox'

@@ -1,7 +1,8 @@
 # Tests take longer to compile than to run. So they have little optimization, and assertions that compile to few
 # instructions.
 doctest_args = ['-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS', '-O1']
-doctest_dep = declare_dependency(dependencies: doctest_header_dep, compile_args: doctest_args)
+# They use the library's inner classes, and so its Asio. The examples and tests/consumer use the program's.
+doctest_dep = declare_dependency(dependencies: [doctest_header_dep, asio_dep], compile_args: doctest_args)
 doctest_main = static_library('doctest_main', 'doctest_main.cc', dependencies: doctest_dep, cpp_args: '-O0')
 doctest_main_dep = declare_dependency(link_with: doctest_main, dependencies: doctest_dep)
 
@@ -46,6 +47,7 @@ if get_option('all_checks')
   system_python = find_program('/usr/bin/python3', 'python3')
   subdir('sim/planted')
   subdir('chaos')
+  subdir('consumer/host')
   subdir('deploy')
   subdir('lint')
   subdir('package')

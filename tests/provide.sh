@@ -32,6 +32,16 @@ provide_ruff() {
   echo "Using $(ruff --version). CI uses $ruff_version, whose findings may differ."
 }
 
+# For tests/consumer/host. Debian's versions are those of the build.
+provide_newest_libraries() {
+  [ ! -f "$root/build/newest/include/asio.hpp" ] || return 0
+  command -v micromamba >/dev/null || return 0  # the test is then skipped
+  echo "Installing with micromamba into $root/build/newest: asio fmt"
+  rm -rf "$root/build/newest"
+  micromamba create --quiet --yes --prefix "$root/build/newest" --override-channels --channel conda-forge --no-deps \
+    asio fmt </dev/null
+}
+
 [ "$(id -u)" -eq 0 ] || packages_to_boot='' packages_to_bootstrap=''
 packages="$packages_to_build $packages_to_test"
 for step in "$@"; do
@@ -60,6 +70,7 @@ for step in "$@"; do
   case $step in
     deploy) unpack_packages "$root/build/unpacked" $packages_to_monitor ;;
     lint) install_npm_packages tests/lint build/lint && provide_ruff ;;
+    package) provide_newest_libraries ;;
     redis) install_npm_packages tests/redis/clients build/redis ;;
     ui) install_npm_packages tests/ui build/ui ;;
   esac || failed=1

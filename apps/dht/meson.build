@@ -21,7 +21,8 @@ dht_import_sources = files(
 dht_tool_include = include_directories('.')
 dht_import_dep = declare_dependency(
   include_directories: dht_tool_include, dependencies: [dht_dep, simdjson_dep, fmt_dep],
-  link_with: static_library('dht_import', dht_import_sources, dependencies: [dht_dep, simdjson_dep, fmt_dep],
+  link_with: static_library('dht_import', dht_import_sources, cpp_args: fuzzed,
+                            dependencies: [dht_dep, simdjson_dep, fmt_dep],
                             override_options: rarely_run + ['unity=on', 'unity_size=40']))
 
 dht_exe = executable('dht',

@@ -15,6 +15,7 @@ set(meson_dir "${binary_dir}/meson")
 set(prefix "${binary_dir}/prefix")
 
 set(components dht ${DHT_COMPONENTS})
+list(REMOVE_ITEM components client)
 if("server" IN_LIST components)
   list(APPEND components gnutls)
 endif()
@@ -33,7 +34,7 @@ foreach(component IN LISTS components)
     list(APPEND options ${option_of_${component}})
     list(APPEND _dht_planned_files "${prefix}/lib/libdht-${component}.a")
   elseif(NOT component STREQUAL "dht")
-    message(FATAL_ERROR "'${component}' in DHT_COMPONENTS is not a component. Components: testing rocksdb gnutls server")
+    message(FATAL_ERROR "'${component}' in DHT_COMPONENTS is not a component. Components: client testing rocksdb gnutls server")
   endif()
 endforeach()
 
@@ -51,6 +52,7 @@ endif()
 
 file(MAKE_DIRECTORY "${prefix}/include")
 configure_file("${meson_dir}/libdht/cmake/dht-config.cmake" "${prefix}/lib/cmake/dht/dht-config.cmake" COPYONLY)
+add_library(dht::client STATIC IMPORTED GLOBAL)
 include("${prefix}/lib/cmake/dht/dht-config.cmake")
 
 # DESTDIR is for the program's own installation.
@@ -64,3 +66,25 @@ foreach(component IN LISTS components)
   set_target_properties(dht::${component} PROPERTIES IMPORTED_GLOBAL TRUE)
   add_dependencies(dht::${component} dht_libraries)
 endforeach()
+
+# dht::client is used where Meson builds it, because an installation needs all libraries.
+set(client_targets dht-client)
+set(client_files "${meson_dir}/libdht/libdht-client.a")
+set_target_properties(dht::client PROPERTIES IMPORTED_LOCATION "${client_files}"
+  INTERFACE_INCLUDE_DIRECTORIES "${source_dir}/libdht/include;${meson_dir}/libdht/include")
+foreach(property COMPILE_DEFINITIONS COMPILE_FEATURES COMPILE_OPTIONS LINK_LIBRARIES)
+  get_property(value TARGET dht::dht PROPERTY INTERFACE_${property})
+  set_property(TARGET dht::client PROPERTY INTERFACE_${property} "${value}")
+endforeach()
+if("client" IN_LIST DHT_COMPONENTS AND "gnutls" IN_LIST components)
+  list(APPEND client_targets dht-gnutls)
+  list(APPEND client_files "${meson_dir}/libdht/gnutls/libdht-gnutls.a")
+  set_property(TARGET dht::client APPEND PROPERTY INTERFACE_INCLUDE_DIRECTORIES "${source_dir}/libdht/gnutls/include")
+  set_property(TARGET dht::client APPEND PROPERTY INTERFACE_LINK_LIBRARIES
+               "${meson_dir}/libdht/gnutls/libdht-gnutls.a" "${dht_gnutls_LIBRARY}")
+endif()
+add_custom_target(dht_client_library COMMAND "${DHT_MESON}" compile -C "${meson_dir}" ${client_targets}
+  BYPRODUCTS ${client_files} USES_TERMINAL VERBATIM COMMENT "Building the client of libdht with Meson")
+add_dependencies(dht::client dht_client_library)
+# Two builds must not run in Meson's directory at once.
+add_dependencies(dht_libraries dht_client_library)

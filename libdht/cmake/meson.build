@@ -5,6 +5,8 @@ cmake_values = {
   'libdir': get_option('prefix') / get_option('libdir'),
   'includedir': get_option('prefix') / get_option('includedir'),
   'server_links': get_variable('server_links', ''),
+  'fmt_file': fmt_file,
+  'definitions': coroutine_args == [] ? '' : 'ASIO_HAS_CO_AWAIT',
   'library_type': get_option('default_library') == 'static' ? 'STATIC' : 'SHARED',
 }
 foreach name : ['dht-config.cmake', 'dht-config-version.cmake']

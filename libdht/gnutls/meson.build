@@ -14,7 +14,7 @@ if crypto_dep.found()
 
   dht_gnutls_dep = declare_dependency(link_with: dht_gnutls_lib, include_directories: [dht_include, dht_gnutls_include])
   meson.override_dependency('dht-gnutls', dht_gnutls_dep)
-  pkgconfig.generate(dht_gnutls_lib, name: 'dht-gnutls', filebase: 'dht-gnutls', requires: dht_lib,
+  pkgconfig.generate(dht_gnutls_lib, name: 'dht-gnutls', filebase: 'dht-gnutls', requires: 'dht',
                      description: 'The cluster secret and TLS for libdht, by GnuTLS')
 else
   dht_gnutls_dep = dependency('', required: false)

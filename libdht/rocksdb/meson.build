@@ -45,7 +45,10 @@ if rocksdb_dep.found()
   dht_rocksdb_dep = declare_dependency(link_with: dht_rocksdb_lib, include_directories: dht_rocksdb_include,
                                        dependencies: dht_dep)
   meson.override_dependency('dht-rocksdb', dht_rocksdb_dep)
-  pkgconfig.generate(dht_rocksdb_lib, name: 'dht-rocksdb', filebase: 'dht-rocksdb', requires: dht_lib,
+  pkgconfig.generate(name: 'dht-rocksdb', filebase: 'dht-rocksdb',
+                     libraries: ['-L${libdir}', '-ldht-rocksdb',
+                                 rocksdb_dep.type_name() == 'pkgconfig' ? [] : rocksdb_dep],
+                     requires: ['dht', rocksdb_dep.type_name() == 'pkgconfig' ? rocksdb_dep : []],
                      description: 'The durable storage of libdht, kept by RocksDB')
 else
   dht_rocksdb_dep = dependency('', required: false)

@@ -18,12 +18,21 @@ if not llhttp_dep.found()
   llhttp_include = '/usr/share/include/llhttp'
   fs = import('fs')
   if fs.exists(llhttp_sources / 'llhttp.c') and fs.exists(llhttp_include / 'llhttp.h')
+    # All functions get a prefix, because a program may have another llhttp.
+    llhttp_names = configuration_data()
+    foreach name : run_command('grep', '-ohE', 'llhttp_[a-z_0-9]+ ?[(]', llhttp_include / 'llhttp.h',
+                               llhttp_sources / 'llhttp.c', llhttp_sources / 'http.c', check: true).stdout().split('(')
+      if name.strip() != ''
+        llhttp_names.set(name.strip(), 'dht_' + name.strip())
+      endif
+    endforeach
+    configure_file(output: 'llhttp_names.h', configuration: llhttp_names)
+    llhttp_args = ['-DLLHTTP_STRICT_MODE=1', '-include', meson.current_build_dir() / 'llhttp_names.h']
     llhttp_lib = static_library('llhttp',
       llhttp_sources / 'api.c', llhttp_sources / 'http.c', llhttp_sources / 'llhttp.c',
-      c_args: ['-DLLHTTP_STRICT_MODE=1', '-I' + llhttp_include, '-w'], gnu_symbol_visibility: 'hidden',
+      c_args: [llhttp_args, '-I' + llhttp_include, '-w'], gnu_symbol_visibility: 'hidden',
       override_options: ['warning_level=0', 'werror=false', 'unity=off'])
-    llhttp_dep = declare_dependency(link_with: llhttp_lib,
-                                    compile_args: ['-DLLHTTP_STRICT_MODE=1', '-isystem' + llhttp_include])
+    llhttp_dep = declare_dependency(link_with: llhttp_lib, compile_args: [llhttp_args, '-isystem' + llhttp_include])
   elif needs_server
     llhttp_dep = dependency('libllhttp', fallback: ['llhttp', 'llhttp_dep'])
   endif
@@ -33,6 +42,12 @@ if not (cli11_dep.found() and json_dep.found() and llhttp_dep.found() and crypto
   subdir_done()
 endif
 
+# As with Asio, the libraries that are only headers get names of their own.
+json_dep = declare_dependency(compile_args: '-Dnlohmann=dht_nlohmann', dependencies: json_dep)
+if cli11_dep.type_name() == 'internal' or cpp.get_define('CLI11_COMPILE', dependencies: cli11_dep) == ''
+  cli11_dep = declare_dependency(compile_args: '-DCLI=dht_cli', dependencies: cli11_dep)
+endif
+
 server_headers = [dht_include, include_directories('include')]
 # The header of dht-rocksdb is only for its options: the program links that library.
 server_include = [server_headers, dht_src, include_directories('src', '../gnutls/include', '../rocksdb/include')]
@@ -40,15 +55,17 @@ version_args = ['-DDHTD_VERSION="' + meson.project_version() + '"']
 
 subdir('src/ui')
 
-# What all protocols need. The fuzz targets compile the next four lists, too.
+# What all protocols need, and the small protocol of dht::Client.
 server_common_sources = files(
   'src/access/access_control.cc',
   'src/access/account.cc',
   'src/access/secret_file.cc',
   'src/access/token.cc',
   'src/admin/diagnosis.cc',
+  'src/config/config_file.cc',
   'src/http/text.cc',
   'src/metrics/request_metrics.cc',
+  'src/native/native_protocol.cc',
 )
 server_http_sources = files(
   'src/http/allowed_hosts.cc',
@@ -134,7 +151,6 @@ server_redis_sources = files(
   'src/redis/translation.cc',
   'src/redis/unsupported.cc',
 )
-server_native_sources = files('src/native/native_protocol.cc')
 server_runtime_sources = files(
   'src/access/credential_files.cc',
   'src/access/make_commands.cc',
@@ -168,17 +184,18 @@ foreach used : server_uses
 endforeach
 # CLI11 takes long to optimize, and its speed does not matter.
 server_parts = [static_library('server_command_line',
-  'src/config/command_line.cc', 'src/config/config_file.cc', 'src/config/option_sources.cc',
-  'src/config/option_values.cc',
+  'src/config/command_line.cc', 'src/config/option_sources.cc', 'src/config/option_values.cc',
   include_directories: server_include, cpp_args: version_args, dependencies: server_includes_of,
   override_options: rarely_run + in_units)]
 foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources + server_common_sources,
-                         'runtime': server_runtime_sources + server_native_sources}
+                         'runtime': server_runtime_sources}
   server_parts += static_library('server_' + name, sources, include_directories: server_include,
-                                 cpp_args: version_args, dependencies: server_includes_of, override_options: in_units)
+                                 cpp_args: [version_args, name == 'runtime' ? [] : fuzzed],
+                                 dependencies: server_includes_of, override_options: in_units)
 endforeach
+server_links_dep = declare_dependency(dependencies: [crypto_dep, fmt_dep, llhttp_dep, threads_dep])
 dht_server_lib = library('dht-server', link_whole: server_parts, link_with: [dht_lib, dht_gnutls_lib],
-                         dependencies: [crypto_dep, fmt_dep, llhttp_dep, threads_dep], kwargs: installed_library)
+                         dependencies: server_links_dep, kwargs: installed_library)
 install_subdir('include/dht', install_dir: get_option('includedir'), install_tag: 'devel')
 
 dht_server_dep = declare_dependency(link_with: dht_server_lib, include_directories: server_headers,
@@ -186,5 +203,5 @@ dht_server_dep = declare_dependency(link_with: dht_server_lib, include_directori
 meson.override_dependency('dht-server', dht_server_dep)
 # The library is named by its flags. Otherwise Meson would also require CLI11 and nlohmann-json, which only this build needs.
 pkgconfig.generate(name: 'dht-server', filebase: 'dht-server', libraries: ['-L${libdir}', '-ldht-server'],
-                   requires: [dht_gnutls_lib, dht_lib, links_llhttp ? ['libllhttp'] : []],
+                   requires: ['dht-gnutls', 'dht', links_llhttp ? ['libllhttp'] : []],
                    description: 'A node of libdht that serves HTTP and Redis clients')

@@ -109,5 +109,6 @@ install_subdir('include/dht/testing', install_dir: get_option('includedir') / 'd
 dht_testing_dep = declare_dependency(link_with: dht_testing_lib, include_directories: dht_testing_include,
                                      dependencies: dht_dep)
 meson.override_dependency('dht-testing', dht_testing_dep)
-pkgconfig.generate(dht_testing_lib, name: 'dht-testing', filebase: 'dht-testing', requires: dht_lib,
+pkgconfig.generate(name: 'dht-testing', filebase: 'dht-testing', libraries: ['-L${libdir}', '-ldht-testing'],
+                   requires: 'dht',
                    description: 'Fakes and in-process clusters for tests of programs that use libdht')

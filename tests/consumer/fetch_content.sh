@@ -8,16 +8,20 @@ here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
 mkdir "$1"
 cd "$1"
 url=$(sh "$here/repository.sh" repository)
-cp "$here/program/program.cc" .
+cp "$here/program/program.cc" "$here/../../examples/coroutine_service.cc" "$here/../../examples/coroutine_service.h" .
 {
   printf 'cmake_minimum_required(VERSION 3.18)\nproject(consumer CXX)\nadd_executable(program program.cc)\n'
   printf 'set(DHT_MESON_OPTIONS -Dbuildtype=plain)\n'
   sed -n "/^    include(FetchContent)/,/^\$/{s/^    //; s|GIT_REPOSITORY URL|GIT_REPOSITORY $url|; p}" \
     "$here/../../libdht/doc/linking.md"
+  printf 'add_executable(service coroutine_service.cc)\ntarget_link_libraries(service PRIVATE dht::client)\n'
+  printf 'target_link_libraries(program PRIVATE dht::client)\n'
 } >CMakeLists.txt
 
 cmake -G Ninja -S . -B build
 meson introspect --buildoptions build/_deps/libdht-build/meson | grep -q '"buildtype", "value": "plain"'
+cmake --build build --target service
+if find build -name '*.o' | grep -E 'libdht_(agreement|leader|membership|node|replica|storage)'; then exit 1; fi
 cmake --build build
 build/program
 # A second configuration and build must not compile again.

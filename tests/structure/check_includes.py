@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that each part of the source includes only the parts that it may, and Asio only through one public header.
+"""Checks that each part of the source includes only the parts that it may, and Asio only through its public headers.
 
 Usage: check_includes.py SOURCE_ROOT
 
@@ -63,10 +63,10 @@ ALLOWED = {
     "testing": {"base", "contracts", "facade", "wire", "agreement", "membership", "storage", "pubsub", "client_server",
                 "coordination"},
     "server": {"contracts", "facade"},
-    "admin": {"contracts", "facade"},
+    "admin": {"base", "contracts", "facade"},
     "access": {"base", "contracts", "pubsub", "gnutls", "server"},
     "metrics": {"base", "contracts", "facade", "admin", "access"},
-    "listener": {"base", "contracts", "asio", "access", "metrics"},
+    "listener": {"base", "contracts", "asio", "net", "access", "metrics"},
     "http": {"base", "contracts", "access", "listener"},
     "routes": {"base", "contracts", "facade", "wire", "coordination", "server", "admin", "access", "metrics", "listener",
                "http"},
@@ -81,8 +81,8 @@ ALLOWED = {
 }
 
 # Public headers that are not contracts. allowed_for() says what they may include.
-ASIO_HEADER = "libdht/include/dht/asio.h"
-ASIO_DETAILS = "libdht/include/dht/detail/"
+ASIO_HEADERS = tuple(f"libdht/include/dht/{name}.h"
+                     for name in ("asio", "async", "detail/posted_handler", "detail/token_operation"))
 FACADE_HEADERS = ("libdht/include/dht/node.h", "libdht/include/dht/cluster_membership.h")
 
 # The layers of `membership`, lowest first. A file may include its own layer and lower ones. "core" and "top" are the
@@ -105,7 +105,7 @@ def target_of(bracket, name):
     if bracket == '"':
         first = name.split("/")[0] if "/" in name else None
         return first if first in PARTS_IN_QUOTES + SERVER_PARTS else None
-    if name == "asio.hpp" or name.startswith("asio/") or name == "dht/asio.h" or name.startswith("dht/detail/"):
+    if name == "asio.hpp" or name.startswith("asio/") or f"libdht/include/{name}" in ASIO_HEADERS:
         return "asio"
     if name in ("dht/node.h", "dht/cluster_membership.h"):
         return "facade"
@@ -121,7 +121,7 @@ def target_of(bracket, name):
 
 
 def allowed_for(path, part):
-    if path == ASIO_HEADER or path.startswith(ASIO_DETAILS):
+    if path in ASIO_HEADERS:
         return {"contracts", "asio", "facade"}
     if path in FACADE_HEADERS:
         return {"contracts", "facade"}

@@ -1,4 +1,4 @@
-"""Programs that use dht::Client, against dhtd. Meson names such a program in CLIENT_EXAMPLE."""
+"""Programs that use dht::Client, against dhtd. Meson names such programs in CLIENT_EXAMPLE and SERVICE_EXAMPLE."""
 import concurrent.futures
 import os
 import re
@@ -6,6 +6,7 @@ import subprocess
 import unittest
 
 from harness.nodes import Servers
+from harness.resp import Connection
 from tool_case import NODE_OPTIONS, ToolTest
 
 PROGRAMS = 200
@@ -40,6 +41,20 @@ class ClientTest(ToolTest):
         for node, before in zip(nodes, descriptors, strict=True):
             # Members connect to each other when they first forward a request.
             self.assertLessEqual(gauge(node, "process_open_fds"), before + PROGRAMS // 10)
+
+    def test_the_service_in_coroutines_has_one_thread_and_stops_cleanly(self):
+        servers = self.enterContext(Servers(os.environ["DHTD"]))
+        node = servers.start_node(*NODE_OPTIONS)
+        with Connection(node.redis_port) as redis, subprocess.Popen(
+                [os.environ["SERVICE_EXAMPLE"], f"127.0.0.1:{node.port}"], stdout=subprocess.DEVNULL) as service:
+            try:
+                redis.call("INCRBY", "{billing}due", 3)
+                servers.wait_for("the orders are billed", lambda: redis.call("EXISTS", "{billing}largest") == 1)
+                self.assertEqual(len(os.listdir(f"/proc/{service.pid}/task")), 1)
+            finally:
+                service.terminate()
+            self.assertEqual(service.wait(60), 0)
+            self.assertEqual(redis.call("EXISTS", "{billing}lock"), 0)
 
 
 if __name__ == "__main__":

@@ -11,8 +11,9 @@ foreach name : ['cluster', 'command_line', 'entries', 'export', 'surroundings', 
 endforeach
 if builds_examples
   test('tool_client', python, args: ['-B', files('client_test.py')],
-       env: tool_env + {'CLIENT_EXAMPLE': client_example_exe.full_path()}, depends: [dhtd_exe, client_example_exe],
-       suite: 'tool', timeout: 300)
+       env: tool_env + {'CLIENT_EXAMPLE': client_example_exe.full_path(),
+                        'SERVICE_EXAMPLE': coroutine_service_exe.full_path()},
+       depends: [dhtd_exe, client_example_exe, coroutine_service_exe], suite: 'tool', timeout: 300)
   test('tool_embedded', python, args: ['-B', files('embedded_test.py')],
        env: tool_env + {'EMBEDDED_SERVER': embedded_server_exe.full_path()}, depends: [dht_exe, embedded_server_exe],
        suite: 'tool', timeout: 300)

@@ -46,7 +46,7 @@ class CertificateDraft {
       return check(
           gnutls_x509_crt_set_subject_alt_name(get(), GNUTLS_SAN_IPADDRESS, address, size, GNUTLS_FSAN_APPEND));
     const auto is_allowed = [](unsigned char c) {
-      return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_' || c == '*';
+      return (c < 0x80 && std::isalnum(c) != 0) || c == '.' || c == '-' || c == '_' || c == '*';
     };
     if (host.empty() || !std::ranges::all_of(host, is_allowed))
       throw std::invalid_argument("'" + host + "' is neither a host name nor an IP address");

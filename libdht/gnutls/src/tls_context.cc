@@ -119,8 +119,9 @@ std::shared_ptr<ReplaceableTlsContext> make_tls_context(const TlsCredentials& cr
 }
 
 std::shared_ptr<const TlsContext> make_client_tls_context(const std::string& authorities) {
-  return std::make_shared<gnutls::GnutlsContext>(
-      std::make_shared<const gnutls::SessionSetup>(gnutls::setup_without_certificate(authorities)));
+  gnutls::SessionSetup setup = gnutls::setup_without_certificate(authorities);
+  setup.client_algorithms = gnutls::algorithms_for("+VERS-TLS1.3:+VERS-TLS1.2");  // a proxy may have only 1.2
+  return std::make_shared<gnutls::GnutlsContext>(std::make_shared<const gnutls::SessionSetup>(std::move(setup)));
 }
 
 }  // namespace dht

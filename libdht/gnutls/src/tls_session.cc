@@ -38,6 +38,18 @@ std::optional<std::string> certificate_fault(gnutls_session_t session, const std
   return "the certificate is not for " + names;
 }
 
+/// A proxy selects its certificate and backend by this name. It must not be an IP address (RFC 6066, section 3).
+void name_server(gnutls_session_t session, const std::vector<std::string>& hosts) {
+  for (std::string_view host : hosts) {
+    if (host.ends_with('.')) host.remove_suffix(1);
+    if (host.find(':') != std::string_view::npos || host.find_first_not_of("0123456789.") == std::string_view::npos)
+      continue;
+    gnutls_server_name_set(session, GNUTLS_NAME_DNS, host.data(),
+                           host.size());  // without it the handshake may still work
+    return;
+  }
+}
+
 class GnutlsSession final : public TlsSession {
  public:
   /// A client has `hosts`, and a server has none.
@@ -51,6 +63,7 @@ class GnutlsSession final : public TlsSession {
     gnutls_transport_set_ptr(session_.get(), this);
     gnutls_transport_set_pull_function(session_.get(), pull);
     gnutls_transport_set_push_function(session_.get(), push);
+    if (hosts_) name_server(session_.get(), *hosts_);
     if (hosts_) continue_handshake();
   }
 

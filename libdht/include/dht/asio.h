@@ -1,9 +1,10 @@
-// libdht on Asio: a scheduler, a TCP transport, and operations with completion tokens. The only public header that
-// includes Asio (standalone).
+// libdht on Asio: a scheduler, a TCP transport, and operations with completion tokens. Only this header and dht/async.h
+// include Asio (standalone).
 //
 // `AsioScheduler` and `make_tcp_transport` implement dht/scheduler.h and dht/transport.h on the program's own
 // io_contexts. `async_get` and the other functions take any completion token: a callback, `asio::use_awaitable`,
-// `asio::use_future`.
+// `asio::use_future`. These functions work with any Asio from 1.22 on. The scheduler and the transports are compiled
+// into the library, so they need the Asio of its build; with another one a program that uses them does not compile.
 //
 // With clang, `co_await` needs -DASIO_HAS_CO_AWAIT: Asio 1.22 (Debian 12) looks only for <experimental/coroutine>,
 // which libstdc++ does not have. pkg-config, CMake and Meson pass this option. This header cannot define the macro,
@@ -11,8 +12,8 @@
 // compile this check in coroutines.
 //
 // Thread rule: as in dht/scheduler.h and dht/transport.h. Any number of threads may run an io_context. The io_contexts
-// must outlive the scheduler and the transport. When these are destroyed, no thread needs to run the io_context, and it
-// may run again later.
+// must outlive a TcpTransport; a scheduler or a client's transport stops with its io_context. When these are destroyed,
+// no thread needs to run the io_context, and it may run again later.
 #pragma once
 
 #include <algorithm>
@@ -31,7 +32,9 @@
 #include <asio/async_result.hpp>
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
+#include <asio/version.hpp>
 
+#include <dht/detail/asio_options.h>
 #include <dht/detail/token_operation.h>
 #include <dht/error.h>
 #include <dht/log.h>
@@ -44,6 +47,20 @@
 #include <dht/transport.h>
 #include <dht/watch.h>
 
+#if __has_include(<dht/built_asio.h>)
+#include <dht/built_asio.h>
+#endif
+#if defined(DHT_BUILT_ASIO_VERSION) && \
+    (DHT_BUILT_ASIO_VERSION != ASIO_VERSION || DHT_BUILT_ASIO_OPTIONS != DHT_ASIO_OPTIONS)
+#define DHT_NEEDS_BUILT_ASIO                                                                                           \
+  __attribute__((unavailable(                                                                                          \
+      "libdht was built with another version of Asio, or other ASIO_ macros (see dht/built_asio.h), so it cannot run " \
+      "on this program's io_context. Build libdht with your Asio, or let the table use its own thread: the async_ "    \
+      "functions work with any Asio")))
+#else
+#define DHT_NEEDS_BUILT_ASIO
+#endif
+
 namespace dht {
 
 struct ClientOptions;
@@ -52,7 +69,7 @@ struct ClientOptions;
 /// task that is running on another thread, and drops all waiting tasks.
 class AsioScheduler final : public Scheduler {
  public:
-  explicit AsioScheduler(asio::io_context& loop);
+  DHT_NEEDS_BUILT_ASIO explicit AsioScheduler(asio::io_context& loop);
   ~AsioScheduler() override;
   AsioScheduler(const AsioScheduler&) = delete;
   AsioScheduler& operator=(const AsioScheduler&) = delete;
@@ -131,17 +148,20 @@ class TcpTransport : public Transport {
 /// Makes a TCP transport. Binds to its address immediately, and throws std::system_error with a sentence if this fails.
 /// Connections that come before `start()` wait in the operating system. All connections are spread over `loops` (at
 /// least one).
-std::unique_ptr<TcpTransport> make_tcp_transport(std::vector<asio::io_context*> loops, TcpTransportOptions options);
+DHT_NEEDS_BUILT_ASIO std::unique_ptr<TcpTransport> make_tcp_transport(std::vector<asio::io_context*> loops,
+                                                                      TcpTransportOptions options);
 
 /// Makes the transport of a Client that runs on the program's own loop. It uses the token and the TLS of `options`.
 /// Throws std::invalid_argument for an impossible token, and for a server with "https://" if there is no TLS.
-std::unique_ptr<Transport> make_client_transport(asio::io_context& loop, const ClientOptions& options);
+DHT_NEEDS_BUILT_ASIO std::unique_ptr<Transport> make_client_transport(asio::io_context& loop,
+                                                                      const ClientOptions& options);
 
 // Operations with completion tokens. The handler is posted to its associated executor (by default Asio's system
 // executor), so it never runs inside the initiating call. The operation counts as work on that executor. The handler's
 // cancellation slot can cancel the operation. A write can be cancelled only with the types `terminal` and `partial`,
-// because a cancelled write may have been done. The table must live until the handler is called. Keys and values need
-// to be valid only during the call.
+// because a cancelled write may have been done. If the handler's io_context is destroyed first, the handler is
+// destroyed with it. A TableDecorator must live until the handler is called. Keys and values need to be valid only
+// during the call. dht/async.h has further operations.
 
 /// Calls `Table::get`. The handler's signature: void(std::error_code, std::optional<Entry>).
 template <typename Token>

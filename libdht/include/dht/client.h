@@ -22,6 +22,7 @@
 #include <functional>
 #include <memory>
 #include <span>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -75,6 +76,9 @@ class Client final : public Table {
   /// Blocks until a server has accepted the client, or throws std::system_error with the cause. Operations do not need
   /// this call; it lets a program find a wrong setting at its start.
   void wait_until_ready(std::chrono::milliseconds timeout = kDefaultReadyTimeout);
+  /// The same with a handler. `stop` makes it fail with Errc::cancelled. See also dht/async.h.
+  void when_ready(std::chrono::milliseconds timeout, const std::stop_token& stop,
+                  Function<void(std::error_code)> handler);
 
  private:
   class Impl;

@@ -77,10 +77,13 @@ class Edit {
   std::string bytes_;
 };
 
-/// Blocking calls on one hash. They throw std::system_error.
+/// Blocking calls on one hash. They throw std::system_error. dht/async.h has their other forms.
 class Hash {
  public:
   Hash(Table& table, std::string key) : table_(&table), key_(std::move(key)) {}
+
+  Table& table() const noexcept { return *table_; }
+  const std::string& key() const noexcept { return key_; }
 
   std::optional<std::string> get(std::string_view name) const;
   /// Empty if the key does not exist.
@@ -99,10 +102,13 @@ class Hash {
   std::string key_;
 };
 
-/// Blocking calls on one set. They throw std::system_error.
+/// Blocking calls on one set. They throw std::system_error. dht/async.h has their other forms.
 class Set {
  public:
   Set(Table& table, std::string key) : table_(&table), key_(std::move(key)) {}
+
+  Table& table() const noexcept { return *table_; }
+  const std::string& key() const noexcept { return key_; }
 
   bool contains(std::string_view member) const;
   /// Empty if the key does not exist.

@@ -4,18 +4,24 @@
 //   write_report(lock.token());
 //
 // A holder can lose the lock, for example while its process is paused. So pass `token()` to the protected resource,
-// which must refuse a token below the highest that it has seen. Waiters get the lock in no particular order.
+// which must refuse a token below the highest that it has seen. For writes to the table itself, use `guard()`. Waiters
+// get the lock in no particular order.
 //
-// Thread rule: `token` and `is_held` may be called from any thread. Acquiring blocks, as the calls of Table do. The
-// table must outlive the lock.
+// The lock is held only while the object exists, so give it a name. `if (Lock::try_acquire(...)) work();` works without
+// the lock, and no compiler warns of that.
+//
+// Thread rule: `token` and `is_held` may be called from any thread. Acquiring blocks, as the calls of Table do. See
+// dht/async.h for coroutines. A lock whose table is destroyed is lost.
 #pragma once
 
 #include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
+#include <system_error>
 
 #include <dht/table.h>
 
@@ -33,16 +39,25 @@ struct LockOptions {
   /// there that this function takes. Like a handler of the table, it must not block or throw. It must not destroy the
   /// lock.
   std::function<void()> on_lost{};
+  /// Ends the wait for the lock with Errc::cancelled. Has no effect on a lock that is held.
+  std::stop_token stop{};
 };
 
 class Lock {
  public:
+  using RequestHandler = Function<void(std::error_code, std::optional<Lock>)>;
+
+  /// Holds no lock, like an object that was moved from.
+  Lock() noexcept = default;
   /// Waits for the lock. Throws std::system_error: Errc::conflict if `options.wait` is over, or an error of the table.
   /// Each request to the table may take its usual deadline beyond that. The lock is not reentrant. A node that has left
   /// its cluster loses its locks, and gets none.
-  Lock(Table& table, std::string_view key, LockOptions options = {});
+  [[nodiscard]] Lock(Table& table, std::string_view key, LockOptions options = {});
   /// Returns nullopt if another holder has the lock. Throws for errors of the table.
-  static std::optional<Lock> try_acquire(Table& table, std::string_view key, LockOptions options = {});
+  [[nodiscard]] static std::optional<Lock> try_acquire(Table& table, std::string_view key, LockOptions options = {});
+  /// `try_acquire` with a handler. `stop` acts like `options.stop`. The destructor of this lock does not block.
+  static void request(Table& table, std::string_view key, LockOptions options, std::stop_token stop,
+                      RequestHandler handler);
   ~Lock();
   Lock(Lock&& other) noexcept;
   Lock& operator=(Lock&& other) noexcept;
@@ -55,12 +70,18 @@ class Lock {
   /// Erases the entry, unless another holder has it by now. If that fails, the entry expires. Where no call may block,
   /// this one does not wait for the answer. The destructor calls it.
   void release() noexcept;
+  /// `release` with a handler.
+  void request_release(const std::stop_token& stop, Function<void(std::error_code)> handler);
+
+  /// A step that makes a transaction fail with Errc::precondition_failed unless the entry is still this holder's. The
+  /// other keys must be in the lock's hash slot. The step refers to this object.
+  ///
+  ///   table.transact({lock.guard(), TransactionStep::put("{report}text", text)});  // the lock is "{report}lock"
+  TransactionStep guard() const noexcept;
 
  private:
+  class Acquisition;
   class Holder;
-
-  Lock() = default;
-  bool acquire(Table& table, std::string_view key, LockOptions options);
 
   std::shared_ptr<Holder> holder_;  ///< shared with handlers; null after a move
   Version token_ = 0;

@@ -7,7 +7,8 @@
 // Table, because it is not linearizable. It shows each transaction whole. After an error it tries again by itself. If
 // its watch is reset, it keeps the old entries until it has all new ones, and then reports the differences.
 //
-// Thread rule: all methods may be called from any thread. The table must outlive the mirror.
+// Thread rule: all methods may be called from any thread. If the table is destroyed, the mirror keeps its entries, and
+// has the status Errc::stopped.
 #pragma once
 
 #include <chrono>
@@ -16,6 +17,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -40,8 +42,13 @@ class Mirror {
   /// Gets a put or an erase, after the mirror has applied it. A difference after a reset has the cause `listing`.
   using ChangeHandler = std::function<void(const WatchEvent&)>;
 
+  /// Is empty, and has the status Errc::stopped, like an object that was moved from.
+  Mirror() noexcept = default;
   /// Blocks until the mirror has all entries. Throws std::system_error with an error of Watch, or Errc::too_large.
   Mirror(Table& table, std::string prefix, MirrorOptions options = {});
+  /// The same with a handler. `stop` makes it fail with Errc::cancelled. See also `async_mirror` (dht/async.h).
+  static void open(Table& table, std::string prefix, const MirrorOptions& options, const std::stop_token& stop,
+                   Function<void(std::error_code, Mirror)> handler);
   /// Waits for a running handler. Do not destroy the mirror in its handler.
   ~Mirror();
   Mirror(Mirror&& other) noexcept;
@@ -69,6 +76,8 @@ class Mirror {
   void sync();
   void sync(std::error_code& error);
   void sync(Function<void(Status)> handler);
+  /// `stop` makes it fail with Errc::cancelled.
+  void sync(const std::stop_token& stop, Function<void(Status)> handler);
 
  private:
   class Impl;

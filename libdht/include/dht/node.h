@@ -19,6 +19,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -298,6 +299,9 @@ class Node final : public Table {
   /// std::system_error with what the node waits for: std::errc::timed_out, Errc::stopped (the storage has failed) or
   /// Errc::would_deadlock.
   void wait_until_ready(std::chrono::milliseconds timeout = kDefaultReadyTimeout);
+  /// The same with a handler. `stop` makes it fail with Errc::cancelled. See also dht/async.h.
+  void when_ready(std::chrono::milliseconds timeout, const std::stop_token& stop,
+                  Function<void(std::error_code)> handler);
   /// False if the node was started with `NodeOptions::join` and has no cluster yet.
   bool has_cluster() const noexcept;
   /// True while this node is alone because it has left its cluster, or was forgotten. Its entries are then a copy that

@@ -25,6 +25,7 @@ class PrefixedTable final : public TableDecorator {
  public:
   PrefixedTable(Table& table, std::string prefix) : TableDecorator(table), prefix_(std::move(prefix)) {}
   PrefixedTable(const PrefixedTable& other) : PrefixedTable(other.inner(), other.prefix_) {}
+  ~PrefixedTable() override { detach_users(); }
 
   const std::string& prefix() const noexcept { return prefix_; }
 

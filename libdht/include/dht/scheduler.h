@@ -49,6 +49,8 @@ class Scheduler {
   /// True on a thread that runs this scheduler's functions. Such a thread must not block: it might wait for a function
   /// that only this thread can run.
   virtual bool runs_on_this_thread() const noexcept { return false; }
+  /// True if a test moves the time, and no thread or socket is involved. Tables on such a scheduler survive a `fork`.
+  virtual bool is_virtual() const noexcept { return false; }
   /// Returns 64 random bits. A real scheduler takes them from the system, a simulated one from its seed.
   virtual std::uint64_t random() = 0;
 };

@@ -11,7 +11,7 @@
 // that have arrived: message_gap, stopped, access_denied, and overloaded (see `max_unread_bytes`).
 //
 // Thread rule: one `next` at a time, from any thread. `cancel` may be called from any thread. Handlers are called as
-// those of the table. The table must outlive the subscription.
+// those of the table. The subscription ends with its table.
 #pragma once
 
 #include <chrono>

@@ -16,6 +16,7 @@
 // the table in a handler.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <concepts>
 #include <cstddef>
@@ -136,13 +137,14 @@ struct ChangeResult {
 };
 
 class EntryRange;
+struct TableInternals;
 namespace pubsub {
 class Broker;
 }
 
 class Table {
  public:
-  virtual ~Table() = default;
+  virtual ~Table() { detach_users(); }
 
   // Operations with a handler. Keys and values need to be valid only during the call.
 
@@ -217,7 +219,8 @@ class Table {
   void cancel(OperationId operation) { do_cancel(operation); }
 
   // Blocking operations. Inside a handler, and on a thread that runs the io_context of the node's scheduler, they fail
-  // immediately with would_deadlock: this thread may have to deliver the answer itself.
+  // immediately with would_deadlock: this thread may have to deliver the answer itself. If the table's
+  // event loop does not run, a call fails at most a second after its deadline.
 
   std::optional<Entry> get(std::string_view key, const ReadOptions& options = {});
   std::optional<Entry> get(std::string_view key, std::error_code& error) { return get(key, {}, error); }
@@ -334,15 +337,26 @@ class Table {
   virtual OperationId do_read_changes(const ChangeQuery& query, ChangePageHandler handler);
   /// The same for pub/sub.
   virtual std::shared_ptr<pubsub::Broker> do_broker() { return nullptr; }
+  /// Tells the locks, watches, mirrors and subscriptions of this table that it ends. Call it in your class's
+  /// destructor, or else they may use the half destroyed table, or its `do_time_source`.
+  void detach_users() noexcept;
 
  private:
-  friend class Mirror;  // their blocking calls wait as those of the table do
-  friend class Subscription;
+  friend struct TableInternals;
   friend class TableDecorator;
-  friend class Watch;
 
-  template <typename Result, typename Start>
-  Result await_answer(std::error_code& error, Start start);
+  /// A copy of a table has no users.
+  struct TableUsers {
+    TableUsers() = default;
+    TableUsers(const TableUsers& /*other*/) noexcept {}
+    TableUsers& operator=(const TableUsers& /*other*/) noexcept { return *this; }
+
+    struct List;
+    std::atomic<List*> list = nullptr;  ///< made for the first user, and deleted by `detach_users`
+  };
+
+  TableUsers table_users_;
+  Table* decorated_table_ = nullptr;
 };
 
 /// Throws std::system_error as the blocking calls do: with `operation`, the key if it is not empty, and the cause.

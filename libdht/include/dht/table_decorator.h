@@ -14,10 +14,12 @@ namespace dht {
 
 class TableDecorator : public Table {
  public:
-  explicit TableDecorator(Table& table) noexcept : inner_(table) {}
+  explicit TableDecorator(Table& table) noexcept : inner_(table) { decorated_table_ = &table; }
   /// A copy would skip the overrides of the original. To wrap an object of your own class, cast it to `Table&`.
   TableDecorator(const TableDecorator&) = delete;
-  explicit TableDecorator(std::derived_from<TableDecorator> auto& table) noexcept : inner_(table) {}
+  explicit TableDecorator(std::derived_from<TableDecorator> auto& table) noexcept
+      : TableDecorator(static_cast<Table&>(table)) {}
+  ~TableDecorator() override { detach_users(); }
 
  protected:
   Table& inner() const noexcept { return inner_; }

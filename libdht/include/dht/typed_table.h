@@ -131,14 +131,7 @@ class TypedTable {
   template <std::invocable<std::optional<T>> Update>
   std::optional<T> update(std::string_view key, Update function, const UpdateOptions& options,
                           std::error_code& error) const {
-    const auto on_bytes = [&](const std::optional<Entry>& entry) -> std::optional<std::string> {
-      std::error_code malformed;
-      std::optional<T> old = decode(entry, malformed);
-      if (malformed) return std::nullopt;  // the unchanged entry is decoded again below
-      const std::optional<T> value = function(std::move(old));
-      return value ? std::optional(ValueCodec::encode(*value)) : std::nullopt;
-    };
-    return decode(table_->update(full_key(key), on_bytes, options, error), error);
+    return decode(table_->update(full_key(key), on_bytes(std::move(function)), options, error), error);
   }
 
   /// Calls `visit(key, value)` for each entry with the prefix, like `Table::entries`. The key is without the prefix.
@@ -153,14 +146,28 @@ class TypedTable {
 
   /// The key in the table, for the operations that this view lacks.
   std::string full_key(std::string_view key) const { return std::string(prefix_).append(key); }
+  Table& table() const noexcept { return *table_; }
 
- private:
+  /// Turns a function for this view's `update` into one for the table's. It leaves a malformed value unchanged.
+  template <std::invocable<std::optional<T>> Update>
+  static auto on_bytes(Update function) {
+    return [function = std::move(function)](const std::optional<Entry>& entry) mutable -> std::optional<std::string> {
+      std::error_code malformed;
+      std::optional<T> old = decode(entry, malformed);
+      if (malformed) return std::nullopt;
+      const std::optional<T> value = function(std::move(old));
+      return value ? std::optional(ValueCodec::encode(*value)) : std::nullopt;
+    };
+  }
+  /// Sets `error` to Errc::corrupt if the value is no T.
   static std::optional<T> decode(const std::optional<Entry>& entry, std::error_code& error) {
     if (!entry) return std::nullopt;
     std::optional<T> value = ValueCodec::decode(entry->value.view());
     if (!value) error = Errc::corrupt;
     return value;
   }
+
+ private:
   [[noreturn]] void fail(std::error_code error, std::string_view operation, std::string_view key) const {
     throw_table_error(*table_, error, operation, key);
   }

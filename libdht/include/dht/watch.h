@@ -13,7 +13,7 @@
 // the next call goes on where the watch stood.
 //
 // Thread rule: one `next` at a time, from any thread. `cancel` may be called from any thread. Handlers are called as
-// those of the table. The table must outlive the watch.
+// those of the table. After the end of the table, or a move, `next` fails with Errc::stopped.
 #pragma once
 
 #include <chrono>

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
+#include <cstdlib>
+#include <iostream>
 #include <utility>
 
 #include <rocksdb/perf_level.h>
@@ -9,6 +12,8 @@
 #include <rocksdb/advanced_cache.h>  // defines rocksdb::Cache from 8.0 on
 #endif
 
+#include "base/fork_guard.h"
+#include "base/threads.h"
 #include "deletion_guard.h"
 #include "directory.h"
 #include "opening.h"
@@ -32,6 +37,20 @@ class WithoutPerfCounters {
   const rocksdb::PerfLevel before_ = rocksdb::GetPerfLevel();
 };
 
+/// RocksDB's static objects join their threads at exit, which hangs or crashes in a forked child. So there the process
+/// ends before them. Call this after a database was opened, because exit handlers run in reverse order.
+void skip_rocksdb_at_exit_of_child() {
+  static const base::ForkGuard kOpenedIn;
+  [[maybe_unused]] static const int kRegistered = ::on_exit(
+      [](int status, void* /*argument*/) {
+        if (!kOpenedIn.is_inherited()) return;
+        std::cout.flush();
+        std::fflush(nullptr);
+        std::_Exit(status);
+      },
+      nullptr);
+}
+
 }  // namespace
 
 Database::Database(const RocksdbOptions& options, const Tuning& tuning)
@@ -47,6 +66,7 @@ Database::Database(const RocksdbOptions& options, const Tuning& tuning)
 }
 
 void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
+  const base::BlockedSignals for_threads_of_rocksdb;
   const DirectoryState state = prepare_directory(directory_);
   exclusive_use_.emplace(directory_);
   const std::optional<std::uint64_t> synced = read_sync_file(directory_);
@@ -60,6 +80,7 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
     made.write_buffer_size = std::min<std::uint64_t>(made.write_buffer_size, reserve_.bytes() / 4);
   made.create_if_missing = state == DirectoryState::founded;
   rocks_ = open_rocks(directory_, made);
+  skip_rocksdb_at_exit_of_child();
   // `open_rocks` has moved the log's contents, with the number of the last sync, into files that are synced.
   mark_ = mark_in(*rocks_, directory_, FileChanges::all_that_is_readable);
   sync_file_.emplace(directory_, mark_);

@@ -1,8 +1,10 @@
 #include "deletion_guard.h"
 
 #include <filesystem>
-#include <fstream>
+#include <sstream>
 #include <string>
+
+#include "base/read_file.h"
 
 namespace dht::rocks {
 namespace {
@@ -12,7 +14,7 @@ bool is_current_manifest(const std::filesystem::path& file) {
   const std::string name = file.filename().string();
   if (!name.starts_with("MANIFEST-")) return false;
   const std::filesystem::path pointer = file.parent_path() / "CURRENT";
-  std::ifstream lines(pointer);
+  std::istringstream lines(base::read_file(pointer));
   std::string current;
   if (std::getline(lines, current)) return current == name;
   std::error_code error;

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <optional>
+#include <sstream>
 #include <string_view>
 #include <system_error>
 #include <vector>
@@ -17,6 +17,7 @@
 
 #include <dht/error.h>
 
+#include "base/read_file.h"
 #include "file_handle.h"
 #include "layout.h"
 #include "open_error.h"
@@ -56,7 +57,7 @@ bool counts_as_empty(const std::vector<std::string>& names) {
 }
 
 std::optional<std::uint32_t> read_format(const std::string& directory) {
-  std::ifstream file(fs::path(directory) / kFormatFile);
+  std::istringstream file(base::read_file(fs::path(directory) / kFormatFile));
   std::string line;
   if (!std::getline(file, line) || !line.starts_with(kFormatWord)) return std::nullopt;
   std::uint32_t number = 0;

@@ -7,6 +7,8 @@
 
 #include <dht/error.h>
 
+#include "base/threads.h"
+
 namespace dht::rocks {
 
 std::error_code code_of(const rocksdb::Status& status) noexcept {
@@ -59,7 +61,7 @@ void StorageFailure::fail(const rocksdb::Status& status, std::string_view what) 
   code_ = code_of(status);
   sentence_ = sentence_for(status, what);
   failed_.store(true, std::memory_order_release);
-  if (handler_) teller_ = std::thread([this] { tell(); });
+  if (handler_) teller_ = base::start_thread([this] { tell(); });
 }
 
 std::error_code StorageFailure::code() const noexcept {

@@ -18,6 +18,7 @@
 
 #include <dht/storage.h>
 
+#include "base/fork_guard.h"
 #include "database.h"
 #include "disk_space_reclaimer.h"
 #include "durable_partition.h"
@@ -26,7 +27,7 @@
 
 namespace dht::rocks {
 
-class RocksdbStorage final : public Storage {
+class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbStorage> {
  public:
   /// Throws OpenError.
   RocksdbStorage(const RocksdbOptions& options, const Tuning& tuning);

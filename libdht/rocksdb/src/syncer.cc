@@ -3,10 +3,12 @@
 #include <system_error>
 #include <utility>
 
+#include "base/threads.h"
+
 namespace dht::rocks {
 
 Syncer::Syncer(Database& database, OpenBatch& batches)
-    : database_(database), batches_(batches), thread_([this] { run(); }) {}
+    : database_(database), batches_(batches), thread_(base::start_thread([this] { run(); })) {}
 
 Syncer::~Syncer() {
   {

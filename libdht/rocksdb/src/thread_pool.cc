@@ -2,13 +2,15 @@
 
 #include <utility>
 
+#include "base/threads.h"
+
 namespace dht::rocks {
 
 ThreadPool::ThreadPool(unsigned threads) {
   try {
     threads_.reserve(threads);
     for (unsigned i = 0; i < threads; ++i)
-      threads_.emplace_back([this] { run(); });
+      threads_.push_back(base::start_thread([this] { run(); }));
   } catch (...) {
     stop();
     throw;

@@ -18,4 +18,10 @@ void assertion_failed(const char* condition, const char* file, int line) noexcep
   std::abort();
 }
 
+void rule_broken(const char* rule) noexcept {
+  pollfd log{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
+  if (poll(&log, 1, 0) == 1) std::fprintf(stderr, "libdht: %s. The process stops.\n", rule);
+  std::abort();
+}
+
 }  // namespace dht::base

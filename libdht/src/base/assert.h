@@ -7,6 +7,9 @@ namespace dht::base {
 /// Prints the broken condition and aborts.
 [[noreturn]] void assertion_failed(const char* condition, const char* file, int line) noexcept;
 
+/// Prints the rule that the program has broken, and aborts.
+[[noreturn]] void rule_broken(const char* rule) noexcept;
+
 }  // namespace dht::base
 
 #define DHT_ASSERT(condition) \

@@ -22,6 +22,7 @@ class ClosableScheduler final : public Scheduler {
   void post(Function<void()> task) override;
   [[nodiscard]] std::unique_ptr<Timer> call_later(Duration delay, Function<void()> task) override;
   bool runs_on_this_thread() const noexcept override { return behind_.runs_on_this_thread(); }
+  bool is_virtual() const noexcept override { return behind_.is_virtual(); }
   std::uint64_t random() override { return behind_.random(); }
 
  private:

@@ -13,11 +13,11 @@ namespace {
 
 constexpr std::uint32_t kReflectedPolynomial = 0x82F63B78u;
 constexpr std::size_t kSlices = 8;
-using Table = std::array<std::array<std::uint32_t, 256>, kSlices>;
+using SliceTable = std::array<std::array<std::uint32_t, 256>, kSlices>;
 
 /// kTable[0] advances a checksum by one byte. kTable[n] advances it by one byte and n zero bytes ("slicing by 8").
-constexpr Table make_table() {
-  Table table{};
+constexpr SliceTable make_table() {
+  SliceTable table{};
   for (std::uint32_t byte = 0; byte < 256; ++byte) {
     std::uint32_t crc = byte;
     for (int bit = 0; bit < 8; ++bit)
@@ -32,7 +32,7 @@ constexpr Table make_table() {
   }
   return table;
 }
-constexpr Table kTable = make_table();
+constexpr SliceTable kTable = make_table();
 
 std::uint32_t advance_one(std::uint32_t crc, char byte) noexcept {
   return (crc >> 8) ^ kTable[0][(crc ^ static_cast<unsigned char>(byte)) & 0xFF];

@@ -39,7 +39,7 @@ class ErrorCategory final : public std::error_category {
                "erase entries or add nodes";
       case Errc::would_deadlock:
         return "a blocking call was refused, because this thread may have to deliver the answer; nothing was changed, "
-               "pass a handler instead";
+               "use its async_ form (dht/async.h) instead";
       case Errc::no_cluster:
         return "the node has no cluster yet; nothing was changed, try again later";
       case Errc::unchanged:
@@ -64,8 +64,13 @@ class ErrorCategory final : public std::error_category {
 }  // namespace
 
 const std::error_category& error_category() noexcept {
-  static const ErrorCategory category;
-  return category;
+  // Never destroyed, because the destructor of a global table still makes errors.
+  union Holder {
+    ErrorCategory category{};
+    ~Holder() {}
+  };
+  static const Holder holder{};
+  return holder.category;
 }
 
 }  // namespace dht

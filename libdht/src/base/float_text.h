@@ -4,15 +4,17 @@
 #pragma once
 
 #include <array>
-#include <cctype>
 #include <cerrno>
 #include <charconv>
+#include <clocale>
 #include <cmath>
 #include <cstddef>
 #include <cstdlib>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "base/letter_case.h"
 
 namespace dht::base {
 
@@ -21,12 +23,13 @@ inline constexpr std::size_t kLongestFloat = std::size_t{5} * 1024;
 
 /// Accepts infinity, but not NaN.
 inline std::optional<long double> parse_float(std::string_view bytes) {
-  if (bytes.empty() || bytes.size() >= kLongestFloat || std::isspace(static_cast<unsigned char>(bytes[0])) != 0)
-    return std::nullopt;
+  if (bytes.empty() || bytes.size() >= kLongestFloat || is_space(bytes[0])) return std::nullopt;
   const std::string text(bytes);
   char* end = nullptr;
+  // The program's locale may have a decimal comma.
+  static const auto kPlainLocale = ::newlocale(LC_ALL_MASK, "C", nullptr);
   errno = 0;
-  const long double number = std::strtold(text.c_str(), &end);
+  const long double number = ::strtold_l(text.c_str(), &end, kPlainLocale);
   const bool is_out_of_range = errno == ERANGE && (std::isinf(number) || number == 0);
   if (end != text.c_str() + text.size() || is_out_of_range || std::isnan(number)) return std::nullopt;
   return number;

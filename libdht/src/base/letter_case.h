@@ -1,4 +1,4 @@
-// The case of ASCII letters, in any locale.
+// ASCII letters, digits and spaces. The functions of <cctype> depend on the program's locale.
 //
 // Thread rule: pure functions.
 #pragma once
@@ -10,6 +10,10 @@
 namespace dht::base {
 
 constexpr char to_lower(char c) noexcept { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
+
+constexpr char to_upper(char c) noexcept { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
+constexpr bool is_alphanumeric(char c) noexcept { return (c >= '0' && c <= '9') || to_lower(c) != to_upper(c); }
+constexpr bool is_space(char c) noexcept { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 inline std::string to_lower(std::string_view text) {
   std::string lower(text);

@@ -8,16 +8,19 @@ dht_base_sources = files(
   'crc32c.cc',
   'edit.cc',
   'error.cc',
+  'fork_guard.cc',
   'glob_pattern.cc',
   'handler_scope.cc',
   'hybrid_clock.cc',
   'prefixed_table.cc',
   'scan_order.cc',
   'table.cc',
+  'table_user.cc',
   'transaction_run.cc',
   'types.cc',
+  'update.cc',
 )
-dht_base_lib = static_library('dht_base', dht_base_sources,
+dht_base_lib = static_library('dht_base', dht_base_sources, cpp_args: fuzzed,
   # Otherwise <cassert> would find the assert.h of this folder.
   implicit_include_directories: false,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

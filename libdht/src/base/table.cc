@@ -8,6 +8,7 @@
 #include <dht/table.h>
 
 #include "base/assert.h"
+#include "base/blocking_call.h"
 #include "base/handler_scope.h"
 #include "base/time_budget.h"
 
@@ -15,21 +16,12 @@ namespace dht {
 
 namespace {
 
-/// Passes the result of an operation from its handler to the waiting thread.
-template <typename Result>
-struct AwaitedResult {
-  WaitableEvent completion;
-  std::error_code error;
-  Result result{};
+using base::BlockingCall;
 
-  auto handler() {
-    return [this](std::error_code failure, Result value) {
-      error = failure;
-      result = std::move(value);
-      completion.signal();
-    };
-  }
-};
+/// The answer to a read that waits for a change is sent only at its deadline, and must still arrive.
+std::chrono::milliseconds time_for(const ReadOptions& options) {
+  return std::min(options.deadline, base::kLongestTime) + (options.changed_from ? 1 : 0) * BlockingCall::kGrace;
+}
 
 /// Collects the results of a `multi_get`. The last answer calls the handler.
 class MultiGet {
@@ -123,23 +115,10 @@ OperationId Table::expire(std::string_view key, Ttl ttl, const TransactionOption
 
 // Blocking calls that set an error.
 
-/// Calls `start` with a handler, and waits until the handler is called.
-template <typename Result, typename Start>
-Result Table::await_answer(std::error_code& error, Start start) {
-  if (!may_block()) {
-    error = Errc::would_deadlock;
-    return {};
-  }
-  AwaitedResult<Result> outcome;
-  start(outcome.handler());
-  do_wait(outcome.completion);
-  error = outcome.error;
-  return std::move(outcome.result);
-}
-
 std::optional<Entry> Table::get(std::string_view key, const ReadOptions& options, std::error_code& error) {
-  return await_answer<std::optional<Entry>>(error,
-                                            [&](GetHandler handler) { do_get(key, options, std::move(handler)); });
+  return BlockingCall::run<std::optional<Entry>>(
+      *this, time_for(options), Errc::not_applied, error,
+      [&](GetHandler handler) { return do_get(key, options, std::move(handler)); });
 }
 
 ChangeResult Table::wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time,
@@ -153,56 +132,42 @@ ChangeResult Table::wait_for_change(std::string_view key, Version known, std::ch
 
 std::vector<std::optional<Entry>> Table::multi_get(std::span<const std::string_view> keys, const ReadOptions& options,
                                                    std::error_code& error) {
-  return await_answer<std::vector<std::optional<Entry>>>(
-      error, [&](MultiGetHandler handler) { multi_get(keys, options, std::move(handler)); });
+  return BlockingCall::run<std::vector<std::optional<Entry>>>(*this, time_for(options), Errc::not_applied, error,
+                                                              [&](MultiGetHandler handler) {
+                                                                multi_get(keys, options, std::move(handler));
+                                                                return OperationId{0};
+                                                              });
 }
 
 WriteResult Table::write(const WriteRequest& request, const WriteOptions& options, std::error_code& error) {
-  return await_answer<WriteResult>(error,
-                                   [&](WriteHandler handler) { do_write(request, options, std::move(handler)); });
+  return BlockingCall::run<WriteResult>(
+      *this, options.deadline, Errc::outcome_unknown, error,
+      [&](WriteHandler handler) { return do_write(request, options, std::move(handler)); });
 }
 
 TransactionResult Table::transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                                   std::error_code& error) {
-  return await_answer<TransactionResult>(
-      error, [&](TransactionHandler handler) { do_transact(steps, options, std::move(handler)); });
+  return BlockingCall::run<TransactionResult>(
+      *this, options.deadline, Errc::outcome_unknown, error,
+      [&](TransactionHandler handler) { return do_transact(steps, options, std::move(handler)); });
 }
 
 std::int64_t Table::increment(std::string_view key, std::int64_t amount, const IncrementOptions& options,
                               std::error_code& error) {
-  return await_answer<std::int64_t>(
-      error, [&](IncrementHandler handler) { increment(key, amount, options, std::move(handler)); });
+  return BlockingCall::run<std::int64_t>(
+      *this, options.deadline, Errc::outcome_unknown, error,
+      [&](IncrementHandler handler) { return increment(key, amount, options, std::move(handler)); });
 }
 
 bool Table::expire(std::string_view key, Ttl ttl, const TransactionOptions& options, std::error_code& error) {
-  return await_answer<bool>(error, [&](ExpireHandler handler) { expire(key, ttl, options, std::move(handler)); });
+  return BlockingCall::run<bool>(*this, options.deadline, Errc::outcome_unknown, error,
+                                 [&](ExpireHandler handler) { return expire(key, ttl, options, std::move(handler)); });
 }
 
 TablePage Table::list(TableCursor from, const ListOptions& options, std::error_code& error) {
-  return await_answer<TablePage>(error, [&](TablePageHandler handler) { do_list(from, options, std::move(handler)); });
-}
-
-std::optional<Entry> Table::update(std::string_view key, UpdateFunction function, const UpdateOptions& options,
-                                   std::error_code& error) {
-  const base::TimeBudget budget(time_source(), options.deadline);
-  const std::chrono::milliseconds whole_time = budget.left();
-  Errc why_too_late = Errc::not_applied;
-  do {
-    std::optional<Entry> old = get(key, {.deadline = budget.left()}, error);
-    if (error) return std::nullopt;
-    std::optional<std::string> value = function(old);
-    if (!value) return old;
-    const Precondition unchanged = old ? Precondition::matches(old->version) : Precondition::absent();
-    // A write that began just before the deadline would end with an unknown outcome.
-    if (budget.left() < whole_time / 10) break;
-    const WriteResult written =
-        put(key, *value, {.deadline = budget.left(), .precondition = unchanged, .ttl = options.ttl}, error);
-    if (!error) return Entry{.value = Value(*std::move(value)), .version = written.version};
-    if (error != Errc::precondition_failed) return std::nullopt;
-    why_too_late = Errc::conflict;
-  } while (budget.left() > whole_time / 5);
-  error = why_too_late;
-  return std::nullopt;
+  return BlockingCall::run<TablePage>(*this, options.deadline, Errc::not_applied, error, [&](TablePageHandler handler) {
+    return do_list(from, options, std::move(handler));
+  });
 }
 
 // Blocking calls that throw.

@@ -6,8 +6,11 @@
 
 #include <dht/asio.h>
 #include <dht/client.h>
+#include <dht/detail/composed.h>
 
+#include "base/blocking_call.h"
 #include "base/closable_scheduler.h"
+#include "base/fork_guard.h"
 #include "base/handler_scope.h"
 #include "base/transaction_run.h"
 #include "client/client_broker.h"
@@ -59,20 +62,29 @@ class Client::Impl final : private TransportReceiver {
     step([this](Instant) { dispatcher_.stop(); });
   }
 
+  bool is_inherited() const noexcept { return fork_.is_inherited(); }
+
   OperationId submit(client::Request&& request) {
     OperationId id = 0;
+    if (is_inherited()) {
+      base::HandlerScope::give([request = std::move(request)]() mutable { request.fail(Errc::stopped); });
+      return id;
+    }
     step([&](Instant now) { id = dispatcher_.submit(std::move(request), now); });
     return id;
   }
 
   void cancel(OperationId id) {
-    step([&](Instant now) { dispatcher_.cancel(id, now); });
+    if (!is_inherited()) step([&](Instant now) { dispatcher_.cancel(id, now); });
   }
 
   std::string explain(std::error_code error) {
     if (error == Errc::too_large)
       return "the limits are the server's --max-key-bytes and --max-value-bytes, and dht::kMaxTransactionBytes";
+    if (is_inherited()) return base::kInheritedText;
     const std::lock_guard lock(mutex_);
+    const bool is_timeout = error == Errc::not_applied || error == Errc::outcome_unknown;
+    if (is_timeout && timer_at_ < scheduler_.now() - base::BlockingCall::kGrace / 2) return base::kStalledLoopText;
     if (!pool_.has_ready_link()) {
       Status failure = pool_.failure();
       return error == failure.code || error == Errc::outcome_unknown ? std::move(failure.message) : "";
@@ -82,7 +94,9 @@ class Client::Impl final : private TransportReceiver {
   }
 
   Scheduler& scheduler() noexcept { return scheduler_; }
-  std::shared_ptr<pubsub::Broker> broker() const noexcept { return broker_; }
+  std::shared_ptr<pubsub::Broker> broker() const noexcept {
+    return is_inherited() ? pubsub::stopped_broker() : broker_;
+  }
 
  private:
   /// Runs `event` under the lock, and then does what the dispatcher asks for.
@@ -140,6 +154,7 @@ class Client::Impl final : private TransportReceiver {
   const std::unique_ptr<Scheduler> own_scheduler_;
   const std::unique_ptr<Transport> own_transport_;
   base::ClosableScheduler scheduler_;
+  const base::ForkGuard fork_{&scheduler_};
   Transport& transport_;
   const std::shared_ptr<pubsub::Broker> broker_ =
       std::make_shared<client::ClientBroker>([this](client::Request&& request) { submit(std::move(request)); });
@@ -154,19 +169,28 @@ class Client::Impl final : private TransportReceiver {
 
 Client::Client(ClientOptions options, ClientParts parts) : impl_(std::make_unique<Impl>(std::move(options), parts)) {}
 
-Client::~Client() { impl_->stop(); }
+Client::~Client() {
+  if (impl_->is_inherited()) {
+    base::abandon(impl_);
+    return;
+  }
+  impl_->stop();
+  detach_users();
+}
 
 void Client::wait_until_ready(std::chrono::milliseconds timeout) {
-  std::error_code error = Errc::would_deadlock;
-  if (may_block()) {
-    WaitableEvent done;
-    impl_->submit({.time = timeout, .handler = client::Request::ReadyHandler([&](std::error_code result) {
-                                      error = result;
-                                      done.signal();
-                                    })});
-    done.wait();
-  }
+  std::error_code error;
+  base::BlockingCall::run<bool>(*this, timeout, Errc::not_applied, error, [&](client::Request::ReadyHandler handler) {
+    return impl_->submit({.time = timeout, .handler = std::move(handler)});
+  });
   if (error) throw_table_error(*this, error, "connecting", {});
+}
+
+void Client::when_ready(std::chrono::milliseconds timeout, const std::stop_token& stop,
+                        Function<void(std::error_code)> handler) {
+  detail::start_cancellable(*this, stop, std::move(handler), [&](client::Request::ReadyHandler done) {
+    return impl_->submit({.time = timeout, .handler = std::move(done)});
+  });
 }
 
 OperationId Client::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {

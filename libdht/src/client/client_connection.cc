@@ -9,6 +9,7 @@
 #include <asio/write.hpp>
 
 #include "client/upgrade.h"
+#include "net/descriptors.h"
 #include "net/socket_options.h"
 #include "wire/client.h"
 
@@ -20,6 +21,8 @@ using std::chrono::milliseconds;
 constexpr milliseconds kStepLimit{3000};
 /// For an address that is not the host's last one.
 constexpr milliseconds kAddressLimit{1000};
+/// For a name whose earlier addresses are known.
+constexpr milliseconds kLookUpLimit{250};
 constexpr milliseconds kDeadServer{10000};
 /// An empty buffer keeps at most this much memory.
 constexpr std::size_t kKeptOutputBytes = std::size_t{256} * 1024;
@@ -74,17 +77,21 @@ void ClientConnection::on_time_limit(std::error_code cancelled) {
   if (cancelled || is_upgraded_ || time_limit_.expiry() > std::chrono::steady_clock::now()) return;
   if (is_connected_)
     return end({Errc::unreachable, "has accepted the connection, but does not answer as a dht server"});
-  if (addresses_.empty()) return end({Errc::unreachable, "cannot be reached: the look-up of its name takes too long"});
-  std::error_code ignored;
-  socket_.close(ignored);  // `on_connected` gets an error
+  if (addresses_.empty()) {
+    addresses_ = context_->resolver.last_known(peer_.address.host);
+    if (!addresses_.empty()) return connect();
+    return end({Errc::unreachable, "cannot be reached: the look-up of its name takes too long"});
+  }
+  net::close_socket(socket_);  // `on_connected` gets an error
 }
 
 void ClientConnection::resolve() {
-  set_time_limit(kStepLimit);
+  set_time_limit(context_->resolver.last_known(peer_.address.host).empty() ? kStepLimit : kLookUpLimit);
   look_up_ = context_->resolver.resolve(peer_.address.host, strand_, then(&ClientConnection::on_resolved));
 }
 
 void ClientConnection::on_resolved(const net::NameResolver::Answer& answer) {
+  if (!addresses_.empty()) return;  // the answer is late, and serves the next connection
   addresses_ = answer.error ? context_->resolver.last_known(peer_.address.host) : answer.addresses;
   if (addresses_.empty()) return end({Errc::unreachable, "cannot be reached: " + answer.error.message()});
   connect();
@@ -92,10 +99,13 @@ void ClientConnection::on_resolved(const net::NameResolver::Answer& answer) {
 
 void ClientConnection::connect() {
   set_time_limit(failed_addresses_ + 1 < addresses_.size() ? kAddressLimit : kStepLimit);
-  std::error_code ignored;
-  socket_.close(ignored);
-  socket_.async_connect({addresses_[(rotation_ + failed_addresses_) % addresses_.size()], peer_.address.port},
-                        then(&ClientConnection::on_connected));
+  const asio::ip::tcp::endpoint server(addresses_[(rotation_ + failed_addresses_) % addresses_.size()],
+                                       peer_.address.port);
+  std::error_code error;
+  socket_.close(error);
+  net::open_socket(socket_, server.protocol(), error);
+  if (error) return on_connected(error);
+  socket_.async_connect(server, then(&ClientConnection::on_connected));
 }
 
 void ClientConnection::on_connected(std::error_code error) {
@@ -139,8 +149,11 @@ bool ClientConnection::decrypt(std::string_view ciphertext) {
   std::string plaintext;
   tls_->decrypt(ciphertext, plaintext);
   if (tls_->state() == TlsSession::State::failed) {
-    end({Errc::access_denied,
-         "has failed in TLS: " + tls_->failure() + ". Check its certificate, and the authority in ClientOptions::tls"});
+    const std::string reason = tls_->failure();
+    const char* const advice = reason.find("certificate") != std::string::npos
+                                   ? "Check its certificate, and the authority in ClientOptions::tls"
+                                   : "It must offer TLS 1.3, or TLS 1.2 with ECDHE and AES-GCM or ChaCha20";
+    end({Errc::access_denied, "has failed in TLS: " + reason + ". " + advice});
     return false;
   }
   input_.append(plaintext);
@@ -207,8 +220,7 @@ void ClientConnection::end(const Status& cause) {
   }
   context_->resolver.cancel(peer_.address.host, look_up_);
   time_limit_.cancel();
-  std::error_code ignored;
-  socket_.close(ignored);
+  net::close_socket(socket_);
   const net::ReceiverGate::ReceiverAccess access(context_->gate);
   if (!access) return;
   access.receiver().on_diagnosis(peer_, cause.message);

@@ -5,24 +5,27 @@
 #include <memory>
 #include <mutex>
 #include <random>
-#include <stdexcept>
 #include <utility>
 
 #include <dht/asio.h>
 #include <dht/client.h>
 
-#include "base/url_scheme.h"
+#include "base/fork_guard.h"
 #include "client/client_connection.h"
 #include "client/upgrade.h"
+#include "net/loop_watch.h"
 
 namespace dht {
 namespace client {
 namespace {
 
-class ClientTransport final : public Transport {
+class ClientTransport final : public TcpClientTransport, public base::KeptAfterFork<ClientTransport> {
  public:
   ClientTransport(asio::io_context& loop, const ClientOptions& options)
-      : loop_(loop), context_(std::make_shared<ConnectionContext>()), rotation_(std::random_device()()) {
+      : loop_(loop),
+        context_(std::make_shared<ConnectionContext>()),
+        watch_(loop, [this] { stop(); }),
+        rotation_(std::random_device()()) {
     context_->token = checked_token(options.token);
     context_->tls = options.tls;
     // The dispatcher counts only requests that have not ended, and a queue may also have others.
@@ -32,7 +35,7 @@ class ClientTransport final : public Transport {
   ClientTransport(const ClientTransport&) = delete;
   ClientTransport& operator=(const ClientTransport&) = delete;
 
-  bool has_tls() const noexcept { return context_->tls != nullptr; }
+  bool has_tls() const noexcept override { return context_->tls != nullptr; }
 
   void start(const LocalIdentity& /*identity*/, TransportReceiver& receiver) override { context_->gate.open(receiver); }
 
@@ -72,6 +75,7 @@ class ClientTransport final : public Transport {
  private:
   asio::io_context& loop_;
   const std::shared_ptr<ConnectionContext> context_;
+  const net::LoopWatch watch_;
   std::mutex mutex_;  // guards the members below
   std::map<Address, std::shared_ptr<ClientConnection>> connections_;
   ConnectionId last_id_ = 0;
@@ -80,16 +84,6 @@ class ClientTransport final : public Transport {
 };
 
 }  // namespace
-
-void check_schemes(std::string_view servers, const Transport& transport) {
-  if (!base::has_https_scheme(servers)) return;  // first, because a program's transport may lack RTTI
-  const auto* const tcp = dynamic_cast<const ClientTransport*>(&transport);
-  if (tcp == nullptr || tcp->has_tls()) return;
-  throw std::invalid_argument(
-      "ClientOptions::servers has an address with https://, but the client's transport has no TLS; nothing was sent. "
-      "Set ClientOptions::tls (see make_client_tls_context in dht/gnutls.h), or remove https:// to send the token and "
-      "the entries unencrypted");
-}
 
 }  // namespace client
 

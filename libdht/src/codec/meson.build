@@ -4,5 +4,5 @@ dht_codec_sources = files(
   'text.cc',
   'units.cc',
 )
-dht_codec_lib = static_library('dht_codec', dht_codec_sources,
+dht_codec_lib = static_library('dht_codec', dht_codec_sources, cpp_args: fuzzed,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

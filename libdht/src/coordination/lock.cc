@@ -6,9 +6,11 @@
 
 #include <fmt/format.h>
 
+#include <dht/detail/composed.h>
 #include <dht/lock.h>
 
 #include "base/handler_scope.h"
+#include "base/table_user.h"
 #include "base/time_budget.h"
 #include "net/thread_scheduler.h"
 
@@ -21,88 +23,67 @@ constexpr milliseconds kShortestLockTtl{100};
 /// A table that loses the reply to each write would otherwise keep `try_acquire` in its loop for ever.
 constexpr int kMostUnknownOutcomes = 3;
 
+bool is_lock_ttl(milliseconds ttl) noexcept { return ttl >= kShortestLockTtl && ttl <= base::kLongestTime; }
+
 }  // namespace
 
 /// The entry's value is unique. So a renewal or release compares the value, and may be repeated after any error.
-class Lock::Holder : public std::enable_shared_from_this<Holder> {
+class Lock::Holder final : public base::TableUser, public std::enable_shared_from_this<Holder> {
  public:
-  Holder(Table& table, std::string_view key, LockOptions options)
-      : table_(table),
+  /// `may_block` is for the destructor of the Lock.
+  Holder(Table& used, std::string_view key, LockOptions options, bool may_block)
+      : TableUser(used),
         key_(key),
         options_(std::move(options)),
-        own_clock_(table.time_source() != nullptr ? nullptr : std::make_unique<net::ThreadScheduler>()),
-        clock_(own_clock_ ? &own_clock_->get() : table.time_source()),
-        value_(fmt::format("{}{}{:016x}", options_.owner, options_.owner.empty() ? "" : " ", clock_->random())) {}
+        own_clock_(used.time_source() != nullptr ? nullptr : std::make_unique<net::ThreadScheduler>()),
+        clock_(own_clock_ ? &own_clock_->get() : used.time_source()),
+        value_(fmt::format("{}{}{:016x}", options_.owner, options_.owner.empty() ? "" : " ", clock_->random())),
+        may_block_(may_block) {}
 
-  /// Returns the token, or zero if another holder keeps the lock for longer than `wait`.
-  Version acquire(milliseconds wait) {
-    const base::TimeBudget budget(clock_, wait);
-    Precondition condition = Precondition::absent();
-    for (int unknown_outcomes = 0;;) {
-      const Instant sent_at = clock_->now();
-      std::error_code error;
-      const WriteResult written = table_.put(key_, value_, {.precondition = condition, .ttl = options_.ttl}, error);
-      if (table_.is_private_copy())
-        throw std::system_error(Errc::stopped, "a node that has left its cluster cannot take the cluster's locks");
-      if (!error && clock_->now() < sent_at + safe_time()) return begin_holding(written.version, sent_at);
-      // A reply that comes too late is as good as none.
-      if (!error) error = Errc::outcome_unknown;
-      const bool may_go_on = error == Errc::precondition_failed ||
-                             (error == Errc::outcome_unknown && ++unknown_outcomes < kMostUnknownOutcomes);
-      if (!may_go_on) throw_table_error(table_, error, "locking", key_);
-
-      const std::optional<Entry> entry = table_.get(key_);
-      const bool is_own = entry && entry->value == value_;
-      condition = is_own ? Precondition::matches(entry->version) : Precondition::absent();
-      if (entry && !is_own && !wait_until_free(entry->version, budget)) return 0;
-    }
-  }
-
-  bool is_held() const { return is_active_ && clock_->now() < safe_until_.load(); }
-
-  void release() noexcept {
-    {
-      const std::lock_guard lock(mutex_);
-      if (!std::exchange(may_have_entry_, false)) return;
-      stop_timers();
-    }
-    // The entry expires anyway, so a longer wait would be of no use.
-    const WriteOptions options{.deadline = std::min(WriteOptions{}.deadline, options_.ttl),
-                               .precondition = Precondition::equals(value_)};
-    std::error_code error;
-    table_.erase(key_, options, error);
-    if (error == Errc::would_deadlock) table_.erase(key_, options, [](std::error_code, WriteResult) {});
-  }
-
-  /// The last owner of the holder may be a task on this thread, which could not end its own thread.
-  void end_own_thread() noexcept { own_clock_.reset(); }
-
- private:
-  milliseconds renewal_interval() const { return options_.ttl / 5; }
+  const std::string& key() const noexcept { return key_; }
+  const std::string& value() const noexcept { return value_; }
+  const LockOptions& options() const noexcept { return options_; }
+  const Scheduler& clock() const noexcept { return *clock_; }
   /// The margin covers an early expiry, and clocks of different rates.
   milliseconds safe_time() const { return options_.ttl - options_.ttl / 5; }
+  bool is_held() const { return is_active_ && table() != nullptr && clock_->now() < safe_until_.load(); }
 
-  /// Each renewal of the other holder changes the version, so only an absent key counts.
-  bool wait_until_free(Version known, const base::TimeBudget& budget) {
-    while (known != 0) {
-      if (budget.is_spent()) return false;
-      // The table may hold a waiting read for its whole time during an outage, so ask anew now and then.
-      std::error_code error;
-      const ChangeResult change = table_.wait_for_change(key_, known, std::min(budget.left(), options_.ttl), error);
-      if (error && error != Errc::not_applied) throw_table_error(table_, error, "locking", key_);
-      if (error) return true;
-      if (change) known = version_of(change.entry);
-    }
-    return true;
-  }
-
-  Version begin_holding(Version token, Instant sent_at) {
+  void begin_holding(Instant sent_at) {
     const std::lock_guard lock(mutex_);
     may_have_entry_ = true;
     is_active_ = true;
     extend(sent_at);
-    return token;
   }
+
+  /// Returns the table if the entry must be erased.
+  Table* end_holding() noexcept {
+    if (is_inherited()) return nullptr;
+    const std::lock_guard lock(mutex_);
+    stop_timers();
+    return std::exchange(may_have_entry_, false) ? table() : nullptr;
+  }
+
+  /// The entry expires anyway, so a longer wait would be of no use.
+  WriteOptions erase_options() const {
+    return {.deadline = std::min(WriteOptions{}.deadline, options_.ttl), .precondition = Precondition::equals(value_)};
+  }
+
+  void release(bool may_block) noexcept {
+    Table* const used = end_holding();
+    if (used == nullptr) return;
+    std::error_code error = Errc::would_deadlock;
+    if (may_block) used->erase(key_, erase_options(), error);
+    if (error == Errc::would_deadlock) used->erase(key_, erase_options(), [](std::error_code, WriteResult) {});
+  }
+
+  void end() noexcept {
+    release(may_block_);
+    // The last owner of the holder may be a task on this thread, which could not end its own thread.
+    own_clock_.reset();
+  }
+
+ private:
+  milliseconds renewal_interval() const { return options_.ttl / 5; }
 
   /// Runs `step` under the mutex, unless the lock is lost or released by then.
   std::unique_ptr<Scheduler::Timer> at(Instant time, void (Holder::*step)()) {
@@ -120,20 +101,22 @@ class Lock::Holder : public std::enable_shared_from_this<Holder> {
   }
 
   void renew() {
-    if (!is_held()) return lose();
+    Table* const used = table();
+    if (used == nullptr || !is_held()) return lose();
     const WriteOptions options{
         .deadline = renewal_interval(), .precondition = Precondition::equals(value_), .ttl = options_.ttl};
-    table_.put(key_, value_, options,
-               [self = shared_from_this(), sent_at = clock_->now()](std::error_code error, WriteResult) {
-                 self->on_renewal(error, sent_at);
-               });
+    used->put(key_, value_, options,
+              [self = shared_from_this(), sent_at = clock_->now()](std::error_code error, WriteResult) {
+                self->on_renewal(error, sent_at);
+              });
   }
 
   void on_renewal(std::error_code error, Instant sent_at) {
     const std::lock_guard lock(mutex_);
     if (!is_active_) return;
+    const Table* const used = table();
     // Once `is_held` has been false, it stays false.
-    if (error == Errc::precondition_failed || !is_held() || table_.is_private_copy()) return lose();
+    if (error == Errc::precondition_failed || used == nullptr || !is_held() || used->is_private_copy()) return lose();
     if (!error) return extend(sent_at);
     renewal_ = at(clock_->now() + renewal_interval() / 10, &Holder::renew);
   }
@@ -144,18 +127,23 @@ class Lock::Holder : public std::enable_shared_from_this<Holder> {
     if (options_.on_lost) options_.on_lost();
   }
 
+  void on_table_end() noexcept override {
+    const std::lock_guard lock(mutex_);
+    if (is_active_) lose();
+  }
+
   void stop_timers() noexcept {
     is_active_ = false;
     renewal_.reset();
     expiry_.reset();
   }
 
-  Table& table_;
   const std::string key_;
   const LockOptions options_;
   std::unique_ptr<net::ThreadScheduler> own_clock_;  ///< only if the table has no timers
   Scheduler* const clock_;
   const std::string value_;
+  const bool may_block_;
   std::atomic<bool> is_active_ = false;
   std::atomic<Instant> safe_until_{};
 
@@ -166,32 +154,141 @@ class Lock::Holder : public std::enable_shared_from_this<Holder> {
   std::unique_ptr<Scheduler::Timer> expiry_;
 };
 
-bool Lock::acquire(Table& table, std::string_view key, LockOptions options) {
-  if (options.ttl < kShortestLockTtl || options.ttl > base::kLongestTime) {
-    throw std::invalid_argument(fmt::format("a lock's TTL cannot be {} ms; it must be from {} ms to a year",
-                                            options.ttl.count(), kShortestLockTtl.count()));
+/// The requests that lead to a lock, one at a time.
+class Lock::Acquisition final : public std::enable_shared_from_this<Acquisition> {
+ public:
+  Acquisition(std::shared_ptr<Holder> holder, std::stop_token stop, RequestHandler handler)
+      : holder_(std::move(holder)),
+        budget_(&holder_->clock(), holder_->options().wait.value_or(milliseconds(0))),
+        handler_(std::move(handler)),
+        on_option_stop_(holder_->options().stop, [source = stop_] { std::stop_source(source).request_stop(); }),
+        on_stop_(std::move(stop), [source = stop_] { std::stop_source(source).request_stop(); }) {}
+
+  void write(const Precondition& condition = Precondition::absent()) {
+    const WriteOptions options{.precondition = condition, .ttl = holder_->options().ttl};
+    send(options.deadline, &Acquisition::on_written, [&](Table& table, WriteHandler done) {
+      sent_at_ = holder_->clock().now();
+      return table.put(holder_->key(), holder_->value(), options, std::move(done));
+    });
   }
-  const milliseconds wait = options.wait.value_or(milliseconds(0));
-  holder_ = std::make_shared<Holder>(table, key, std::move(options));
-  token_ = holder_->acquire(wait);
-  return token_ != 0;
-}
+
+ private:
+  template <typename Result, typename Start>
+  void send(milliseconds deadline, void (Acquisition::*next)(Table&, std::error_code, Result), Start start) {
+    Table* const table = holder_->table();
+    if (table == nullptr || stop_.stop_requested()) return fail(table == nullptr ? Errc::stopped : Errc::cancelled);
+    holder_->expect_answer_within(deadline);
+    detail::start_cancellable(
+        *table, stop_.get_token(),
+        [self = shared_from_this(), next](std::error_code error, Result result) {
+          Table* const still = self->holder_->table();
+          still != nullptr ? ((*self).*next)(*still, error, std::move(result)) : self->fail(Errc::stopped);
+        },
+        [&](auto done) { return start(*table, std::move(done)); });
+  }
+
+  void on_written(Table& table, std::error_code error, WriteResult written) {
+    if (table.is_private_copy()) return fail(Errc::stopped);
+    if (!error && holder_->clock().now() < sent_at_ + holder_->safe_time()) {
+      Lock lock;
+      lock.holder_ = holder_;
+      lock.token_ = written.version;
+      holder_->begin_holding(sent_at_);
+      return handler_({}, std::move(lock));
+    }
+    // A reply that comes too late is as good as none.
+    if (!error) error = Errc::outcome_unknown;
+    if (error == Errc::outcome_unknown) ++unknown_outcomes_;
+    const bool may_go_on = error == Errc::precondition_failed ||
+                           (error == Errc::outcome_unknown && unknown_outcomes_ < kMostUnknownOutcomes);
+    if (!may_go_on) return fail(error);
+    read({}, &Acquisition::on_read);
+  }
+
+  void read(const ReadOptions& options, void (Acquisition::*next)(Table&, std::error_code, std::optional<Entry>)) {
+    // A process that was paused must go on waiting, so only the end of the whole wait makes a waiting read overdue.
+    send(options.changed_from ? budget_.left() + base::BlockingCall::kGrace : options.deadline, next,
+         [&](Table& table, GetHandler done) { return table.get(holder_->key(), options, std::move(done)); });
+  }
+
+  void on_read(Table& /*table*/, std::error_code error, std::optional<Entry> entry) {
+    if (error) return fail(error);
+    if (entry && entry->value == holder_->value()) return write(Precondition::matches(entry->version));
+    wait_until_free(version_of(entry));
+  }
+
+  /// Each renewal of the other holder changes the version, so only an absent key counts.
+  void wait_until_free(Version known) {
+    if (known == 0) return write();
+    if (budget_.is_spent()) return handler_({}, std::nullopt);
+    known_ = known;
+    // The table may hold a waiting read for its whole time during an outage, so ask anew now and then.
+    read({.deadline = std::min(budget_.left(), holder_->options().ttl), .changed_from = known},
+         &Acquisition::on_change);
+  }
+
+  void on_change(Table& /*table*/, std::error_code error, std::optional<Entry> entry) {
+    if (error == Errc::not_applied) return write();
+    if (error && error != Errc::unchanged) return fail(error);
+    wait_until_free(error ? known_ : version_of(entry));
+  }
+
+  /// Erases an entry that a write with an unknown outcome may have left, so that others need not wait for its expiry.
+  void fail(std::error_code error) {
+    if (Table* const table = holder_->table(); table != nullptr && unknown_outcomes_ > 0)
+      table->erase(holder_->key(), holder_->erase_options(), [](std::error_code, WriteResult) {});
+    base::HandlerScope::give([self = shared_from_this(), error] { self->handler_(error, std::nullopt); });
+  }
+
+  const std::shared_ptr<Holder> holder_;
+  const base::TimeBudget budget_;
+  RequestHandler handler_;
+  Instant sent_at_{};
+  Version known_ = 0;
+  int unknown_outcomes_ = 0;
+  std::stop_source stop_;
+  std::stop_callback<Function<void()>> on_option_stop_;
+  std::stop_callback<Function<void()>> on_stop_;
+};
 
 Lock::Lock(Table& table, std::string_view key, LockOptions options) {
   if (!options.wait) options.wait = base::kLongestTime;
-  if (!acquire(table, key, std::move(options)))
-    throw std::system_error(Errc::conflict, fmt::format("another holder has the lock \"{}\"", key));
+  std::optional<Lock> lock = try_acquire(table, key, std::move(options));
+  if (!lock) throw std::system_error(Errc::conflict, fmt::format("another holder has the lock \"{}\"", key));
+  *this = *std::move(lock);
 }
 
 std::optional<Lock> Lock::try_acquire(Table& table, std::string_view key, LockOptions options) {
-  Lock lock;
-  if (!lock.acquire(table, key, std::move(options))) return std::nullopt;
-  return lock;
+  if (!is_lock_ttl(options.ttl)) {
+    throw std::invalid_argument(fmt::format("a lock's TTL cannot be {} ms; it must be from {} ms to a year",
+                                            options.ttl.count(), kShortestLockTtl.count()));
+  }
+  if (!base::BlockingCall::is_allowed(table)) throw_table_error(table, Errc::would_deadlock, "locking", key);
+  const auto holder = base::TableUser::make<Holder>(table, key, std::move(options), true);
+  base::AwaitedResult<std::optional<Lock>> awaited;
+  std::stop_source overdue;
+  std::make_shared<Acquisition>(holder, overdue.get_token(), awaited.handler())->write();
+  const bool is_late = !holder->wait_for(awaited.completion());
+  if (is_late) overdue.request_stop();
+  std::error_code error = Errc::not_applied;
+  std::optional<Lock> lock = awaited.completion().is_done() ? awaited.take(error, is_late) : std::nullopt;
+  if (!error) return lock;
+  if (holder->table() == nullptr) throw std::system_error(Errc::stopped, holder->explain(error));
+  if (error == Errc::stopped && table.is_private_copy())
+    throw std::system_error(error, "a node that has left its cluster cannot take the cluster's locks");
+  throw_table_error(table, error, "locking", key);
+}
+
+void Lock::request(Table& table, std::string_view key, LockOptions options, std::stop_token stop,
+                   RequestHandler handler) {
+  if (!is_lock_ttl(options.ttl))
+    return base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::invalid_argument, {}); });
+  auto holder = base::TableUser::make<Holder>(table, key, std::move(options), false);
+  std::make_shared<Acquisition>(std::move(holder), std::move(stop), std::move(handler))->write();
 }
 
 Lock::~Lock() {
-  release();
-  if (holder_) holder_->end_own_thread();
+  if (holder_) holder_->is_inherited() ? base::abandon(holder_) : holder_->end();
 }
 
 Lock::Lock(Lock&& other) noexcept = default;
@@ -206,7 +303,25 @@ Lock& Lock::operator=(Lock&& other) noexcept {
 bool Lock::is_held() const { return holder_ && holder_->is_held(); }
 
 void Lock::release() noexcept {
-  if (holder_) holder_->release();
+  if (holder_) holder_->release(true);
+}
+
+void Lock::request_release(const std::stop_token& stop, Function<void(std::error_code)> handler) {
+  const std::shared_ptr<Holder> holder = holder_;  // the handler may destroy the lock
+  Table* const table = holder ? holder->end_holding() : nullptr;
+  if (table == nullptr) return base::HandlerScope::give([handler = std::move(handler)]() mutable { handler({}); });
+  detail::start_cancellable(
+      *table, stop,
+      [handler = std::move(handler)](std::error_code error, WriteResult /*erased*/) mutable {
+        handler(error == Errc::precondition_failed ? std::error_code() : error);
+      },
+      [&](WriteHandler done) { return table->erase(holder->key(), holder->erase_options(), std::move(done)); });
+}
+
+/// Without a holder the step has no key, so the transaction fails with Errc::invalid_argument.
+TransactionStep Lock::guard() const noexcept {
+  if (!holder_) return {};
+  return {.key = holder_->key(), .condition = Precondition::equals(holder_->value())};
 }
 
 }  // namespace dht

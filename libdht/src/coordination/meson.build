@@ -6,5 +6,5 @@ dht_coordination_sources = files(
   'watch.cc',
   'watch_state.cc',
 )
-dht_coordination_lib = static_library('dht_coordination', dht_coordination_sources,
+dht_coordination_lib = static_library('dht_coordination', dht_coordination_sources, cpp_args: fuzzed,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep, asio_dep])

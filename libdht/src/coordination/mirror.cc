@@ -21,42 +21,71 @@ constexpr Duration kMirrorRetryPause = std::chrono::milliseconds(500);
 /// Each attempt reads as much as the limit allows.
 constexpr Duration kPauseAfterOverflow = std::chrono::seconds(10);
 
+/// Returns a handler for a sync. If `stop` comes first, `handler` is called at once, and the sync's result is ignored.
+Function<void(Status)> or_cancelled(const std::stop_token& stop, Function<void(Status)> handler) {
+  using Link = std::stop_callback<Function<void()>>;
+  struct Race : std::enable_shared_from_this<Race> {
+    std::mutex mutex;
+    Function<void(Status)> handler;
+    std::unique_ptr<Link> link;
+
+    /// Only the winner destroys the link, which waits for its running callback: the loser may hold the mirror's mutex.
+    static void end(const std::shared_ptr<Race>& shared, Status status) {
+      const std::shared_ptr<Race> race = shared->shared_from_this();  // the link may own `shared`
+      std::unique_lock lock(race->mutex);
+      Function<void(Status)> winner = std::move(race->handler);
+      const std::unique_ptr<Link> ended = winner ? std::move(race->link) : nullptr;
+      lock.unlock();
+      if (winner) winner(std::move(status));
+    }
+  };
+  const auto race = std::make_shared<Race>();
+  race->handler = std::move(handler);
+  auto link = std::make_unique<Link>(stop, [race] { Race::end(race, {Errc::cancelled, {}}); });
+  if (const std::lock_guard lock(race->mutex); race->handler) race->link = std::move(link);
+  return [race](Status status) { Race::end(race, std::move(status)); };
+}
+
 }  // namespace
 
-class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
+class Mirror::Impl final : public base::TableUser, public std::enable_shared_from_this<Impl> {
  public:
   using SyncHandler = Function<void(Status)>;
 
-  Impl(Table& table, std::string prefix, const MirrorOptions& options)
-      : table_(table),
+  Impl(Table& used, std::string prefix, const MirrorOptions& options)
+      : TableUser(used),
         watch_options_{.prefix = std::move(prefix), .deadline = options.deadline},
         max_bytes_(options.max_bytes),
-        own_clock_(table.time_source() != nullptr ? nullptr : std::make_unique<net::ThreadScheduler>()),
-        clock_(own_clock_ ? &own_clock_->get() : table.time_source()),
+        own_clock_(used.time_source() != nullptr ? nullptr : std::make_unique<net::ThreadScheduler>()),
+        clock_(own_clock_ ? &own_clock_->get() : used.time_source()),
+        request_(used),
         entries_(options.max_bytes) {}
 
-  Table& table() const noexcept { return table_; }
   const std::string& prefix() const noexcept { return watch_options_.prefix; }
 
   /// Calls `read(entries)` under the lock.
   template <typename Read>
   auto with_entries(Read read) const {
+    if (is_inherited()) throw std::system_error(Errc::stopped, base::kInheritedText);
     const std::shared_lock lock(data_mutex_);
     return read(entries_.entries());
   }
 
   std::chrono::milliseconds age() const {
+    if (table() == nullptr) return std::chrono::milliseconds::max();
     const std::shared_lock lock(data_mutex_);
     return confirmed_at_ ? std::chrono::ceil<std::chrono::milliseconds>(clock_->now() - *confirmed_at_)
                          : std::chrono::milliseconds::max();
   }
 
   Status status() const {
+    if (table() == nullptr) return {Errc::stopped, explain(Errc::stopped)};
     const std::shared_lock lock(data_mutex_);
     return status_;
   }
 
   void on_change(ChangeHandler handler) {
+    if (is_inherited()) return;
     const std::lock_guard lock(mutex_);
     on_change_ = std::make_shared<ChangeHandler>(std::move(handler));
     const auto present = with_entries([](const Entries& entries) {
@@ -73,7 +102,15 @@ class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
     const std::lock_guard lock(mutex_);
     if (handler) next_syncs_.push_back(std::move(handler));
     if (!is_reading_) return read();
-    if (syncs_.empty()) request_.cancel();  // the query in flight may wait for seconds
+    if (syncs_.empty() && table() != nullptr) request_.cancel();  // the query in flight may wait for seconds
+  }
+
+  /// Returns false if a handler keeps the mutex beyond the deadline.
+  bool try_sync(SyncHandler handler) {
+    std::unique_lock lock(mutex_, std::defer_lock);
+    if (!base::poll_until([&lock] { return lock.try_lock(); }, watch_options_.deadline)) return false;
+    sync(std::move(handler));
+    return true;
   }
 
   void stop() noexcept {
@@ -81,7 +118,7 @@ class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
       const std::lock_guard lock(mutex_);
       is_stopped_ = true;
       retry_.reset();
-      request_.cancel();
+      if (table() != nullptr) request_.cancel();
       end_syncs({Errc::cancelled, "The mirror was destroyed."});
     }
     // The last owner of this object may be a task on this thread, which could not end its own thread.
@@ -89,8 +126,15 @@ class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
   }
 
  private:
+  void on_table_end() noexcept override {
+    const std::lock_guard lock(mutex_);
+    is_stopped_ = true;
+    retry_.reset();
+    end_syncs(status());
+  }
+
   void read() {
-    if (is_stopped_) return;
+    if (is_stopped_ || table() == nullptr) return;
     is_reading_ = true;
     retry_.reset();
     if (syncs_.empty() && !next_syncs_.empty()) {
@@ -98,7 +142,9 @@ class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
       watch_->catch_up();
     }
     request_.allow();
-    request_.send(watch_->query(), [self = shared_from_this()](std::error_code error, ChangePage page) {
+    const ChangeQuery query = watch_->query();
+    expect_answer_within(client::longest_answer_time(query));
+    request_.send(query, [self = shared_from_this()](std::error_code error, ChangePage page) {
       const std::lock_guard lock(self->mutex_);
       if (!self->is_stopped_) self->on_page(error, std::move(page));
     });
@@ -144,7 +190,7 @@ class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
   void fail(const Status& status, Duration pause) {
     {
       const std::lock_guard lock(data_mutex_);
-      status_ = {status.code, status.message.empty() ? table_.explain(status.code) : status.message};
+      status_ = {status.code, status.message.empty() ? explain(status.code) : status.message};
       if (status_.message.empty()) status_.message = status.code.message();
     }
     is_reading_ = false;
@@ -168,7 +214,6 @@ class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
       handler(status);
   }
 
-  Table& table_;
   const WatchOptions watch_options_;
   const std::size_t max_bytes_;
   std::unique_ptr<net::ThreadScheduler> own_clock_;  ///< only if the table has no timers
@@ -177,7 +222,7 @@ class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
   /// Guards the members below, and is held while a handler runs. Recursive, because a table may answer inside the call.
   std::recursive_mutex mutex_;
   std::optional<client::WatchState> watch_{std::in_place, watch_options_, clock_};
-  client::ChangeRequest request_{table_};
+  client::ChangeRequest request_;
   std::shared_ptr<ChangeHandler> on_change_;
   std::vector<SyncHandler> syncs_;       ///< wait for the next `synced`
   std::vector<SyncHandler> next_syncs_;  ///< came after the watch was told to catch up
@@ -192,17 +237,32 @@ class Mirror::Impl final : public std::enable_shared_from_this<Impl> {
 };
 
 Mirror::Mirror(Table& table, std::string prefix, MirrorOptions options)
-    : impl_(std::make_shared<Impl>(table, std::move(prefix), options)) {
+    : impl_(base::TableUser::make<Impl>(table, std::move(prefix), options)) {
   if (!options.waits_for_entries) {
     impl_->sync(nullptr);
   } else if (const Status status = await_sync()) {
     impl_->stop();
-    client::throw_watch_error(table, status, impl_->prefix());
+    client::throw_watch_error(impl_.get(), status, impl_->prefix());
   }
 }
 
+void Mirror::open(Table& table, std::string prefix, const MirrorOptions& options, const std::stop_token& stop,
+                  Function<void(std::error_code, Mirror)> handler) {
+  Mirror opened;
+  const auto impl = opened.impl_ = base::TableUser::make<Impl>(table, std::move(prefix), options);
+  if (!options.waits_for_entries) {
+    impl->sync(nullptr);
+    return handler({}, std::move(opened));
+  }
+  impl->sync(
+      or_cancelled(stop, [opened = std::move(opened), handler = std::move(handler)](const Status& status) mutable {
+        if (status) opened = {};
+        handler(status.code, std::move(opened));
+      }));
+}
+
 Mirror::~Mirror() {
-  if (impl_) impl_->stop();
+  if (impl_) impl_->is_inherited() ? base::abandon(impl_) : impl_->stop();
 }
 
 Mirror::Mirror(Mirror&& other) noexcept = default;
@@ -214,6 +274,7 @@ Mirror& Mirror::operator=(Mirror&& other) noexcept {
 }
 
 std::optional<Entry> Mirror::get(std::string_view key) const {
+  if (!impl_) return std::nullopt;
   return impl_->with_entries([key](const Entries& entries) {
     const auto found = entries.find(key);
     return found == entries.end() ? std::nullopt : std::optional(found->second);
@@ -221,6 +282,7 @@ std::optional<Entry> Mirror::get(std::string_view key) const {
 }
 
 Mirror::Entries Mirror::entries(std::string_view prefix) const {
+  if (!impl_) return {};
   return impl_->with_entries([prefix](const Entries& entries) {
     const auto first = entries.lower_bound(prefix);
     return Entries(first, std::find_if(first, entries.end(),
@@ -229,32 +291,42 @@ Mirror::Entries Mirror::entries(std::string_view prefix) const {
 }
 
 std::size_t Mirror::size() const {
+  if (!impl_) return 0;
   return impl_->with_entries([](const Entries& entries) { return entries.size(); });
 }
 
-void Mirror::on_change(ChangeHandler handler) { impl_->on_change(std::move(handler)); }
+void Mirror::on_change(ChangeHandler handler) {
+  if (impl_) impl_->on_change(std::move(handler));
+}
 
-std::chrono::milliseconds Mirror::age() const { return impl_->age(); }
+std::chrono::milliseconds Mirror::age() const { return impl_ ? impl_->age() : std::chrono::milliseconds::max(); }
 
-Status Mirror::status() const { return impl_->status(); }
+Status Mirror::status() const { return impl_ ? impl_->status() : Status{Errc::stopped, "The mirror was moved from."}; }
 
-void Mirror::sync(Function<void(Status)> handler) { impl_->sync(std::move(handler)); }
+void Mirror::sync(Function<void(Status)> handler) {
+  if (impl_ && impl_->table() != nullptr) return impl_->sync(std::move(handler));
+  if (handler) base::HandlerScope::give([handler = std::move(handler), ended = status()]() mutable { handler(ended); });
+}
+
+void Mirror::sync(const std::stop_token& stop, Function<void(Status)> handler) {
+  sync(or_cancelled(stop, std::move(handler)));
+}
 
 void Mirror::sync(std::error_code& error) { error = await_sync().code; }
 
 void Mirror::sync() {
-  if (const Status status = await_sync()) client::throw_watch_error(impl_->table(), status, impl_->prefix());
+  if (const Status status = await_sync()) client::throw_watch_error(impl_.get(), status, impl_ ? impl_->prefix() : "");
 }
 
 Status Mirror::await_sync() {
-  if (!impl_->table().may_block()) return {Errc::would_deadlock, {}};
+  if (!impl_ || impl_->table() == nullptr) return status();
+  if (!base::BlockingCall::is_allowed(*impl_->table())) return {Errc::would_deadlock, {}};
+  base::AwaitedResult<std::string> awaited;
+  const bool has_begun =
+      impl_->try_sync([done = awaited.handler()](Status status) { done(status.code, std::move(status.message)); });
+  if (!has_begun || !impl_->wait_for(awaited.completion())) return {Errc::not_applied, base::kStalledLoopText};
   Status result;
-  WaitableEvent completion;
-  impl_->sync([&](Status status) {
-    result = std::move(status);
-    completion.signal();
-  });
-  impl_->table().do_wait(completion);
+  result.message = awaited.take(result.code, false);
   return result;
 }
 

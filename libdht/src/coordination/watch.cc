@@ -4,18 +4,21 @@
 #include <dht/watch.h>
 
 #include "base/handler_scope.h"
+#include "base/table_user.h"
 #include "coordination/change_request.h"
 #include "coordination/watch_state.h"
 
 namespace dht {
 
-class Watch::Impl final : public std::enable_shared_from_this<Impl> {
+class Watch::Impl final : public base::TableUser, public std::enable_shared_from_this<Impl> {
  public:
-  Impl(Table& table, WatchOptions options) : table_(table), state_(std::move(options), table.time_source()) {}
+  Impl(Table& used, WatchOptions options)
+      : TableUser(used), state_(std::move(options), used.time_source()), request_(used) {}
 
-  Table& table() const noexcept { return table_; }
   const std::string& prefix() const noexcept { return state_.options().prefix; }
-  client::ChangeRequest& request() noexcept { return request_; }
+  void cancel() {
+    if (table() != nullptr) request_.cancel();
+  }
 
   std::optional<WatchEvent> try_next() {
     if (taken_ == events_.size()) return std::nullopt;
@@ -23,7 +26,7 @@ class Watch::Impl final : public std::enable_shared_from_this<Impl> {
   }
 
   void next(WatchHandler handler) {
-    request_.allow();
+    if (table() != nullptr) request_.allow();
     if (std::optional<WatchEvent> event = try_next()) {
       return base::HandlerScope::give(
           [handler = std::move(handler), event = *std::move(event)]() mutable { handler({}, std::move(event)); });
@@ -35,13 +38,21 @@ class Watch::Impl final : public std::enable_shared_from_this<Impl> {
 
  private:
   void read(WatchHandler handler) {
-    request_.send(state_.query(), [self = shared_from_this(), handler = std::move(handler)](std::error_code error,
-                                                                                            ChangePage page) mutable {
+    if (table() == nullptr) return end_without_table(std::move(handler));
+    const ChangeQuery query = state_.query();
+    expect_answer_within(client::longest_answer_time(query));
+    request_.send(query, [self = shared_from_this(), handler = std::move(handler)](std::error_code error,
+                                                                                   ChangePage page) mutable {
       self->on_page(error, std::move(page), std::move(handler));
     });
   }
 
+  static void end_without_table(WatchHandler handler) {
+    base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::stopped, {}); });
+  }
+
   void on_page(std::error_code error, ChangePage page, WatchHandler handler) {
+    if (table() == nullptr) return end_without_table(std::move(handler));
     events_.clear();
     taken_ = 0;
     Status status = state_.take(error, std::move(page), events_);
@@ -51,18 +62,17 @@ class Watch::Impl final : public std::enable_shared_from_this<Impl> {
     event ? handler({}, *std::move(event)) : read(std::move(handler));
   }
 
-  Table& table_;
   client::WatchState state_;
-  client::ChangeRequest request_{table_};
+  client::ChangeRequest request_;
   std::vector<WatchEvent> events_;
   std::size_t taken_ = 0;
   std::string refusal_;
 };
 
-Watch::Watch(Table& table, WatchOptions options) : impl_(std::make_shared<Impl>(table, std::move(options))) {}
+Watch::Watch(Table& table, WatchOptions options) : impl_(base::TableUser::make<Impl>(table, std::move(options))) {}
 
 Watch::~Watch() {
-  if (impl_) cancel();
+  if (impl_) impl_->is_inherited() ? base::abandon(impl_) : cancel();
 }
 
 Watch::Watch(Watch&& other) noexcept = default;
@@ -75,38 +85,52 @@ Watch& Watch::operator=(Watch&& other) noexcept {
 
 void Watch::next(WatchHandler handler) {
   const std::shared_ptr<Impl> impl = impl_;  // the handler may destroy the watch
-  impl->next(std::move(handler));
+  if (impl) return impl->next(std::move(handler));
+  base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::stopped, {}); });
 }
 
 WatchEvent Watch::next(std::error_code& error) {
   error.clear();
   if (std::optional<WatchEvent> event = try_next()) return *std::move(event);
-  if (!impl_->table().may_block()) {
+  Table* const table = impl_ ? impl_->table() : nullptr;
+  if (table != nullptr && !base::BlockingCall::is_allowed(*table)) {
     error = Errc::would_deadlock;
     return {};
   }
-  WatchEvent result;
-  WaitableEvent completion;
-  next([&](std::error_code failure, WatchEvent event) {
-    error = failure;
-    result = std::move(event);
-    completion.signal();
-  });
-  impl_->table().do_wait(completion);
-  return result;
+  if (table == nullptr) {
+    error = Errc::stopped;
+    return {};
+  }
+  base::AwaitedResult<WatchEvent> awaited;
+  next(awaited.handler());
+  const bool is_late = !impl_->wait_for(awaited.completion());
+  if (is_late) {
+    cancel();
+    // The answer may have an event, which must not be lost.
+    awaited.completion().set_limit(nullptr);
+    awaited.completion().wait();
+  }
+  return awaited.take(error, is_late);
 }
 
 WatchEvent Watch::next() {
   std::error_code error;
   WatchEvent event = next(error);
-  if (error) client::throw_watch_error(impl_->table(), {error, impl_->refusal()}, impl_->prefix());
+  if (error) client::throw_watch_error(impl_.get(), {error, explain()}, impl_ ? impl_->prefix() : "");
   return event;
 }
 
-std::optional<WatchEvent> Watch::try_next() { return impl_->try_next(); }
+std::optional<WatchEvent> Watch::try_next() {
+  return impl_ && !impl_->is_inherited() ? impl_->try_next() : std::nullopt;
+}
 
-void Watch::cancel() { impl_->request().cancel(); }
+void Watch::cancel() {
+  if (const std::shared_ptr<Impl> impl = impl_) impl->cancel();
+}
 
-std::string Watch::explain() const { return impl_->refusal(); }
+std::string Watch::explain() const {
+  if (!impl_) return "the watch was moved from";
+  return impl_->table() != nullptr ? impl_->refusal() : impl_->explain(Errc::stopped);
+}
 
 }  // namespace dht

@@ -97,9 +97,12 @@ Status WatchState::reset(std::vector<WatchEvent>& events) {
   return {};
 }
 
-void throw_watch_error(const Table& table, const Status& status, std::string_view prefix) {
+void throw_watch_error(const base::TableUser* user, const Status& status, std::string_view prefix) {
   const std::string operation = fmt::format("watch of prefix \"{:.64}\"", prefix);
-  if (status.message.empty()) throw_table_error(table, status.code, operation, {});
+  if (status.message.empty()) {
+    const std::string cause = user != nullptr ? user->explain(status.code) : "";
+    throw std::system_error(status.code, cause.empty() ? operation : operation + ": " + cause);
+  }
   throw ExplainedError(status.code, fmt::format("{}: {}", operation, status.message));
 }
 

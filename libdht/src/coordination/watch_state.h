@@ -4,6 +4,7 @@
 // Thread rule: one thread at a time.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <system_error>
@@ -12,6 +13,7 @@
 #include <dht/table.h>
 #include <dht/watch.h>
 
+#include "base/table_user.h"
 #include "base/time_budget.h"
 
 namespace dht::client {
@@ -52,6 +54,11 @@ class WatchState {
 };
 
 /// Throws std::system_error with the status' message, or with what the table knows about its code.
-[[noreturn]] void throw_watch_error(const Table& table, const Status& status, std::string_view prefix);
+[[noreturn]] void throw_watch_error(const base::TableUser* user, const Status& status, std::string_view prefix);
+
+/// A table answers the query within this time, if only with an error.
+inline std::chrono::milliseconds longest_answer_time(const ChangeQuery& query) {
+  return std::min(std::max(query.deadline, query.wait), base::kLongestTime) + base::BlockingCall::kGrace;
+}
 
 }  // namespace dht::client

@@ -6,10 +6,10 @@ dht_map_sources = files(
   'map_head.cc',
   'node_record.cc',
   'partition_record.cc',
-  'partitioner.cc',
   'symptom.cc',
   'voters.cc',
   'zones.cc',
 )
-dht_map_lib = static_library('dht_map', dht_map_sources,
+dht_map_node_lib = static_library('dht_map', dht_map_sources, cpp_args: fuzzed,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])
+dht_map_lib = [dht_map_node_lib, dht_client_protocol_lib]

@@ -14,7 +14,9 @@
 #include <dht/asio.h>
 
 #include "base/assert.h"
+#include "base/fork_guard.h"
 #include "base/time_slice.h"
+#include "net/loop_watch.h"
 
 namespace dht {
 namespace {
@@ -47,11 +49,15 @@ class AsioScheduler::Core : public std::enable_shared_from_this<Core> {
     std::optional<Alarms::iterator> place;  ///< position in `alarms_`; nullopt after the alarm was removed
   };
 
-  explicit Core(asio::io_context& loop) : loop_(loop), timer_(std::in_place, loop) {}
+  explicit Core(asio::io_context& loop) : loop_(loop), timer_(std::in_place, loop), watch_(loop, [this] { stop(); }) {}
 
-  bool runs_on_this_thread() const noexcept { return loop_.get_executor().running_in_this_thread(); }
+  bool is_inherited() const noexcept { return fork_.is_inherited(); }
+  bool runs_on_this_thread() const noexcept {
+    return !watch_.has_ended() && loop_.get_executor().running_in_this_thread();
+  }
 
   void post(Function<void()> task) {
+    if (is_inherited()) return;
     std::unique_lock lock(mutex_);
     if (stopped_) {
       lock.unlock();  // the task's destructor may call this scheduler, which needs the lock
@@ -68,15 +74,17 @@ class AsioScheduler::Core : public std::enable_shared_from_this<Core> {
 
   std::shared_ptr<Alarm> add_alarm(Instant at, Function<void()> task) {
     auto alarm = std::make_shared<Alarm>();
-    alarm->task = std::move(task);
+    if (is_inherited()) return alarm;
     std::lock_guard lock(mutex_);
     if (stopped_) return alarm;
+    alarm->task = std::move(task);
     alarm->place = alarms_.emplace(at, alarm);
     if (!draining_) arm_timer();
     return alarm;
   }
 
   void cancel(Alarm& alarm) {
+    if (is_inherited()) return;
     Function<void()> doomed;
     std::lock_guard lock(mutex_);
     if (alarm.place) alarms_.erase(*std::exchange(alarm.place, std::nullopt));
@@ -124,6 +132,7 @@ class AsioScheduler::Core : public std::enable_shared_from_this<Core> {
   }
 
   void on_timer() {
+    if (is_inherited()) return;
     std::lock_guard lock(mutex_);
     if (stopped_) return;
     armed_for_.reset();
@@ -146,6 +155,7 @@ class AsioScheduler::Core : public std::enable_shared_from_this<Core> {
   }
 
   void drain() {
+    if (is_inherited()) return;
     base::TimeSlice slice;
     std::unique_lock lock(mutex_);
     for (int left = kBatch; left > 0 && !ready_.empty(); --left) {
@@ -176,6 +186,8 @@ class AsioScheduler::Core : public std::enable_shared_from_this<Core> {
   Alarms alarms_;
   std::optional<Instant> armed_for_;
   std::optional<asio::steady_timer> timer_;  ///< `stop` destroys it: the io_context may end before this object
+  const base::ForkGuard fork_;
+  const net::LoopWatch watch_;
 };
 
 namespace {
@@ -195,7 +207,7 @@ class AsioTimer final : public Scheduler::Timer {
 }  // namespace
 
 AsioScheduler::AsioScheduler(asio::io_context& loop) : core_(std::make_shared<Core>(loop)) {}
-AsioScheduler::~AsioScheduler() { core_->stop(); }
+AsioScheduler::~AsioScheduler() { core_->is_inherited() ? base::abandon(core_) : core_->stop(); }
 
 Instant AsioScheduler::now() const { return read_clock(); }
 

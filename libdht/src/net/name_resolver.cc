@@ -16,6 +16,8 @@
 #include <asio/prefer.hpp>
 #include <netdb.h>
 
+#include "base/threads.h"
+
 namespace dht::net {
 namespace {
 
@@ -136,7 +138,7 @@ class NameResolver::State : public std::enable_shared_from_this<State> {
   void start_look_up(const std::string& host) {
     if (threads_ == kMaxThreads) return queue_.push_back(host);
     try {
-      std::thread([self = shared_from_this(), host] { self->run_look_ups(host); }).detach();
+      base::start_thread([self = shared_from_this(), host] { self->run_look_ups(host); }).detach();
       ++threads_;
     } catch (const std::system_error& failure) {
       finish(host, {.error = failure.code()});

@@ -11,6 +11,7 @@
 
 #include <dht/peer_protocol.h>
 
+#include "net/descriptors.h"
 #include "net/printable.h"
 #include "net/socket_options.h"
 #include "wire/handshake.h"
@@ -112,7 +113,7 @@ void OpenedConnection::connect(std::size_t failed) {
   };
   close_socket();
   std::error_code error;
-  socket().open(endpoint.protocol(), error);
+  open_socket(socket(), endpoint.protocol(), error);
   if (error) return on_connected(error);
   // Leases and cluster maps must pass a path that drops large packets, or nobody could act on that fault. The probes
   // that detect it use guest connections.

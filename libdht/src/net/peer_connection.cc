@@ -9,6 +9,7 @@
 #include <asio/write.hpp>
 #include <sys/socket.h>
 
+#include "net/descriptors.h"
 #include "net/socket_options.h"
 
 namespace dht::net {
@@ -307,8 +308,7 @@ void PeerConnection::close_socket() {
     std::lock_guard lock(mutex_);
     severable_handle_ = -1;
   }
-  std::error_code ignored;
-  socket_.close(ignored);
+  net::close_socket(socket_);
 }
 
 }  // namespace dht::net

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "base/assert.h"
+#include "net/descriptors.h"
 #include "net/socket_options.h"
 
 namespace dht::net {
@@ -74,7 +75,8 @@ void PeerListener::bind(tcp::endpoint endpoint, std::error_code& error) {
   auto door =
       std::make_unique<BoundAddress>(BoundAddress{tcp::acceptor(*loops_.front()), asio::steady_timer(*loops_.front())});
   tcp::acceptor& acceptor = door->acceptor;
-  acceptor.open(endpoint.protocol(), error);
+  open_socket(acceptor, endpoint.protocol(), error);
+  if (!error) acceptor.non_blocking(true, error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error && endpoint.protocol() == tcp::v6()) acceptor.set_option(asio::ip::v6_only(true), error);
   if (!error) acceptor.bind(endpoint, error);
@@ -99,26 +101,29 @@ void PeerListener::start(Handler handler) {
 void PeerListener::stop() {
   std::lock_guard lock(mutex_);
   stopped_ = true;
-  std::error_code ignored;
   for (auto& door : doors_) {
-    door->acceptor.close(ignored);
+    close_socket(door->acceptor);
     door->pause.cancel();
   }
 }
 
 /// Call this under the mutex.
 void PeerListener::accept(BoundAddress& door) {
-  door.acceptor.async_accept([this, self = shared_from_this(), &door](std::error_code error, tcp::socket socket) {
-    asio::io_context* loop = nullptr;
-    {
-      std::lock_guard lock(mutex_);
-      if (stopped_) return;
-      if (error) return accept_failed(door, error);
-      door.failing = false;
-      loop = loops_[next_loop_++ % loops_.size()];
-      accept(door);
+  door.acceptor.async_wait(tcp::acceptor::wait_read, [this, self = shared_from_this(), &door](std::error_code error) {
+    std::unique_lock lock(mutex_);
+    if (stopped_) return;
+    tcp::socket socket(*loops_[next_loop_++ % loops_.size()]);
+    if (!error) {
+      const tcp protocol = door.acceptor.local_endpoint(error).protocol();
+      take_descriptor(socket, protocol, ::accept4(door.acceptor.native_handle(), nullptr, nullptr, SOCK_CLOEXEC),
+                      error);
     }
-    handler_(move_to(*loop, std::move(socket)));
+    const bool is_peer_gone = error == asio::error::would_block || error == asio::error::connection_aborted;
+    if (error) return is_peer_gone ? accept(door) : accept_failed(door, error);
+    door.failing = false;
+    accept(door);
+    lock.unlock();
+    handler_(std::move(socket));
   });
 }
 

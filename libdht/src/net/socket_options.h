@@ -18,8 +18,7 @@ void set_peer_socket_options(asio::ip::tcp::socket& socket, std::chrono::millise
 /// not yet connected.
 void use_small_segments(asio::ip::tcp::socket& socket);
 
-/// Moves a connected socket to another loop. Accepting directly into a socket of that loop would make the two loops
-/// depend on each other, but they may be destroyed in any order.
+/// Moves a connected socket to another loop.
 asio::ip::tcp::socket move_to(asio::io_context& loop, asio::ip::tcp::socket socket);
 
 }  // namespace dht::net

@@ -1,6 +1,7 @@
 // TcpTransportImpl: the TCP transport. It consists of a listener, the accepted connections and the opened connections.
 #include "net/tcp_transport.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,7 +12,9 @@
 #include <dht/asio.h>
 
 #include "base/assert.h"
+#include "base/fork_guard.h"
 #include "net/accepted_connections.h"
+#include "net/loop_watch.h"
 #include "net/opened_connections.h"
 #include "net/peer_listener.h"
 #include "net/transport_context.h"
@@ -20,7 +23,7 @@ namespace dht {
 namespace net {
 namespace {
 
-class TcpTransportImpl final : public TcpTransport {
+class TcpTransportImpl final : public TcpTransport, public base::KeptAfterFork<TcpTransportImpl> {
  public:
   TcpTransportImpl(const std::vector<asio::io_context*>& loops, TcpTransportOptions options,
                    NameResolver::LookUp look_up)
@@ -28,6 +31,9 @@ class TcpTransportImpl final : public TcpTransport {
         peers_(std::make_shared<OpenedConnections>(context_, loops)),
         links_(std::make_shared<AcceptedConnections>(context_)),
         resolve_strand_(asio::make_strand(*loops.front())) {
+    for (asio::io_context* const loop : loops)
+      loops_.emplace_back(*loop);
+    if (asio::io_context* const control_loop = context_->options().control_loop) loops_.emplace_back(*control_loop);
     const auto& listen = context_->options().listen;
     if (listen) listener_ = std::make_shared<PeerListener>(context_, loops, *listen);
   }
@@ -47,7 +53,10 @@ class TcpTransportImpl final : public TcpTransport {
   void set_least_protocol(std::uint16_t version) override { context_->set_least_protocol(version); }
   std::uint16_t protocol_of(const Peer& peer, Lane lane) override { return peers_->protocol_of(peer, lane); }
 
-  SendResult send(const Peer& peer, Lane lane, Frame frame) override { return peers_->send(peer, lane, frame); }
+  SendResult send(const Peer& peer, Lane lane, Frame frame) override {
+    check_loops();
+    return peers_->send(peer, lane, frame);
+  }
   std::error_code reply(LinkId link, Frame frame) override;
   bool has_room_for_reply(LinkId link, std::size_t bytes) override {
     const auto connection = links_->find(link);
@@ -69,6 +78,7 @@ class TcpTransportImpl final : public TcpTransport {
   }
 
   void stop() override {
+    check_loops();
     context_->gate().close();
     if (listener_) listener_->stop();
     peers_->stop();
@@ -77,6 +87,15 @@ class TcpTransportImpl final : public TcpTransport {
   }
 
  private:
+  void check_loops() const {
+    if (std::ranges::any_of(loops_, &LoopWatch::has_ended)) {
+      base::rule_broken(
+          "An io_context was destroyed before the transport from make_tcp_transport. Destroy the node first, then "
+          "its transport, and the io_context last");
+    }
+  }
+
+  std::vector<LoopWatch> loops_;
   const std::shared_ptr<TransportContext> context_;
   const std::shared_ptr<OpenedConnections> peers_;
   const std::shared_ptr<AcceptedConnections> links_;

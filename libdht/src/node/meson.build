@@ -11,6 +11,7 @@ dht_node_sources = files(
   'runtime/memory_limit.cc',
   'runtime/default_parts.cc',
   'runtime/last_leave.cc',
+  'runtime/readiness_poll.cc',
   'runtime/node_setup.cc',
   'session/admission.cc',
   'session/copy_queue.cc',

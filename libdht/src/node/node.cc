@@ -4,13 +4,28 @@
 
 #include <dht/node.h>
 
+#include "base/blocking_call.h"
+#include "base/handler_scope.h"
 #include "base/time_budget.h"
 #include "base/transaction_run.h"
 #include "node/node_impl.h"
 #include "node/runtime/last_leave.h"
 #include "node/runtime/readiness.h"
+#include "node/runtime/readiness_poll.h"
 
 namespace dht {
+namespace {
+
+/// Fails an operation in a forked child.
+template <typename Result>
+OperationId refuse_in_child(Function<void(std::error_code, Result)> handler) {
+  base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::stopped, {}); });
+  return 0;
+}
+
+void refuse_in_child(StatusHandler handler) { handler({Errc::stopped, base::kInheritedText}); }
+
+}  // namespace
 
 Node::Node(NodeOptions options) : Node(std::move(options), NodeParts{}) {}
 
@@ -19,23 +34,54 @@ Node::Node(NodeOptions options, NodeParts parts)
 
 /// Calls `stop` while `impl_` still exists, because `stop` calls handlers that may call this node.
 Node::~Node() {
+  if (impl_->is_inherited()) {
+    base::abandon(impl_);
+    return;
+  }
   if (impl_->is_needed()) node::leave_or_warn(*this, impl_->options(), may_block());
   impl_->stop();
+  detach_users();
 }
 
 void Node::join(std::string_view peers, JoinGoal goal, StatusHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
   impl_->join(peers, goal, std::move(handler));
 }
 
-void Node::leave(StatusHandler handler) { impl_->leave(std::move(handler)); }
-void Node::step_aside(StatusHandler handler) { impl_->step_aside(std::move(handler)); }
-void Node::leave_for_good(StatusHandler handler) { impl_->leave_for_good(std::move(handler)); }
+void Node::leave(StatusHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  impl_->leave(std::move(handler));
+}
+
+void Node::step_aside(StatusHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  impl_->step_aside(std::move(handler));
+}
+
+void Node::leave_for_good(StatusHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  impl_->leave_for_good(std::move(handler));
+}
+
 void Node::forget(std::string_view name, StatusHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
   impl_->forget(std::string(name), std::move(handler));
 }
-void Node::recover(StatusHandler handler) { impl_->recover(std::move(handler)); }
-void Node::raise_protocol(StatusHandler handler) { impl_->raise_protocol(std::move(handler)); }
-void Node::find_cut(CutHandler handler) { impl_->find_cut(std::move(handler)); }
+
+void Node::recover(StatusHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  impl_->recover(std::move(handler));
+}
+
+void Node::raise_protocol(StatusHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  impl_->raise_protocol(std::move(handler));
+}
+
+void Node::find_cut(CutHandler handler) {
+  if (impl_->is_inherited()) return void(refuse_in_child(std::move(handler)));
+  impl_->find_cut(std::move(handler));
+}
 
 namespace {
 
@@ -69,14 +115,27 @@ NodeId Node::id() const noexcept { return impl_->id(); }
 
 Address Node::address() const { return impl_->address(); }
 
-NodeStatus Node::status() const { return impl_->status(); }
+NodeStatus Node::status() const {
+  if (!impl_->is_inherited()) return impl_->status();
+  NodeStatus status;
+  status.outage = base::kInheritedText;
+  return status;
+}
 
-void Node::fetch_statistics(StatisticsHandler handler) { impl_->fetch_statistics(std::move(handler)); }
-ClusterMapPtr Node::map() const { return impl_->map(); }
+void Node::fetch_statistics(StatisticsHandler handler) {
+  if (impl_->is_inherited()) return void(refuse_in_child(std::move(handler)));
+  impl_->fetch_statistics(std::move(handler));
+}
 
-bool Node::is_ready() const { return impl_->is_ready(*impl_->map()); }
+ClusterMapPtr Node::map() const {
+  if (impl_->is_inherited()) throw std::system_error(Errc::stopped, base::kInheritedText);
+  return impl_->map();
+}
+
+bool Node::is_ready() const { return !impl_->is_inherited() && impl_->is_ready(*impl_->map()); }
 
 void Node::wait_until_ready(std::chrono::milliseconds timeout) {
+  if (impl_->is_inherited()) throw std::system_error(Errc::stopped, base::kInheritedText);
   if (!is_ready() && !may_block()) throw std::system_error(make_error_code(Errc::would_deadlock));
   if (base::poll_until([this] { return is_ready() || impl_->has_failed(); }, timeout)) {
     if (!impl_->has_failed()) return;
@@ -85,12 +144,21 @@ void Node::wait_until_ready(std::chrono::milliseconds timeout) {
   node::throw_not_ready(status(), timeout);
 }
 
+void Node::when_ready(std::chrono::milliseconds timeout, const std::stop_token& stop,
+                      Function<void(std::error_code)> handler) {
+  const auto look = [this]() -> std::optional<std::error_code> {
+    if (impl_->is_inherited() || impl_->has_failed()) return Errc::stopped;
+    return is_ready() ? std::optional(std::error_code()) : std::nullopt;
+  };
+  node::poll_readiness(*this, look, timeout, stop, std::move(handler));
+}
+
 bool Node::has_cluster() const noexcept { return impl_->has_cluster(); }
 bool Node::has_left() const noexcept { return impl_->has_left(); }
 bool Node::may_start_again() const noexcept { return impl_->may_start_again(); }
 
 std::vector<std::string> Node::peers() const {
-  const NodeStatus status = impl_->status();
+  const NodeStatus status = this->status();
   std::vector<std::string> others;
   for (const MemberStatus& member : status.members) {
     if (member.id != status.id && member.state != NodeState::joining) others.push_back(member.name);
@@ -104,10 +172,12 @@ std::vector<std::string> Node::peers() const {
 const NodeMetrics& Node::metrics() const noexcept { return impl_->metrics(); }
 
 OperationId Node::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
   return impl_->get(key, options, std::move(handler));
 }
 
 OperationId Node::do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
   if (options.precondition.kind == Precondition::Kind::value)
     return base::write_as_transaction(*this, request, options, std::move(handler));
   return impl_->write(request, options, std::move(handler));
@@ -115,22 +185,32 @@ OperationId Node::do_write(const WriteRequest& request, const WriteOptions& opti
 
 OperationId Node::do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                               TransactionHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
   return impl_->transact(steps, options, std::move(handler));
 }
 
 OperationId Node::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
   return impl_->list(from, options, std::move(handler));
 }
 
 OperationId Node::do_read_changes(const ChangeQuery& query, ChangePageHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
   return impl_->read_changes(query, std::move(handler));
 }
 
-std::shared_ptr<pubsub::Broker> Node::do_broker() { return impl_->broker(); }
+std::shared_ptr<pubsub::Broker> Node::do_broker() {
+  return impl_->is_inherited() ? pubsub::stopped_broker() : impl_->broker();
+}
 
-void Node::do_cancel(OperationId operation) { impl_->cancel(operation); }
+void Node::do_cancel(OperationId operation) {
+  if (!impl_->is_inherited()) impl_->cancel(operation);
+}
 
 std::string Node::do_explain(std::error_code error) const {
+  if (impl_->is_inherited()) return base::kInheritedText;
+  if ((error == Errc::not_applied || error == Errc::outcome_unknown) && impl_->is_stalled())
+    return base::kStalledLoopText;
   if (error != Errc::no_cluster) return {};
   return node::why_not_ready(status()) + " Call wait_until_ready() before the first operation";
 }
@@ -139,6 +219,8 @@ Scheduler* Node::do_time_source() { return &impl_->scheduler(); }
 
 bool Node::runs_on_this_thread() const noexcept { return impl_->runs_on_this_thread(); }
 
-void Node::do_expect(std::span<const std::string_view> keys) { impl_->expect(keys); }
+void Node::do_expect(std::span<const std::string_view> keys) {
+  if (!impl_->is_inherited()) impl_->expect(keys);
+}
 
 }  // namespace dht

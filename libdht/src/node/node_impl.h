@@ -18,6 +18,7 @@
 #include <dht/node.h>
 
 #include "base/closable_scheduler.h"
+#include "base/fork_guard.h"
 #include "base/request_memory.h"
 #include "membership/membership_store.h"
 #include "node/edit_fallback.h"
@@ -75,6 +76,9 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   bool has_failed() const noexcept { return has_failed_; }
   /// True if the other members would see this node's end as a crash.
   bool is_needed() const { return !has_failed_ && !has_stepped_aside_ && has_cluster_ && map()->nodes.size() > 1; }
+  bool is_inherited() const noexcept { return fork_.is_inherited(); }
+  /// True if the housekeeping, which enforces the deadlines, is overdue.
+  bool is_stalled() const;
   Scheduler& scheduler() noexcept { return strand_; }
   bool has_cluster() const noexcept { return has_cluster_; }
   bool has_left() const noexcept { return has_left_; }
@@ -161,6 +165,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   const NodeId id_;
   NodeMetrics metrics_;
   base::ClosableScheduler strand_;
+  const base::ForkGuard fork_{&strand_};
+  std::atomic<Instant> housekeeping_due_{strand_.now()};
   const std::unique_ptr<base::ClosableScheduler> own_control_;  ///< null if the membership runs on `strand_`
   base::ClosableScheduler& control_ = own_control_ ? *own_control_ : strand_;
   node::PartitionDropper drops_;

@@ -5,6 +5,7 @@
 
 #include <dht/error.h>
 
+#include "base/blocking_call.h"
 #include "base/handler_scope.h"
 #include "base/transaction_run.h"
 #include "node/listing.h"
@@ -159,11 +160,18 @@ void Node::Impl::run_housekeeping() {
   const bool is_busy = operations_.size() > 0 || joining_ || former_ || session->has_put_off() || broker_->needs_run();
   if (is_busy) housekeeping_sleeps_ = false;
   const Duration pause = std::min(wake_at - strand_.now(), is_busy ? node::kHouseInterval : Duration::max());
+  housekeeping_due_ = now + std::min<Duration>(pause, kLongestTime);
   house_timer_ = strand_.call_later(pause, [this] { run_housekeeping(); });
 }
 
 void Node::Impl::wake_housekeeping() {
-  if (housekeeping_sleeps_ && housekeeping_sleeps_.exchange(false)) strand_.post([this] { run_housekeeping(); });
+  if (!housekeeping_sleeps_ || !housekeeping_sleeps_.exchange(false)) return;
+  housekeeping_due_ = std::min(housekeeping_due_.load(), strand_.now());
+  strand_.post([this] { run_housekeeping(); });
+}
+
+bool Node::Impl::is_stalled() const {
+  return housekeeping_due_.load() < strand_.now() - base::BlockingCall::kGrace / 2;
 }
 
 void Node::Impl::on_view(const MembershipView& view) {

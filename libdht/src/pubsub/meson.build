@@ -1,11 +1,8 @@
 dht_pubsub_sources = files(
   'census.cc',
   'cluster_broker.cc',
-  'frames.cc',
-  'inbox.cc',
   'outbox.cc',
   'subscriber_table.cc',
-  'subscription.cc',
 )
-dht_pubsub_lib = static_library('dht_pubsub', dht_pubsub_sources,
+dht_pubsub_node_lib = static_library('dht_pubsub', dht_pubsub_sources, cpp_args: fuzzed,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

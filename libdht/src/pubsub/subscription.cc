@@ -1,10 +1,12 @@
 // Subscription and Table::publish: the public face of a Broker.
 #include <algorithm>
+#include <atomic>
 #include <mutex>
 #include <utility>
 
 #include <dht/subscription.h>
 
+#include "base/table_user.h"
 #include "base/time_budget.h"
 #include "pubsub/broker.h"
 
@@ -33,7 +35,8 @@ ChannelMessage copy_of(const pubsub::Delivery& delivery) {
           delivery.pattern ? std::optional(*delivery.pattern) : std::nullopt};
 }
 
-[[noreturn]] void throw_subscription_error(std::error_code error) {
+[[noreturn]] void throw_subscription_error(const base::TableUser* user, std::error_code error) {
+  if (user != nullptr && user->table() == nullptr) throw std::system_error(error, user->explain(error));
   throw std::system_error(error,
                           error == Errc::overloaded
                               ? "the subscription has ended, because its unread messages were over max_unread_bytes"
@@ -42,10 +45,10 @@ ChannelMessage copy_of(const pubsub::Delivery& delivery) {
 
 }  // namespace
 
-class Subscription::Impl {
+class Subscription::Impl final : public base::TableUser {
  public:
-  Impl(Table& table, const SubscriptionOptions& options)
-      : table_(table), broker_(pubsub::broker_of(table)), topics_(topics_in(options)) {}
+  Impl(Table& used, const SubscriptionOptions& options)
+      : TableUser(used), broker_(pubsub::broker_of(used)), topics_(topics_in(options)) {}
 
   static void subscribe(const std::shared_ptr<Impl>& self, const SubscriptionOptions& options,
                         pubsub::ConfirmHandler handler) {
@@ -55,9 +58,10 @@ class Subscription::Impl {
     if (self->topics_.empty()) self->broker_ = std::make_shared<pubsub::RefusingBroker>(Errc::invalid_argument);
     self->broker_->subscribe(self->inbox_, self->topics_, options.deadline, std::move(handler));
   }
-  void unsubscribe() { broker_->unsubscribe(*inbox_, topics_); }
+  void unsubscribe() {
+    if (!is_unsubscribed_.exchange(true)) broker_->unsubscribe(*inbox_, topics_);
+  }
 
-  Table& table() const noexcept { return table_; }
   pubsub::Inbox& inbox() const noexcept { return *inbox_; }
 
   /// Returns the number of this call, for `interrupt`.
@@ -85,10 +89,17 @@ class Subscription::Impl {
   }
 
  private:
-  Table& table_;
+  /// The broker of a Client cannot be called after the client's end.
+  void on_table_end() noexcept override {
+    unsubscribe();
+    pubsub::Effects effects;
+    inbox_->close(Errc::stopped, effects);
+  }
+
   std::shared_ptr<pubsub::Broker> broker_;
   const std::vector<Topic> topics_;
   std::shared_ptr<pubsub::Inbox> inbox_;
+  std::atomic<bool> is_unsubscribed_ = false;
 
   std::mutex mutex_;  // guards the members below
   MessageHandler handler_;
@@ -98,22 +109,17 @@ class Subscription::Impl {
 Subscription::Subscription() noexcept = default;
 
 Subscription::Subscription(Table& table, const SubscriptionOptions& options) {
-  std::error_code error = Errc::would_deadlock;
-  if (table.may_block()) {
-    WaitableEvent completion;
-    open(table, options, [&](std::error_code failure, Subscription opened) {
-      error = failure;
-      *this = std::move(opened);
-      completion.signal();
-    });
-    table.do_wait(completion);
-  }
+  std::error_code error;
+  *this = base::BlockingCall::run<Subscription>(table, options.deadline, Errc::not_applied, error, [&](auto handler) {
+    open(table, options, std::move(handler));
+    return OperationId{0};
+  });
   if (error) throw_table_error(table, error, "subscribing", {});
 }
 
 void Subscription::open(Table& table, const SubscriptionOptions& options, OpenHandler handler) {
   Subscription opened;
-  const auto impl = opened.impl_ = std::make_shared<Impl>(table, options);
+  const auto impl = opened.impl_ = base::TableUser::make<Impl>(table, options);
   Impl::subscribe(impl, options,
                   [opened = std::move(opened), handler = std::move(handler)](std::error_code error) mutable {
                     if (error) opened = {};
@@ -123,6 +129,10 @@ void Subscription::open(Table& table, const SubscriptionOptions& options, OpenHa
 
 Subscription::~Subscription() {
   if (!impl_) return;
+  if (impl_->is_inherited()) {
+    base::abandon(impl_);
+    return;
+  }
   impl_->unsubscribe();
   cancel();
 }
@@ -137,7 +147,8 @@ Subscription& Subscription::operator=(Subscription&& other) noexcept {
 
 void Subscription::next(MessageHandler handler) {
   const std::shared_ptr<Impl> impl = impl_;  // the handler may destroy the subscription
-  if (!impl) return base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::stopped, {}); });
+  if (!impl || impl->is_inherited())
+    return base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::stopped, {}); });
   impl->wait(std::move(handler));
   impl->answer();
 }
@@ -145,11 +156,12 @@ void Subscription::next(MessageHandler handler) {
 ChannelMessage Subscription::await_message(std::optional<std::chrono::milliseconds> time, std::error_code& error) {
   error.clear();
   if (std::optional<ChannelMessage> message = try_next()) return *std::move(message);
-  if (!impl_ || !impl_->table().may_block()) {
-    error = impl_ ? Errc::would_deadlock : Errc::stopped;
+  Table* const table = impl_ ? impl_->table() : nullptr;
+  if (table == nullptr || !base::BlockingCall::is_allowed(*table)) {
+    error = table != nullptr ? Errc::would_deadlock : Errc::stopped;
     return {};
   }
-  Scheduler* const timers = impl_->table().time_source();
+  Scheduler* const timers = table->time_source();
   ChannelMessage result;
   WaitableEvent completion;
   const std::uint64_t call = impl_->wait([&](std::error_code failure, ChannelMessage message) {
@@ -166,7 +178,8 @@ ChannelMessage Subscription::await_message(std::optional<std::chrono::millisecon
     timer = timers->call_later(std::min(*time, base::kLongestTime),
                                [impl = impl_, call] { impl->interrupt(Errc::unchanged, call); });
   }
-  impl_->table().do_wait(completion);
+  if (time && !base::BlockingCall::wait(*table, completion, *time)) impl_->interrupt(Errc::unchanged, call);
+  if (!completion.is_done()) base::BlockingCall::wait(*table, completion, nullptr);
   return result;
 }
 
@@ -175,7 +188,7 @@ ChannelMessage Subscription::next(std::error_code& error) { return await_message
 ChannelMessage Subscription::next() {
   std::error_code error;
   ChannelMessage message = next(error);
-  if (error) throw_subscription_error(error);
+  if (error) throw_subscription_error(impl_.get(), error);
   return message;
 }
 
@@ -183,17 +196,18 @@ std::optional<ChannelMessage> Subscription::next(std::chrono::milliseconds time)
   std::error_code error;
   ChannelMessage message = await_message(time, error);
   if (error == Errc::unchanged) return std::nullopt;
-  if (error) throw_subscription_error(error);
+  if (error) throw_subscription_error(impl_.get(), error);
   return message;
 }
 
 std::optional<ChannelMessage> Subscription::try_next() {
-  const std::optional<pubsub::Delivery> delivery = impl_ ? impl_->inbox().take() : std::nullopt;
+  const std::optional<pubsub::Delivery> delivery =
+      impl_ && !impl_->is_inherited() ? impl_->inbox().take() : std::nullopt;
   return delivery ? std::optional(copy_of(*delivery)) : std::nullopt;
 }
 
 void Subscription::cancel() {
-  if (const std::shared_ptr<Impl> impl = impl_) impl->interrupt(Errc::cancelled);
+  if (const std::shared_ptr<Impl> impl = impl_; impl && !impl->is_inherited()) impl->interrupt(Errc::cancelled);
 }
 
 void Table::publish(std::string_view channel, std::string_view payload, const PublishOptions& options,
@@ -205,17 +219,11 @@ void Table::publish(std::string_view channel, std::string_view payload, const Pu
 
 std::uint64_t Table::publish(std::string_view channel, std::string_view payload, const PublishOptions& options,
                              std::error_code& error) {
-  error = Errc::would_deadlock;
-  std::uint64_t receivers = 0;
-  if (!may_block()) return receivers;
-  WaitableEvent completion;
-  publish(channel, payload, options, [&](std::error_code failure, std::uint64_t count) {
-    error = failure;
-    receivers = count;
-    completion.signal();
-  });
-  do_wait(completion);
-  return receivers;
+  return base::BlockingCall::run<std::uint64_t>(*this, options.deadline, Errc::outcome_unknown, error,
+                                                [&](auto handler) {
+                                                  publish(channel, payload, options, std::move(handler));
+                                                  return OperationId{0};
+                                                });
 }
 
 std::uint64_t Table::publish(std::string_view channel, std::string_view payload, const PublishOptions& options) {

@@ -6,7 +6,6 @@
 
 #include "codec/fixed.h"
 #include "codec/little_endian.h"
-#include "map/node_roles.h"
 #include "wire/data_codec.h"
 
 namespace dht::wire {
@@ -72,19 +71,6 @@ std::optional<Frame> take_client_frame(std::string_view& bytes) noexcept {
   const Frame frame{header->type, bytes.substr(kClientFrameHeaderBytes, header->frame_bytes - kClientFrameHeaderBytes)};
   bytes.remove_prefix(header->frame_bytes);
   return frame;
-}
-
-Routes routes_in(const ClusterMap& map) {
-  Routes routes{.partitioner = map.settings.partitioner};
-  std::vector<std::uint32_t> indices;  // in the order of the map's nodes
-  for (const NodeRecord& node : map.nodes) {
-    const bool serves = cluster::is_member(&node);
-    indices.push_back(serves ? static_cast<std::uint32_t>(routes.members.size()) : Routes::kNoPrimary);
-    if (serves) routes.members.push_back({node.id, node.address});
-  }
-  for (const PartitionRecord& partition : map.partitions)
-    routes.primaries.push_back(indices[map.index_of(partition.primary)]);
-  return routes;
 }
 
 std::string encode(const RoutesRequest& message) {

@@ -1,6 +1,8 @@
 #include "wire/map_update.h"
 
 #include "codec/list.h"
+#include "map/node_roles.h"
+#include "wire/client.h"
 
 namespace dht::wire {
 
@@ -43,6 +45,20 @@ bool read(TaggedReader r, MapUpdate& update) {
     if (r.tag() == update_tag::difference) append(r, update.differences, read_difference);
   }
   return r.ok();
+}
+
+/// Not in client.cc, so that a build of the client alone needs no cluster map.
+Routes routes_in(const ClusterMap& map) {
+  Routes routes{.partitioner = map.settings.partitioner};
+  std::vector<std::uint32_t> indices;  // in the order of the map's nodes
+  for (const NodeRecord& node : map.nodes) {
+    const bool serves = cluster::is_member(&node);
+    indices.push_back(serves ? static_cast<std::uint32_t>(routes.members.size()) : Routes::kNoPrimary);
+    if (serves) routes.members.push_back({node.id, node.address});
+  }
+  for (const PartitionRecord& partition : map.partitions)
+    routes.primaries.push_back(indices[map.index_of(partition.primary)]);
+  return routes;
 }
 
 }  // namespace dht::wire

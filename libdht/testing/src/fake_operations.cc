@@ -19,12 +19,12 @@ constexpr std::uint64_t kNever = PartitionStorage::kNeverExpires;
 
 }  // namespace
 
-OperationId FakeOperations::begin(Operation operation, milliseconds deadline) {
+OperationId FakeOperations::begin(Operation operation, milliseconds deadline, bool may_write) {
   OperationId id = 0;
   locked([&] {
     id = ++last_id_;
     const milliseconds time = std::clamp(deadline, milliseconds(0), kLongestWait);
-    begun_.emplace(id, Pending{std::move(operation), now_ms_ + static_cast<std::uint64_t>(time.count())});
+    begun_.emplace(id, Pending{std::move(operation), now_ms_ + static_cast<std::uint64_t>(time.count()), may_write});
   });
   if (scheduler_ == nullptr) {
     run(id);
@@ -38,7 +38,8 @@ void FakeOperations::run(OperationId id) {
   locked([&] {
     entries_.set_time(now_ms_);
     auto operation = begun_.extract(id);
-    if (operation && !attempt(operation.mapped(), next_failure())) waiting_.insert(std::move(operation));
+    if (operation && !attempt(operation.mapped(), next_failure(operation.mapped().may_write)))
+      waiting_.insert(std::move(operation));
     attempt_waiting_reads();
   });
 }
@@ -123,8 +124,8 @@ void FakeOperations::read_clock() {
   now_ms_ = ManualScheduler::kStartOfWallClock + static_cast<std::uint64_t>(passed.count());
 }
 
-OrderedFailure FakeOperations::next_failure() {
-  if (failures_.empty()) return {};
+OrderedFailure FakeOperations::next_failure(bool may_write) {
+  if (failures_.empty() || (failures_.front().is_for_write && !may_write)) return {};
   const OrderedFailure failure = failures_.front();
   failures_.pop_front();
   return failure;

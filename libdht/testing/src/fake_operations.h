@@ -30,6 +30,7 @@ inline constexpr std::chrono::milliseconds kLongestWait = std::chrono::hours(24 
 struct OrderedFailure {
   std::error_code error{};
   bool applies = false;  ///< the operation takes effect although it fails
+  bool is_for_write = false;
 };
 
 class FakeOperations final : public std::enable_shared_from_this<FakeOperations> {
@@ -44,7 +45,7 @@ class FakeOperations final : public std::enable_shared_from_this<FakeOperations>
   explicit FakeOperations(Scheduler* scheduler)
       : scheduler_(scheduler), start_(scheduler == nullptr ? Instant{} : scheduler->now()) {}
 
-  OperationId begin(Operation operation, std::chrono::milliseconds deadline);
+  OperationId begin(Operation operation, std::chrono::milliseconds deadline, bool may_write);
   /// Fails the operation with `error`. Does nothing if the operation is done.
   void give_up(OperationId id, std::error_code error);
   /// Fails all operations with `stopped`.
@@ -60,6 +61,7 @@ class FakeOperations final : public std::enable_shared_from_this<FakeOperations>
   struct Pending {
     Operation run;
     std::uint64_t deadline_ms = 0;
+    bool may_write = false;
   };
 
   /// Runs `step` with the mutex held. Then releases the mutex and gives the answers that the step has added.
@@ -72,7 +74,7 @@ class FakeOperations final : public std::enable_shared_from_this<FakeOperations>
   // Called with the mutex held.
 
   void read_clock();
-  OrderedFailure next_failure();
+  OrderedFailure next_failure(bool may_write);
   /// Returns false if the operation must wait.
   bool attempt(Pending& operation, const OrderedFailure& failure);
   void attempt_waiting_reads();

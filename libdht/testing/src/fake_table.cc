@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -46,6 +47,7 @@ FakeTable::FakeTable(ManualScheduler& scheduler, FakeTableLimits limits)
 FakeTable::~FakeTable() {
   operations_->stop();
   broker_->close_all(Errc::stopped);
+  detach_users();
 }
 
 std::shared_ptr<FakeBroker> FakeTable::make_broker() const {
@@ -59,6 +61,7 @@ void FakeTable::advance_time(std::chrono::milliseconds time) {
 
 void FakeTable::fail_next(std::error_code error) { operations_->add_failure({error, false}); }
 void FakeTable::apply_and_fail_next(std::error_code error) { operations_->add_failure({error, true}); }
+void FakeTable::apply_and_fail_next_write(std::error_code error) { operations_->add_failure({error, true, true}); }
 void FakeTable::forget_changes() { operations_->forget_changes(); }
 void FakeTable::lose_messages() { broker_->close_all(Errc::message_gap); }
 std::size_t FakeTable::size() const { return operations_->size(); }
@@ -67,7 +70,7 @@ std::size_t FakeTable::size() const { return operations_->size(); }
 /// called again, until the deadline.
 template <typename Result, typename Work>
 OperationId FakeTable::begin(Function<void(std::error_code, Result)> handler, std::chrono::milliseconds deadline,
-                             Work work) {
+                             Work work, bool may_write) {
   return operations_->begin(
       [handler = std::move(handler), work = std::move(work)](FakeEntries& entries, const OrderedFailure& failure,
                                                              bool may_wait) mutable -> FakeOperations::Answer {
@@ -84,7 +87,7 @@ OperationId FakeTable::begin(Function<void(std::error_code, Result)> handler, st
           handler(error, std::move(result));
         };
       },
-      deadline);
+      deadline, may_write);
 }
 
 OperationId FakeTable::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
@@ -106,13 +109,15 @@ OperationId FakeTable::do_transact(std::span<const TransactionStep> steps, const
   }
   base::TransactionRun transaction(steps);
   transaction.own_bytes();
-  return begin(std::move(handler), options.deadline,
-               [transaction = std::move(transaction), limit = limits_.max_value_bytes](
-                   FakeEntries& entries, TransactionResult& result) mutable {
-                 const std::error_code error = entries.transact(transaction, limit);
-                 result = std::move(transaction.result());
-                 return error;
-               });
+  return begin(
+      std::move(handler), options.deadline,
+      [transaction = std::move(transaction), limit = limits_.max_value_bytes](FakeEntries& entries,
+                                                                              TransactionResult& result) mutable {
+        const std::error_code error = entries.transact(transaction, limit);
+        result = std::move(transaction.result());
+        return error;
+      },
+      std::ranges::any_of(steps, &TransactionStep::may_write));
 }
 
 OperationId FakeTable::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {

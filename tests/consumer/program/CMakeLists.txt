@@ -10,7 +10,7 @@ foreach(request "0.1" "99" "COMPONENTS;unknown")
   endif()
 endforeach()
 
-find_package(dht 0.2 REQUIRED COMPONENTS testing rocksdb gnutls server)
+find_package(dht 0.2 REQUIRED COMPONENTS client testing rocksdb gnutls server)
 
 function(add_program name library)
   add_executable(${name} ${name}.cc)
@@ -18,7 +18,7 @@ function(add_program name library)
   add_test(NAME ${name} COMMAND ${name})
 endfunction()
 
-add_program(program dht::dht)
+add_program(program "dht::client;dht::dht")
 add_program(program_test dht::testing)
 add_program(program_durable dht::rocksdb)
 add_program(program_secret dht::gnutls)

@@ -85,7 +85,8 @@ TEST_CASE("a lock waits for the other holder, for as long as it is told") {
   testing::ManualScheduler scheduler;
   testing::FakeTable table{scheduler};
   Lock first{table, "lock"};
-  CHECK_THROWS_WITH((Lock{table, "lock", {.wait = 25s}}), doctest::Contains("another holder has the lock \"lock\""));
+  CHECK_THROWS_WITH(static_cast<void>(Lock{table, "lock", {.wait = 25s}}),
+                    doctest::Contains("another holder has the lock \"lock\""));
   CHECK(scheduler.now() == Instant{25s});
   const auto timer = scheduler.call_later(1min, [&] { table.get("lock", [&](auto, auto) { first.release(); }); });
   const Lock second{table, "lock"};

@@ -1,7 +1,9 @@
 # unit tests of libdht/src/client, and of what the library offers on any table
 unit_client = executable('unit_client',
   files(
+    'async_test.cc',
     'collections_test.cc',
+    'lifetime_test.cc',
     'lock_test.cc',
     'mirror_test.cc',
     'prefixed_table_test.cc',

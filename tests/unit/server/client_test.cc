@@ -14,6 +14,7 @@
 #include <asio/use_awaitable.hpp>
 #include <asio/use_future.hpp>
 #include <doctest/doctest.h>
+#include <gnutls/gnutls.h>
 
 #include <dht/asio.h>
 #include <dht/client.h>
@@ -24,6 +25,7 @@
 
 #include "../../temp_directory.h"
 #include "access/token.h"
+#include "client/client_connection.h"
 #include "support/embedded.h"
 #include "support/shared_parts.h"
 
@@ -187,6 +189,104 @@ TEST_CASE("a server that closes an idle connection for a new client says goodbye
   dht::Client{{.servers = server.where()}}.wait_until_ready();
   CHECK(last_words.get_future().get().ends_with("is stopping, or needs the connection for another client"));
   CHECK(idle.increment("counter", 1, {.deadline = 1min}) == 1);
+}
+
+TEST_CASE("a server whose connections are all busy is overloaded, and not unreachable") {
+  dht::ServerOptions options = small_server();
+  options.threads = 1;
+  options.max_connections = 1;
+  const RunningServer server{options};
+  dht::Client busy{{.servers = server.where()}};
+  const dht::Subscription keeps_busy{busy, {.channels = {"channel"}}};
+  busy.get("key", {.deadline = 1min});  // the subscription's waiting read has arrived before this one
+  dht::Status failure;
+  comes_true([&] {
+    failure = failure_of({.servers = server.where()}, 200ms);
+    return failure.message.find("too many connections") != std::string::npos;
+  });
+  check_failure(failure, Errc::overloaded, "--max-connections");
+}
+
+TEST_CASE("a client uses the last known address while the name server is silent") {
+  const RunningServer server;
+  std::promise<void> test_end;
+  const auto look_up = [calls = std::make_shared<std::atomic<int>>(),
+                        ended = test_end.get_future().share()](const std::string& /*host*/) {
+    if (++*calls > 1) ended.wait();
+    return dht::net::NameResolver::Answer{.addresses = {asio::ip::make_address("127.0.0.1")}};
+  };
+  asio::io_context loop;
+  const std::shared_ptr<dht::client::ConnectionContext> context(
+      new dht::client::ConnectionContext{{}, {}, 1024, {}, dht::net::NameResolver(look_up)});
+  const dht::Peer peer{{"localhost", server.address().port}};
+  for (const dht::ConnectionId id : {1U, 2U}) {
+    std::make_shared<dht::client::ClientConnection>(context, loop, peer, id, 0)->start();
+    const std::string connected = R"(dhtd_connections{protocol="client"} )" + std::to_string(id);
+    CHECK(comes_true([&] {
+      loop.poll();
+      return fetch(server, "GET /metrics").find(connected) != std::string::npos;
+    }));
+  }
+  context->resolver.stop();
+  test_end.set_value();
+}
+
+TEST_CASE("a client may outlive its io_context") {
+  const RunningServer server;
+  const dht::ClientOptions options{.servers = server.where()};
+  auto loop = std::make_unique<asio::io_context>();
+  dht::AsioScheduler scheduler{*loop};
+  const auto transport = dht::make_client_transport(*loop, options);
+  dht::Client client{options, {.scheduler = &scheduler, .transport = transport.get()}};
+  bool is_ready = false;
+  client.when_ready(1min, {}, [&](std::error_code error) { is_ready = !error; });
+  while (!is_ready)
+    loop->run_one();
+  bool has_ended = false;
+  asio::co_spawn(*loop, count_twice(client), [&](const std::exception_ptr&, std::int64_t) { has_ended = true; });
+  loop->poll_one();
+  loop.reset();
+  CHECK_THROWS_AS(client.get("key", {.deadline = 0ms}), std::system_error);
+  CHECK_FALSE(has_ended);
+}
+
+TEST_CASE("a client names its server in TLS, and accepts TLS 1.2") {
+  const dht::TlsCredentials credentials = dht::make_development_certificate({"db.example"});
+  const auto tls = dht::make_client_tls_context(credentials.authorities);
+  CHECK(tls->connect({"127.0.0.1"})->output().find("127.0.0.1") == std::string::npos);
+  const auto client = tls->connect({"db.example."});
+  CHECK(client->output().find("db.example") != std::string::npos);
+
+  const auto datum = [](std::string& text) {
+    return gnutls_datum_t{reinterpret_cast<unsigned char*>(text.data()), static_cast<unsigned>(text.size())};
+  };
+  dht::TlsCredentials texts = credentials;
+  const gnutls_datum_t certificate = datum(texts.certificate);
+  const gnutls_datum_t key = datum(texts.key);
+  gnutls_certificate_credentials_t own = nullptr;
+  gnutls_session_t proxy = nullptr;
+  gnutls_certificate_allocate_credentials(&own);
+  gnutls_certificate_set_x509_key_mem(own, &certificate, &key, GNUTLS_X509_FMT_PEM);
+  gnutls_init(&proxy, GNUTLS_SERVER | GNUTLS_NONBLOCK);
+  gnutls_priority_set_direct(proxy, "NORMAL:-VERS-ALL:+VERS-TLS1.2", nullptr);
+  gnutls_credentials_set(proxy, GNUTLS_CRD_CERTIFICATE, own);
+  gnutls_handshake_set_timeout(proxy, 0);
+  gnutls_transport_set_ptr(proxy, client.get());
+  gnutls_transport_set_push_function(proxy, [](void* to, const void* bytes, std::size_t size) {
+    std::string plaintext;
+    static_cast<dht::TlsSession*>(to)->decrypt({static_cast<const char*>(bytes), size}, plaintext);
+    return static_cast<ssize_t>(size);
+  });
+  gnutls_transport_set_pull_function(proxy, [](void* from, void* bytes, std::size_t most) {
+    std::string& output = static_cast<dht::TlsSession*>(from)->output();
+    const std::size_t size = output.copy(static_cast<char*>(bytes), most);
+    output.erase(0, size);
+    return static_cast<ssize_t>(size);
+  });
+  CHECK(gnutls_handshake(proxy) == 0);
+  CHECK(client->state() == dht::TlsSession::State::open);
+  gnutls_deinit(proxy);
+  gnutls_certificate_free_credentials(own);
 }
 
 TEST_CASE("tokens and certificates apply to a client, and each refusal names its cause") {

@@ -12,6 +12,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <stop_token>
 #include <string_view>
 #include <vector>
 
@@ -48,6 +49,9 @@ class Server {
   void start();
   /// Like `Node::wait_until_ready`. The error is Errc::stopped if the server does not run.
   void wait_until_ready(std::chrono::milliseconds timeout = kDefaultReadyTimeout);
+  /// The same with a handler. `stop` makes it fail with Errc::cancelled. See also dht/async.h.
+  void when_ready(std::chrono::milliseconds timeout, const std::stop_token& stop,
+                  Function<void(std::error_code)> handler);
   /// Hands this node's partitions over to the other members, answers the last requests, and closes everything. A node
   /// with durable storage stays a member, and any other node leaves its cluster. Throws std::system_error with the
   /// result of `wait` if that is an error. Before `start` this call and the next two do nothing.

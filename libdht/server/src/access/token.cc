@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <iterator>
 #include <set>
 #include <sstream>
@@ -32,7 +31,7 @@ std::string to_hex(const Bits256& bytes) {
 
 bool is_token_name(std::string_view name) {
   return name.size() <= kLongestTokenName && std::ranges::all_of(name, [](unsigned char c) {
-           return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.' || c == '@';
+           return dht::base::is_alphanumeric(static_cast<char>(c)) || c == '-' || c == '_' || c == '.' || c == '@';
          });
 }
 

@@ -1,13 +1,12 @@
 #include "access/watched_files.h"
 
-#include <cerrno>
 #include <filesystem>
-#include <fstream>
-#include <sstream>
 #include <stdexcept>
 #include <utility>
 
 #include <fmt/core.h>
+
+#include "base/read_file.h"
 
 namespace dhtd {
 namespace {
@@ -26,13 +25,9 @@ std::string read_small_file(const std::string& path) {
   const std::uintmax_t size = std::filesystem::file_size(path, error);
   if (error == std::errc::not_supported) throw std::runtime_error(path + " is not a regular file");
   if (!error && size > kLargestFile) throw std::runtime_error(path + " is larger than 4 MiB");
-  std::ifstream file;
-  if (!error) file.open(path, std::ios::binary);
-  if (!error && !file) error = {errno, std::generic_category()};
+  std::string text = error ? "" : dht::base::read_file(path, error);
   if (error) throw std::runtime_error(path + " cannot be read: " + error.message());
-  std::ostringstream text;
-  text << file.rdbuf();
-  return text.str();
+  return text;
 }
 
 WatchedFiles::WatchedFiles(std::string what, std::vector<std::string> paths, Apply apply, dht::LogSink log)

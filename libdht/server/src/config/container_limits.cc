@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
-#include <fstream>
+#include <sstream>
 #include <thread>
 
 #include <fmt/format.h>
@@ -11,6 +11,7 @@
 #include <dht/node.h>
 #include <dht/units.h>
 
+#include "base/read_file.h"
 #include "http/text.h"
 
 namespace dhtd {
@@ -27,7 +28,7 @@ constexpr double kMemoryPerEntryByte = 2;
 
 /// Returns word number `index` of a file as a number; nullopt for "max", "-1" or a missing file.
 std::optional<std::uint64_t> number_in(const std::filesystem::path& path, int index = 0) {
-  std::ifstream file(path);
+  std::istringstream file(dht::base::read_file(path));
   std::string word;
   for (int i = 0; i <= index; ++i) {
     if (!(file >> word)) return std::nullopt;
@@ -53,7 +54,7 @@ void add_limits_of_group(const std::filesystem::path& group, ContainerLimits& li
 
 ContainerLimits read_container_limits(const std::filesystem::path& root) {
   ContainerLimits limits;
-  std::ifstream groups(root / "proc/self/cgroup");
+  std::istringstream groups(dht::base::read_file(root / "proc/self/cgroup"));
   for (std::string id, controllers, path;
        std::getline(groups, id, ':') && std::getline(groups, controllers, ':') && std::getline(groups, path);) {
     if (!controllers.empty() && !http::list_contains(controllers, "cpu") && !http::list_contains(controllers, "memory"))

@@ -1,9 +1,7 @@
 #include "config/option_sources.h"
 
 #include <algorithm>
-#include <cctype>
 #include <filesystem>
-#include <fstream>
 #include <map>
 #include <numeric>
 #include <stdexcept>
@@ -13,6 +11,8 @@
 
 #include <fmt/format.h>
 
+#include "base/letter_case.h"
+#include "base/read_file.h"
 #include "config/config_file.h"
 #include "http/text.h"
 
@@ -22,11 +22,9 @@ namespace {
 /// The file may be a pipe, so its size is not known before the read.
 std::vector<ConfigLine> read_config_file(const std::string& path) {
   constexpr std::size_t kMostBytes = std::size_t{1} << 20;
-  std::ifstream file(path, std::ios::binary);
-  std::string bytes(kMostBytes + 1, '\0');
-  bytes.resize(static_cast<std::size_t>(file.read(bytes.data(), std::ssize(bytes)).gcount()));
-  // Check `bad()`, too: a directory can be opened, but not read.
-  if (!file.is_open() || file.bad()) throw std::runtime_error(path + ": the file of options cannot be read");
+  std::error_code unreadable;
+  const std::string bytes = dht::base::read_file(path, unreadable, kMostBytes);
+  if (unreadable) throw std::runtime_error(path + ": the file of options cannot be read");
   if (bytes.size() > kMostBytes) throw std::runtime_error(path + ": the file of options is larger than 1 MiB");
   try {
     return parse_config_file(bytes);
@@ -42,7 +40,7 @@ bool takes_value(const CLI::Option* option) { return option->get_configurable();
 std::string variable_of(const CLI::Option& option) {
   std::string variable = "DHTD_" + option.get_lnames().front();
   for (char& c : variable)
-    c = c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+    c = c == '-' ? '_' : dht::base::to_upper(c);
   return variable;
 }
 

@@ -11,12 +11,15 @@
 
 #include "admin/gate.h"
 #include "base/assert.h"
+#include "base/fork_guard.h"
 #include "base/handler_scope.h"
+#include "base/threads.h"
 #include "base/time_budget.h"
 #include "config/option_checks.h"
 #include "lifecycle/service.h"
 #include "lifecycle/stable_table.h"
 #include "node/runtime/readiness.h"
+#include "node/runtime/readiness_poll.h"
 
 namespace dht {
 namespace {
@@ -50,13 +53,18 @@ class Server::Impl {
     dhtd::check_program_routes(parts_.routes);
   }
 
+  /// A server that was not started before the fork may run in the child.
+  bool is_inherited() const noexcept { return has_run_ && started_in_.is_inherited(); }
+
   void start() {
+    if (is_inherited()) throw std::system_error(Errc::stopped, base::kInheritedText);
     if (!set_started(true)) throw std::logic_error("a server can be started only once");
     const std::lock_guard lock(thread_mutex_);
     try {
       open_service();
-      is_running_ = true;
-      thread_ = std::thread([this] { run(); });
+      started_in_ = base::ForkGuard();
+      has_run_ = is_running_ = true;
+      thread_ = base::start_thread([this] { run(); });
     } catch (...) {
       is_running_ = false;
       close_service();
@@ -66,18 +74,21 @@ class Server::Impl {
   }
 
   void begin_stop() {
+    if (is_inherited()) return;
     const std::lock_guard lock(requests_mutex_);
     must_stop_ = true;
     pass_requests_on();
   }
 
   void abort(std::string_view reason) {
+    if (is_inherited()) return;
     const std::lock_guard lock(requests_mutex_);
     abort_reason_ = reason;
     pass_requests_on();
   }
 
   Status wait() {
+    if (is_inherited()) return {Errc::stopped, base::kInheritedText};
     if (const std::lock_guard lock(requests_mutex_); !is_started_) return {};
     if (base::HandlerScope::is_inside()) return {Errc::would_deadlock, "a handler cannot wait for the server's end"};
     const std::lock_guard lock(thread_mutex_);
@@ -86,8 +97,8 @@ class Server::Impl {
   }
 
   /// True also while the node restarts.
-  bool is_running() const noexcept { return is_running_; }
-  Table& table() noexcept { return table_; }
+  bool is_running() const noexcept { return is_running_ && !is_inherited(); }
+  dhtd::StableTable& table() noexcept { return table_; }
   dhtd::Gate<dhtd::Service>::Pass service() const noexcept { return gate_.enter(); }
 
  private:
@@ -152,6 +163,8 @@ class Server::Impl {
   std::unique_ptr<dhtd::Service> service_;  ///< after `start` only `thread_` uses this pointer
   Status end_;                              ///< written by `thread_`
   std::atomic<bool> is_running_ = false;
+  base::ForkGuard started_in_;  ///< written before `has_run_`
+  std::atomic<bool> has_run_ = false;
 
   std::mutex requests_mutex_;  // guards the next three members
   bool is_started_ = false;
@@ -166,18 +179,33 @@ Server::Server(ServerOptions options, ServerParts parts)
     : impl_(std::make_unique<Impl>(std::move(options), std::move(parts))) {}
 
 Server::~Server() {
+  if (impl_->is_inherited()) {
+    base::abandon(impl_);
+    return;
+  }
   impl_->begin_stop();
-  const bool is_destroyed_outside_of_handlers = impl_->wait().code != Errc::would_deadlock;
-  DHT_ASSERT(is_destroyed_outside_of_handlers);
+  if (impl_->wait().code == Errc::would_deadlock)
+    base::rule_broken("A dht::Server was destroyed in a handler. Call begin_stop there, and destroy it elsewhere");
+  impl_->table().detach_users();
 }
 
 void Server::start() { impl_->start(); }
 
 void Server::wait_until_ready(std::chrono::milliseconds timeout) {
+  if (impl_->is_inherited()) throw std::system_error(Errc::stopped, base::kInheritedText);
   if (!is_ready() && base::HandlerScope::is_inside()) throw std::system_error(make_error_code(Errc::would_deadlock));
   if (!base::poll_until([this] { return is_ready() || !impl_->is_running(); }, timeout))
     node::throw_not_ready(status(), timeout);
   if (!impl_->is_running()) throw std::system_error(Errc::stopped, "the server is not started, or has ended");
+}
+
+void Server::when_ready(std::chrono::milliseconds timeout, const std::stop_token& stop,
+                        Function<void(std::error_code)> handler) {
+  const auto look = [this]() -> std::optional<std::error_code> {
+    if (!impl_->is_running()) return Errc::stopped;
+    return is_ready() ? std::optional(std::error_code()) : std::nullopt;
+  };
+  node::poll_readiness(table(), look, timeout, stop, std::move(handler));
 }
 
 void Server::stop() {

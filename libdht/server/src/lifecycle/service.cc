@@ -17,6 +17,7 @@
 #include <dht/types.h>
 
 #include "base/handler_scope.h"
+#include "base/threads.h"
 #include "base/url_scheme.h"
 #include "config/container_limits.h"
 #include "config/option_checks.h"
@@ -411,10 +412,10 @@ void Service::start() {
   membership_thread_.start();
   for (auto& loop : serving_) {
     busy_.push_back(asio::make_work_guard(loop));
-    threads_.emplace_back([&loop] {
+    threads_.push_back(dht::base::start_thread([&loop] {
       const dht::base::HandlerScope scope;  // a blocking call in a program's route would hold up other clients
       loop.run();
-    });
+    }));
   }
   listener_->start();
 }

@@ -67,6 +67,7 @@ void StableTable::do_cancel(dht::OperationId operation) {
 std::string StableTable::do_explain(std::error_code error) const {
   const auto table = gate_.enter();
   if (table) return table->explain(error);
+  if (gate_.is_inherited()) return dht::base::kInheritedText;
   return error == dht::Errc::stopped ? "the server does not run" : "";
 }
 

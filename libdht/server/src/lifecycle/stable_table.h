@@ -24,6 +24,7 @@ class StableTable final : public dht::Table {
   void attach(dht::Table& table) noexcept;
   /// Operations fail with Errc::stopped until the next `attach`.
   void detach() noexcept { gate_.close(); }
+  using Table::detach_users;
 
  private:
   dht::OperationId do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) override;

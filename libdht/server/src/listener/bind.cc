@@ -9,6 +9,8 @@
 #include <fmt/format.h>
 #include <sys/socket.h>
 
+#include "net/descriptors.h"
+
 namespace dhtd::listener {
 namespace {
 
@@ -50,7 +52,7 @@ tcp::acceptor listen_on(asio::io_context& loop, const tcp::endpoint& endpoint, b
   const auto step = [&error](auto&& action) {
     if (!error) action();
   };
-  acceptor.open(endpoint.protocol(), error);
+  dht::net::open_socket(acceptor, endpoint.protocol(), error);
   step([&] { acceptor.set_option(tcp::acceptor::reuse_address(true), error); });
   if (endpoint.address().is_v6()) step([&] { acceptor.set_option(asio::ip::v6_only(only_v6), error); });
   if (shared) step([&] { acceptor.set_option(ReusePort(true), error); });

@@ -141,6 +141,7 @@ std::error_code WatchedSocket::shutdown_send() noexcept {
 }
 
 void WatchedSocket::reset_on_close() noexcept {
+  resets_on_close_ = true;
   const linger at_once{.l_onoff = 1, .l_linger = 0};
   ::setsockopt(handle_, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
 }
@@ -154,7 +155,9 @@ void WatchedSocket::forget_operations() noexcept {
 void WatchedSocket::close() noexcept {
   if (handle_ < 0) return;
   forget_operations();
-  reactor_.deregister_descriptor(handle_, registration_, true);
+  // A forked child may share the socket. Closing it would then end neither the registration nor the connection.
+  reactor_.deregister_descriptor(handle_, registration_, false);
+  if (!resets_on_close_) ::shutdown(handle_, SHUT_WR);
   ::close(std::exchange(handle_, -1));
   reactor_.cleanup_descriptor_data(registration_);
 }

@@ -73,6 +73,7 @@ class WatchedSocket {
   Reactor& reactor_;
   Reactor::per_descriptor_data registration_{};
   int handle_ = -1;
+  bool resets_on_close_ = false;
   // The reactor owns both operations. Each operation deletes itself when the reactor calls it for the last time.
   Operation* watching_ = nullptr;
   Operation* awaiting_writable_ = nullptr;

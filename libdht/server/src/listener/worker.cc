@@ -15,6 +15,7 @@
 
 #include "listener/connection.h"
 #include "listener/syn_filter.h"
+#include "net/descriptors.h"
 
 namespace dhtd::listener {
 namespace {
@@ -67,6 +68,8 @@ Worker::Worker(asio::io_context& loop, SharedWorkerState& service)
 }
 
 Worker::~Worker() {
+  for (ListeningSocket& door : doors_)
+    dht::net::close_socket(door.acceptor);
   while (!connections_.empty())
     connections_.front()->close();
 }
@@ -330,8 +333,7 @@ void Worker::stop_accepting() {
     do {
       has_place = accept_waiting(door, error);
     } while (has_place && (!error || (is_client_gone(error) && error != asio::error::would_block)));
-    std::error_code ignored;
-    door.acceptor.close(ignored);
+    dht::net::close_socket(door.acceptor);
     door.pause.cancel();
     door.accepted.reset();
   }
@@ -353,10 +355,8 @@ void Worker::finish() {
 }
 
 void Worker::stop_taking_requests() {
-  for (ListeningSocket& door : doors_) {
-    std::error_code ignored;
-    door.acceptor.close(ignored);
-  }
+  for (ListeningSocket& door : doors_)
+    dht::net::close_socket(door.acceptor);
   for_each_connection(&Connection::stop_taking_requests);
 }
 

@@ -1,11 +1,13 @@
 #include "metrics/process_usage.h"
 
 #include <filesystem>
-#include <fstream>
+#include <sstream>
 
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "base/read_file.h"
 
 namespace dhtd::metrics {
 
@@ -16,7 +18,9 @@ ProcessUsage read_process_usage() {
   getrlimit(RLIMIT_NOFILE, &descriptors);
   std::uint64_t virtual_pages = 0;
   std::uint64_t resident_pages = 0;
-  std::ifstream("/proc/self/statm") >> virtual_pages >> resident_pages;
+  std::istringstream sizes(dht::base::read_file("/proc/self/statm"));
+  sizes.imbue(std::locale::classic());
+  sizes >> virtual_pages >> resident_pages;
   const auto page_bytes = static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
   const auto seconds = [](timeval time) { return static_cast<double>(time.tv_sec * 1'000'000 + time.tv_usec) / 1e6; };
   return {.user_seconds = seconds(times.ru_utime),

@@ -1,12 +1,12 @@
 #include "redis/command_table.h"
 
 #include <array>
-#include <cctype>
 #include <iterator>
 #include <string>
 #include <vector>
 
 #include "base/assert.h"
+#include "base/letter_case.h"
 
 namespace dhtd::redis {
 namespace {
@@ -64,7 +64,7 @@ const Command& find_subcommand(const Command& parent, std::string_view name) {
   if (const Command* found = command_named(parent_name + '|' + std::string(name.substr(0, kLongestName))))
     return *found;
   for (char& c : parent_name)
-    c = static_cast<char>(std::toupper(c));
+    c = dht::base::to_upper(c);
   const std::string shown(excerpt_of(name));
   throw UnknownCommand("ERR unknown subcommand '" + shown + "'. Try " + parent_name + " HELP.",
                        parent_name + '|' + shown);

@@ -2,18 +2,18 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <map>
 #include <vector>
 
 #include <gnutls/crypto.h>
 
+#include "base/letter_case.h"
 #include "redis/arguments.h"
 
 namespace dhtd::redis {
 namespace {
 
-bool is_in_name(char c) noexcept { return c == '_' || std::isalnum(static_cast<unsigned char>(c)) != 0; }
+bool is_in_name(char c) noexcept { return c == '_' || dht::base::is_alphanumeric(c); }
 
 /// Returns the size of the token, comment or blank at the beginning of `text`.
 std::size_t size_of_token(std::string_view text) {
@@ -51,8 +51,7 @@ std::string normal_form_of(std::string_view script) {
   while (!script.empty()) {
     const std::string_view token = script.substr(0, size_of_token(script));
     script.remove_prefix(token.size());
-    if (token.starts_with("--") || token == ";" || std::isspace(static_cast<unsigned char>(token.front())) != 0)
-      continue;
+    if (token.starts_with("--") || token == ";" || dht::base::is_space(token.front())) continue;
     const bool is_declared = previous == "local" || previous == "for" || (is_declaring && previous == ",");
     is_declaring = is_declared || (is_declaring && token == ",");
     if (is_declared) variables.try_emplace(token, variables.size());

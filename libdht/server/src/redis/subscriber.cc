@@ -109,6 +109,7 @@ void Subscriber::remove_slice() {
 void Subscriber::clear() {
   if (inbox_) {
     ended_.push_back({broker_, std::move(inbox_), std::exchange(topics_, {})});
+    ended_bytes_ += topic_bytes_;
     remove_ended_slice();
     remove_ended_later();
   }
@@ -130,6 +131,7 @@ void Subscriber::remove_ended_slice() {
     removed.push_back(std::move(ended.topics.extract(ended.topics.begin()).value()));
   ended.broker->unsubscribe(*ended.inbox, removed);
   if (ended.topics.empty()) ended_.pop_back();
+  if (ended_.empty()) ended_bytes_ = 0;
 }
 
 void Subscriber::remove_ended_later() {

@@ -46,7 +46,10 @@ class Subscriber {
   std::error_code write_messages(ReplyQueue& replies, RespVersion version);
   bool is_subscribed() const noexcept { return !topics_.empty(); }
   bool has_messages() const noexcept { return inbox_ && inbox_->memory_bytes() != 0; }
-  std::size_t held_bytes() const noexcept { return topic_bytes_ + (inbox_ ? inbox_->memory_bytes() : 0); }
+  std::size_t held_bytes() const noexcept {
+    return topic_bytes_ + ended_bytes_ + (pending_ ? pending_->held_bytes() : 0) +
+           (inbox_ ? inbox_->memory_bytes() : 0);
+  }
 
  private:
   struct PendingReply {
@@ -58,6 +61,8 @@ class Subscriber {
     std::string bytes{};
     std::size_t earlier_messages = 0;
     bool is_confirmed = false;
+
+    std::size_t held_bytes() const noexcept { return bytes.size() + (due.size() + added.size()) * sizeof(Topic); }
   };
 
   /// Subscriptions that have ended, but that the broker still knows.
@@ -83,6 +88,7 @@ class Subscriber {
   std::size_t topic_bytes_ = 0;
   std::optional<PendingReply> pending_;
   std::vector<Ended> ended_;
+  std::size_t ended_bytes_ = 0;  ///< until the last of `ended_` is removed
 };
 
 }  // namespace dhtd::redis

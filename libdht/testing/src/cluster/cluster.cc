@@ -22,6 +22,10 @@ class Cluster::Member final : public Table {
         options_(std::move(options)),
         address_(std::move(address)),
         disk_(std::move(disk)) {}
+  ~Member() override {
+    process_.reset();
+    detach_users();
+  }
 
   const NodeOptions& options() const noexcept { return options_; }
   const Address& address() const noexcept { return address_; }

@@ -23,6 +23,7 @@ class SteppedClock final : public Scheduler {
   std::uint64_t wall_ms() const override {
     return ManualScheduler::kStartOfWallClock + static_cast<std::uint64_t>(now_.load().count());
   }
+  bool is_virtual() const noexcept override { return true; }
   std::uint64_t random() override { return ++drawn_ * 0x9e37'79b9'7f4a'7c15U; }
   void post(Function<void()> task) override { add(Duration::zero(), std::move(task)); }
   std::unique_ptr<Timer> call_later(Duration delay, Function<void()> task) override {

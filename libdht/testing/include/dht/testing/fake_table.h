@@ -55,6 +55,8 @@ class FakeTable final : public Table {
   /// The same, but the operation takes effect, like a write whose answer was lost (`outcome_unknown`). A read does not
   /// wait for a change.
   void apply_and_fail_next(std::error_code error);
+  /// The same for the next operation that may write. Reads before it succeed, such as the first half of `update`.
+  void apply_and_fail_next_write(std::error_code error);
   /// Loses the history of changes, as a restart of all nodes does: each watch gets a `reset`.
   void forget_changes();
   /// Ends each subscription with Errc::message_gap, as a broken link between nodes does.
@@ -64,7 +66,8 @@ class FakeTable final : public Table {
  private:
   std::shared_ptr<FakeBroker> make_broker() const;
   template <typename Result, typename Work>
-  OperationId begin(Function<void(std::error_code, Result)> handler, std::chrono::milliseconds deadline, Work work);
+  OperationId begin(Function<void(std::error_code, Result)> handler, std::chrono::milliseconds deadline, Work work,
+                    bool may_write = false);
   OperationId do_get(std::string_view key, const ReadOptions& options, GetHandler handler) override;
   OperationId do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) override;
   OperationId do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,

@@ -38,6 +38,7 @@ class ManualScheduler final : public Scheduler {
   void post(Function<void()> task) override;
   /// Runs `task` when this process's clock has advanced by `delay`, at its present rate.
   [[nodiscard]] std::unique_ptr<Timer> call_later(Duration delay, Function<void()> task) override;
+  bool is_virtual() const noexcept override { return true; }
   std::uint64_t random() override { return random_(); }
 
   /// Ends the process: destroys all tasks that have not run, and every task that is passed later.

@@ -11,6 +11,8 @@
 
 #include <dht/error.h>
 
+#include "base/float_text.h"
+
 namespace dht::testing::simulation {
 namespace {
 
@@ -40,7 +42,8 @@ ModelOutcome model_add(const ModelEdit& edit, ModelValue value) {
   std::string& field = value.elements.try_emplace(edit.words[0], "0").first->second;
   const std::string_view digits = edit.kind == Edit::Kind::add_to_field ? "-0123456789" : "-0123456789.";
   if (field.find_first_not_of(digits) != std::string::npos) return refusal_of(Errc::not_an_integer, value);
-  field = fmt::format("{}", std::stod(field) + std::stod(edit.words[1]));
+  field = fmt::format("{}",
+                      static_cast<double>(base::parse_float(field).value() + base::parse_float(edit.words[1]).value()));
   return {value, field};
 }
 

@@ -1,0 +1,335 @@
+// The `async_` forms of all calls that block, for `co_await`, futures and any other completion token of Asio. This
+// header adds the calls that consist of several operations to those of dht/asio.h, and the rules there hold here, too.
+//
+//   dht::Lock lock = co_await dht::async_lock(table, "lock:report", asio::use_awaitable);
+//
+// Each of them can be cancelled. A Hash, Set or TypedTable needs to be valid only during the call.
+//
+// Thread rule: as in dht/asio.h.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <type_traits>
+#include <utility>
+
+#include <dht/asio.h>
+#include <dht/collections.h>
+#include <dht/lock.h>
+#include <dht/mirror.h>
+#include <dht/typed_table.h>
+
+namespace dht {
+namespace detail {
+
+/// Returns a handler that gives `done` the result of `convert(error, result)`. `convert` may change the error.
+template <typename Done, typename Convert>
+auto converting(Done done, Convert convert) {
+  return [done = std::move(done), convert = std::move(convert)](std::error_code error, auto result) mutable {
+    auto converted = convert(error, std::move(result));
+    done(error, std::move(converted));
+  };
+}
+
+template <typename Token, typename Result, typename Convert>
+auto async_converted_update(Table& table, std::string key, auto function, const UpdateOptions& options,
+                            std::remove_reference_t<Token>& token, Convert convert) {
+  return async_stoppable<Token, void(std::error_code, Result)>(
+      kWriteCancellation, token,
+      [&table, key = std::move(key), function = std::move(function), options, convert](std::stop_token stop,
+                                                                                       auto done) mutable {
+        const auto shared = std::make_shared<decltype(done)>(std::move(done));
+        start_update(
+            table, std::move(key), std::move(function), options, std::move(stop),
+            [shared](Function<void()> step) { shared->post(std::move(step)); },
+            converting([shared](std::error_code error, Result result) { (*shared)(error, std::move(result)); },
+                       convert));
+      });
+}
+
+/// `convert` gets the edit's answer, which is empty if there is none.
+template <typename Token, typename Result, typename Convert>
+auto async_edit(Table& table, const std::string& key, const Edit& edit, std::remove_reference_t<Token>& token,
+                Convert convert) {
+  const auto obeyed = edit.on(key).may_write() ? kWriteCancellation : asio::cancellation_type::all;
+  return async_operation<Token, Result>(table, obeyed, token, [&table, key, edit, convert](auto done) {
+    const TransactionStep step = edit.on(key);
+    return table.transact({&step, 1}, {}, converting(std::move(done), [convert](auto& error, const auto& result) {
+                            const std::optional<Value> answer = error ? std::nullopt : result.steps.at(0).value;
+                            return convert(answer ? answer->view() : std::string_view());
+                          }));
+  });
+}
+
+inline std::int64_t number_in(std::string_view answer) { return Codec<std::int64_t>::decode(answer).value_or(0); }
+inline bool is_not_zero(std::string_view answer) { return number_in(answer) != 0; }
+
+/// `parse` is `fields_of` or `members_of`.
+template <typename Token, typename Result>
+auto async_collection(Table& table, const std::string& key, std::remove_reference_t<Token>& token,
+                      std::optional<Result> (*parse)(std::string_view)) {
+  return async_operation<Token, Result>(table, asio::cancellation_type::all, token, [&table, key, parse](auto done) {
+    return table.get(key, {}, converting(std::move(done), [parse](auto& error, const std::optional<Entry>& entry) {
+                       std::optional<Result> parsed = entry ? parse(entry->value.view()) : Result();
+                       if (!parsed) error = Errc::wrong_type;
+                       return std::move(parsed).value_or(Result());
+                     }));
+  });
+}
+
+template <typename Token, typename Result, typename Convert>
+auto async_requested_lock(Table& table, std::string_view key, LockOptions options,
+                          std::remove_reference_t<Token>& token, Convert convert) {
+  return async_stoppable<Token, void(std::error_code, Result)>(
+      kWriteCancellation, token,
+      [&table, key = std::string(key), options = std::move(options), convert](std::stop_token stop, auto done) mutable {
+        Lock::request(table, key, std::move(options), std::move(stop), converting(std::move(done), convert));
+      });
+}
+
+}  // namespace detail
+
+// Table.
+
+/// Like `Table::update`. The handler's signature: void(std::error_code, std::optional<Entry>). `function` runs on the
+/// handler's executor, and must not throw.
+template <std::invocable<const std::optional<Entry>&> Update, typename Token>
+auto async_update(Table& table, std::string_view key, Update function, const UpdateOptions& options, Token&& token) {
+  return detail::async_converted_update<Token, std::optional<Entry>>(
+      table, std::string(key), std::move(function), options, token,
+      [](std::error_code /*error*/, std::optional<Entry> entry) { return entry; });
+}
+template <std::invocable<const std::optional<Entry>&> Update, typename Token>
+auto async_update(Table& table, std::string_view key, Update function, Token&& token) {
+  return async_update(table, key, std::move(function), UpdateOptions{}, std::forward<Token>(token));
+}
+
+/// Like `Table::compare_and_set`. The handler's signature: void(std::error_code, Version).
+template <typename Token>
+auto async_compare_and_set(Table& table, std::string_view key, Version expected, std::string_view value, Ttl ttl,
+                           Token&& token) {
+  const WriteOptions options{.precondition = expected == 0 ? Precondition::absent() : Precondition::matches(expected),
+                             .ttl = ttl};
+  return detail::async_operation<Token, Version>(
+      table, detail::kWriteCancellation, token,
+      [&table, key = std::string(key), value = std::string(value), options](auto done) {
+        return table.put(key, value, options, detail::converting(std::move(done), [](auto& error, WriteResult written) {
+                           const Version version = error ? 0 : written.version;
+                           if (error == Errc::precondition_failed) error.clear();
+                           return version;
+                         }));
+      });
+}
+template <typename Token>
+auto async_compare_and_set(Table& table, std::string_view key, Version expected, std::string_view value,
+                           Token&& token) {
+  return async_compare_and_set(table, key, expected, value, Ttl(), std::forward<Token>(token));
+}
+
+/// Like `Table::try_transact`. The handler's signature: void(std::error_code, std::optional<TransactionResult>).
+template <typename Token>
+auto async_try_transact(Table& table, std::span<const TransactionStep> steps, const TransactionOptions& options,
+                        Token&& token) {
+  return detail::async_operation<Token, std::optional<TransactionResult>>(
+      table, detail::kWriteCancellation, token, [&table, steps = OwnedSteps(steps), options](auto done) {
+        return table.transact(steps.get(), options, detail::converting(std::move(done), [](auto& error, auto result) {
+                                auto applied = error ? std::nullopt : std::optional(std::move(result));
+                                if (error == Errc::precondition_failed) error.clear();
+                                return applied;
+                              }));
+      });
+}
+template <typename Token>
+auto async_try_transact(Table& table, std::span<const TransactionStep> steps, Token&& token) {
+  return async_try_transact(table, steps, TransactionOptions{}, std::forward<Token>(token));
+}
+
+/// Like `wait_until_ready` of a Client, Node or Server. The handler's signature: void(std::error_code).
+template <typename Target, typename Token>
+auto async_wait_until_ready(Target& target, std::chrono::milliseconds timeout, Token&& token) {
+  return detail::async_stoppable<Token, void(std::error_code)>(
+      asio::cancellation_type::all, token, [&target, timeout](const std::stop_token& stop, auto done) {
+        target.when_ready(timeout, stop, std::move(done));
+      });
+}
+template <typename Target, typename Token>
+auto async_wait_until_ready(Target& target, Token&& token) {
+  return async_wait_until_ready(target, kDefaultReadyTimeout, std::forward<Token>(token));
+}
+
+// Lock. The destructor of a lock from these calls does not block: it only sends the release.
+
+/// Like the constructor of Lock. The handler's signature: void(std::error_code, Lock).
+template <typename Token>
+auto async_lock(Table& table, std::string_view key, const LockOptions& options, Token&& token) {
+  LockOptions waiting = options;
+  waiting.wait = options.wait.value_or(std::chrono::milliseconds::max());
+  return detail::async_requested_lock<Token, Lock>(table, key, std::move(waiting), token,
+                                                   [](std::error_code& error, std::optional<Lock> lock) {
+                                                     if (!error && !lock) error = Errc::conflict;
+                                                     return lock ? *std::move(lock) : Lock();
+                                                   });
+}
+template <typename Token>
+auto async_lock(Table& table, std::string_view key, Token&& token) {
+  return async_lock(table, key, LockOptions{}, std::forward<Token>(token));
+}
+
+/// Like `Lock::try_acquire`. The handler's signature: void(std::error_code, std::optional<Lock>).
+template <typename Token>
+auto async_try_lock(Table& table, std::string_view key, const LockOptions& options, Token&& token) {
+  return detail::async_requested_lock<Token, std::optional<Lock>>(
+      table, key, options, token, [](std::error_code /*error*/, std::optional<Lock> lock) { return lock; });
+}
+template <typename Token>
+auto async_try_lock(Table& table, std::string_view key, Token&& token) {
+  return async_try_lock(table, key, LockOptions{}, std::forward<Token>(token));
+}
+
+/// Like `Lock::release`. The handler's signature: void(std::error_code). After an error the entry expires.
+template <typename Token>
+auto async_release(Lock& lock, Token&& token) {
+  return detail::async_stoppable<Token, void(std::error_code)>(
+      detail::kWriteCancellation, token,
+      [&lock](const std::stop_token& stop, auto done) { lock.request_release(stop, std::move(done)); });
+}
+
+// Mirror.
+
+/// Like the constructor of Mirror. The handler's signature: void(std::error_code, Mirror).
+template <typename Token>
+auto async_mirror(Table& table, std::string_view prefix, const MirrorOptions& options, Token&& token) {
+  return detail::async_stoppable<Token, void(std::error_code, Mirror)>(
+      asio::cancellation_type::all, token,
+      [&table, prefix = std::string(prefix), options](const std::stop_token& stop, auto done) {
+        Mirror::open(table, prefix, options, stop, std::move(done));
+      });
+}
+template <typename Token>
+auto async_mirror(Table& table, std::string_view prefix, Token&& token) {
+  return async_mirror(table, prefix, MirrorOptions{}, std::forward<Token>(token));
+}
+
+/// Like `Mirror::sync`. The handler's signature: void(std::error_code).
+template <typename Token>
+auto async_sync(Mirror& mirror, Token&& token) {
+  return detail::async_stoppable<Token, void(std::error_code)>(
+      asio::cancellation_type::all, token, [&mirror](const std::stop_token& stop, auto done) {
+        mirror.sync(stop, [done = std::move(done)](const Status& status) mutable { done(status.code); });
+      });
+}
+
+// TypedTable. The handlers get a std::error_code, and the result of the blocking call.
+
+template <typename T, typename ValueCodec, typename Token>
+auto async_get(const TypedTable<T, ValueCodec>& view, std::string_view key, const ReadOptions& options, Token&& token) {
+  return detail::async_operation<Token, std::optional<T>>(
+      view.table(), asio::cancellation_type::all, token,
+      [view, key = std::string(key), options](auto done) { return view.get(key, options, std::move(done)); });
+}
+template <typename T, typename ValueCodec, typename Token>
+auto async_get(const TypedTable<T, ValueCodec>& view, std::string_view key, Token&& token) {
+  return async_get(view, key, ReadOptions{}, std::forward<Token>(token));
+}
+
+template <typename T, typename ValueCodec, typename Token>
+auto async_put(const TypedTable<T, ValueCodec>& view, std::string_view key, const std::type_identity_t<T>& value,
+               const WriteOptions& options, Token&& token) {
+  return async_put(view.table(), view.full_key(key), ValueCodec::encode(value), options, std::forward<Token>(token));
+}
+template <typename T, typename ValueCodec, typename Token>
+auto async_put(const TypedTable<T, ValueCodec>& view, std::string_view key, const std::type_identity_t<T>& value,
+               Token&& token) {
+  return async_put(view, key, value, WriteOptions{}, std::forward<Token>(token));
+}
+
+template <typename T, typename ValueCodec, typename Token>
+auto async_erase(const TypedTable<T, ValueCodec>& view, std::string_view key, const WriteOptions& options,
+                 Token&& token) {
+  return async_erase(view.table(), view.full_key(key), options, std::forward<Token>(token));
+}
+template <typename T, typename ValueCodec, typename Token>
+auto async_erase(const TypedTable<T, ValueCodec>& view, std::string_view key, Token&& token) {
+  return async_erase(view, key, WriteOptions{}, std::forward<Token>(token));
+}
+
+/// `function` runs on the handler's executor, and must not throw.
+template <typename T, typename ValueCodec, std::invocable<std::optional<T>> Update, typename Token>
+auto async_update(const TypedTable<T, ValueCodec>& view, std::string_view key, Update function,
+                  const UpdateOptions& options, Token&& token) {
+  using View = TypedTable<T, ValueCodec>;
+  return detail::async_converted_update<Token, std::optional<T>>(
+      view.table(), view.full_key(key), View::on_bytes(std::move(function)), options, token,
+      [](std::error_code& error, const std::optional<Entry>& entry) { return View::decode(entry, error); });
+}
+template <typename T, typename ValueCodec, std::invocable<std::optional<T>> Update, typename Token>
+auto async_update(const TypedTable<T, ValueCodec>& view, std::string_view key, Update function, Token&& token) {
+  return async_update(view, key, std::move(function), UpdateOptions{}, std::forward<Token>(token));
+}
+
+// Hash and Set. The handlers get a std::error_code, and the result of the blocking call.
+
+template <typename Token>
+auto async_get(const Hash& hash, std::string_view name, Token&& token) {
+  return detail::async_edit<Token, std::optional<std::string>>(
+      hash.table(), hash.key(), {Edit::Kind::find_fields, {name}}, token, [](std::string_view answer) {
+        const auto found = fields_of(answer);
+        return found && !found->empty() ? std::optional(found->begin()->second) : std::nullopt;
+      });
+}
+template <typename Token>
+auto async_fields(const Hash& hash, Token&& token) {
+  return detail::async_collection<Token>(hash.table(), hash.key(), token, fields_of);
+}
+template <typename Token>
+auto async_put(const Hash& hash, std::string_view name, std::string_view value, Token&& token) {
+  return detail::async_edit<Token, bool>(hash.table(), hash.key(), {Edit::Kind::put_fields, {name, value}}, token,
+                                         detail::is_not_zero);
+}
+template <typename Token>
+auto async_erase(const Hash& hash, std::string_view name, Token&& token) {
+  return detail::async_edit<Token, bool>(hash.table(), hash.key(), {Edit::Kind::erase_fields, {name}}, token,
+                                         detail::is_not_zero);
+}
+template <typename Token>
+auto async_increment(const Hash& hash, std::string_view name, std::int64_t amount, Token&& token) {
+  return detail::async_edit<Token, std::int64_t>(
+      hash.table(), hash.key(), {Edit::Kind::add_to_field, {name, std::to_string(amount)}}, token, detail::number_in);
+}
+
+template <typename Token>
+auto async_contains(const Set& set, std::string_view member, Token&& token) {
+  return detail::async_edit<Token, bool>(set.table(), set.key(), {Edit::Kind::find_members, {member}}, token,
+                                         [](std::string_view answer) { return !answer.empty(); });
+}
+template <typename Token>
+auto async_members(const Set& set, Token&& token) {
+  return detail::async_collection<Token>(set.table(), set.key(), token, members_of);
+}
+template <typename Token>
+auto async_add(const Set& set, std::string_view member, Token&& token) {
+  return detail::async_edit<Token, bool>(set.table(), set.key(), {Edit::Kind::add_members, {member}}, token,
+                                         detail::is_not_zero);
+}
+template <typename Token>
+auto async_erase(const Set& set, std::string_view member, Token&& token) {
+  return detail::async_edit<Token, bool>(set.table(), set.key(), {Edit::Kind::erase_members, {member}}, token,
+                                         detail::is_not_zero);
+}
+
+// Values are strings: see NotAString.
+void async_put(const Hash& hash, std::string_view name, NotAString auto value, auto&& token) = delete;
+void async_contains(const Set& set, NotAString auto member, auto&& token) = delete;
+void async_add(const Set& set, NotAString auto member, auto&& token) = delete;
+void async_erase(const Set& set, NotAString auto member, auto&& token) = delete;
+
+}  // namespace dht

@@ -1,0 +1,43 @@
+// Opens and closes sockets so that a child process cannot keep them alive. Asio opens them without close-on-exec, and a
+// child that has only forked shares even those that have it.
+//
+// Thread rule: functions on the caller's socket.
+#pragma once
+
+#include <cerrno>
+#include <system_error>
+
+#include <asio/error.hpp>
+#include <asio/ip/tcp.hpp>
+#include <sys/socket.h>
+#include <unistd.h>
+
+namespace dht::net {
+
+/// Gives the result of a system call to a closed socket or acceptor.
+void take_descriptor(auto& socket, const asio::ip::tcp& protocol, int descriptor, std::error_code& error) {
+  if (descriptor < 0) {
+    error = {errno, asio::error::get_system_category()};
+    return;
+  }
+  socket.assign(protocol, descriptor, error);
+  if (error) ::close(descriptor);
+}
+
+void open_socket(auto& socket, const asio::ip::tcp& protocol, std::error_code& error) {
+  take_descriptor(socket, protocol, ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC, 0), error);
+}
+
+inline void close_socket(asio::ip::tcp::socket& socket) {
+  std::error_code ignored;
+  socket.shutdown(asio::socket_base::shutdown_send, ignored);
+  socket.close(ignored);
+}
+
+inline void close_socket(asio::ip::tcp::acceptor& acceptor) {
+  if (acceptor.is_open()) ::shutdown(acceptor.native_handle(), SHUT_RD);
+  std::error_code ignored;
+  acceptor.close(ignored);
+}
+
+}  // namespace dht::net

@@ -1,0 +1,227 @@
+// The operations of dht/async.h.
+#include <array>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <utility>
+
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/cancellation_signal.hpp>
+#include <doctest/doctest.h>
+
+#include <dht/async.h>
+#include <dht/testing/fake_table.h>
+
+namespace dht::async_forms {
+namespace {
+
+using namespace std::chrono_literals;
+using Step = TransactionStep;
+
+/// Keeps the result of one operation.
+template <typename Result = bool>
+struct Outcome {
+  struct Handler {
+    using executor_type = asio::io_context::executor_type;
+    using cancellation_slot_type = asio::cancellation_slot;
+    executor_type get_executor() const { return outcome->loop.get_executor(); }
+    cancellation_slot_type get_cancellation_slot() const { return outcome->signal.slot(); }
+    void operator()(std::error_code failure, Result value = {}) const {
+      outcome->error = failure;
+      outcome->result = std::move(value);
+    }
+    Outcome* outcome;
+  };
+
+  Handler handler() {
+    error = std::make_error_code(std::errc::operation_in_progress);
+    return {this};
+  }
+  std::error_code poll() {
+    loop.restart();
+    loop.poll();
+    return error;
+  }
+  Result take() {
+    CHECK(poll() == std::error_code());
+    return std::move(result);
+  }
+  std::error_code cancel() {
+    CHECK(poll() == std::errc::operation_in_progress);
+    signal.emit(asio::cancellation_type::terminal);
+    return poll();
+  }
+
+  std::error_code error;
+  Result result{};
+  asio::cancellation_signal signal;
+  asio::io_context loop;
+};
+
+TEST_CASE("an update runs its function on the executor, and begins again if another writer wins") {
+  testing::FakeTable table;
+  Outcome<std::optional<Entry>> outcome;
+  int calls = 0;
+  const auto append = [&](const std::optional<Entry>& old) {
+    if (++calls == 1) table.put("key", "other", [](std::error_code, WriteResult) {});
+    return std::string(old.value_or(Entry{}).value) + "!";
+  };
+  async_update(table, "key", append, outcome.handler());
+  CHECK(calls == 0);
+  const std::optional<Entry> updated = outcome.take();
+  CHECK(updated == table.get("key"));
+  CHECK(table.get("key").value_or(Entry{}).value == "other!");
+
+  table.apply_and_fail_next_write(Errc::outcome_unknown);
+  async_update(table, "key", append, outcome.handler());
+  CHECK(outcome.poll() == Errc::outcome_unknown);
+  async_update(table, "key", append, outcome.handler());
+  outcome.signal.emit(asio::cancellation_type::terminal);
+  CHECK(outcome.poll() == Errc::cancelled);
+  CHECK(table.get("key").value_or(Entry{}).value == "other!!");
+}
+
+TEST_CASE("a failed condition is a result of compare_and_set and try_transact, and no error") {
+  testing::FakeTable table;
+  Outcome<Version> version;
+  async_compare_and_set(table, "key", 0, "first", version.handler());
+  const Version written = version.take();
+  CHECK(written == version_of(table.get("key")));
+  async_compare_and_set(table, "key", 0, "second", version.handler());
+  CHECK(version.take() == 0);
+  Outcome<std::optional<TransactionResult>> applied;
+  async_try_transact(table, std::array{Step::erase("key", Precondition::equals("second"))}, applied.handler());
+  CHECK_FALSE(applied.take());
+}
+
+TEST_CASE("typed values, hashes and sets have the results of their blocking calls") {
+  testing::FakeTable table;
+  const TypedTable<int> numbers{table, "n:"};
+  Outcome<WriteResult> written;
+  Outcome<std::optional<int>> number;
+  async_put(numbers, "a", 4, written.handler());
+  CHECK_FALSE(written.take().existed);
+  async_get(numbers, "a", number.handler());
+  CHECK(number.take() == 4);
+  table.put("n:a", "text");
+  async_update(
+      numbers, "a", [](std::optional<int> /*old*/) { return 1; }, number.handler());
+  CHECK(number.poll() == Errc::corrupt);
+  async_erase(numbers, "a", written.handler());
+  CHECK(written.take().existed);
+
+  const Hash hash{table, "hash"};
+  Outcome<bool> flag;
+  Outcome<std::int64_t> sum;
+  Outcome<std::optional<std::string>> field;
+  Outcome<std::map<std::string, std::string>> fields;
+  async_put(hash, "visits", "2", flag.handler());
+  CHECK(flag.take());
+  async_increment(hash, "visits", 3, sum.handler());
+  CHECK(sum.take() == 5);
+  async_get(hash, "visits", field.handler());
+  CHECK(field.take() == "5");
+  async_erase(hash, "absent", flag.handler());
+  CHECK_FALSE(flag.take());
+  async_fields(hash, fields.handler());
+  CHECK(fields.take() == hash.fields());
+
+  const Set set{table, "set"};
+  Outcome<std::set<std::string>> members;
+  async_add(set, "", flag.handler());
+  CHECK(flag.take());
+  async_contains(set, "", flag.handler());
+  CHECK(flag.take());
+  async_members(set, members.handler());
+  CHECK(members.take() == std::set<std::string>{""});
+  async_erase(set, "", flag.handler());
+  CHECK(flag.take());
+  async_contains(set, "", flag.handler());
+  CHECK_FALSE(flag.take());
+  async_members(Set{table, "hash"}, members.handler());
+  CHECK(members.poll() == Errc::wrong_type);
+}
+
+TEST_CASE("the wait for a lock ends with its release, its time, a cancellation or a stop token") {
+  testing::FakeTable table;
+  Lock first{table, "lock"};
+  Outcome<Lock> waiter;
+  async_lock(table, "lock", {.wait = 25s}, waiter.handler());
+  table.advance_time(25s);
+  CHECK(waiter.poll() == Errc::conflict);
+  async_lock(table, "lock", waiter.handler());
+  CHECK(waiter.cancel() == Errc::cancelled);
+  std::stop_source stop;
+  async_lock(table, "lock", {.stop = stop.get_token()}, waiter.handler());
+  stop.request_stop();
+  CHECK(waiter.poll() == Errc::cancelled);
+  async_lock(table, "lock", {.ttl = 0s}, waiter.handler());
+  CHECK(waiter.poll() == Errc::invalid_argument);
+  Outcome<std::optional<Lock>> attempt;
+  async_try_lock(table, "lock", attempt.handler());
+  CHECK_FALSE(attempt.take());
+
+  async_lock(table, "lock", waiter.handler());
+  Outcome<> released;
+  async_release(first, released.handler());
+  CHECK_FALSE(released.poll());
+  CHECK(waiter.take().token() > first.token());
+  CHECK(table.size() == 0);
+}
+
+TEST_CASE("a stop token ends the constructor of a lock") {
+  testing::ManualScheduler scheduler;
+  testing::FakeTable table{scheduler};
+  const Lock first{table, "lock"};
+  std::stop_source stop;
+  const auto timer = scheduler.call_later(1min, [&] { stop.request_stop(); });
+  CHECK_THROWS_WITH(static_cast<void>(Lock(table, "lock", {.stop = stop.get_token()})), doctest::Contains("cancelled"));
+  CHECK(scheduler.now() == Instant{1min});
+}
+
+TEST_CASE("the guard of a lock holds through renewals, and fails for a former holder") {
+  testing::FakeTable table;
+  Lock lock{table, "{a}lock"};
+  table.advance_time(1h);
+  CHECK(table.try_transact({lock.guard(), Step::put("{a}key", "first")}));
+  table.erase("{a}lock");
+  const Lock next{table, "{a}lock"};
+  CHECK_FALSE(table.try_transact({lock.guard(), Step::put("{a}key", "late")}));
+  CHECK_THROWS(table.transact({Lock().guard(), Step::put("{a}key", "unguarded")}));
+  CHECK(table.get("{a}key").value_or(Entry{}).value == "first");
+}
+
+TEST_CASE("a mirror is opened and synced without blocking, and both can be cancelled") {
+  testing::ManualScheduler scheduler;
+  testing::FakeTable table{scheduler};
+  table.put("a/1", "one");
+  Outcome<Mirror> opened;
+  async_mirror(table, "a/", opened.handler());
+  CHECK(opened.cancel() == Errc::cancelled);
+  async_mirror(table, "a/", opened.handler());
+  scheduler.run_for(1ms);
+  Mirror mirror = opened.take();
+  CHECK(mirror.size() == 1);
+  Outcome<> synced;
+  async_sync(mirror, synced.handler());
+  CHECK(synced.cancel() == Errc::cancelled);
+  async_sync(mirror, synced.handler());
+  scheduler.run_for(1ms);
+  CHECK_FALSE(synced.poll());
+}
+
+TEST_CASE("an io_context destroys the handlers that wait for a table") {
+  testing::FakeTable table;
+  const Lock first{table, "lock"};
+  auto waiter = std::make_unique<Outcome<Lock>>();
+  async_lock(table, "lock", waiter->handler());
+  waiter.reset();
+  table.erase("lock");
+  CHECK(table.size() == 0);  // the waiter has got the lock, and has dropped it
+}
+
+}  // namespace
+}  // namespace dht::async_forms
