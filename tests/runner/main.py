@@ -30,10 +30,15 @@ class Run:
     def run(self) -> None:
         builder = concurrent.futures.ThreadPoolExecutor(max_workers=1)
         try:
-            self._prepare("install", ["sh", "tests/provide.sh", *(step.name for step in self._chosen)],
-                          is_interactive=True)
-            batches = self._find_batches()
-            builds = [builder.submit(self._build, batch, is_first=batch is batches[0]) for batch in batches]
+            # The first build needs few packages, so it runs while the others are installed.
+            self._install("install for building", [])
+            first = self._find_batches(steps.BUILDS[:1])
+            built = {batch.name: builder.submit(self._build, batch, is_first=True) for batch in first[:1]}
+            self._install("install", self._chosen)
+            batches = batches_of([test for batch in first + self._find_batches(steps.BUILDS[1:]) for test in batch.tests],
+                                 steps.BUILDS)
+            builds = [built.get(batch.name) or builder.submit(self._build, batch, is_first=not built and not number)
+                      for number, batch in enumerate(batches)]
             for batch, is_built in zip(batches, builds, strict=True):
                 if is_built.result():
                     self._test(batch)
@@ -43,6 +48,9 @@ class Run:
         finally:
             self._commands.stop()
             builder.shutdown(cancel_futures=True)
+
+    def _install(self, name: str, chosen: Sequence[Step]) -> None:
+        self._prepare(name, ["sh", "tests/provide.sh", *(step.name for step in chosen)], is_interactive=True)
 
     def _prepare(self, name: str, command: Sequence[str], *, is_interactive: bool = False) -> bool:
         """Runs a command that is no test. Only its failure counts."""
@@ -70,12 +78,12 @@ class Run:
         options_file.write_text(options, encoding="utf-8")
         return True
 
-    def _find_batches(self) -> list[Batch]:
-        builds = [build for build in steps.BUILDS
+    def _find_batches(self, among: Sequence[Build]) -> list[Batch]:
+        builds = [build for build in among
                   if any(step.build == build for step in self._chosen) and self._set_up(build)]
         tests = [test for build in builds for test in read_tests(build) if test.step in self._chosen]
         for step in self._chosen:
-            if not any(test.step == step for test in tests):
+            if step.build in among and not any(test.step == step for test in tests):
                 reason = "its build has no such test" if step.build in builds else "its build could not be set up"
                 self._report.add([Result(step.name, step.name, Verdict.SKIPPED, f"SKIPPED: {reason}")])
         return batches_of(tests, builds)
