@@ -211,6 +211,7 @@ std::string Node::do_explain(std::error_code error) const {
   if (impl_->is_inherited()) return base::kInheritedText;
   if ((error == Errc::not_applied || error == Errc::outcome_unknown) && impl_->is_stalled())
     return base::kStalledLoopText;
+  if (error == std::errc::timed_out && !is_ready()) return node::why_not_ready(status());
   if (error != Errc::no_cluster) return {};
   return node::why_not_ready(status()) + " Call wait_until_ready() before the first operation";
 }

@@ -17,6 +17,7 @@
 #include <asio/read_until.hpp>
 #include <asio/steady_timer.hpp>
 #include <asio/use_awaitable.hpp>
+#include <asio/use_future.hpp>
 #include <asio/write.hpp>
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -135,6 +136,7 @@ void check_fork() {
   std::optional<dht::Client> client{std::in_place, dht::ClientOptions{.servers = to_string(server->address())}};
   std::optional<dht::Lock> lock = dht::Lock::try_acquire(*client, "lock");
   std::optional<dht::Mirror> mirror{std::in_place, *client, "a/"};
+  EXPECT(dht::async_get(*client, "lock", asio::use_future).get());
   const auto exit_of = [](pid_t child) {
     int status = -1;
     return ::waitpid(child, &status, 0) == child ? status : -1;
@@ -148,7 +150,10 @@ void check_fork() {
     EXPECT(names_the_fork([&] { mirror->sync(); }));
     EXPECT(lock && !lock->is_held());
     mirror.reset(), lock.reset(), client.reset(), node.reset(), storage.reset(), server.reset();
-    dht::Client({.servers = fmt::format("127.0.0.1:{}", port)}).put("a/child", "was here");
+    {
+      dht::Client own{{.servers = fmt::format("127.0.0.1:{}", port)}};
+      dht::async_put(own, "a/child", "was here", asio::use_future).get();
+    }
     std::exit(0);
   }
   EXPECT(exit_of(child) == 0);

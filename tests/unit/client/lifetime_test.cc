@@ -95,6 +95,7 @@ TEST_CASE("readiness is awaited with a handler, until a stop, the timeout or the
   node->when_ready(1h, {}, note);
   stop.request_stop();
   scheduler.run_for(2s);
+  CHECK_FALSE(node->explain(results.back()).empty());
   node.reset();
   CHECK(results == std::vector<std::error_code>{Errc::cancelled, make_error_code(std::errc::timed_out), Errc::stopped});
 }

@@ -124,4 +124,27 @@ class PostedHandler {
   WaitingHandlers::List::iterator place_;
 };
 
+/// True for the handler of a plain `asio::use_future`, which runs no code of the program.
+template <typename Handler>
+inline constexpr bool kOnlySetsPromise = false;
+template <template <typename, typename> typename Template, typename... Results, typename Allocator>
+inline constexpr bool kOnlySetsPromise<Template<void(Results...), Allocator>> =
+    requires(Template<void(Results...), Allocator> handler) {
+  handler.get_future();
+};
+
+/// Sets the promise at once. Asio would start a pool of threads for that, with which a forked child hangs.
+template <typename Handler>
+requires kOnlySetsPromise<Handler>
+class PostedHandler<Handler> {
+ public:
+  explicit PostedHandler(Handler handler) : handler_(std::move(handler)) {}
+
+  void operator()(auto... results) { handler_(std::move(results)...); }
+  void post(auto task) { asio::post(asio::get_associated_executor(handler_), std::move(task)); }
+
+ private:
+  Handler handler_;
+};
+
 }  // namespace dht::detail
