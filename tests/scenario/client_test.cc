@@ -255,6 +255,17 @@ TEST_CASE("a client follows a restarted cluster only if it may, and says so") {
   CHECK(new_clusters == 1);
 }
 
+TEST_CASE("a client that has failed often follows a restarted cluster without a conflict") {
+  Cluster cluster{{.nodes = 1}};
+  dht::Table& client = cluster.add_client({.on_new_cluster = [] {}});
+  client.put("key", "old");
+  cluster.crash(0);
+  std::error_code error;
+  client.get("key", {.deadline = 5s}, error);
+  cluster.restart(0);
+  CHECK(value_of(client, "key") == "nothing");
+}
+
 TEST_CASE("a client prefers its cluster to a seed that was restarted alone") {
   Cluster cluster;
   const std::size_t victim = a_follower(cluster);

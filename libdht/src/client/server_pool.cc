@@ -267,6 +267,12 @@ void ServerPool::consider_new_cluster() {
     has_other_cluster = has_other_cluster || link.has_other_cluster;
   }
   if (!has_other_cluster) return;
+  // These servers no longer count as refusing the client.
+  for (auto& [address, link] : links_) {
+    if (!link.has_other_cluster) continue;
+    link.failures = 0;
+    link.failure = {};
+  }
   former_cluster_ = std::exchange(cluster_, {});
   revision_ = 0;
   routes_ = {};
