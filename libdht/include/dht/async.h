@@ -47,9 +47,12 @@ auto async_converted_update(Table& table, std::string key, auto function, const 
       kWriteCancellation, token,
       [&table, key = std::move(key), function = std::move(function), options, convert](std::stop_token stop,
                                                                                        auto done) mutable {
+        auto kept = std::make_shared<decltype(function)>(std::move(function));
+        const auto call = [kept = kept.get()](const std::optional<Entry>& old) { return (*kept)(old); };
+        done.keep(std::move(kept));
         const auto shared = std::make_shared<decltype(done)>(std::move(done));
         start_update(
-            table, std::move(key), std::move(function), options, std::move(stop),
+            table, std::move(key), call, options, std::move(stop),
             [shared](Function<void()> step) { shared->post(std::move(step)); },
             converting([shared](std::error_code error, Result result) { (*shared)(error, std::move(result)); },
                        convert));

@@ -8,7 +8,7 @@
 // its watch is reset, it keeps the old entries until it has all new ones, and then reports the differences.
 //
 // Thread rule: all methods may be called from any thread. If the table is destroyed, the mirror keeps its entries, and
-// has the status Errc::stopped.
+// has the status Errc::stopped. In a forked child its reads throw.
 #pragma once
 
 #include <chrono>

@@ -223,5 +223,17 @@ TEST_CASE("an io_context destroys the handlers that wait for a table") {
   CHECK(table.size() == 0);  // the waiter has got the lock, and has dropped it
 }
 
+TEST_CASE("the function of an update ends with its io_context, which it may use") {
+  testing::ManualScheduler scheduler;
+  testing::FakeTable table{scheduler};
+  auto updater = std::make_unique<Outcome<std::optional<Entry>>>();
+  const auto captured = std::make_shared<std::string>("value");
+  async_update(
+      table, "key", [captured](const std::optional<Entry>& /*old*/) { return *captured; }, updater->handler());
+  updater.reset();
+  CHECK(captured.use_count() == 1);
+  CHECK_FALSE(table.get("key"));
+}
+
 }  // namespace
 }  // namespace dht::async_forms

@@ -96,6 +96,12 @@ class PostedHandler {
     });
   }
 
+  /// Makes `object` end with the handler, because it may use the handler's context. Call this before the operation.
+  void keep(std::shared_ptr<void> object) {
+    const std::lock_guard lock(handlers_->mutex);
+    if (handlers_->has_context) static_cast<Waiting*>(place_->get())->kept = std::move(object);
+  }
+
   /// Runs a step of the operation on the handler's executor.
   template <typename Task>
   void post(Task task) {
@@ -110,6 +116,7 @@ class PostedHandler {
   struct Waiting {
     Handler handler;
     Work work;
+    std::shared_ptr<void> kept{};
   };
 
   /// Call this under the mutex.
@@ -141,10 +148,12 @@ class PostedHandler<Handler> {
   explicit PostedHandler(Handler handler) : handler_(std::move(handler)) {}
 
   void operator()(auto... results) { handler_(std::move(results)...); }
+  void keep(std::shared_ptr<void> object) { kept_ = std::move(object); }
   void post(auto task) { asio::post(asio::get_associated_executor(handler_), std::move(task)); }
 
  private:
   Handler handler_;
+  std::shared_ptr<void> kept_;
 };
 
 }  // namespace dht::detail
