@@ -22,8 +22,11 @@ struct Topic {
   std::string name{};
 
   auto operator<=>(const Topic&) const = default;
-  /// About what a subscription to it costs. A compiled pattern may have a table for all bytes.
-  std::size_t memory_bytes() const noexcept { return 3 * name.size() + (kind == TopicKind::pattern ? 9000 : 300); }
+  /// About what a subscription to it costs. A compiled pattern has 32 bytes for each byte that it names.
+  std::size_t memory_bytes() const noexcept {
+    if (kind != TopicKind::pattern) return 3 * name.size() + 300;
+    return 3 * name.size() + 1200 + 32 * (name.find('[') == std::string::npos ? name.size() : 256);
+  }
 };
 
 struct Message {

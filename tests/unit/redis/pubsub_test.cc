@@ -64,6 +64,19 @@ TEST_CASE_FIXTURE(FakeService,
   CHECK(wire.session().end() == listener::SessionEnd::close);
 }
 
+TEST_CASE_FIXTURE(FakeService, "a command with many channels is confirmed whole, or not at all") {
+  std::string names;
+  for (int i = 0; i < 300; ++i)
+    names += " c" + std::to_string(i);
+  wire.ask("SUBSCRIBE news");
+  CHECK(wire.ask("SUBSCRIBE" + names + " " + std::string(2000, 'x')).starts_with("-ERR"));
+  CHECK(table.publish("c0", "text") == 0);
+  CHECK(wire.ask("SUBSCRIBE" + names).ends_with("c299\r\n:301\r\n"));
+  CHECK(table.publish("c299", "text") == 1);
+  CHECK(wire.ask("RESET").ends_with("+RESET\r\n"));
+  CHECK(table.publish("c0", "text") + table.publish("c299", "text") == 0);
+}
+
 TEST_CASE_FIXTURE(FakeService, "a gap closes a subscriber after its messages") {
   wire.ask("SUBSCRIBE news");
   const std::string payload(100'000, 'x');

@@ -50,6 +50,12 @@ class MemoryShare {
     is_allowed ? hold(bytes) : count_refusal();
     return is_allowed;
   }
+  /// Like `try_hold`, for memory that outlasts its request. That must stay within what a connection can count for.
+  bool try_keep(std::size_t bytes) noexcept {
+    if (bytes <= pool_.limit_bytes() / 2) return try_hold(bytes);
+    count_refusal();
+    return false;
+  }
   /// Like `try_hold`, for one more answer.
   bool try_add(std::size_t bytes) noexcept {
     if (bytes <= kSmallRequestBytes || try_hold(held_ + bytes)) return true;

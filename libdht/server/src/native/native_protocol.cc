@@ -131,7 +131,7 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
     return server_.waiting_reads() < kMostWaitingReads &&
            host_.memory().try_hold(held_bytes() + listener::kBytesPerRequest);
   }
-  bool admit_memory(std::size_t bytes) override { return host_.memory().try_hold(held_bytes() + bytes); }
+  bool admit_memory(std::size_t bytes) override { return host_.memory().try_keep(held_bytes() + bytes); }
   bool admit_reply(std::size_t bytes, bool is_refusable) override {
     expected_answer_.add_answer(bytes);
     if (!is_refusable || bytes <= listener::kSmallRequestBytes) return true;

@@ -58,6 +58,10 @@ struct RandomPick {
       from = from * 6364136223846793005U + 1442695040888963407U;
       return (from >> 32U) * count >> 32U;
     };
+    if (*count < -static_cast<std::int64_t>(max_reply_bytes / kPickOverheadBytes)) {
+      out.error(limit_text(kReplyLimit));
+      return;
+    }
     std::string text;
     std::vector<std::size_t> starts{0};
     ReplyWriter encoder(text, out.is_resp3() ? RespVersion::three : RespVersion::two);

@@ -19,6 +19,11 @@ std::deque<Topic> topics_in(TopicKind kind, Arguments names) {
   return topics;
 }
 
+Topic topic_of(const dht::pubsub::Delivery& delivery) {
+  return delivery.pattern ? Topic{TopicKind::pattern, *delivery.pattern}
+                          : Topic{delivery.message->kind, delivery.message->channel};
+}
+
 void write_message(const dht::pubsub::Delivery& delivery, ReplyQueue& replies, RespVersion version) {
   const dht::pubsub::Message& message = *delivery.message;
   ReplyWriter out(replies.output().text(), version);
@@ -42,12 +47,15 @@ void write_message(const dht::pubsub::Delivery& delivery, ReplyQueue& replies, R
 void Subscriber::subscribe(std::string_view command, TopicKind kind, Arguments names,
                            std::shared_ptr<dht::pubsub::Broker> broker, Replier replier) {
   if (!inbox_) {
+    doubtful_messages_ = 0;
     broker_ = broker;
     inbox_ = std::make_shared<dht::pubsub::Inbox>(dht::kDefaultMaxUnreadBytes, [weak = host_.weak_from_this()] {
       if (const auto host = weak.lock()) host->resume_later();
     });
   }
-  pending_.emplace(PendingReply{std::move(replier), command, topics_in(kind, names)}).earlier_messages = inbox_->size();
+  PendingReply& pending = pending_.emplace(PendingReply{std::move(replier), command, topics_in(kind, names)});
+  pending.broker = std::move(broker);
+  pending.earlier_messages = inbox_->size();
   add_slice();
 }
 
@@ -63,7 +71,7 @@ void Subscriber::add_slice() {
     }
     write_confirmation(topic.kind, topic.name);
   }
-  broker_->subscribe(inbox_, added, kDeadline, [this, host = host_.shared_from_this()](std::error_code error) {
+  pending_->broker->subscribe(inbox_, added, kDeadline, [this, host = host_.shared_from_this()](std::error_code error) {
     host->post([this, error] { confirm_slice(error); });
   });
 }
@@ -100,7 +108,10 @@ void Subscriber::remove_slice() {
   }
   if (inbox_) broker_->unsubscribe(*inbox_, removed);
   if (!pending_->due.empty()) return host_.post([this] { remove_slice(); });
-  if (pending_->error) pending_->bytes = error_reply(message_error_text(pending_->error));
+  if (pending_->error) {
+    pending_->bytes = error_reply(message_error_text(pending_->error));
+    doubtful_messages_ = inbox_ ? inbox_->size() : 0;
+  }
   if (inbox_ && !pending_->error) pending_->earlier_messages = inbox_->size();
   pending_->is_confirmed = true;
   host_.resume_later();
@@ -164,7 +175,8 @@ std::error_code Subscriber::write_messages(ReplyQueue& replies, RespVersion vers
     const std::optional<dht::pubsub::Delivery> delivery =
         replies.has_room_for_message() ? inbox_->take() : std::nullopt;
     if (!delivery) return inbox_->closing_error();
-    write_message(*delivery, replies, version);
+    if (doubtful_messages_ == 0 || topics_.contains(topic_of(*delivery))) write_message(*delivery, replies, version);
+    if (doubtful_messages_ > 0) --doubtful_messages_;
     if (pending_) --pending_->earlier_messages;
   }
   return {};

@@ -55,8 +55,9 @@ class Subscriber {
   struct PendingReply {
     Replier replier;
     std::string_view command;
-    std::deque<Topic> due{};    ///< the topics that the command has not dealt with
-    std::deque<Topic> added{};  ///< to take back after an error
+    std::deque<Topic> due{};                        ///< the topics that the command has not dealt with
+    std::deque<Topic> added{};                      ///< to take back after an error
+    std::shared_ptr<dht::pubsub::Broker> broker{};  ///< that of the present token, which may not be the first one
     std::error_code error{};
     std::string bytes{};
     std::size_t earlier_messages = 0;
@@ -87,6 +88,7 @@ class Subscriber {
   std::size_t shard_channels_ = 0;
   std::size_t topic_bytes_ = 0;
   std::optional<PendingReply> pending_;
+  std::size_t doubtful_messages_ = 0;  ///< so many of the next messages may be for the topics of a refused command
   std::vector<Ended> ended_;
   std::size_t ended_bytes_ = 0;  ///< until the last of `ended_` is removed
 };

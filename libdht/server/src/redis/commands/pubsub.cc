@@ -30,7 +30,7 @@ bool subscribe(const CommandCall& call, Replier& replier) {
   std::size_t bytes = call.subscriber.held_bytes();
   for (const std::string_view name : names)
     bytes += Topic{kKind, std::string(name)}.memory_bytes();
-  if (!call.host.memory().try_hold(bytes)) throw CommandError(error_text(dht::Errc::overloaded));
+  if (!call.host.memory().try_keep(bytes)) throw CommandError(error_text(dht::Errc::overloaded));
   call.subscriber.subscribe(call.command.name, kKind, names, call.account.broker(), std::move(replier));
   return true;
 }

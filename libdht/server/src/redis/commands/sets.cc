@@ -157,6 +157,7 @@ Translation list_combined(const CommandCall& call) {
 template <SetOperation kOperation>
 Translation store_combined(const CommandCall& call) {
   if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
+  if (call.size() > 2 * dht::kMaxTransactionSteps) throw CommandError(limit_text(kStepsLimit));
   return {.steps = read_each(call.arguments.subspan(2)),
           .decide = [key = call.key(), limit = call.service.limits.max_value_bytes](StepResults reads) {
             const Names names = combine(kOperation, reads);
