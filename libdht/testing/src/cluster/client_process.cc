@@ -1,5 +1,6 @@
 // The clients of a Cluster.
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -16,11 +17,11 @@ struct SimulatedClient {
                   ClientOptions options)
       : scheduler(timeline, seed),
         transport(std::move(its_transport)),
-        client(std::move(options), {.scheduler = &scheduler, .transport = transport.get()}) {}
+        client(std::in_place, std::move(options), ClientParts{.scheduler = &scheduler, .transport = transport.get()}) {}
 
   ManualScheduler scheduler;
   std::unique_ptr<Transport> transport;
-  Client client;
+  std::optional<Client> client;
 };
 
 /// A Client with its parts. Its blocking calls run virtual time.
@@ -28,7 +29,9 @@ class Cluster::ClientProcess final : private SimulatedClient, public TableDecora
  public:
   ClientProcess(Cluster& cluster, std::uint64_t seed, const Address& address, ClientOptions options)
       : SimulatedClient(cluster.timeline_, seed, cluster.network_.make_transport(address), std::move(options)),
-        TableDecorator(client) {}
+        TableDecorator(*client) {}
+  /// The client ends first, because its last handlers may call this table.
+  ~ClientProcess() override { client.reset(); }
 
  private:
   void do_wait(WaitableEvent& completion) override {
