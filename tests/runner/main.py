@@ -35,8 +35,8 @@ class Run:
             first = self._find_batches(steps.BUILDS[:1])
             built = {batch.name: builder.submit(self._build, batch, is_first=True) for batch in first[:1]}
             self._install("install", self._chosen)
-            batches = batches_of([test for batch in first + self._find_batches(steps.BUILDS[1:]) for test in batch.tests],
-                                 steps.BUILDS)
+            found = first + self._find_batches(steps.BUILDS[1:])
+            batches = batches_of([test for batch in found for test in batch.tests], steps.BUILDS)
             builds = [built.get(batch.name) or builder.submit(self._build, batch, is_first=not built and not number)
                       for number, batch in enumerate(batches)]
             for batch, is_built in zip(batches, builds, strict=True):

@@ -4,6 +4,7 @@
 
 void misuse(asio::io_context& loop, dht::Table& table) {
   const dht::AsioScheduler scheduler{loop};  // built with another version of Asio
-  dht::Lock{table, "lock"};                  // Lock(dht::Table&
-  dht::Lock::try_acquire(table, "lock");     // try_acquire(dht::Table&
+  // NOLINTNEXTLINE(bugprone-unused-raii): this is the misuse
+  dht::Lock{table, "lock"};               // Lock(dht::Table&
+  dht::Lock::try_acquire(table, "lock");  // try_acquire(dht::Table&
 }
