@@ -168,7 +168,8 @@ TEST_CASE("a node that has left loses its lock, and gets none") {
   REQUIRE_FALSE(cluster.leave_and_wait(2));
   const dht::Lock next{cluster.table(0), key};
   CHECK_FALSE(lock.is_held());
-  CHECK_THROWS_WITH(dht::Lock::try_acquire(cluster.table(2), "other"), doctest::Contains("has left its cluster"));
+  CHECK_THROWS_WITH(static_cast<void>(dht::Lock::try_acquire(cluster.table(2), "other")),
+                    doctest::Contains("has left its cluster"));
 }
 
 TEST_CASE("a write that a node without a lease holds goes to the new primary") {

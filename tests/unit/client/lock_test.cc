@@ -107,9 +107,9 @@ TEST_CASE("a lock can be moved, and released by its own handler") {
 
 TEST_CASE("a lock throws for errors of the table and for an impossible TTL") {
   testing::FakeTable table;
-  CHECK_THROWS_AS((Lock{table, "lock", {.ttl = 0s}}), std::invalid_argument);
+  CHECK_THROWS_AS(static_cast<void>(Lock{table, "lock", {.ttl = 0s}}), std::invalid_argument);
   table.fail_next(Errc::access_denied);
-  CHECK_THROWS_AS(Lock::try_acquire(table, "lock"), std::system_error);
+  CHECK_THROWS_AS(static_cast<void>(Lock::try_acquire(table, "lock")), std::system_error);
 }
 
 }  // namespace
