@@ -1,5 +1,5 @@
-// Opens and closes sockets so that a child process cannot keep them alive. Asio opens them without close-on-exec, and a
-// child that has only forked shares even those that have it.
+// Opens and closes sockets so that a child process cannot keep them alive. Asio does not set close-on-exec. A child
+// that does not call exec shares every socket anyway, so a socket is shut down before it is closed.
 //
 // Thread rule: functions on the caller's socket.
 #pragma once
