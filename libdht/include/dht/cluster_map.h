@@ -28,7 +28,7 @@ std::string_view to_string(WhenFull when_full) noexcept;
 /// The settings that are fixed when a cluster is founded.
 struct ClusterSettings {
   std::uint32_t partitions = 1024;  ///< a power of two, 1..16384
-  std::uint32_t replicas = 1;       ///< number of copies of each entry, including the primary's; 1..kMostReplicas
+  std::uint32_t replicas = 1;       ///< the first value of `ClusterMap::replicas()`; 1..kMostReplicas
   /// How long a node may serve or lead without contact to a majority of the voters; 10..60000.
   std::uint32_t lease_ms = 1000;
   std::string partitioner{kHashSlotPartitionerName};  ///< `Partitioner::name()`
@@ -106,12 +106,32 @@ struct PartitionRecord {
   }
   /// True if the node is the primary or a backup.
   bool is_held_by(NodeId node) const noexcept { return primary == node || has_backup(node); }
+  /// Counts the primary and the backups.
+  std::size_t holders() const noexcept { return backups.size() + 1; }
 };
 
 /// The version of the protocol between nodes that every release speaks.
 inline constexpr std::uint16_t kBaseProtocol = 2;
 /// The version that watches and consistent exports need.
 inline constexpr std::uint16_t kWatchProtocol = 3;
+/// The version that a minimum of copies, and a change of their number, need.
+inline constexpr std::uint16_t kCopiesProtocol = 4;
+
+/// The settings that `Node::set_copies` changes. Other values than the defaults need kCopiesProtocol.
+struct CopySettings {
+  std::uint32_t replicas = 0;  ///< zero until the first change; see `ClusterMap::replicas()`
+  std::uint32_t minimum = 1;   ///< a partition with fewer holders is not served
+  /// 1, or less than the number of copies. The leader raises `minimum` to it when every partition has as many holders.
+  std::uint32_t wanted_minimum = 1;
+  /// While the copies for a higher number are being made: the number before. Otherwise zero.
+  std::uint32_t raised_from = 0;
+  // Bit n is set if n is an earlier value. A node accepts these in its options, so that it starts with an old
+  // configuration.
+  std::uint32_t former_replicas = 0;
+  std::uint32_t former_minimums = 0;
+
+  bool operator==(const CopySettings&) const = default;
+};
 
 struct ClusterMap {
   ClusterId cluster{};
@@ -129,9 +149,14 @@ struct ClusterMap {
   SharedList<PartitionRecord> partitions{};
   /// The oldest protocol version that a member may speak. It only grows: see `Node::raise_protocol`.
   std::uint16_t least_protocol = kBaseProtocol;
+  CopySettings copies{};
 
   bool operator==(const ClusterMap&) const = default;
 
+  /// The number of copies that each entry should have, including the primary's.
+  std::uint32_t replicas() const noexcept { return copies.replicas != 0 ? copies.replicas : settings.replicas; }
+  /// True if the partition is not served, because it has fewer holders than the minimum.
+  bool is_short(const PartitionRecord& record) const noexcept { return record.holders() < copies.minimum; }
   const NodeRecord* find(NodeId id) const noexcept;
   /// Returns the node's index in `nodes`. If the map lacks the node, returns the index at which it would be inserted.
   std::size_t index_of(NodeId id) const noexcept;

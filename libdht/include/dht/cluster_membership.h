@@ -53,6 +53,7 @@ class MembershipDecorator : public Membership {
   }
   void recover(StatusHandler handler) override { inner_->recover(std::move(handler)); }
   void raise_protocol(StatusHandler handler) override { inner_->raise_protocol(std::move(handler)); }
+  void set_copies(CopyCounts counts, StatusHandler handler) override { inner_->set_copies(counts, std::move(handler)); }
   void fetch_statistics(StatisticsHandler handler) override { inner_->fetch_statistics(std::move(handler)); }
   void on_request(const LinkInfo& from, std::uint16_t type, std::string payload) override {
     inner_->on_request(from, type, std::move(payload));

@@ -51,6 +51,9 @@ struct PartitionReport {
   /// From a backup whose primary is down: the backup's position. This position is final, because the backup takes no
   /// more changes from that primary in `epoch`.
   std::optional<ReplicaPosition> sealed_at{};
+  /// From a primary that takes over: one of `lost_backups` that has later changes than the primary, which has lost them
+  /// in a restart. The leader makes this backup the primary instead of removing it.
+  NodeId backup_ahead{};
 
   bool operator==(const PartitionReport&) const = default;
 };
@@ -72,6 +75,7 @@ struct NodeUsage {
   std::uint64_t memory_limit_bytes = 0;  ///< `NodeOptions::max_memory_bytes`
   /// The node's version of libdht: major * 1,000,000 + minor * 1000 + patch. Zero if the node or the leader runs 0.2.0.
   std::uint64_t release = 0;
+  std::uint64_t free_disk_bytes = 0;  ///< see `Storage::free_disk_bytes`
 
   bool operator==(const NodeUsage&) const = default;
 };
@@ -240,6 +244,13 @@ struct MembershipView {
 struct MembershipOrigin {
   bool has_cluster = true;   ///< false: the node has none until `MembershipCallbacks::enter` or `switch_to`
   bool is_restored = false;  ///< the first map is from the node's storage, so the node serves its stored partitions
+  bool has_left = false;     ///< an earlier process of the node has left its cluster, and the node is still alone
+};
+
+/// The argument of `Node::set_copies`. An empty field keeps the cluster's value.
+struct CopyCounts {
+  std::optional<std::uint32_t> replicas{};
+  std::optional<std::uint32_t> min_copies{};
 };
 
 /// Selects which peers must be in the same cluster as this node after a join.
@@ -306,6 +317,10 @@ class Membership {
   virtual void raise_protocol(StatusHandler handler) {
     handler({std::make_error_code(std::errc::operation_not_supported),
              "this membership cannot raise the protocol version: its maps must have a least_protocol of 3"});
+  }
+  virtual void set_copies(CopyCounts /*counts*/, StatusHandler handler) {
+    handler({std::make_error_code(std::errc::operation_not_supported),
+             "this membership cannot change the number of copies or their minimum; nothing was changed"});
   }
 
   // Events of the control lane, as in TransportReceiver.

@@ -74,8 +74,9 @@ struct NodeOptions {
   /// names in `join`, and at more than half of their addresses, must take part. Zero adds no further condition. But if
   /// `join` has only one name and this number is zero, the node never founds a cluster: it only joins one.
   std::uint32_t expect = 0;
-  /// `partitions`, `replicas`, `when_full` and `lease` are fixed when a cluster is founded. A joining node takes the
-  /// cluster's value for an empty option. It is refused if one of its values differs from the cluster's.
+  /// `partitions`, `replicas`, `when_full` and `lease` are set when a cluster is founded. A joining node takes the
+  /// cluster's value for an empty option. It is refused if one of its values differs from the cluster's. Only
+  /// `replicas` can change (`Node::set_copies`); each value that the cluster has had is then accepted.
   std::optional<std::uint32_t> partitions{};  ///< default 1024
   std::optional<std::uint32_t> replicas{};    ///< copies of each entry, the primary's included; default 2
   /// What members do near their `max_memory_bytes`; default WhenFull::refuse. WhenFull::evict needs entries in memory:
@@ -133,6 +134,13 @@ struct NodeOptions {
   /// The memory for the recent changes of watched prefixes, from which a watch resumes. The buffers for this node's own
   /// watchers take another quarter of it. If `max_memory_bytes` is set, this limit is at most a tenth of it.
   std::uint64_t watch_history_bytes = kDefaultWatchHistoryBytes;
+  /// A partition with fewer copies is not served, so an acknowledged write is lost only if this many members lose
+  /// their data. Default 1; any other value must be less than `replicas`, and excludes `keep_protocol` and a storage
+  /// that does not sync. Set and checked like `replicas`.
+  std::optional<std::uint32_t> min_copies{};
+  /// True: after this node has left its cluster, or was forgotten, it is not ready and its operations fail with
+  /// Errc::no_cluster, until it is in a cluster with another node again. With durable storage this outlasts a restart.
+  bool refuse_after_leave = false;
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the
@@ -187,6 +195,8 @@ struct MemberStatus {
   std::uint32_t only_copy = 0;
   /// True if the member is down, and has neither a copy nor a vote. The cluster is healthy without such a member.
   bool is_dispensable = false;
+  /// The number of served partitions that would fall below the minimum of copies without this member.
+  std::uint32_t needed_for_minimum = 0;
 };
 
 /// Only copies on living members count.
@@ -220,6 +230,8 @@ struct NodeStatus {
   std::string possible_loss{};          ///< see `MembershipView::possible_loss`
   /// The number of partitions of which no member with durable storage, alive or not, is the primary or a backup.
   std::uint32_t no_durable_copy = 0;
+  /// The number of `unserved` partitions that have a living primary, but fewer living copies than the minimum.
+  std::uint32_t below_minimum = 0;
 };
 
 class Node final : public Table {
@@ -271,6 +283,12 @@ class Node final : public Table {
   /// The first watch does this by itself. Errors: incompatible (the message names the members that are older, are down,
   /// or have `NodeOptions::keep_protocol`), not_applied (there is no leader), no_cluster, stopped.
   void raise_protocol(StatusHandler handler);
+  /// Changes the cluster's number of copies and their minimum. Succeeds when the minimum is in force; further copies
+  /// may still be in the making. A lower `replicas` deletes copies. After the first change no member can go back to
+  /// release 0.3.0. Errors: invalid_argument (the numbers), incompatible (as for `raise_protocol`, or a member does not
+  /// sync), conflict (too few members, or a later change came first), out_of_memory (the copies would not fit),
+  /// not_applied (there is no leader), no_cluster, stopped.
+  void set_copies(CopyCounts counts, StatusHandler handler);
   /// Finds the stamps at which all partitions stood at one instant, for a consistent export: the table then had exactly
   /// the changes up to these stamps (`WatchEvent::position`). The operations of all members wait meanwhile, for 100 ms
   /// at most. Errors: not_applied (try again after a pause), incompatible (no watch has begun yet), stopped.
@@ -293,7 +311,8 @@ class Node final : public Table {
   void fetch_statistics(StatisticsHandler handler);
   /// Returns the newest map of this node's cluster.
   ClusterMapPtr map() const;
-  /// True if this node is an active member and holds a lease at this moment.
+  /// True if this node is an active member and holds a lease at this moment, and the cluster has as many members as
+  /// its minimum of copies needs. See also `NodeOptions::refuse_after_leave`.
   bool is_ready() const;
   /// Blocks until `is_ready()`. Call this before the first operation if `NodeOptions::join` is set. Throws
   /// std::system_error with what the node waits for: std::errc::timed_out, Errc::stopped (the storage has failed) or
@@ -305,7 +324,8 @@ class Node final : public Table {
   /// False if the node was started with `NodeOptions::join` and has no cluster yet.
   bool has_cluster() const noexcept;
   /// True while this node is alone because it has left its cluster, or was forgotten. Its entries are then a copy that
-  /// the cluster does not see. False again when the node joins a cluster or another node joins it, and in a new Node.
+  /// the cluster does not see. False again when the node joins a cluster or another node joins it, and in a new Node
+  /// without `NodeOptions::refuse_after_leave`.
   bool has_left() const noexcept;
   /// True if a new Node can use the same storage, after `NodeOptions::on_failure` was called.
   bool may_start_again() const noexcept;

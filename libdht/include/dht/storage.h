@@ -270,6 +270,13 @@ class Storage {
   /// Called before the node stores a map whose `least_protocol` is above kBaseProtocol. A storage with a format number
   /// raises it, so that an older release refuses the data. After an error the node calls it again for the next map.
   virtual std::error_code raise_format() { return {}; }
+  /// The node calls this form, with the map's `least_protocol`, for a storage that has a format for each version.
+  virtual std::error_code raise_format_for(std::uint16_t /*protocol*/) { return raise_format(); }
+  /// False if a sync for SyncPurpose::answer does nothing. A cluster with a minimum of copies refuses such a node.
+  virtual bool syncs_answers() const noexcept { return true; }
+  /// About how many more bytes of entries fit on the disk; zero if that is not known. Each heartbeat makes this call,
+  /// so it must not wait for a disk.
+  virtual std::uint64_t free_disk_bytes() const noexcept { return 0; }
 };
 
 /// Makes a storage that keeps everything in memory. Every call completes inline. If memory runs out, a call changes

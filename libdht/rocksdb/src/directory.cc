@@ -74,12 +74,12 @@ void check_format(const std::string& directory) {
                                                "was changed. Restore the file, or name another directory.",
                                                directory));
   }
-  if (*format == kFormat || *format == kRaisedFormat) return;
+  if (*format >= kFormat && *format <= kCopiesFormat) return;
   throw OpenError(
       Errc::incompatible,
-      fmt::format("The data in {} has format {}, and this version reads formats {} and {}. Nothing was changed. Use "
+      fmt::format("The data in {} has format {}, and this version reads formats {} to {}. Nothing was changed. Use "
                   "the version that wrote the data, or name another directory.",
-                  directory, *format, kFormat, kRaisedFormat));
+                  directory, *format, kFormat, kCopiesFormat));
 }
 
 /// Throws OpenError if there is data but no file CURRENT, because RocksDB would create a new database over the data.
@@ -130,8 +130,8 @@ void sync_directory(const std::string& directory) {
   if (!handle || ::fsync(handle.number()) != 0) throw cannot_use(directory, errno);
 }
 
-void raise_format_of(const std::string& directory) {
-  if (read_format(directory) != kRaisedFormat) write_format(directory, kRaisedFormat);
+void raise_format_of(const std::string& directory, std::uint32_t format) {
+  if (read_format(directory) < format) write_format(directory, format);
 }
 
 DirectoryState prepare_directory(const std::string& directory) {

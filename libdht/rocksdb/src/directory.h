@@ -3,6 +3,7 @@
 // Thread rule: one thread at a time. Another process may call this for the same directory at the same time.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 namespace dht::rocks {
@@ -16,8 +17,8 @@ enum class DirectoryState : unsigned char {
 /// directory, and does not change it.
 DirectoryState prepare_directory(const std::string& directory);
 
-/// Gives a prepared directory the format kRaisedFormat. Throws OpenError.
-void raise_format_of(const std::string& directory);
+/// Gives a prepared directory at least this format. Throws OpenError.
+void raise_format_of(const std::string& directory, std::uint32_t format);
 
 /// Makes new files in the directory survive a crash of the machine. Throws OpenError.
 void sync_directory(const std::string& directory);

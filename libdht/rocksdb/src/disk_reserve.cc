@@ -109,6 +109,7 @@ void DiskReserve::check() noexcept {
   const std::uint64_t missing = bytes_ - std::min(bytes_, held_bytes());
   const bool has_reserve = missing == 0 || fill_up();
   is_full_.store(!has_reserve || lacks_room(is_full(), *space, bytes_, missing), std::memory_order_relaxed);
+  room_bytes_.store(space->free_bytes - std::min(space->free_bytes, missing + bytes_), std::memory_order_relaxed);
 }
 
 std::uint64_t DiskReserve::held_bytes() const noexcept {

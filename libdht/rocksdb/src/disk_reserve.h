@@ -51,6 +51,8 @@ class DiskReserve {
   std::uint64_t bytes() const noexcept { return bytes_; }
   /// True if clients' puts must be refused.
   bool is_full() const noexcept { return is_full_.load(std::memory_order_relaxed); }
+  /// The free space at the last `check`, less the size of the reserve. Zero if there is no reserve.
+  std::uint64_t room_bytes() const noexcept { return room_bytes_.load(std::memory_order_relaxed); }
 
   /// Frees as much disk space as a write of `bytes` needs, or a part of it. Returns false if the reserve has nothing
   /// left for `use`.
@@ -75,6 +77,7 @@ class DiskReserve {
   LogSink log_;       ///< empty after the warning
   std::mutex mutex_;  ///< held while the files are changed
   std::atomic<bool> is_full_ = false;
+  std::atomic<std::uint64_t> room_bytes_ = 0;
 };
 
 }  // namespace dht::rocks

@@ -26,6 +26,9 @@ namespace dht::rocks {
 inline constexpr std::uint32_t kFormat = 4;
 /// The same layout, in a cluster that has raised its protocol version. Release 0.2.0 refuses such a directory.
 inline constexpr std::uint32_t kRaisedFormat = 5;
+/// The same layout, in a cluster with protocol version 4. Release 0.3.0 refuses it, because it knows no minimum of
+/// copies.
+inline constexpr std::uint32_t kCopiesFormat = 6;
 
 inline constexpr char kEntryKeys = 'e';
 inline constexpr char kExpiryKeys = 'x';

@@ -145,9 +145,9 @@ void RocksdbStorage::divide_cache() {
   database_.resize_block_cache(cache_limit_bytes_ - taken);
 }
 
-std::error_code RocksdbStorage::raise_format() {
+std::error_code RocksdbStorage::raise_format_for(std::uint16_t protocol) {
   try {
-    raise_format_of(directory_);
+    raise_format_of(directory_, protocol >= kCopiesProtocol ? kCopiesFormat : kRaisedFormat);
   } catch (const OpenError& error) {
     return error.code();
   }

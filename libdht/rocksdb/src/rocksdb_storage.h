@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include <dht/cluster_map.h>
 #include <dht/storage.h>
 
 #include "base/fork_guard.h"
@@ -41,7 +42,10 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   std::uint64_t cache_bytes() const noexcept override { return cache_bytes_; }
   std::uint32_t write_pressure() const noexcept override { return write_pressure_; }
   void on_failure(Function<void(std::string)> handler) override;
-  std::error_code raise_format() override;
+  std::error_code raise_format() override { return raise_format_for(kWatchProtocol); }
+  std::error_code raise_format_for(std::uint16_t protocol) override;
+  bool syncs_answers() const noexcept override { return database_.syncs_answers(); }
+  std::uint64_t free_disk_bytes() const noexcept override { return database_.reserve().room_bytes(); }
 
   /// Writes the open batch, and returns the database.
   rocksdb::DB& rocks() noexcept {

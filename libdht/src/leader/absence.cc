@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <unordered_set>
+#include <utility>
 
 #include "leader/leader_context.h"
+#include "map/copy_rules.h"
 
 namespace dht::cluster {
 namespace {
@@ -39,7 +41,18 @@ void note_absences(const ClusterMap& chosen, const ClusterMap& next, const MoveI
     if (next.find(node) == nullptr || is_back(node, *member.absence, next, inputs, limits)) member.absence.reset();
   }
   for (const NodeRecord& node : next.nodes) {
-    if (node.state == NodeState::down && node.is_durable) absence_of(node.id, inputs).was_down = true;
+    if (node.state != NodeState::down || !node.is_durable) continue;
+    Absence& absence = absence_of(node.id, inputs);
+    if (std::exchange(absence.was_down, true)) continue;
+    // The member may still have been catching up after an earlier absence.
+    for (const RetainedCopy& copy : inputs.members.of(node.id).report.old_copies)
+      absence.partitions.insert(copy.partition);
+    for (const auto& [partition, revision] : inputs.members.of(node.id).released_at)
+      absence.partitions.insert(partition);
+    for (PartitionId p = 0; p < chosen.partitions.size(); ++p) {
+      const auto has_old_copy = [&](const LearnerRecord& one) { return one.node == node.id && one.has_old_copy; };
+      if (std::ranges::any_of(chosen.partitions[p].learners, has_old_copy)) absence.partitions.insert(p);
+    }
   }
   for (const std::size_t changed : next.partitions.differing_indices(chosen.partitions)) {
     const auto p = static_cast<PartitionId>(changed);
@@ -53,13 +66,27 @@ void note_absences(const ClusterMap& chosen, const ClusterMap& next, const MoveI
   }
 }
 
+void inherit_absences(const ClusterMap& map, const MoveInputs& inputs, const AbsenceLimits& limits) {
+  if (limits.patience == Duration{0}) return;
+  std::set<PartitionId> lacking;
+  for (PartitionId p = 0; p < map.partitions.size(); ++p) {
+    if (map.partitions[p].holders() >= map.replicas()) continue;
+    if (!map.partitions[p].learners.empty()) return;
+    lacking.insert(lacking.end(), p);
+  }
+  for (const NodeRecord& node : map.nodes) {
+    if (node.state == NodeState::down && node.is_durable) absence_of(node.id, inputs).partitions = lacking;
+  }
+}
+
 void note_released_copies(const ClusterMap& chosen, const ClusterMap& next, MemberTracker& members) {
   for (const std::size_t changed : next.partitions.differing_indices(chosen.partitions)) {
     const auto p = static_cast<PartitionId>(changed);
     const auto note = [&](NodeId node, bool is_old_copy) {
       TrackedMember* member = members.find(node);
       if (member == nullptr || next.partitions[p].is_held_by(node) || next.partitions[p].has_learner(node)) return;
-      if (is_old_copy || !member->report.old_copies.empty()) member->released_at[p] = next.revision;
+      const bool is_kept = is_old_copy || !member->report.old_copies.empty() || must_keep_copy(next, p, node);
+      if (is_kept) member->released_at[p] = next.revision;
     };
     for (const NodeId backup : chosen.partitions[p].backups)
       note(backup, false);

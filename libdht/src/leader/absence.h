@@ -26,6 +26,10 @@ struct AbsenceLimits {
 void note_absences(const ClusterMap& chosen, const ClusterMap& next, const MoveInputs& inputs,
                    const AbsenceLimits& limits);
 
+/// For a new leader, which does not know from which partitions the members that are down were removed. It assumes all
+/// that lack a copy, unless the former leader had begun to replace these copies.
+void inherit_absences(const ClusterMap& map, const MoveInputs& inputs, const AbsenceLimits& limits);
+
 /// Updates `TrackedMember::released_at`. `next` is the map that follows `chosen`.
 void note_released_copies(const ClusterMap& chosen, const ClusterMap& next, MemberTracker& members);
 

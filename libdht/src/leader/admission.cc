@@ -14,9 +14,8 @@ using wire::Answer;
 namespace {
 
 Answer refusal_of(const wire::SettingConflict& conflict, std::string_view node) {
-  return refusal(Errc::incompatible,
-                 fmt::format("node {} has {}, but the cluster was founded with {}, which is fixed. {}", node,
-                             conflict.own, conflict.founded, conflict.cure));
+  return refusal(Errc::incompatible, fmt::format("node {} has {}, but the cluster {}. {}", node, conflict.own,
+                                                 conflict.of_cluster(), conflict.cure));
 }
 
 /// True for an address that other machines cannot connect to.
@@ -26,7 +25,7 @@ bool is_loopback(const Address& address) noexcept {
 
 }  // namespace
 
-std::optional<Answer> judge_call(const wire::Call& join, std::uint64_t wall_ms, const ClusterSettings& settings,
+std::optional<Answer> judge_call(const wire::Call& join, std::uint64_t wall_ms, const ClusterMap& map,
                                  std::uint64_t max_clock_skew_ms) {
   const NodeRecord& node = join.node;
   const bool has_address =
@@ -34,8 +33,12 @@ std::optional<Answer> judge_call(const wire::Call& join, std::uint64_t wall_ms, 
   if (!node.id || !is_valid_name(node.name) || !has_address) {
     return refusal(Errc::invalid_argument, "the join request lacks a valid node id, name or address");
   }
-  if (const auto conflict = wire::find_conflict(join.requested, settings)) {
+  if (const auto conflict = wire::find_conflict(join.requested, map.settings, map.copies)) {
     return refusal_of(*conflict, node.name);
+  }
+  if (join.skips_syncs && map.copies.wanted_minimum > 1) {
+    return refusal(Errc::incompatible, fmt::format("node {} cannot join: {}. Start it without that option", node.name,
+                                                   wire::kMinimumNeedsSyncs));
   }
   if (join.wall_ms > wall_ms && join.wall_ms - wall_ms > max_clock_skew_ms) {
     return refusal(Errc::incompatible,

@@ -13,7 +13,7 @@ namespace dht::cluster {
 
 /// Refuses a join that can never succeed: the node's record is invalid, the node requests a setting that differs from
 /// the cluster's, or the node's clock is too far ahead of `wall_ms`.
-std::optional<wire::Answer> judge_call(const wire::Call& join, std::uint64_t wall_ms, const ClusterSettings& settings,
+std::optional<wire::Answer> judge_call(const wire::Call& join, std::uint64_t wall_ms, const ClusterMap& map,
                                        std::uint64_t max_clock_skew_ms);
 
 /// Refuses a newcomer that the other nodes cannot reach at the address that it advertises. `found` is the node that

@@ -26,7 +26,7 @@ void DisksFirst::apply(const ClusterMap& map, const MemberTracker& tracker, std:
   if (std::ranges::any_of(durable, [&](NodeId node) { return tracker.of(node).report.is_full; }))
     too_small_.insert(durable.begin(), durable.end());
 
-  const bool are_too_few = durable.size() < map.settings.replicas;
+  const bool are_too_few = durable.size() < map.replicas();
   if (!are_too_few && too_small_.empty()) {
     std::erase_if(members, [&](const ZonedMember& member) { return !durable.contains(member.id); });
     return;

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "map/copy_rules.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
@@ -162,7 +163,7 @@ void Exclusions::fence_or_drain(const LeaderContext& at) {
     // A primary whose disk hangs cannot complete its writes, and so cannot hand over. Only a failover frees its keys.
     const auto can_fail_over = [&](const PartitionRecord& record) {
       return record.primary == node &&
-             std::ranges::any_of(record.backups, [&](NodeId backup) { return can_serve(backup, at); });
+             count_holders(record, [&](NodeId holder) { return can_serve(holder, at); }) >= at.map->copies.minimum;
     };
     exclusion.has_failed_over = exclusion.has_failed_over || std::ranges::none_of(at.map->partitions, can_fail_over);
     // To take over or to resume a partition that has backups, a member needs a sync. So a disk that hangs is of use
@@ -188,9 +189,9 @@ std::set<NodeId> Exclusions::last_holders(const LeaderContext& at) const {
   for (const PartitionRecord& record : at.map->partitions) {
     std::vector<NodeId> all = record.backups;
     all.push_back(record.primary);
-    const auto usable = std::ranges::count_if(all, [&](NodeId node) { return can_serve(node, at); });
+    const std::size_t usable = count_holders(record, [&](NodeId node) { return can_serve(node, at); });
     for (const NodeId node : all) {
-      if (usable == 0 || (usable == 1 && can_serve(node, at))) holders.insert(node);
+      if (usable - (can_serve(node, at) ? 1 : 0) < at.map->copies.minimum) holders.insert(node);
     }
   }
   return holders;

@@ -87,7 +87,7 @@ class Exclusions {
   void fence_or_drain(const LeaderContext& at);
   /// True for a living member that is not excluded.
   bool can_serve(NodeId node, const LeaderContext& at) const;
-  /// The members that hold a partition which no other member can serve.
+  /// The members that hold a partition of which the others have fewer usable copies than the minimum.
   std::set<NodeId> last_holders(const LeaderContext& at) const;
   void list_symptoms(const LeaderContext& at);
 

@@ -63,6 +63,19 @@ void fail_over(const LeaderContext& context, MapChange& change) {
   }
 }
 
+void hand_over_to_backups_ahead(const LeaderContext& context, MapChange& change) {
+  for (const auto& [partition, report] : context.members.reports_of_primaries(*context.map)) {
+    const NodeId ahead = report->backup_ahead;
+    if (!ahead) continue;
+    const PartitionRecord& record = change.map().partitions[partition];
+    if (record.epoch != report->epoch || !record.has_backup(ahead)) continue;
+    if (!is_member(change.map().find(ahead)) || !context.is_alive(ahead)) continue;
+    std::vector<NodeId> backups = record.backups;
+    std::ranges::replace(backups, ahead, record.primary);
+    change.hand_over(partition, ahead, std::move(backups));
+  }
+}
+
 void reopen_partitions_of(NodeId primary, MapChange& change) {
   for (PartitionId p = 0; p < change.map().partitions.size(); ++p) {
     const PartitionRecord& record = change.map().partitions[p];

@@ -22,6 +22,10 @@ void remove_backups_without_copy(const LeaderContext& context, MapChange& change
 /// Chooses a new primary for each partition whose primary is down and whose living backups have all reported.
 void fail_over(const LeaderContext& context, MapChange& change);
 
+/// Gives each partition whose primary has lost changes in a restart to the living backup that has them. Such a primary
+/// has not opened in its term and never will, so it need not be stopped. All holders stay.
+void hand_over_to_backups_ahead(const LeaderContext& context, MapChange& change);
+
 /// Call this when the node `primary` was down and is active again. Begins a new primary term in each of its partitions
 /// that has backups, because these backups take no more changes in the old term.
 void reopen_partitions_of(NodeId primary, MapChange& change);

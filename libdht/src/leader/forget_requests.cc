@@ -8,6 +8,7 @@
 #include "base/hybrid_clock.h"
 #include "leader/map_delivery.h"
 #include "leader/refusal.h"
+#include "map/copy_rules.h"
 
 namespace dht::cluster {
 
@@ -101,6 +102,19 @@ bool ForgetRequests::ForgetRequest::names(NodeId node) const {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
+/// A member lists its copy as an old one only when its map gives it no role for the copy. So after each change of these
+/// partitions the members must report again.
+void ForgetRequests::ForgetRequest::find_orphans(const ClusterMap& map) {
+  std::map<PartitionId, PartitionRecord> found;
+  for (PartitionId p = 0; p < map.partitions.size(); ++p) {
+    const PartitionRecord& record = map.partitions[p];
+    if (count_holders(record, [this](NodeId node) { return !names(node); }) == 0)
+      found.emplace_hint(found.end(), p, record);
+  }
+  if (found != orphans) asked_at = map.revision;
+  orphans = std::move(found);
+}
+
 void ForgetRequests::ask(NodeId caller, std::string_view names, std::uint64_t wall_ms, const LeaderContext& context) {
   ForgetRequest forget{.list = std::string(names), .wall_ms = wall_ms, .asked_at = context.map->revision};
   for (const std::string_view name : split(names)) {
@@ -122,17 +136,14 @@ void ForgetRequests::ask(NodeId caller, std::string_view names, std::uint64_t wa
 void ForgetRequests::judge(const LeaderContext& context) {
   for (auto& [caller, forget] : forgets_) {
     if (forget.removed_at) continue;
-    const auto alone = std::count_if(context.map->partitions.begin(), context.map->partitions.end(),
-                                     [&, &named = forget](const PartitionRecord& record) {
-                                       return named.names(record.primary) &&
-                                              std::all_of(record.backups.begin(), record.backups.end(),
-                                                          [&](NodeId backup) { return named.names(backup); });
-                                     });
+    forget.find_orphans(*context.map);
+    const std::size_t alone = forget.orphans.size();
     std::string missing;
-    forget.is_due = true;
+    forget.is_due = std::ranges::all_of(forget.orphans, [](const auto& item) { return item.second.learners.empty(); });
     for (const NodeRecord& node : context.map->nodes) {
-      // A joining node has no old copies yet.
-      const bool may_have_copies = node.is_durable && node.state != NodeState::joining;
+      // A joining node has no old copies yet. A member in memory keeps only those of short partitions.
+      const bool keeps_copies = node.is_durable || context.map->copies.minimum > 1;
+      const bool may_have_copies = keeps_copies && node.state != NodeState::joining;
       if (alone == 0 || !may_have_copies || forget.names(node.id)) continue;
       const bool is_missing = node.state == NodeState::down || !context.is_alive(node.id);
       if (is_missing) missing += (missing.empty() ? "" : ",") + node.name;
@@ -185,6 +196,7 @@ void ForgetRequests::remove(ForgetRequest& forget, const LeaderContext& context,
       pass_to_others(node, p, context, change);
     const PartitionRecord& record = change.map().partitions[p];
     if (!forget.names(record.primary) || !record.backups.empty() || !record.learners.empty()) continue;
+    if (!forget.orphans.contains(p)) continue;  // the members' reports may be too old for it
     const Version floor = floor_above(record, forget.wall_ms);
     const std::optional<LocatedCopy> copy = furthest_copy(p, context);
     if (copy && !holders.contains(copy->node)) continue;  // wait until the node with the copy can take over, or is down

@@ -1,8 +1,8 @@
 // ForgetRequests: operators' requests to remove members that are down and will not return.
 //
 // If only forgotten members hold a partition, it goes on with the newest old copy of another member, or begins empty if
-// there is none. So all other durable members must first report their old copies. If one of them is down, the leader
-// refuses the request, because that member may have a newer copy.
+// there is none. So all other members that can have old copies must first report them. If one of them is down, the
+// leader refuses the request, because that member may have a newer copy.
 //
 // Thread rule: none of its own; use one object from one thread at a time.
 #pragma once
@@ -42,15 +42,17 @@ class ForgetRequests {
     std::string list{};  ///< the list of names, as the operator gave it
     std::vector<NodeId> nodes{};
     std::uint64_t wall_ms = 0;
-    /// The map's revision when the request came. Reports with an older revision may list copies that no longer exist.
+    /// Reports that were made with an older map may list other copies than the members have.
     Revision asked_at = 0;
     bool is_due = false;
     std::string refusal{};                 ///< why the request cannot be carried out; empty if it can
     std::optional<Revision> removed_at{};  ///< the first map revision without these members
     std::set<PartitionId> reopened{};      ///< partitions that go on with an old copy
     std::set<PartitionId> begun_empty{};
+    std::map<PartitionId, PartitionRecord> orphans{};  ///< the partitions that only these members hold
 
     bool names(NodeId node) const;
+    void find_orphans(const ClusterMap& map);
   };
 
   static void remove(ForgetRequest& forget, const LeaderContext& context, std::map<NodeId, std::size_t>& holders,

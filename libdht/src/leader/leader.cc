@@ -121,6 +121,7 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member) {
   const NodeRecord& listed = *map_->find(call.node.id);
   member.protocol = call.protocol;
   member.keeps_protocol = call.keeps_protocol;
+  member.skips_syncs = call.skips_syncs;
   // Ignore a joining node's report: it is about the node's own cluster.
   if (is_member(&listed)) {
     if (member.acknowledge(call.revision)) note_news();
@@ -131,6 +132,10 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member) {
   if (note_address(call.node, listed, member)) note_news();
   if (member.returned_at && call.revision >= *member.returned_at) {
     member.returned_at.reset();
+    note_news();
+  }
+  if (member.awaited_report && call.revision >= *member.awaited_report) {
+    member.awaited_report.reset();
     note_news();
   }
   if (call.lease_ask && end_step_aside(member, call.lease_ask->boot)) note_news();
@@ -160,6 +165,16 @@ wire::Answer Leader::on_wanted_protocol(std::uint16_t version, Instant now, Lead
   advance_clock(now);
   if (!holds_lease(now)) return no_majority();
   wire::Answer answer = protocol_.ask(version, context(now, effects));
+  if (answer.try_later) note_news();
+  advance(now, effects);
+  return answer;
+}
+
+wire::Answer Leader::on_wanted_copies(std::uint32_t replicas, std::uint32_t minimum, Instant now,
+                                      LeaderActions& effects) {
+  advance_clock(now);
+  if (!holds_lease(now)) return no_majority();
+  wire::Answer answer = copies_.ask({replicas, minimum}, context(now, effects));
   if (answer.try_later) note_news();
   advance(now, effects);
   return answer;
@@ -402,6 +417,7 @@ void Leader::propose(const LeaderContext& at) {
 void Leader::change_all(const LeaderContext& at, MapChange& change) {
   if (resigned_) return change.finish_voter_change();
   protocol_.raise(at, change);
+  copies_.set_requested(at, change);
   forgets_.judge(at);
   joins_.remove_failed(at, change);
   joins_.activate(change);
@@ -421,12 +437,14 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
   const MoveInputs inputs{grants_, members_, exclusions_, ineligible, at.now};
   remove_backups_without_copy(at, change);
   fail_over(at, change);
+  hand_over_to_backups_ahead(at, change);
   moves_.finish(*map_, inputs, change);
   forgets_.carry_out(at, ineligible, change);
   leaves_.remove(at, change);
   remove_replaced(change);
   joins_.admit(at, change);
   moves_.begin(*map_, inputs, change);
+  CopyChanges::complete(at, change);
   joins_.count_moves(change.map(), moves_.moves_left());
 }
 

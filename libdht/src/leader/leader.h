@@ -24,6 +24,7 @@
 #include <dht/scheduler.h>
 
 #include "leader/condition_list.h"
+#include "leader/copy_changes.h"
 #include "leader/exclusions.h"
 #include "leader/forget_requests.h"
 #include "leader/join_requests.h"
@@ -66,6 +67,8 @@ class Leader {
   /// Handles a request to raise the least protocol version. The caller repeats it while the answer says "try later".
   wire::Answer on_wanted_protocol(std::uint16_t version, Instant now, LeaderActions& effects);
 
+  /// Like `on_wanted_protocol`, for the number of copies and their minimum.
+  wire::Answer on_wanted_copies(std::uint32_t replicas, std::uint32_t minimum, Instant now, LeaderActions& effects);
   /// While closed, the leader refuses joins with `try_later`, because this node itself joins another cluster or leaves.
   void set_closed(bool closed);
 
@@ -87,7 +90,10 @@ class Leader {
   /// completed.
   void resign();
   void resume(Instant now, LeaderActions& effects);
+  bool has_resigned() const noexcept { return resigned_; }
   bool is_proposing() const noexcept;
+  /// The median of the members' longest recent waits for a sync.
+  Duration sync_median() const noexcept { return std::chrono::milliseconds(exclusions_.sync_median_ms()); }
   /// True if this leader has excluded itself. Another member should lead then: a sick leader blames healthy members.
   bool is_excluded() const { return exclusions_.contains(self_); }
   /// The time at which `on_tick` may have work, even without a new event.
@@ -155,6 +161,7 @@ class Leader {
   LeaveRequests leaves_;
   ForgetRequests forgets_;
   ProtocolGate protocol_;
+  CopyChanges copies_;
   MoveDriver moves_;
 };
 

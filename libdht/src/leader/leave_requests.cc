@@ -16,10 +16,28 @@ using wire::CallKind;
 
 namespace {
 
-bool has_company(const ClusterMap& map, NodeId leaving, const LeaderContext& context) {
-  return std::any_of(map.nodes.begin(), map.nodes.end(), [&](const NodeRecord& node) {
+bool has_short_partition(const ClusterMap& map) {
+  return map.copies.minimum > 1 &&
+         std::ranges::any_of(map.partitions, [&](const auto& record) { return map.is_short(record); });
+}
+
+/// Returns why the member cannot leave, or an empty text.
+std::string why_needed(const ClusterMap& map, NodeId leaving, const LeaderContext& context) {
+  const auto others = std::ranges::count_if(map.nodes, [&](const NodeRecord& node) {
     return node.id != leaving && node.state == NodeState::active && context.is_alive(node.id);
   });
+  if (others == 0) return "no other member answers that could take its partitions";
+  if (std::cmp_less(others, map.copies.wanted_minimum)) {
+    return fmt::format(
+        "the minimum of {0} copies needs {0} other members that answer. Add a member, or lower the minimum with 'dht "
+        "set-copies'",
+        map.copies.wanted_minimum);
+  }
+  const auto is_at_risk = [&](const PartitionRecord& record) {
+    return map.is_short(record) && is_down(map, record.primary);
+  };
+  if (map.copies.minimum == 1 || std::ranges::none_of(map.partitions, is_at_risk)) return {};
+  return "it may have the last copy of partitions whose other members are down. Start or forget these members first";
 }
 
 }  // namespace
@@ -65,13 +83,13 @@ void LeaveRequests::adopt(const ClusterMap& map, Instant now) {
 void LeaveRequests::begin(const LeaderContext& context, MapChange& change) {
   std::erase_if(queue_, [&](const Leave& leave) {
     const NodeRecord* node = change.map().find(leave.node);
-    if (leave.removed_at || node == nullptr || has_company(change.map(), leave.node, context)) return false;
+    if (leave.removed_at || node == nullptr) return false;
+    const std::string need = why_needed(change.map(), leave.node, context);
+    if (need.empty()) return false;
     if (node->state == NodeState::leaving) change.cancel_leave(leave.node);
-    context.waiting.answer(
-        CallKind::leave, leave.node,
-        refusal(Errc::not_applied,
-                fmt::format("{} stays a member: no other member answers that could take its partitions", leave.name)),
-        context.effects);
+    context.waiting.answer(CallKind::leave, leave.node,
+                           refusal(Errc::not_applied, fmt::format("{} stays a member: {}", leave.name, need)),
+                           context.effects);
     return true;
   });
   const auto is_under_way = [&](const Leave& leave) {
@@ -92,6 +110,8 @@ void LeaveRequests::begin(const LeaderContext& context, MapChange& change) {
 }
 
 void LeaveRequests::remove(const LeaderContext& context, MapChange& change) const {
+  // A leaving member may have kept a copy of a short partition.
+  if (queue_.empty() || has_short_partition(change.map())) return;
   for (const Leave& leave : queue_) {
     if (leave.removed_at) continue;
     // Wait until the member has no role in the chosen map. So the member learns that it has no role before it is

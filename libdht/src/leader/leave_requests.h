@@ -21,7 +21,7 @@ class LeaveRequests {
   /// Takes a newer map. Adds the members that the map lists as leaving. Notes which leaving members it no longer lists.
   void adopt(const ClusterMap& map, Instant now);
 
-  /// Lets the next member leave. Cancels a leave if no other living member could take over the partitions.
+  /// Lets the next member leave. Cancels a leave if too few living members could take over the partitions.
   void begin(const LeaderContext& context, MapChange& change);
   /// Removes the leaving members that have no partition and no vote any more.
   void remove(const LeaderContext& context, MapChange& change) const;

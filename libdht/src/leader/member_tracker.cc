@@ -37,6 +37,13 @@ bool TrackedMember::may_hold_copies(ClusterId of) const {
   return !reported_at || std::ranges::find(report.copies_of, of) != report.copies_of.end();
 }
 
+MemberTracker::MemberTracker(NodeId self, const ClusterMap& map) : self_(self) {
+  adopt(map, map);
+  for (const NodeRecord& node : map.nodes) {
+    if (node.is_durable && is_member(&node) && map.revision > 1) records_[node.id].awaited_report = map.revision;
+  }
+}
+
 const TrackedMember& MemberTracker::of(NodeId node) const {
   static const TrackedMember kUnknown;
   const auto found = records_.find(node);
@@ -106,7 +113,7 @@ void MemberTracker::follow(const NodeRecord* before, const NodeRecord& node, Rev
     if (is_new) member.joined_at = revision;
     if (was_down && node.is_durable) member.returned_at = revision;
   }
-  if (!is_member(&node)) member.returned_at.reset();
+  if (!is_member(&node)) member.returned_at = member.awaited_report = std::nullopt;
   if (node.state == NodeState::down) member.step_aside.reset();
   if (member.moved_to && has_same_address(*member.moved_to, node)) member.moved_to.reset();
 }

@@ -38,6 +38,7 @@ struct TrackedMember {
   std::optional<NodeRecord> moved_to{};   ///< the name and address that the node reports, if they differ from the map
   std::uint16_t protocol = 0;             ///< the newest version that the node speaks; zero before its first heartbeat
   bool keeps_protocol = false;
+  bool skips_syncs = false;
 
   // Which map the node has.
   Revision acknowledged = 0;
@@ -49,8 +50,11 @@ struct TrackedMember {
   /// The map revision that made a durable member active again. Reports made with an older map may not list all old
   /// copies.
   std::optional<Revision> returned_at{};
-  /// For a member with old copies: the partitions that it has lost since its last report, each with the revision of the
-  /// map that took it. The member keeps these copies, too, but its report does not list them yet.
+  /// For a durable member: the leader's first map, until the member has reported with it. The member may just have
+  /// returned with old copies.
+  std::optional<Revision> awaited_report{};
+  /// For a member that keeps old copies: the partitions that it has lost since its last report, each with the revision
+  /// of the map that took it. The member keeps these copies, too, but its report does not list them yet.
   std::map<PartitionId, Revision> released_at{};
 
   // For a node that stops or leaves.
@@ -72,7 +76,7 @@ struct TrackedMember {
 
 class MemberTracker {
  public:
-  MemberTracker(NodeId self, const ClusterMap& map) : self_(self) { adopt(map, map); }
+  MemberTracker(NodeId self, const ClusterMap& map);
 
   /// The node's record, or an empty one if the map does not list the node.
   const TrackedMember& of(NodeId node) const;

@@ -3,6 +3,7 @@ dht_leader_sources = files(
   'admission.cc',
   'broken_links.cc',
   'condition_list.cc',
+  'copy_changes.cc',
   'disks_first.cc',
   'exclusions.cc',
   'failover.cc',

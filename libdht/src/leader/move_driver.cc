@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "map/copy_rules.h"
+
 namespace dht::cluster {
 
 namespace {
@@ -43,7 +45,13 @@ void avoid_broken_links(PartitionId p, const ClusterMap& map, const MoveInputs& 
       others.push_back(node.id);
     }
   }
-  if (copies < map.settings.replicas && !others.empty()) wanted.push_back(others[p % others.size()]);
+  if (copies < map.replicas() && !others.empty()) wanted.push_back(others[p % others.size()]);
+}
+
+/// True if the partition has fewer holders than the minimum, or will have when the absent ones are removed.
+bool falls_short(const PartitionRecord& record, const ClusterMap& map, const MoveInputs& inputs) {
+  const auto stays = [&](NodeId node) { return is_alive(map, node, inputs) && !inputs.is_stepping_aside(node); };
+  return map.copies.minimum > 1 && count_holders(record, stays) < map.copies.minimum;
 }
 
 /// True if a short wait may save a full copy. The node may be about to report an old copy. Or it has one, and the
@@ -168,7 +176,7 @@ void MoveDriver::finish_stopped(const PartitionStatus& at, const MoveInputs& inp
     return;
   }
   std::vector<NodeId> staying;
-  const std::size_t wanted = change.map().settings.replicas - 1;
+  const std::size_t wanted = change.map().replicas() - 1;
   // A member that steps aside can stay a backup. It is removed only when a write has to wait for it.
   const auto can_stay = [&](NodeId node) {
     return is_target(change.map(), node, inputs) ||
@@ -182,6 +190,11 @@ void MoveDriver::finish_stopped(const PartitionStatus& at, const MoveInputs& inp
     for (const NodeId backup : at.record.backups)
       keep(backup, is_planned);
     keep(at.record.primary, is_planned);
+  }
+  // A hand-over must not leave the partition short, so holders that should go stay for now.
+  for (const NodeId holder : everybody({at.record.primary, at.record.backups})) {
+    if (staying.size() + 1 < change.map().copies.wanted_minimum && holder != to && !contains(staying, holder))
+      staying.push_back(holder);
   }
   change.hand_over(at.partition, to, std::move(staying));
   back_offs_.erase(to);
@@ -231,20 +244,24 @@ void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapCh
     return is_alive(change.map(), node, inputs) && !inputs.is_stepping_aside(node);
   };
   const auto living = std::count_if(record.backups.begin(), record.backups.end(), is_there);
-  const bool is_enough = static_cast<std::size_t>(living) + 1 >= change.map().settings.replicas;
+  const bool is_enough = static_cast<std::size_t>(living) + 1 >= change.map().replicas();
   for (const NodeId backup : record.backups) {
     const bool is_wanted = backup == at.target->primary || contains(at.target->backups, backup);
-    if (!is_wanted && (is_enough || is_there(backup))) change.remove_backup(at.partition, backup);
+    const auto remains = [&](NodeId node) { return node != backup && is_alive(change.map(), node, inputs); };
+    if (is_wanted || count_holders(change.map().partitions[at.partition], remains) < change.map().copies.wanted_minimum)
+      continue;
+    if (is_enough || is_there(backup)) change.remove_backup(at.partition, backup);
   }
 }
 
 void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapChange& change) {
+  if (!std::exchange(has_begun_, true)) inherit_absences(chosen, inputs, absence_limits_);
   note_absences(chosen, change.map(), inputs, absence_limits_);
   note_released_copies(chosen, change.map(), inputs.members);
   if (!is_batch_) return;
   const auto reports = inputs.members.reports_of_primaries(chosen);
   moves_left_.clear();
-  is_only_rebalancing_ = change.map().settings.replicas > 1;
+  is_only_rebalancing_ = change.map().replicas() > 1;
   retry_at_.reset();
   plan_.update(change.map(), inputs);
   std::map<NodeId, std::uint32_t> under_way;
@@ -257,10 +274,19 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
     }
   }
   const AwaitedMembers awaited(change.map(), inputs, absence_limits_);
+  awaits_reports_ = std::ranges::any_of(inputs.members.all(), [&](const auto& item) {
+    return item.second.awaited_report && is_alive(change.map(), item.first, inputs);
+  });
+  std::vector<PartitionId> lacking;
   std::vector<PartitionId> others;
   for (const PartitionId p : plan_.unsettled()) {
     const PartitionRecord& record = change.map().partitions[p];
     if (!is_alive(change.map(), record.primary, inputs)) continue;
+    if (falls_short(record, change.map(), inputs)) {
+      is_only_rebalancing_ = false;
+      begin_partition(p, report_on(p, reports), inputs, change, under_way);
+      continue;
+    }
     // The partitions of an excluded primary wait for no absent member, because its fault delays their requests.
     if (const auto until = awaited.until(p, record); until && !inputs.exclusions.is_drained(record.primary)) {
       retry_by(*until);
@@ -268,12 +294,14 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
     }
     const auto living = std::count_if(record.backups.begin(), record.backups.end(),
                                       [&](NodeId backup) { return is_alive(change.map(), backup, inputs); });
-    const bool is_short = static_cast<std::size_t>(living) < plan_.target()[p].backups.size();
-    if (is_short) is_only_rebalancing_ = false;
-    is_short ? begin_partition(p, report_on(p, reports), inputs, change, under_way) : others.push_back(p);
+    const bool lacks_copy = static_cast<std::size_t>(living) < plan_.target()[p].backups.size();
+    if (lacks_copy) is_only_rebalancing_ = false;
+    (lacks_copy ? lacking : others).push_back(p);
   }
-  for (const PartitionId p : others)
-    begin_partition(p, report_on(p, reports), inputs, change, under_way);
+  for (const std::vector<PartitionId>* partitions : {&lacking, &others}) {
+    for (const PartitionId p : *partitions)
+      begin_partition(p, report_on(p, reports), inputs, change, under_way);
+  }
 }
 
 void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, const MoveInputs& inputs,
@@ -287,7 +315,9 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
     if (record.primary != target.primary && record.is_held_by(target.primary)) ++moves_left_[target.primary];
     return;
   }
-  if (awaits_old_copy(p, record.primary, wanted.front(), inputs)) {
+  const auto has_old_copy = [&](NodeId node) { return inputs.members.of(node).old_copy(p).has_value(); };
+  std::ranges::stable_partition(wanted, has_old_copy);
+  if (awaits_reports_ || awaits_old_copy(p, record.primary, wanted.front(), inputs)) {
     ++moves_left_[wanted.front()];
     retry_by(inputs.now + kFirstBackOff);
     return;
@@ -295,17 +325,19 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
   avoid_broken_links(p, change.map(), inputs, wanted);
   // Begin no copy while another copy of this partition runs, or while its stopped primary waits for the leader's
   // decision.
-  const bool is_busy = !record.learners.empty() || (report != nullptr && report->stopped);
+  // But a short partition does not wait for a full copy if an old one can catch up.
+  const bool is_short = change.map().is_short(record);
+  const bool overtakes = is_short && !wanted.empty() && has_old_copy(wanted.front());
+  const bool is_busy = (!record.learners.empty() && !overtakes) || (report != nullptr && report->stopped);
   for (const NodeId node : wanted) {
     ++moves_left_[node];
     std::uint32_t& from = under_way[record.primary];
     std::uint32_t& to = under_way[node];
-    const bool is_first = node == wanted.front();
-    if (is_held_off(node, inputs.now) || is_busy || !is_first || from >= max_moves_per_node_ ||
-        to >= max_moves_per_node_) {
-      continue;
-    }
-    change.add_learner(p, node, inputs.members.of(node).old_copy(p).has_value());
+    const bool has_room = (from < max_moves_per_node_ || overtakes) && to < max_moves_per_node_;
+    if (is_held_off(node, inputs.now) || is_busy || node != wanted.front() || !has_room) continue;
+    // A full copy erases the learner's entries first. Below the minimum these may be the only others, so the primary
+    // must ask for an old copy, whatever the member has reported.
+    change.add_learner(p, node, has_old_copy(node) || is_short);
     last_batch_ = inputs.now;
     ++from;
     ++to;

@@ -12,7 +12,8 @@
 //   stopped   A has completed its writes and never serves this epoch again    (report)
 //   finish    B becomes the primary in the next epoch; A may become a backup  (map)
 //
-// - The driver first makes missing copies, and then gives every member its planned share.
+// - The driver first makes the copies that the minimum needs, for which it awaits no absent member. Then it makes other
+//   missing copies, and then gives every member its planned share.
 // - Each map change costs every node some work. So the driver collects promotions for a short time. It puts them into
 //   one change with the moves that can begin then. It does not delay a change for which a node waits.
 // - If the link from a primary to a planned node is broken, a missing copy goes to another node, against the plan.
@@ -98,6 +99,8 @@ class MoveDriver {
   TargetLayout plan_;
   std::map<NodeId, std::uint64_t> moves_left_;
   std::optional<Instant> retry_at_;
+  bool has_begun_ = false;
+  bool awaits_reports_ = false;       ///< a living member may have old copies that the plan does not know
   bool is_only_rebalancing_ = false;  ///< true if `replicas` > 1, and no partition that can move now lacks a backup
   Instant last_batch_{Duration::min()};
   Instant next_batch_{Duration::min()};

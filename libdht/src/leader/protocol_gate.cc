@@ -15,13 +15,14 @@ namespace {
 
 constexpr std::size_t kMostNamedMembers = 10;
 
-wire::Answer protocol_refusal(std::string_view advice) {
-  return refusal(
-      Errc::incompatible,
-      fmt::format("Watches and consistent exports need protocol version {} in the whole cluster. Nothing was "
-                  "changed.{}",
-                  kWatchProtocol, advice));
+wire::Answer protocol_refusal(std::uint16_t version, std::string_view advice) {
+  return refusal(Errc::incompatible,
+                 fmt::format("{} need protocol version {} in the whole cluster. Nothing was changed.{}",
+                             version >= kCopiesProtocol ? "Changes of the copies" : "Watches and consistent exports",
+                             version, advice));
 }
+
+}  // namespace
 
 std::string advice_on(std::string_view action, std::vector<std::string> names) {
   if (names.empty()) return {};
@@ -34,8 +35,7 @@ std::string advice_on(std::string_view action, std::vector<std::string> names) {
   return advice + ".";
 }
 
-/// Returns nullopt if every node of the map is ready for `version`.
-std::optional<wire::Answer> find_obstacle(std::uint16_t version, const LeaderContext& context) {
+std::optional<wire::Answer> find_protocol_obstacle(std::uint16_t version, const LeaderContext& context) {
   std::vector<std::string> old;
   std::vector<std::string> keeping;
   std::vector<std::string> down;
@@ -57,25 +57,25 @@ std::optional<wire::Answer> find_obstacle(std::uint16_t version, const LeaderCon
   const std::string advice = advice_on("Upgrade these members", std::move(old)) +
                              advice_on("Restart these members without --keep-protocol", std::move(keeping)) +
                              advice_on("Start or forget these members, which are down", std::move(down));
-  return advice.empty() ? std::nullopt : std::optional(protocol_refusal(advice));
+  return advice.empty() ? std::nullopt : std::optional(protocol_refusal(version, advice));
 }
-
-}  // namespace
 
 wire::Answer ProtocolGate::ask(std::uint16_t version, const LeaderContext& context) {
   if (context.map->least_protocol >= version) return {.map = context.map};
-  if (auto refused = find_obstacle(version, context)) return *std::move(refused);
+  if (auto refused = find_protocol_obstacle(version, context)) return *std::move(refused);
   wanted_ = version;
   return refusal_for_now(Errc::not_applied, "the protocol version is being raised");
 }
 
 void ProtocolGate::raise(const LeaderContext& context, MapChange& change) {
   const std::uint16_t version = std::exchange(wanted_, 0);
-  if (version > context.map->least_protocol && !find_obstacle(version, context)) change.raise_protocol(version);
+  if (version > context.map->least_protocol && !find_protocol_obstacle(version, context))
+    change.raise_protocol(version);
 }
 
 wire::Answer refusal_by_old_leader(std::string_view name) {
-  return protocol_refusal(fmt::format(" Upgrade the leader {}, and all other members of release 0.2.0.", name));
+  return protocol_refusal(kWatchProtocol,
+                          fmt::format(" Upgrade the leader {}, and all other members of release 0.2.0.", name));
 }
 
 }  // namespace dht::cluster

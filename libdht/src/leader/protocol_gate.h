@@ -5,7 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "leader/leader_context.h"
 #include "map/map_change.h"
@@ -24,6 +27,10 @@ class ProtocolGate {
   std::uint16_t wanted_ = 0;
 };
 
+/// Returns nullopt if every node of the map is ready for `version`.
+std::optional<wire::Answer> find_protocol_obstacle(std::uint16_t version, const LeaderContext& context);
+/// Returns " ACTION: NAMES.", or nothing if there are no names.
+std::string advice_on(std::string_view action, std::vector<std::string> names);
 /// For a leader that does not know the request.
 wire::Answer refusal_by_old_leader(std::string_view name);
 

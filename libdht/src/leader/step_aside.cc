@@ -5,12 +5,14 @@
 #include <set>
 #include <utility>
 
+#include "map/copy_rules.h"
+
 namespace dht::cluster {
 namespace {
 
 /// If a node does not repeat its request for this long, ignore the request: the node no longer wants to stop.
 constexpr Duration kLongest = std::chrono::seconds(30);
-/// How long a member waits for learners before it stops. It waits only for partitions that have no backup.
+/// How long a member waits for learners before it stops. It waits only for partitions that need it to be served.
 constexpr Duration kForLearners = std::chrono::seconds(5);
 
 /// True if `node` is the primary and a node in `fit` can take over: a backup or, with `awaits_learners`, a learner.
@@ -20,6 +22,13 @@ bool can_hand_over(const PartitionRecord& record, NodeId node, const std::set<No
   return std::any_of(record.backups.begin(), record.backups.end(), is_fit) ||
          (awaits_learners && std::any_of(record.learners.begin(), record.learners.end(),
                                          [&](const LearnerRecord& learner) { return is_fit(learner.node); }));
+}
+
+/// True if the partition would be short without `node`, and the members in `fit` can still prevent that.
+bool awaits_minimum(const PartitionRecord& record, NodeId node, const std::set<NodeId>& fit, const ClusterMap& map) {
+  const std::size_t minimum = map.copies.minimum;
+  return minimum > 1 && fit.size() >= minimum && record.is_held_by(node) &&
+         count_holders(record, [&](NodeId holder) { return fit.contains(holder); }) < minimum;
 }
 
 void answer_with_map(wire::CallKind kind, NodeId node, const LeaderContext& context) {
@@ -41,7 +50,8 @@ void answer_ready_to_stop(const LeaderContext& context) {
     const auto& request = context.members.of(node).step_aside;
     const bool awaits_learners = request && context.now - request->first < kForLearners;
     const auto is_to_go = [&](const PartitionRecord& record) {
-      return can_hand_over(record, node, fit, awaits_learners);
+      return can_hand_over(record, node, fit, awaits_learners) ||
+             (awaits_learners && awaits_minimum(record, node, fit, *context.map));
     };
     if (std::any_of(context.map->partitions.begin(), context.map->partitions.end(), is_to_go)) continue;
     answer_with_map(wire::CallKind::step_aside, node, context);

@@ -1,8 +1,9 @@
 // Step aside: how a member stops and returns with its copies. Before it stops, the member makes two calls to the
 // leader:
 //
-//   step_aside   The member hands over each partition that a backup can take, and becomes a backup of it. If only a
-//                learner can take a partition, the member waits for the learner, for 5 s at most.
+//   step_aside   The member hands over each partition that a backup can take, and becomes a backup of it. If a
+//   partition
+//                would not be served without a further copy, the member waits for that copy, for 5 s at most.
 //   goodbye      The member no longer holds a lease. So the leader marks it as down immediately, not after a lease.
 //
 // The leader answers each call when the cluster map shows the result.

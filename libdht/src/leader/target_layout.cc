@@ -25,7 +25,7 @@ PartitionHolders holding(const PartitionRecord& record, std::uint32_t replicas) 
 /// become a backup.
 void add_old_copies(NodeId node, const std::vector<PartitionId>& partitions, const ClusterMap& map,
                     std::vector<PartitionHolders>& now) {
-  if (map.settings.replicas == 1) return;
+  if (map.replicas() == 1) return;
   for (const PartitionId p : partitions) {
     if (p >= now.size() || now[p].primary == node || contains(now[p].backups, node)) continue;
     now[p].backups.push_back(node);
@@ -61,15 +61,16 @@ bool TargetLayout::update(const ClusterMap& map, const MoveInputs& inputs) {
     for (const RetainedCopy& copy : inputs.members.of(member.id).report.old_copies)
       partitions.push_back(copy.partition);
   }
-  const bool is_same = members == members_ && silent == silent_ && has_no_more(old_copies, old_copies_);
+  const bool is_same = map.replicas() == planned_from_.replicas() && members == members_ && silent == silent_ &&
+                       has_no_more(old_copies, old_copies_);
   if (is_same && track_changes(map)) return false;
   std::vector<PartitionHolders> now;
   now.reserve(map.partitions.size());
   for (const PartitionRecord& record : map.partitions)
-    now.push_back(holding(record, map.settings.replicas));
+    now.push_back(holding(record, map.replicas()));
   for (std::size_t i = 0; i < members.size(); ++i)
     add_old_copies(members[i].id, old_copies[i], map, now);
-  target_ = plan_layout(std::move(now), members, silent, map.settings.replicas);
+  target_ = plan_layout(std::move(now), members, silent, map.replicas());
   unsettled_.clear();
   for (PartitionId p = 0; p < target_.size(); ++p) {
     if (!is_settled(p, map.partitions[p])) unsettled_.insert(unsettled_.end(), p);

@@ -17,7 +17,7 @@ class TargetLayout {
   /// Keeps the plan if possible. Makes a new plan, and returns true, if one of these holds:
   /// - Moves from `map` cannot reach the present plan.
   /// - The set of nodes that can hold partitions, the zone of such a node, or the set of silent nodes has changed.
-  /// - Members report additional old copies.
+  /// - Members report additional old copies, or the number of copies has changed.
   bool update(const ClusterMap& map, const MoveInputs& inputs);
   /// The planned nodes of each partition. Empty before the first `update`.
   const std::vector<PartitionHolders>& target() const noexcept { return target_; }

@@ -1,16 +1,16 @@
 #include "lease/election_timer.h"
 
-#include "lease/rules.h"
-
 namespace dht::lease {
 
 ElectionTimer::ElectionTimer(Duration lease, Instant now, std::uint64_t random) : lease_(lease) {
   note_yes(now, random);
 }
 
-void ElectionTimer::note_yes(Instant now, std::uint64_t random) {
-  heard_leader_ = now;
-  note_vote(now, random);
+void ElectionTimer::note_yes(Instant now, std::uint64_t random, Election rule) {
+  rule_ = rule;
+  heard_leader_ = said_yes_ = now;
+  voted_ = now - 2 * lease_;
+  takeover_at_ = lease::takeover_at(now, lease_, random, rule);
 }
 
 void ElectionTimer::note_vote(Instant now, std::uint64_t random) {
@@ -27,8 +27,12 @@ void ElectionTimer::forget_leader(Instant now) {
   takeover_at_ = now;
 }
 
-bool ElectionTimer::forbids_election(Instant now) const { return lease::forbids_election(heard_leader_, now, lease_); }
+bool ElectionTimer::forbids_election(Instant now) const {
+  return lease::forbids_election(heard_leader_, now, lease_, rule_);
+}
 
-bool ElectionTimer::has_just_voted(Instant now) const { return lease::forbids_election(voted_, now, lease_); }
+bool ElectionTimer::has_just_voted(Instant now) const {
+  return forbids_election(now) || lease::forbids_election(voted_, now, lease_);
+}
 
 }  // namespace dht::lease

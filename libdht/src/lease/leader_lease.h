@@ -1,5 +1,6 @@
-// LeaderLease: the leader's own lease. While the leader holds this lease, no other leader can have been elected. To get
-// the lease, the leader asks all voters to confirm its leader term. If majorities confirm it, the lease counts from the
+// LeaderLease: the leader's own lease. While the leader holds this lease, no later leader marks a member down that this
+// one has granted a lease. Another leader may exist already, but then no map of this one is chosen any more. To get the
+// lease, the leader asks all voters to confirm its leader term. If majorities confirm it, the lease counts from the
 // moment of the question.
 //
 // The leader needs majorities of the voters and of the next voters, both in its own map and in the newest map that any

@@ -11,6 +11,8 @@ Duration part_of(Duration span, std::uint64_t random) {
   return Duration{static_cast<Duration::rep>(random % static_cast<std::uint64_t>(span.count()))};
 }
 
+Duration wait_for_leader(Duration lease, Election rule) { return rule == Election::early ? lease * 3 / 10 : lease; }
+
 }  // namespace
 
 Duration length_of(const ClusterSettings& settings) { return std::chrono::milliseconds(settings.lease_ms); }
@@ -36,10 +38,14 @@ Duration wait_of_new_leader(Duration lease, Duration confirmed_ago) {
   return std::clamp(lease - confirmed_ago, lease / 2, lease);
 }
 
-bool forbids_election(Instant said_yes, Instant now, Duration lease) { return now < said_yes + lease; }
+Duration confirm_interval(Duration lease) { return lease / 8; }
 
-Instant takeover_at(Instant said_yes, Duration lease, std::uint64_t random) {
-  return said_yes + lease + part_of(lease / 4, random);
+bool forbids_election(Instant said_yes, Instant now, Duration lease, Election rule) {
+  return now < said_yes + wait_for_leader(lease, rule);
+}
+
+Instant takeover_at(Instant said_yes, Duration lease, std::uint64_t random, Election rule) {
+  return said_yes + wait_for_leader(lease, rule) + part_of(rule == Election::early ? lease / 10 : lease / 4, random);
 }
 
 Instant next_attempt_at(Instant tried, Duration lease, std::uint64_t random) {

@@ -44,13 +44,26 @@ Duration tick_interval(Duration lease);
 /// least half a lease, so that nodes have time to find the new leader.
 Duration wait_of_new_leader(Duration lease, Duration confirmed_ago);
 
-/// True if a voter must not elect another leader at `now`, because it confirmed a leader less than a lease ago, at
-/// `said_yes`. So a node that only has a bad connection to the leader cannot replace the leader.
-bool forbids_election(Instant said_yes, Instant now, Duration lease);
+/// How soon voters may replace a silent leader. Safety rests on `wait_of_new_leader`, and not on this time. But a
+/// leader of release 0.3.0 assumes that nobody is elected during its lease, so a leader chooses the rule with each
+/// question.
+enum class Election : std::uint8_t {
+  after_lease,
+  /// Before the members' leases end, so that the new leader can renew them. The leader must ask every
+  /// `confirm_interval`.
+  early,
+};
+Duration confirm_interval(Duration lease);
 
-/// The time at which a voter stands for election: one lease after `said_yes`, plus a random part of a quarter lease.
-/// `random` (64 random bits) makes it rare that two voters stand for election at the same time.
-Instant takeover_at(Instant said_yes, Duration lease, std::uint64_t random);
+/// True if a voter must not elect another leader at `now`, because it confirmed a leader at `said_yes`: less than a
+/// lease ago, or 0.3 leases by the early rule. So a node that only has a bad connection to the leader cannot replace
+/// it.
+bool forbids_election(Instant said_yes, Instant now, Duration lease, Election rule = Election::after_lease);
+
+/// The time at which a voter stands for election: when elections are allowed, plus a random part of a quarter lease,
+/// or of a tenth by the early rule. `random` (64 random bits) makes it rare that two voters stand for election at the
+/// same time.
+Instant takeover_at(Instant said_yes, Duration lease, std::uint64_t random, Election rule = Election::after_lease);
 
 /// The time of the next attempt, if the voter stood for election at `tried` and failed.
 Instant next_attempt_at(Instant tried, Duration lease, std::uint64_t random);

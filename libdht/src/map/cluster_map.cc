@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/hybrid_clock.h"
+#include "map/copy_rules.h"
 #include "map/map_difference.h"
 
 namespace dht {
@@ -64,6 +65,7 @@ class MapChecker {
     if (map_.settings.replicas > kMostReplicas) {
       return fmt::format("{} copies are wanted: more than {}", map_.settings.replicas, kMostReplicas);
     }
+    if (auto broken = check_copies()) return broken;
     if (map_.settings.lease_ms < kShortestLeaseMs || map_.settings.lease_ms > kLongestLeaseMs) {
       return fmt::format("a lease of {} ms: not one of {} to {} ms", map_.settings.lease_ms, kShortestLeaseMs,
                          kLongestLeaseMs);
@@ -73,6 +75,14 @@ class MapChecker {
       return fmt::format("{} partition records for {} partitions", map_.partitions.size(), map_.settings.partitions);
     }
     return std::nullopt;
+  }
+
+  Violation check_copies() const {
+    const CopySettings& copies = map_.copies;
+    if (copies == CopySettings{}) return std::nullopt;
+    if (map_.least_protocol < kCopiesProtocol) return "the settings of the copies need a newer protocol version";
+    if (copies.minimum == 0 || copies.minimum > copies.wanted_minimum) return "the minimum of copies is not as wanted";
+    return cluster::why_impossible(map_.replicas(), copies.wanted_minimum);
   }
 
   Violation check_nodes() const {
@@ -254,7 +264,7 @@ ClusterMap found_cluster(ClusterId cluster, const ClusterSettings& settings, Nod
 std::string to_string(const ClusterMap& map) {
   std::string text = fmt::format(
       "cluster {}, revision {}, {} partitions, {} copies, leader {} (leader term {}), voters", to_string(map.cluster),
-      map.revision, map.settings.partitions, map.settings.replicas, name_of(map, map.leader), map.leader_term);
+      map.revision, map.settings.partitions, map.replicas(), name_of(map, map.leader), map.leader_term);
   for (const NodeId voter : map.voters)
     text += ' ' + name_of(map, voter);
   if (!map.next_voters.empty()) text += ", to be";

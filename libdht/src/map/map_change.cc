@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/hybrid_clock.h"
+#include "map/copy_rules.h"
 #include "map/voters.h"
 
 namespace dht::cluster {
@@ -121,6 +122,29 @@ void MapChange::raise_protocol(std::uint16_t version) {
   changed_ = true;
 }
 
+void MapChange::set_copies(std::uint32_t replicas, std::uint32_t minimum) {
+  CopySettings& copies = map_.copies;
+  const std::uint32_t made = copies.raised_from != 0 ? copies.raised_from : map_.replicas();
+  copies = {.replicas = replicas,
+            .minimum = std::min(copies.minimum, minimum),
+            .wanted_minimum = minimum,
+            .raised_from = made < replicas ? made : 0,
+            .former_replicas = copies.former_replicas | bit_of_count(map_.replicas()),
+            .former_minimums = copies.former_minimums | bit_of_count(copies.wanted_minimum)};
+  changed_ = true;
+}
+
+void MapChange::raise_minimum() {
+  map_.copies.minimum = map_.copies.wanted_minimum;
+  DHT_ASSERT(std::ranges::none_of(map_.partitions, [this](const auto& record) { return map_.is_short(record); }));
+  changed_ = true;
+}
+
+void MapChange::end_raise() {
+  map_.copies.raised_from = 0;
+  changed_ = true;
+}
+
 void MapChange::add_learner(PartitionId partition, NodeId node, bool has_old_copy) {
   PartitionRecord& record = partition_record(partition);
   DHT_ASSERT(state_of(node) == NodeState::active);
@@ -151,7 +175,7 @@ void MapChange::remove_backup(PartitionId partition, NodeId node) {
 
 void MapChange::hand_over(PartitionId partition, NodeId to, std::vector<NodeId> backups) {
   PartitionRecord& record = partition_record(partition);
-  DHT_ASSERT(state_of(to) == NodeState::active);
+  DHT_ASSERT(state_of(to) == NodeState::active || state_of(to) == NodeState::leaving);
   DHT_ASSERT(record.primary != to && has_role(record, to));
   take_over(record, to, std::move(backups));
 }

@@ -51,6 +51,12 @@ class MapChange {
   void set_zone(NodeId id, std::string zone);
   /// Every node of the map must speak `version`, which must be above the present `least_protocol`.
   void raise_protocol(std::uint16_t version);
+  /// Sets the number of copies and the wanted minimum. A lower minimum holds at once. Needs kCopiesProtocol.
+  void set_copies(std::uint32_t replicas, std::uint32_t minimum);
+  /// Puts the wanted minimum into force. Every partition must have as many holders.
+  void raise_minimum();
+  /// Notes that the copies for a higher number are made.
+  void end_raise();
 
   // Roles.
 
@@ -64,9 +70,10 @@ class MapChange {
   /// Removes the backup `node`, in a new epoch of the same primary. If the backup has a copy, the primary must be
   /// alive, or an operator must accept the loss.
   void remove_backup(PartitionId partition, NodeId node);
-  /// Makes `to` the primary, in a new primary term. The old primary must have stopped, with no write pending. `to` must
-  /// be active, and must be a backup or a learner with every acknowledged change. `backups` are the new backups, chosen
-  /// from the old backups and the old primary. All learners are removed, because they follow the old primary.
+  /// Makes `to` the primary, in a new primary term. The old primary must have stopped, with no write pending, or
+  /// be unable to open in its term. `to` must not be down, and must be a backup or a learner with every acknowledged
+  /// change. `backups` are the new backups, chosen from the old backups and the old primary. All learners are removed,
+  /// because they follow the old primary.
   void hand_over(PartitionId partition, NodeId to, std::vector<NodeId> backups);
   /// Makes the backup `to` the primary, in a new primary term. The old primary must be down. Of all backups whose
   /// positions are known, none may have newer changes than `to`. `backups` are the other backups that stay.

@@ -21,6 +21,13 @@ TaggedWriter write_head(const ClusterMap& map) {
   for (const ClusterId id : map.former)
     w.put_id(map_tag::former, id);
   if (map.least_protocol != kBaseProtocol) w.put_u64(map_tag::least_protocol, map.least_protocol);
+  if (map.copies == CopySettings{}) return w;
+  w.put_u64(map_tag::present_replicas, map.copies.replicas);
+  w.put_u64(map_tag::min_copies, map.copies.minimum);
+  w.put_u64(map_tag::wanted_min_copies, map.copies.wanted_minimum);
+  w.put_u64(map_tag::raised_from, map.copies.raised_from);
+  w.put_u64(map_tag::former_replicas, map.copies.former_replicas);
+  w.put_u64(map_tag::former_min_copies, map.copies.former_minimums);
   return w;
 }
 
@@ -67,6 +74,24 @@ void read_head_field(TaggedReader& r, ClusterMap& map) {
       break;
     case map_tag::least_protocol:
       map.least_protocol = r.u16();
+      break;
+    case map_tag::present_replicas:
+      map.copies.replicas = r.u32();
+      break;
+    case map_tag::min_copies:
+      map.copies.minimum = r.u32();
+      break;
+    case map_tag::wanted_min_copies:
+      map.copies.wanted_minimum = r.u32();
+      break;
+    case map_tag::raised_from:
+      map.copies.raised_from = r.u32();
+      break;
+    case map_tag::former_replicas:
+      map.copies.former_replicas = r.u32();
+      break;
+    case map_tag::former_min_copies:
+      map.copies.former_minimums = r.u32();
       break;
   }
 }

@@ -31,6 +31,12 @@ enum : std::uint32_t {
   when_full,
   removed_node,
   least_protocol,
+  present_replicas,
+  min_copies,
+  wanted_min_copies,
+  raised_from,
+  former_replicas,
+  former_min_copies,
 };
 }
 

@@ -107,7 +107,7 @@ std::string advise_on_shares(const std::vector<ZoneStatus>& zones, const Cluster
   };
   const auto is_moving = [](const PartitionRecord& partition) { return !partition.learners.empty(); };
   const std::size_t members = cluster::count_members(map);
-  const bool is_too_large = largest->members * map.settings.replicas > members && largest->members > smallest->members;
+  const bool is_too_large = largest->members * map.replicas() > members && largest->members > smallest->members;
   if (!is_too_large || smallest->down > 0 || std::ranges::any_of(map.partitions, is_moving)) return {};
   const std::ptrdiff_t most = copies_per_member(*smallest);
   const std::ptrdiff_t least = copies_per_member(*largest);
@@ -120,17 +120,17 @@ std::string advise_on_shares(const std::vector<ZoneStatus>& zones, const Cluster
 
 /// After the loss of a large zone, a small zone may have to take a copy of every partition.
 std::string advise_on_overload(std::vector<ZoneStatus> zones, const ClusterMap& map) {
-  if (zones.size() < kZonesForMajority || map.settings.replicas == 1) return {};
+  if (zones.size() < kZonesForMajority || map.replicas() == 1) return {};
   std::ranges::stable_sort(zones, std::greater{}, &ZoneStatus::members);
   // The worst case is the loss of one of the `replicas` largest zones.
-  for (std::size_t lost = 0; lost < std::min<std::size_t>(map.settings.replicas, zones.size() - 1); ++lost) {
+  for (std::size_t lost = 0; lost < std::min<std::size_t>(map.replicas(), zones.size() - 1); ++lost) {
     std::vector<std::uint32_t> sizes;
     for (std::size_t i = 0; i < zones.size(); ++i) {
       if (i != lost) sizes.push_back(zones[i].members);
     }
     std::size_t members = std::reduce(sizes.begin(), sizes.end(), std::size_t{0});
-    std::size_t copies = std::min<std::size_t>(map.settings.replicas, sizes.size());
-    const std::size_t even_share = map.partitions.size() * map.settings.replicas / members;
+    std::size_t copies = std::min<std::size_t>(map.replicas(), sizes.size());
+    const std::size_t even_share = map.partitions.size() * map.replicas() / members;
     // A zone with more than 1/`copies` of the members holds exactly one copy: leave that zone out.
     for (auto size = sizes.begin(); copies > 1 && *size * copies > members; --copies)
       members -= *size++;
@@ -174,9 +174,9 @@ ZoneReport report_zones(const ClusterMap& map) {
         lost->name));
   }
   // Do not advise to start more zones or members if the return of a zone is enough.
-  if (lost == report.zones.end() || living.size() >= std::max<std::size_t>(map.settings.replicas, kZonesForMajority))
+  if (lost == report.zones.end() || living.size() >= std::max<std::size_t>(map.replicas(), kZonesForMajority))
     report.advice.insert(report.advice.end(),
-                         {advise_on_copies(living, map.settings.replicas), advise_on_voters(living, map)});
+                         {advise_on_copies(living, map.replicas()), advise_on_voters(living, map)});
   if (lost == report.zones.end()) {
     const std::string uneven = advise_on_shares(living, map);
     report.advice.push_back(uneven.empty() ? advise_on_overload(living, map) : uneven);

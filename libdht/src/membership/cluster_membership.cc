@@ -154,17 +154,21 @@ void ClusterMembership::on_superseded() {
 }
 
 void ClusterMembership::tick() {
-  member_.loops().on_tick(member_.scheduler().now(), member_.lease());
+  const Instant now = member_.scheduler().now();
+  member_.loops().on_tick(now, member_.lease());
   SymptomMonitor& symptoms = heartbeats_.symptoms();
   symptoms.on_tick();
   voter_.set_disk_allowances(symptoms.own_allowance(), symptoms.allowance());
   leader_.on_tick();
+  Duration pause = std::min(kLongestTick, lease::tick_interval(member_.lease()));
+  if (now - tick_due_ > member_.lease() / 20) voter_.note_pause();
   if (!member_.is_stalled()) {
-    voter_.on_tick(symptoms.election_delay());
+    pause = std::min(pause, voter_.on_tick(symptoms.election_delay()).value_or(pause));
     roll_call_.on_tick();
   }
   possible_loss_.update(heartbeats_.holds_lease());
-  const Duration pause = std::min(kLongestTick, lease::tick_interval(member_.lease()));
+  copies_.on_map();
+  tick_due_ = now + pause;
   tick_timer_ = member_.scheduler().call_later(pause, [this] { tick(); });
 }
 
@@ -186,6 +190,14 @@ void ClusterMembership::on_adopted() {
     lead(map->leader_term);
   }
   heartbeats_.follow(*map);
+  copies_.on_map();
+  if (map->copies.wanted_minimum > 1 && member_.skips_syncs()) {
+    member_.later({}, [this] {
+      end_unusable(fmt::format("the cluster has changed: {}. The data is kept. Start this node without that option",
+                               wire::kMinimumNeedsSyncs),
+                   false);
+    });
+  }
   const bool may_found_another = member_.options().join.empty() && !member_.store().is_durable();
   if (may_found_another && map->nodes.size() > 1 && !std::exchange(has_advised_, true)) {
     member_.log(LogLevel::info,
@@ -209,7 +221,7 @@ void ClusterMembership::on_elected(const ClusterMapPtr& map, Duration wait) {
   member_.store().when_durable([this, map, wait] {
     // If this node already has this or a newer map, `on_adopted` has decided whether the node leads.
     if (!is_newer(*map, *member_.map())) return;
-    leader_.begin_leading(map, wait);
+    leader_.begin_leading(map, wait, /*is_elected=*/true);
     member_.adopt(map);
   });
 }

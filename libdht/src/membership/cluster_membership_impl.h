@@ -16,6 +16,7 @@
 #include <dht/membership.h>
 
 #include "membership/bootstrap/cluster_search.h"
+#include "membership/copy_requests.h"
 #include "membership/drivers/heartbeats.h"
 #include "membership/drivers/leader_driver.h"
 #include "membership/drivers/statistics_requests.h"
@@ -73,7 +74,9 @@ class ClusterMembership final : public Membership {
 
   ClusterMapPtr map() const override { return member_.map(); }
   MembershipOrigin origin() const override {
-    return {.has_cluster = !view().search, .is_restored = member_.has_past()};
+    return {.has_cluster = !view().search,
+            .is_restored = member_.has_past(),
+            .has_left = member_.has_past() && member_.options().past->has_left};
   }
   MembershipView view() const override {
     MembershipView view = member_.view();
@@ -122,6 +125,9 @@ class ClusterMembership final : public Membership {
     take({.kind = Request::Kind::raise_protocol, .handler = std::move(handler)});
   }
 
+  void set_copies(CopyCounts counts, StatusHandler handler) override {
+    take({.kind = Request::Kind::set_copies, .counts = counts, .handler = std::move(handler)});
+  }
   void fetch_statistics(StatisticsHandler handler) override {
     if (!may_serve(member_.scheduler().now())) return handler(Errc::unreachable, nullptr);
     statistics_.add(member_.data().for_user(std::move(handler)));
@@ -161,11 +167,12 @@ class ClusterMembership final : public Membership {
 
   /// A user's request that has not begun yet.
   struct Request {
-    enum class Kind { join, leave, leave_for_good, step_aside, forget, recover, raise_protocol };
+    enum class Kind { join, leave, leave_for_good, step_aside, forget, recover, raise_protocol, set_copies };
     Kind kind = Kind::join;
     std::vector<NamedAddress> peers{};
     JoinGoal goal = JoinGoal::one_peer;
     std::string names{};
+    CopyCounts counts{};
     StatusHandler handler{};
   };
   struct Forget {
@@ -231,6 +238,7 @@ class ClusterMembership final : public Membership {
   ClusterSearch search_;
   RollCall roll_call_;
   PossibleLoss possible_loss_{member_};
+  CopyRequests copies_{member_};
   bool stopped_ = false;
   bool is_renewing_ = false;
   bool is_silent_ = false;
@@ -250,6 +258,7 @@ class ClusterMembership final : public Membership {
   std::deque<Forget> forgets_;  ///< only the first is sent to the leader; the others wait
   std::string logged_failure_;
   std::unique_ptr<Scheduler::Timer> tick_timer_;
+  Instant tick_due_ = member_.scheduler().now();
 };
 
 }  // namespace dht::cluster

@@ -10,6 +10,7 @@
 #include "leader/admission.h"
 #include "leader/refusal.h"
 #include "lease/rules.h"
+#include "map/copy_rules.h"
 #include "membership/map_log_lines.h"
 #include "wire/handshake.h"
 
@@ -30,6 +31,7 @@ ClusterMapPtr founded(const MemberOptions& options, Scheduler& scheduler) {
   if (!options.requested.partitioner.empty()) settings.partitioner = options.requested.partitioner;
   ClusterMap map = found_cluster(cluster, settings, options.id, options.name, options.address,
                                  options.storage != nullptr && options.storage->is_durable());
+  set_first_minimum(map, options.requested.min_copies.value_or(1));
   // The node serves before its first heartbeat has told the metadata.
   NodeRecord self = map.nodes[0];
   self.metadata = options.metadata;
@@ -53,6 +55,7 @@ LocalMember::LocalMember(MemberOptions options, Scheduler& scheduler, Transport&
                                   (options_.past ? options_.past->time_ahead_of_wall : std::chrono::milliseconds(0))),
       map_(options_.past ? options_.past->map : founded(options_, scheduler)),
       history_(map_) {
+  exclude_older_peers(*map_);
   if (!options_.past) return;
   store_.keep(*options_.past);
   set_least_protocol(least_protocol_of(*options_.past));
@@ -222,6 +225,7 @@ wire::Call LocalMember::make_call(wire::CallKind kind) const {
   call.wall_ms = scheduler_.wall_ms();
   call.protocol = wire::kProtocolVersion;
   call.keeps_protocol = options_.keeps_protocol;
+  call.skips_syncs = skips_syncs();
   return call;
 }
 

@@ -81,6 +81,7 @@ class LocalMember {
 
   /// A random number, never zero, that identifies this process of the node.
   std::uint64_t boot() const noexcept { return boot_; }
+  bool skips_syncs() const noexcept { return store_.is_durable() && !options_.storage->syncs_answers(); }
   /// True if an earlier process of the node has stored a membership.
   bool has_past() const noexcept { return options_.past.has_value(); }
   /// True if `map` names this node as the leader, but means an earlier process of the node. This process must first be

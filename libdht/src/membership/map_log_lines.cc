@@ -39,6 +39,29 @@ MapLogLine event_of(const NodeRecord& node, const NodeRecord* before, const Clus
                               was_down ? "is back" : "has joined", count_members(after))};
 }
 
+std::string describe_copies(const ClusterMap& map) {
+  const CopySettings& copies = map.copies;
+  std::string line =
+      fmt::format("the cluster keeps {} copies of each entry, with a minimum of {}", map.replicas(), copies.minimum);
+  if (copies.wanted_minimum == copies.minimum) return line;
+  return fmt::format("{}, which becomes {} when the copies are made", line, copies.wanted_minimum);
+}
+
+void add_shortage(const ClusterMap& before, const ClusterMap& after, std::vector<MapLogLine>& events) {
+  const auto count_short = [](const ClusterMap& map) {
+    return std::ranges::count_if(map.partitions,
+                                 [&map](const PartitionRecord& record) { return map.is_short(record); });
+  };
+  const auto short_now = count_short(after);
+  if ((short_now == 0) == (count_short(before) == 0)) return;
+  if (short_now == 0) return events.push_back({.line = "all partitions have the minimum of copies again"});
+  events.push_back(
+      {LogLevel::warning,
+       fmt::format(
+           "{} partitions have fewer copies than the minimum of {}, and are not served until another member has a copy",
+           short_now, after.copies.minimum)});
+}
+
 }  // namespace
 
 std::vector<MapLogLine> describe_changes(const ClusterMap& before, const ClusterMap& after, NodeId self) {
@@ -56,10 +79,14 @@ std::vector<MapLogLine> describe_changes(const ClusterMap& before, const Cluster
     events.push_back({.line = fmt::format("{} leads the cluster", after.find(after.leader)->name)});
   if (after.least_protocol != before.least_protocol) {
     events.push_back(
-        {.line = fmt::format("the cluster uses protocol version {} from now on, for watches and consistent "
-                             "exports: no member can go back to release 0.2.0",
-                             after.least_protocol)});
+        {.line = fmt::format("the cluster uses protocol version {} from now on, for {}", after.least_protocol,
+                             after.least_protocol >= kCopiesProtocol
+                                 ? "its settings of the copies: no member can go back to release 0.3.0"
+                                 : "watches and consistent exports: no member can go back to release 0.2.0")});
   }
+  if (after.copies != before.copies && describe_copies(after) != describe_copies(before))
+    events.push_back({.line = describe_copies(after)});
+  if (after.copies.minimum > 1 || before.copies.minimum > 1) add_shortage(before, after, events);
   if (after.partitions == before.partitions) return events;
   const bool was_moving = std::ranges::any_of(before.partitions, has_learners);
   const bool is_moving = std::ranges::any_of(after.partitions, has_learners);

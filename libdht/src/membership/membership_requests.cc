@@ -24,6 +24,12 @@ std::string describe_loss(const wire::Answer& forgotten) {
     return "other members have copies of all partitions, but these may lack writes from before the cluster's recovery.";
   }
   if (lost == 0) return "nothing is lost: other members have copies of all partitions.";
+  if (const std::uint32_t minimum = forgotten.map ? forgotten.map->copies.minimum : 1; minimum > 1) {
+    return fmt::format(
+        "{} partitions go on with the newest copy that another member has kept, and {} begin empty. Acknowledged "
+        "writes are lost only if {} members have lost their data.",
+        forgotten.reopened, forgotten.begun_empty, minimum);
+  }
   return fmt::format(
       "the only current copy of {} partitions is lost. {} of them go on with an older copy, {} begin empty.", lost,
       forgotten.reopened, forgotten.begun_empty);
@@ -58,6 +64,7 @@ void ClusterMembership::end_requests(const Status& status) {
   }
   for (auto* handlers : {&join_handlers_, &leave_handlers_, &aside_handlers_, &recovery_handlers_, &protocol_handlers_})
     finish(*handlers, status);
+  copies_.end_all(status);
   for (Forget& forget : std::exchange(forgets_, {}))
     finish(forget.handlers, status);
   for (Request& request : requests)
@@ -94,6 +101,9 @@ void ClusterMembership::begin(Request request) {
       return begin_recovery(std::move(request));
     case Request::Kind::raise_protocol:
       return begin_raising_protocol(std::move(request));
+    case Request::Kind::set_copies:
+      if (search_.is_seeking()) return request.handler({Errc::no_cluster, "this node has no cluster yet"});
+      return copies_.start(request.counts, std::move(request.handler));
   }
 }
 

@@ -25,6 +25,7 @@ enum Tag : std::uint32_t {
   is_renewed,
   founding,
   time_ahead_of_wall_ms,
+  has_left,
 };
 /// The tags of the fields inside `founding`.
 enum FoundingTag : std::uint32_t { founding_promised = 1, founding_accepted, founding_map };
@@ -70,6 +71,7 @@ std::string encode(const StoredMembership& all) {
   if (all.founding) w.put_message(Tag::founding, write(*all.founding));
   // A negative number is stored as its complement to 2^64.
   w.put_u64(Tag::time_ahead_of_wall_ms, static_cast<std::uint64_t>(all.time_ahead_of_wall.count()));
+  if (all.has_left) w.put_bool(Tag::has_left, true);
   return std::move(w).take();
 }
 
@@ -112,6 +114,9 @@ std::optional<StoredMembership> decode_remembered(std::string_view bytes) {
       case Tag::time_ahead_of_wall_ms:
         all.time_ahead_of_wall = std::chrono::milliseconds(static_cast<std::int64_t>(r.u64()));
         break;
+      case Tag::has_left:
+        all.has_left = r.boolean();
+        break;
       case Tag::founding:
         if (!read(r.message(), all.founding.emplace())) r.fail();
         break;
@@ -146,7 +151,8 @@ MembershipStore::MembershipStore(Storage* storage, Scheduler& strand)
 
 /// If the format cannot be raised, the map is stored anyway: the other members still refuse an older release.
 void MembershipStore::note_change() {
-  if (!is_format_raised_ && least_protocol_of(all_) > kBaseProtocol) is_format_raised_ = !storage_->raise_format();
+  const std::uint16_t protocol = least_protocol_of(all_);
+  if (protocol > format_protocol_ && !storage_->raise_format_for(protocol)) format_protocol_ = protocol;
   record_.note_change();
 }
 
@@ -161,6 +167,7 @@ void MembershipStore::keep(StoredMembership all) {
 void MembershipStore::keep_map(const ClusterMapPtr& map) {
   if (!all_.map || map->cluster != all_.map->cluster || map->revision <= all_.map->revision) return;
   all_.map = map;
+  if (map->nodes.size() > 1) all_.has_left = false;
   note_change();
 }
 

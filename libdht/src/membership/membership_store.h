@@ -35,6 +35,7 @@ struct StoredMembership {
   std::optional<agreement::FoundingVoterState> founding{};
   /// How far the cluster's time was ahead of the node's wall clock.
   std::chrono::milliseconds time_ahead_of_wall{0};
+  bool has_left = false;  ///< see `MembershipOrigin::has_left`
 };
 
 /// The highest `least_protocol` of the stored maps, of which one may not be chosen yet.
@@ -71,7 +72,7 @@ class MembershipStore {
   void note_change();
 
   Storage* const storage_;
-  bool is_format_raised_ = false;
+  std::uint16_t format_protocol_ = kBaseProtocol;  ///< the version for which the format was raised
   StoredMembership all_;
   DurableRecord record_;
 };

@@ -1,6 +1,7 @@
 dht_membership_sources = files(
   'cluster_membership.cc',
   'control_client.cc',
+  'copy_requests.cc',
   'data_plane.cc',
   'durable_record.cc',
   'local_member.cc',

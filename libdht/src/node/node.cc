@@ -78,6 +78,11 @@ void Node::raise_protocol(StatusHandler handler) {
   impl_->raise_protocol(std::move(handler));
 }
 
+void Node::set_copies(CopyCounts counts, StatusHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  impl_->set_copies(counts, std::move(handler));
+}
+
 void Node::find_cut(CutHandler handler) {
   if (impl_->is_inherited()) return void(refuse_in_child(std::move(handler)));
   impl_->find_cut(std::move(handler));
@@ -212,7 +217,9 @@ std::string Node::do_explain(std::error_code error) const {
   if ((error == Errc::not_applied || error == Errc::outcome_unknown) && impl_->is_stalled())
     return base::kStalledLoopText;
   if (error == std::errc::timed_out && !is_ready()) return node::why_not_ready(status());
+  if (error == Errc::not_applied && impl_->map()->copies.minimum > 1) return node::describe_shortage(status());
   if (error != Errc::no_cluster) return {};
+  if (has_cluster()) return status().outage;
   return node::why_not_ready(status()) + " Call wait_until_ready() before the first operation";
 }
 

@@ -37,6 +37,16 @@ void check_partitioner(const Partitioner& partitioner, const ClusterMap& map) {
                   partitioner.name(), map.settings.partitioner));
 }
 
+/// For an injected membership, which may know no minimum.
+void check_minimum(const NodeOptions& options, const ClusterMap& map) {
+  const std::uint32_t minimum = options.min_copies.value_or(1);
+  if (minimum == 1 || map.copies != CopySettings{}) return;
+  throw std::invalid_argument(
+      fmt::format("NodeOptions::min_copies is {}, but the map of the injected membership has no minimum; nothing was "
+                  "changed. Remove the option",
+                  minimum));
+}
+
 std::shared_ptr<RequestMemory> make_request_memory(const NodeOptions& options) {
   const std::uint64_t most = options.max_memory_bytes == 0 ? UINT64_MAX : options.max_memory_bytes / 10;
   return std::make_shared<RequestMemory>(std::min(options.max_request_bytes, most));
@@ -66,6 +76,8 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
       has_cluster_(membership_->origin().has_cluster) {
   const ClusterMapPtr map = membership_->map();
   check_partitioner(*parts_.partitioner, *map);
+  check_minimum(options_, *map);
+  has_left_ = options_.refuse_after_leave && membership_->origin().has_left;
   replace_session(make_session(map));
   membership_->origin().is_restored ? session_->follower().restore() : session_->follower().begin_empty_table();
   update_broker();

@@ -67,10 +67,11 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void forget(std::string name, StatusHandler handler);
   void recover(StatusHandler handler);
   void raise_protocol(StatusHandler handler);
+  void set_copies(CopyCounts counts, StatusHandler handler) { membership_->set_copies(counts, std::move(handler)); }
   NodeStatus status() const;
   void fetch_statistics(StatisticsHandler handler) { membership_->fetch_statistics(std::move(handler)); }
   ClusterMapPtr map() const { return current()->map(); }
-  /// True if this node holds a lease, is not excluded, and is active in `map`, which must be the current map.
+  /// See Node::is_ready. `map` must be the current map.
   bool is_ready(const ClusterMap& map) const;
   bool may_start_again() const noexcept { return may_start_again_; }
   bool has_failed() const noexcept { return has_failed_; }
@@ -82,6 +83,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   Scheduler& scheduler() noexcept { return strand_; }
   bool has_cluster() const noexcept { return has_cluster_; }
   bool has_left() const noexcept { return has_left_; }
+  bool takes_clients() const noexcept { return has_cluster_ && !(options_.refuse_after_leave && has_left_); }
   const NodeMetrics& metrics() const noexcept { return metrics_; }
 
  private:
@@ -155,7 +157,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void fail_all(std::string_view sentence);
   void forget_former();
   /// On the strand, after a change of the map or of `view_`.
-  void update_broker() { broker_->set_view(has_cluster_ ? map() : nullptr, view_.excluded); }
+  void update_broker() { broker_->set_view(takes_clients() ? map() : nullptr, view_.excluded); }
 
   node::DefaultParts own_;  ///< parts that were not injected
   const NodeParts parts_;   ///< all parts, own or injected

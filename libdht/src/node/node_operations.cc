@@ -24,7 +24,7 @@ constexpr Duration kEvictionInterval = std::chrono::milliseconds(10);
 /// The state of the node counts before `own`, the fault of the request.
 std::error_code Node::Impl::check_node(std::error_code own) const {
   if (has_failed_) return Errc::stopped;
-  if (!has_cluster_) return Errc::no_cluster;
+  if (!takes_clients()) return Errc::no_cluster;
   if (operations_.size() >= options_.max_requests_in_flight) return Errc::overloaded;
   return own;
 }

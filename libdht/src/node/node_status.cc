@@ -3,14 +3,36 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
+#include "map/node_roles.h"
 #include "node/node_impl.h"
 
 namespace dht {
 
+namespace {
+
+bool lacks_members(const ClusterMap& map) {
+  return map.copies.minimum > 1 && cluster::count_members(map) < map.copies.minimum;
+}
+
+std::string describe_lack_of_members(const ClusterMap& map) {
+  return fmt::format(
+      "The cluster serves no key, because its minimum of {0} copies needs {0} running members, and it has {1}. No "
+      "entry is lost. Start or add members, or lower the minimum with 'dht set-copies'.",
+      map.copies.minimum, cluster::count_members(map));
+}
+
+constexpr const char* kHasLeft =
+    "This node has left its cluster, and refuses clients (--refuse-after-leave). Send requests to a member, or let "
+    "this node join again.";
+
+}  // namespace
+
 bool Node::Impl::is_ready(const ClusterMap& map) const {
   const NodeRecord* self = map.find(id_);
-  return has_cluster_ && !is_excluded_ && self != nullptr && self->state == NodeState::active &&
-         membership_->may_serve(parts_.scheduler->now());
+  return takes_clients() && !is_excluded_ && !lacks_members(map) && self != nullptr &&
+         self->state == NodeState::active && membership_->may_serve(parts_.scheduler->now());
 }
 
 NodeStatus Node::Impl::status() const {
@@ -56,7 +78,7 @@ NodeStatus Node::Impl::status() const {
   const auto can_hold = static_cast<std::size_t>(
       std::count_if(status.members.begin(), status.members.end(),
                     [](const MemberStatus& member) { return member.state == NodeState::active && member.lease; }));
-  const std::size_t wanted = std::min<std::size_t>(map.settings.replicas, std::max<std::size_t>(can_hold, 1));
+  const std::size_t wanted = std::min<std::size_t>(map.replicas(), std::max<std::size_t>(can_hold, 1));
   status.health.reserve(map.partitions.size());
   for (const PartitionRecord& partition : map.partitions) {
     MemberStatus& primary = member_of(partition.primary);
@@ -69,9 +91,15 @@ NodeStatus Node::Impl::status() const {
     }
     const auto is_durable = [&](NodeId id) { return map.is_durable(id); };
     if (!is_durable(partition.primary) && std::ranges::none_of(partition.backups, is_durable)) ++status.no_durable_copy;
-    const bool served = lives(primary);
+    const bool served = lives(primary) && backups + 1 >= map.copies.minimum;
     if (!served) ++status.unserved;
-    if (served && backups == 0) ++primary.only_copy;
+    if (!served && lives(primary)) ++status.below_minimum;
+    if (lives(primary) && backups == 0) ++primary.only_copy;
+    if (served && backups + 1 == map.copies.minimum) {
+      ++primary.needed_for_minimum;
+      for (const NodeId id : partition.backups)
+        member_of(id).needed_for_minimum += lives(member_of(id)) ? 1U : 0U;
+    }
     const bool is_short = backups + 1 < wanted;
     if (served && is_short) ++status.under_replicated;
     if (served && !is_short && partition.learners.empty()) ++status.healthy;
@@ -87,6 +115,8 @@ NodeStatus Node::Impl::status() const {
   status.other_cluster = view.other_cluster;
   status.symptoms = view.symptoms;
   status.outage = view.outage;
+  if (status.outage.empty() && is_informed && lacks_members(map)) status.outage = describe_lack_of_members(map);
+  if (!takes_clients()) status.outage = kHasLeft;
   status.possible_loss = view.possible_loss;
   return status;
 }

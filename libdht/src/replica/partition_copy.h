@@ -83,8 +83,9 @@ struct PartitionCopy {
   const ReplicaOptions options;
   CopyOwner& owner;
   Role role = Role::learner;
-  Epoch epoch = 0;        ///< of the partition, in the map that gave the role
-  wire::StreamId stream;  ///< the stream that this replica follows; at a primary, its own term
+  Epoch epoch = 0;               ///< of the partition, in the map that gave the role
+  wire::StreamId stream;         ///< the stream that this replica follows; at a primary, its own term
+  std::uint32_t min_copies = 1;  ///< see `CopySettings::minimum`
 
   // The state that is stored with the entries. History, clock and merges are also sent with every copy.
   bool is_complete = false;  ///< the copy has every change up to its position

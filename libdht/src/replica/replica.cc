@@ -72,7 +72,7 @@ void Replica::keep_without_role(ReplicaActions& effects) {
 
 void Replica::on_piece(wire::StreamPiece piece, ReplicaActions& effects) {
   if (copy_.role != Role::primary) return follower_->on_piece(std::move(piece), effects);
-  if (!primary_->is_drained() || piece.stream.term <= copy_.stream.term) {
+  if (!primary_->may_follow() || piece.stream.term <= copy_.stream.term) {
     effects.ack = wire::StreamAck{.stream = piece.stream, .index = 0, .refused = true};
     return;
   }

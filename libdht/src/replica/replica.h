@@ -34,6 +34,7 @@ class Replica final : public CopyOwner {
   PrimaryRole* primary() noexcept { return copy_.role == Role::primary ? &*primary_ : nullptr; }
   bool is_serving() const noexcept { return primary_ && primary_->is_serving(); }
 
+  bool takes_joins() const noexcept { return primary_ && primary_->takes_joins(); }
   PartitionId partition() const noexcept { return copy_.partition; }
   Role role() const noexcept { return copy_.role; }
   Epoch epoch() const noexcept { return copy_.epoch; }
@@ -74,6 +75,8 @@ class Replica final : public CopyOwner {
   /// frame of a stream will use. This is only a hint: see PartitionStorage::expect.
   void expect(PartitionStorage::ExpectedKey& expected, unsigned step) const noexcept;
   static constexpr unsigned kExpectSteps = 2 + PartitionStorage::kExpectSteps;
+  /// Counts from the next `serve` or `PrimaryRole::configure`.
+  void set_min_copies(std::uint32_t minimum) noexcept { copy_.min_copies = minimum; }
   void note_written_keys(bool note) noexcept { copy_.notes_written_keys = note; }
   /// The newest version that the clock has seen or given. No entry of this replica has a newer version.
   Version last_version() const noexcept { return copy_.clock.last(); }

@@ -102,6 +102,7 @@ struct ReplicaActions {
   std::optional<wire::StreamAck> ack{};    ///< send it over the connection on which the piece came
   bool report_changed = false;             ///< `Replica::report()` has changed: tell the leader at once
   bool learner_is_level = false;           ///< a learner has become level: tell the leader soon
+  bool has_dropped_backup_ahead = false;   ///< the map has removed a backup that has changes which this primary lacks
   ClockSkewConflicts doubts{};
   std::size_t expired = 0;  ///< numbers of entries
   std::size_t evicted = 0;

@@ -14,7 +14,7 @@ namespace ballot_tag {
 enum : std::uint32_t { counter = 1, node, boot };
 }
 namespace voter_tag {
-enum : std::uint32_t { cluster = 1, voter, ballot, election, known, leader_term };
+enum : std::uint32_t { cluster = 1, voter, ballot, election, known, leader_term, allows_early_election };
 }
 namespace reply_tag {
 enum : std::uint32_t {
@@ -86,6 +86,7 @@ TaggedWriter write(const VoterRequest& request) {
   w.put_bool(voter_tag::election, request.election);
   w.put_u64(voter_tag::known, request.known);
   w.put_u64(voter_tag::leader_term, request.leader_term);
+  if (request.allows_early_election) w.put_bool(voter_tag::allows_early_election, true);
   return w;
 }
 
@@ -109,6 +110,9 @@ bool read(TaggedReader r, VoterRequest& request) {
         break;
       case voter_tag::leader_term:
         request.leader_term = r.u64();
+        break;
+      case voter_tag::allows_early_election:
+        request.allows_early_election = r.boolean();
         break;
     }
   }

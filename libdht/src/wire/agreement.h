@@ -21,10 +21,11 @@ namespace dht::wire {
 struct VoterRequest {
   ClusterId cluster{};
   NodeId voter{};
-  Ballot ballot{};                ///< the proposer's ballot, for prepare and accept
-  bool election = false;          ///< for prepare and accept: true if the proposer wants to become the leader
-  Revision known = 0;             ///< for prepare: revision of the newest map that the proposer knows to be chosen
-  std::uint64_t leader_term = 0;  ///< for confirm: the term of the leader that asks
+  Ballot ballot{};                     ///< the proposer's ballot, for prepare and accept
+  bool election = false;               ///< for prepare and accept: true if the proposer wants to become the leader
+  Revision known = 0;                  ///< for prepare: revision of the newest map that the proposer knows to be chosen
+  std::uint64_t leader_term = 0;       ///< for confirm: the term of the leader that asks
+  bool allows_early_election = false;  ///< for confirm: see lease::Election
 
   bool operator==(const VoterRequest&) const = default;
 };

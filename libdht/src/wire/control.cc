@@ -43,6 +43,8 @@ enum : std::uint32_t {
   protocol,
   keeps_protocol,
   wanted_protocol,
+  min_copies,
+  skips_syncs,
 };
 }
 namespace answer_tag {
@@ -188,6 +190,12 @@ bool read(TaggedReader r, Call& call) {
         break;
       case call_tag::wanted_protocol:
         call.wanted_protocol = r.u16();
+        break;
+      case call_tag::min_copies:
+        call.requested.min_copies = r.u32();
+        break;
+      case call_tag::skips_syncs:
+        call.skips_syncs = r.boolean();
         break;
     }
   }
@@ -337,6 +345,8 @@ std::string encode(const Call& call) {
   if (call.protocol != kBaseProtocol) w.put_u64(call_tag::protocol, call.protocol);
   if (call.keeps_protocol) w.put_bool(call_tag::keeps_protocol, true);
   if (call.wanted_protocol != 0) w.put_u64(call_tag::wanted_protocol, call.wanted_protocol);
+  if (call.requested.min_copies) w.put_u64(call_tag::min_copies, *call.requested.min_copies);
+  if (call.skips_syncs) w.put_bool(call_tag::skips_syncs, true);
   return std::move(w).take();
 }
 

@@ -67,7 +67,8 @@ enum class CallKind : std::uint8_t {
   step_aside,
   goodbye,  ///< the caller has given its lease back and stops. The answer comes when the map marks the caller as down
   /// Answer: statistics. With `wanted_protocol` it asks to raise the map's least protocol version instead. Answer: map.
-  /// That request has no kind of its own, because a leader of release 0.2.0 would close the connection.
+  /// With `requested.min_copies` it asks to set that and `requested.replicas`. Answer: map. These requests have no kind
+  /// of their own, because an older leader would close the connection.
   statistics,
 };
 inline constexpr CallKind kLastCallKind = CallKind::statistics;
@@ -100,6 +101,7 @@ struct Call {
   std::uint16_t protocol = kBaseProtocol;  ///< the newest version that the caller speaks
   bool keeps_protocol = false;             ///< see `NodeOptions::keep_protocol`
   std::uint16_t wanted_protocol = 0;
+  bool skips_syncs = false;  ///< see `Storage::syncs_answers`
 };
 
 struct Answer {

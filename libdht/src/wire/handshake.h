@@ -21,8 +21,8 @@
 
 namespace dht::wire {
 
-/// The newest version of the wire format. A node also speaks the version before it, if that was released.
-inline constexpr std::uint16_t kProtocolVersion = 3;
+/// The newest version of the wire format. A node also speaks each released version before it.
+inline constexpr std::uint16_t kProtocolVersion = 4;
 inline constexpr std::uint16_t kMinProtocolVersion = 2;
 
 inline constexpr std::uint16_t kHelloType = kFirstTransportType + 1;

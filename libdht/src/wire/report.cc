@@ -39,7 +39,17 @@ namespace old_copy_tag {
 enum : std::uint32_t { partition = 1, epoch, seq };
 }
 namespace partition_tag {
-enum : std::uint32_t { partition = 1, epoch, stopped, level, lost, lost_backup, sealed_epoch, sealed_seq };
+enum : std::uint32_t {
+  partition = 1,
+  epoch,
+  stopped,
+  level,
+  lost,
+  lost_backup,
+  sealed_epoch,
+  sealed_seq,
+  backup_ahead
+};
 }
 namespace learner_tag {
 enum : std::uint32_t { node = 1, since, has_old_copy };
@@ -48,7 +58,7 @@ namespace member_tag {
 enum : std::uint32_t { node = 1, statistics, usage };
 }
 namespace usage_tag {
-enum : std::uint32_t { operations_per_s = 1, memory_bytes, uptime_ms, memory_limit_bytes, release };
+enum : std::uint32_t { operations_per_s = 1, memory_bytes, uptime_ms, memory_limit_bytes, release, free_disk_bytes };
 }
 namespace cluster_statistics_tag {
 enum : std::uint32_t { member = 1, operation };
@@ -155,6 +165,7 @@ TaggedWriter write(const PartitionReport& report) {
     w.put_u64(partition_tag::sealed_epoch, report.sealed_at->term);
     w.put_u64(partition_tag::sealed_seq, report.sealed_at->seq);
   }
+  if (report.backup_ahead) w.put_id(partition_tag::backup_ahead, report.backup_ahead);
   return w;
 }
 
@@ -184,6 +195,9 @@ bool read(TaggedReader r, PartitionReport& report) {
         break;
       case partition_tag::sealed_seq:
         sealed_at(report).seq = r.u64();
+        break;
+      case partition_tag::backup_ahead:
+        report.backup_ahead = r.id<NodeId>();
         break;
     }
   }
@@ -238,6 +252,7 @@ TaggedWriter write(const NodeUsage& usage) {
   w.put_u64(usage_tag::uptime_ms, usage.uptime_ms);
   if (usage.memory_limit_bytes != 0) w.put_u64(usage_tag::memory_limit_bytes, usage.memory_limit_bytes);
   if (usage.release != 0) w.put_u64(usage_tag::release, usage.release);
+  if (usage.free_disk_bytes != 0) w.put_u64(usage_tag::free_disk_bytes, usage.free_disk_bytes);
   return w;
 }
 
@@ -248,6 +263,7 @@ bool read(TaggedReader r, NodeUsage& usage) {
     if (r.tag() == usage_tag::uptime_ms) usage.uptime_ms = r.u64();
     if (r.tag() == usage_tag::memory_limit_bytes) usage.memory_limit_bytes = r.u64();
     if (r.tag() == usage_tag::release) usage.release = r.u64();
+    if (r.tag() == usage_tag::free_disk_bytes) usage.free_disk_bytes = r.u64();
   }
   return r.ok();
 }

@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <dht/cluster_map.h>
 #include <dht/error.h>
 
 #include "trial.h"
@@ -62,12 +63,12 @@ class Locker {
 TEST_CASE("a directory of another format is refused") {
   Trial trial;
   fill(trial);
-  for (const std::string_view other : {"3", "6"}) {
+  for (const std::string_view other : {"3", "7"}) {
     write_file(trial.path() / "format", fmt::format("dht-rocksdb {}\n", other));
     const Refusal refusal = trial.require_refused();
     CHECK(refusal.code == Errc::incompatible);
-    CHECK(refusal.says(
-        fmt::format("has format {}, and this version reads formats 4 and 5. Nothing was changed.", other)));
+    CHECK(
+        refusal.says(fmt::format("has format {}, and this version reads formats 4 to 6. Nothing was changed.", other)));
   }
 }
 
@@ -78,6 +79,11 @@ TEST_CASE("a directory keeps format 4 until it is raised, and opens whole afterw
   REQUIRE_FALSE(trial.open().raise_format());
   trial.close();
   CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 5\n");
+  REQUIRE_FALSE(trial.open().raise_format_for(kCopiesProtocol));
+  trial.close();
+  REQUIRE_FALSE(trial.open().raise_format());
+  trial.close();
+  CHECK(files_in(trial.path()).at("format") == "dht-rocksdb 6\n");
   trial.open();
   CHECK(scan(*trial.partition()).chunk.entries.size() == 1);
 }

@@ -82,8 +82,14 @@ TEST_CASE("MapFollower: a backup takes over with its entries, and runs the opera
   CHECK(two.entries_in(0) == 1);
 }
 
-TEST_CASE("RetainedCopies: a copy without a role stays only on the disk of a member that is about to stop") {
-  const ClusterMap map = durable(copied_map(2));
+TEST_CASE("RetainedCopies: a copy without a role stays on disk if the member is about to stop, or is not replaced") {
+  bool stops = false;
+  bool is_replaced = true;
+  SUBCASE("it stops") { stops = true; }
+  SUBCASE("it goes on") {}
+  SUBCASE("the partition lacks a copy") { is_replaced = false; }
+  ClusterMap map = durable(copied_map(2));
+  map.settings.replicas = is_replaced ? 1 : 2;
   SessionBench one(1, map);
   SessionBench two(2, map, {.is_durable = true});
   one.put(one.key_in(0));
@@ -91,14 +97,12 @@ TEST_CASE("RetainedCopies: a copy without a role stays only on the disk of a mem
     one.deliver_to(two);
     two.scheduler.run_until_idle();
   }
-  bool stops = false;
-  SUBCASE("it stops") { stops = true; }
-  SUBCASE("it goes on") {}
+  const bool is_kept = stops || !is_replaced;
   if (stops) two.session.retained().expect_stop(true);
   two.adopt([](MapChange& change) { change.remove_backup(0, NodeId{2}); });
   two.scheduler.run_until_idle();
-  CHECK(two.entries_in(0).has_value() == stops);
-  CHECK(two.session.report().old_copies.size() == (stops ? 1 : 0));
+  CHECK(two.entries_in(0).has_value() == is_kept);
+  CHECK(two.session.report().old_copies.size() == (is_kept ? 1 : 0));
 }
 
 }  // namespace dht::testing

@@ -13,6 +13,7 @@
 #include "leader/first_map.h"
 #include "leader/refusal.h"
 #include "lease/rules.h"
+#include "map/copy_rules.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
@@ -23,6 +24,14 @@ using wire::CallKind;
 
 /// The first leader marks no member as down before this time: a founder may hear late that its cluster exists.
 constexpr Duration kFirstContact = std::chrono::seconds(3);
+
+ClusterMapPtr make_first_map(LocalMember& member, NodeId leader, std::vector<NodeRecord> founders) {
+  const ClusterMapPtr own = member.map();
+  ClusterMap map =
+      first_map(base::random_id<ClusterId>(member.scheduler()), own->settings, leader, std::move(founders));
+  set_first_minimum(map, own->copies.minimum);
+  return std::make_shared<const ClusterMap>(std::move(map));
+}
 
 }  // namespace
 
@@ -73,9 +82,7 @@ void Bootstrap::begin_round(FoundPeers::Seekers seekers, std::set<NodeId> voters
     std::set<std::string> names;
     std::erase_if(founders, [&](const NodeRecord& founder) { return !names.insert(founder.name).second; });
     const bool leads = std::ranges::find(founders, member_.id(), &NodeRecord::id) != founders.end();
-    return std::make_shared<const ClusterMap>(first_map(base::random_id<ClusterId>(member_.scheduler()),
-                                                        member_.map()->settings,
-                                                        leads ? member_.id() : founders.front().id, founders));
+    return make_first_map(member_, leads ? member_.id() : founders.front().id, founders);
   };
   round_.emplace(
       wire::Ballot{.counter = counter_, .node = member_.id(), .boot = member_.boot()}, std::move(voters),
@@ -93,6 +100,7 @@ void Bootstrap::ask_voters() {
                     .lease_ms = settings.lease_ms,
                     .when_full = settings.when_full,
                     .partitioner = settings.partitioner};
+  if (const std::uint32_t minimum = member_.map()->copies.minimum; minimum > 1) call.requested.min_copies = minimum;
   if (call.kind == CallKind::accept) call.map = round_->map();
   for (const NodeId voter : round_->voters()) {
     call.voter = wire::VoterRequest{.voter = voter, .ballot = round_->ballot()};
@@ -145,7 +153,15 @@ std::optional<wire::Answer> Bootstrap::judge(const wire::Call& call) const {
                                  .lease_ms = call.requested.lease_ms.value_or(0),
                                  .partitioner = call.requested.partitioner,
                                  .when_full = call.requested.when_full.value_or(WhenFull::refuse)};
-  if (const auto conflict = wire::find_conflict(member_.options().requested, proposed)) {
+  const std::uint32_t minimum = call.map ? call.map->copies.minimum : call.requested.min_copies.value_or(1);
+  if (minimum > 1 && (member_.options().keeps_protocol || member_.skips_syncs())) {
+    return refusal(
+        Errc::incompatible,
+        fmt::format("{} has {}, but {} wants to found a cluster with --min-copies {}. Remove one of these options",
+                    member_.options().name, member_.skips_syncs() ? "--sync none" : "--keep-protocol", call.node.name,
+                    minimum));
+  }
+  if (const auto conflict = wire::find_conflict(member_.options().requested, proposed, {.wanted_minimum = minimum})) {
     return refusal(Errc::incompatible,
                    fmt::format("{} has {}, but {} wants to found a cluster with {}. Start all nodes with the same "
                                "settings",
@@ -257,10 +273,7 @@ void Bootstrap::found_alone(StatusHandler done) {
   if (is_entering_) {
     return done({Errc::conflict, "this node has found a cluster and is entering it; nothing was changed"});
   }
-  const auto cluster = base::random_id<ClusterId>(member_.scheduler());
-  const auto map =
-      std::make_shared<const ClusterMap>(first_map(cluster, member_.map()->settings, member_.id(), {record()}));
-  enter(map, [done = std::move(done)]() mutable { done({}); });
+  enter(make_first_map(member_, member_.id(), {record()}), [done = std::move(done)]() mutable { done({}); });
 }
 
 }  // namespace dht::cluster

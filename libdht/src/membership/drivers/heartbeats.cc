@@ -69,7 +69,8 @@ void Heartbeats::give_lease_back() {
 }
 
 void Heartbeats::keep_pace() {
-  if (is_running_ && member_.scheduler().now() - last_beat_ >= lease::ask_interval(member_.lease()) / 2) beat();
+  // A leader may also ask halfway between two heartbeats. Each heartbeat costs a sync, so that question causes none.
+  if (is_running_ && member_.scheduler().now() - last_beat_ >= lease::ask_interval(member_.lease()) * 3 / 4) beat();
 }
 
 void Heartbeats::beat() {

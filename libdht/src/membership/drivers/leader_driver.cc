@@ -13,6 +13,7 @@
 #include "leader/refusal.h"
 #include "lease/rules.h"
 #include "map/map_change.h"
+#include "map/voters.h"
 
 namespace dht::cluster {
 namespace {
@@ -43,7 +44,7 @@ LeaderDriver::~LeaderDriver() = default;
 
 bool LeaderDriver::holds_lease() const { return lease_ && member_.scheduler().now() < lease_->until(); }
 
-void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait) {
+void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait, bool is_elected) {
   DHT_ASSERT(map->leader == member_.id());
   ++times_led_;
   const Instant now = member_.scheduler().now();
@@ -56,6 +57,8 @@ void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait) {
   is_looking_ = false;
   claimants_.clear();
   lease_.emplace(options.lease);
+  elections_ = lease::ElectionPolicy(options.lease);
+  if (is_elected) elections_.note_election(now);
   leader_.emplace(member_.id(), map, options, now, wait);
   leader_->set_closed(closed_);
   member_.note_leader_heard(map->cluster);
@@ -87,6 +90,7 @@ void LeaderDriver::stop_leading() {
   carry_out(std::move(effects));
   leader_.reset();
   lease_.reset();
+  confirm_timer_.reset();
 }
 
 void LeaderDriver::learn(ClusterMapPtr map) {
@@ -108,9 +112,13 @@ void LeaderDriver::close_for_good() {
 
 void LeaderDriver::on_call(wire::Call call, Answerer answer) {
   if (!leader_) return answer(not_leading());
-  if (call.wanted_protocol != 0) {
+  const bool sets_copies = call.kind == wire::CallKind::statistics && call.requested.min_copies;
+  if (call.wanted_protocol != 0 || sets_copies) {
     LeaderActions effects;
-    wire::Answer given = leader_->on_wanted_protocol(call.wanted_protocol, member_.scheduler().now(), effects);
+    const Instant now = member_.scheduler().now();
+    wire::Answer given = sets_copies ? leader_->on_wanted_copies(call.requested.replicas.value_or(0),
+                                                                 *call.requested.min_copies, now, effects)
+                                     : leader_->on_wanted_protocol(call.wanted_protocol, now, effects);
     carry_out(std::move(effects));
     return answer(std::move(given));
   }
@@ -425,15 +433,33 @@ void LeaderDriver::hand_over_again(const ClusterMapPtr& newest, StatusHandler do
 }
 
 void LeaderDriver::renew() {
-  if (!leader_) return;
+  confirm_timer_.reset();
+  if (!leader_ || ask_voters() != lease::Election::early || !leader_) return;
+  confirm_timer_ = member_.scheduler().call_later(lease::confirm_interval(member_.lease()), [this] {
+    if (!member_.is_stalled()) ask_voters();
+  });
+}
+
+lease::Election LeaderDriver::ask_voters() {
   const ClusterMapPtr map = leader_->map();
-  const std::uint64_t ask = lease_->ask(member_.scheduler().now());
+  const Instant now = member_.scheduler().now();
+  const std::uint64_t ask = lease_->ask(now);
+  // Fewer voters elect nobody without this leader.
+  const lease::Election rule = map->voters.size() < kFewestSafeVoters ? lease::Election::after_lease
+                                                                      : elections_.rule(leader_->sync_median(), now);
   for (const NodeId voter : agreement::all_voters(*map)) {
     wire::Call call;
     call.kind = wire::CallKind::confirm;
-    call.voter = {.cluster = map->cluster, .voter = voter, .leader_term = map->leader_term};
-    auto on_answer = [this, ask, voter, times_led = times_led_](std::error_code error, const wire::Answer& answer) {
-      if (leader_ && times_led == times_led_ && !error && answer.reply) on_confirmed(ask, voter, *answer.reply);
+    call.voter = {.cluster = map->cluster,
+                  .voter = voter,
+                  .leader_term = map->leader_term,
+                  .allows_early_election = rule == lease::Election::early};
+    auto on_answer = [this, ask, now, voter, times_led = times_led_](std::error_code error,
+                                                                     const wire::Answer& answer) {
+      if (!leader_ || times_led != times_led_ || error || !answer.reply) return;
+      const Instant answered = member_.scheduler().now();
+      elections_.note_round_trip(answered - now, answered);
+      on_confirmed(ask, voter, *answer.reply);
     };
     if (voter == member_.id()) {
       call.node.id = voter;
@@ -442,14 +468,16 @@ void LeaderDriver::renew() {
       voter_.ask(*map, voter, std::move(call), std::move(on_answer));
     }
   }
+  return rule;
 }
 
 void LeaderDriver::on_confirmed(std::uint64_t ask, NodeId voter, const wire::VoterReply& reply) {
   const Instant before = lease_->until();
   lease_->on_reply(ask, voter, reply, *leader_->map());
-  const bool has_accepted_more =
-      reply.revision > leader_->map()->revision || reply.leader_term > leader_->map()->leader_term;
-  if (!holds_lease() && has_accepted_more) return look_for_newest();
+  const bool has_successor = reply.leader_term > leader_->map()->leader_term;
+  if (!holds_lease() && (has_successor || reply.revision > leader_->map()->revision)) return look_for_newest();
+  // After an early election the members must hear of the new leader while their leases last.
+  if (has_successor && !leader_->has_resigned()) look_for_newest();
   if (lease_->until() == before) return;
   LeaderActions effects;
   leader_->on_lease(lease_->until(), member_.scheduler().now(), effects);

@@ -5,10 +5,12 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <vector>
 
 #include "leader/leader.h"
+#include "lease/election_policy.h"
 #include "lease/leader_lease.h"
 #include "membership/drivers/voter_driver.h"
 #include "membership/local_member.h"
@@ -27,7 +29,7 @@ class LeaderDriver {
   bool is_proposing() const noexcept { return leader_ && leader_->is_proposing(); }
   bool holds_lease() const;
   /// Begins to lead. `map` is chosen and names this node as the leader. Marks no node as down before `wait` has passed.
-  void begin_leading(ClusterMapPtr map, Duration wait);
+  void begin_leading(ClusterMapPtr map, Duration wait, bool is_elected = false);
   /// Stops leading. Tells all waiting callers to try again later.
   void stop_leading();
   /// Takes a newer map that another node has made and that names this node leader.
@@ -73,6 +75,7 @@ class LeaderDriver {
   void push(const ClusterMapPtr& map, const std::vector<NodeId>& nodes);
   void order(const LeaderActions::Order& order);
   void reply(LeaderActions::Reply reply);
+  lease::Election ask_voters();
   void on_confirmed(std::uint64_t ask, NodeId voter, const wire::VoterReply& reply);
   void keep_leading(Status reason, StatusHandler done);
   void propose_successor(ClusterMapPtr map, StatusHandler done);
@@ -86,6 +89,8 @@ class LeaderDriver {
   VoterDriver& voter_;
   std::optional<Leader> leader_;
   std::optional<lease::LeaderLease> lease_;  ///< set while this node leads
+  lease::ElectionPolicy elections_;
+  std::unique_ptr<Scheduler::Timer> confirm_timer_;  ///< for the question between two heartbeats
   Instant leads_since_{};
   std::optional<Instant> looks_again_at_;
   std::uint64_t times_led_ = 0;  ///< grows with each `begin_leading`; answers from before the last one are ignored

@@ -38,6 +38,7 @@ void stand_alone(MembershipParts parts, StatusHandler done) {
   ClusterMap own = found_cluster(cluster, left->settings, member.id(), member.options().name, member.options().address,
                                  member.store().is_durable());
   own.least_protocol = left->least_protocol;  // as the format of its data directory
+  own.copies = left->copies;
   const auto alone = std::make_shared<const ClusterMap>(std::move(own));
   parts.leader.stop_leading();
   member.become(alone);
@@ -48,7 +49,7 @@ void stand_alone(MembershipParts parts, StatusHandler done) {
     parts.heartbeats.forget_report();
     // `on_standing_alone` drops the copies of the former cluster, so the new membership must be on disk first.
     MembershipStore& store = parts.member.store();
-    store.keep({parts.member.id(), alone, agreement::founder_of(alone)});
+    store.keep({.id = parts.member.id(), .map = alone, .voter = agreement::founder_of(alone), .has_left = true});
     store.when_durable([parts, alone, status = std::move(status), done = std::move(done)]() mutable {
       parts.member.data().notify([](MembershipCallbacks& node) { node.on_standing_alone(); });
       parts.leader.begin_leading(alone, lease::length_of(alone->settings));

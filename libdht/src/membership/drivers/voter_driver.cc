@@ -65,6 +65,7 @@ void VoterDriver::learn(const ClusterMapPtr& map) {
 void VoterDriver::begin(const ClusterMap& map) {
   ++stay_;
   standing_in_.reset();
+  early_term_ = 0;
   duty_ = lease::ElectionTimer(lease::length_of(map.settings), member_.scheduler().now(), member_.scheduler().random());
 }
 
@@ -83,11 +84,11 @@ void VoterDriver::ask_patiently(const Peer& voter, wire::Call call, int retries,
                                                                               wire::Answer answer) mutable {
     const bool refuses_for_now = !error && answer.error == Errc::conflict && answer.try_later && !answer.map;
     if (!refuses_for_now || retries == 0) return handler(error, std::move(answer));
-    member_.later(member_.lease() / kRetriesPerLease,
-                  [this, voter, call, retries, handler = std::move(handler)]() mutable {
-                    standing_in_ ? ask_patiently(voter, std::move(call), retries - 1, std::move(handler))
-                                 : handler(Errc::not_applied, {});
-                  });
+    member_.later(member_.lease() / kRetriesPerLease, [this, voter, call, retries,
+                                                       handler = std::move(handler)]() mutable {
+      const bool goes_on = standing_in_ && !duty_.forbids_election(member_.scheduler().now());
+      goes_on ? ask_patiently(voter, std::move(call), retries - 1, std::move(handler)) : handler(Errc::not_applied, {});
+    });
   };
   send(voter, std::move(call), std::move(on_answer));
 }
@@ -142,7 +143,7 @@ bool VoterDriver::refuses_candidate(const wire::VoterRequest& request, Instant n
 wire::Answer VoterDriver::judge(const wire::Call& call, bool leads) {
   const Instant now = member_.scheduler().now();
   if (call.kind == CallKind::prepare && call.voter->election && (leads || refuses_candidate(*call.voter, now))) {
-    return refusal_for_now(Errc::conflict, "this voter had contact with the present leader less than a lease ago");
+    return refusal_for_now(Errc::conflict, "this voter had contact with the present leader a moment ago");
   }
   const Duration quiet = duty_.quiet_for(now);
   wire::Answer answer = register_.on_call(call);
@@ -157,7 +158,7 @@ wire::Answer VoterDriver::judge(const wire::Call& call, bool leads) {
     }
     // A leader's map shows that the leader lives. A candidate's map does not.
     const std::uint64_t random = member_.scheduler().random();
-    call.voter->election ? duty_.note_vote(now, random) : duty_.note_yes(now, random);
+    call.voter->election ? duty_.note_vote(now, random) : duty_.note_yes(now, random, rule_of(call.map->leader_term));
   }
   return answer;
 }
@@ -179,22 +180,32 @@ wire::Answer VoterDriver::confirm(const wire::Call& call) {
   answer.reply->yes = newest <= request.leader_term;
   if (!answer.reply->yes) return answer;
   const Instant now = member_.scheduler().now();
-  call.node.id == member_.id() ? duty_.note_own_yes(now) : duty_.note_yes(now, member_.scheduler().random());
+  early_term_ = request.allows_early_election ? request.leader_term : 0;
+  call.node.id == member_.id() ? duty_.note_own_yes(now)
+                               : duty_.note_yes(now, member_.scheduler().random(), rule_of(request.leader_term));
   return answer;
 }
 
-void VoterDriver::on_tick(Duration delay) {
+void VoterDriver::note_pause() {
+  const Instant now = member_.scheduler().now();
+  // A process that is always late must still stand for election.
+  if (now > listens_until_ + member_.lease()) listens_until_ = now + lease::confirm_interval(member_.lease());
+}
+
+std::optional<Duration> VoterDriver::on_tick(Duration delay) {
   const ClusterMapPtr map = member_.map();
   const Instant now = member_.scheduler().now();
   const bool leads = map->leader == member_.id() && !member_.names_former_process(*map);
-  if (standing_in_ || leads || !may_lead(*map, member_.id())) return;
+  if (standing_in_ || leads || !may_lead(*map, member_.id())) return std::nullopt;
   // A leaving voter stands only to learn a newer map. It goes last, because each attempt makes the others wait again.
   if (map->find(member_.id())->state == NodeState::leaving) delay = 2 * member_.lease() + others_allowance_;
   // A winner leads only after a sync. So a voter with a slow disk lets the others go first, and if all disks are slow,
   // it does not begin an election while the last winner still waits for its disk.
-  if (!duty_.is_takeover_due(now - own_allowance_ - delay)) return;
+  const Instant due = std::max(duty_.takeover_at() + own_allowance_ + delay, listens_until_);
+  if (now < due) return due - now;
   duty_.note_attempt(now, member_.scheduler().random());
   stand_for_election();
+  return std::nullopt;
 }
 
 void VoterDriver::stand_for_election() {

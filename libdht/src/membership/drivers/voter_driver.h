@@ -39,7 +39,10 @@ class VoterDriver {
   /// Asks a voter of `map`, which may be this node itself. `handler` is called later, at most once.
   void ask(const ClusterMap& map, NodeId voter, wire::Call call, AnswerHandler handler);
   /// Stands for election if this node has heard of no leader for long enough. Other voters get a head start of `delay`.
-  void on_tick(Duration delay);
+  /// Returns the time until the next call is due, if no leader is heard; nullopt if this node cannot be elected now.
+  std::optional<Duration> on_tick(Duration delay);
+  /// Call this if the process was paused, and so may not have read the leader's last question yet.
+  void note_pause();
   /// Stretches the waits for slow disks: `own` for this node's disk, `others` for those of the other voters.
   void set_disk_allowances(Duration own, Duration others);
 
@@ -51,6 +54,9 @@ class VoterDriver {
   bool refuses_candidate(const wire::VoterRequest& request, Instant now) const;
   wire::Answer judge(const wire::Call& call, bool leads);
   wire::Answer confirm(const wire::Call& call);
+  lease::Election rule_of(std::uint64_t leader_term) const noexcept {
+    return leader_term == early_term_ ? lease::Election::early : lease::Election::after_lease;
+  }
   void begin(const ClusterMap& map);
   void stand_for_election();
 
@@ -58,7 +64,9 @@ class VoterDriver {
   OnElected on_elected_;
   agreement::QuorumRegister register_;
   lease::ElectionTimer duty_;
-  unsigned calls_to_old_leader_ = 0;  ///< in the present election
+  unsigned calls_to_old_leader_ = 0;        ///< in the present election
+  std::uint64_t early_term_ = 0;            ///< the leader term whose last question has allowed an early election
+  Instant listens_until_{Duration::min()};  ///< see `note_pause`
   Duration own_allowance_{0};
   Duration others_allowance_{0};
   std::optional<std::uint64_t> standing_in_;  ///< during an election: the leader term that should end

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "map/copy_rules.h"
 #include "node/runtime/default_parts.h"
 #include "node/session/operation.h"
 #include "wire/requested_settings.h"
@@ -65,18 +66,27 @@ void check_options(const NodeOptions& options, const std::string& name) {
     throw std::invalid_argument(fmt::format("a lease of {} ms is not possible; it must be from {} to {} ms",
                                             lease.count(), kShortestLeaseMs, kLongestLeaseMs));
   }
-  const std::uint32_t replicas = options.replicas.value_or(kDefaultReplicas);
-  if (replicas == 0 || replicas > kMostReplicas) {
+  const std::uint32_t minimum = options.min_copies.value_or(1);
+  if (const auto reason = cluster::why_impossible(options.replicas.value_or(kDefaultReplicas), minimum))
+    throw std::invalid_argument(*reason);
+  if (minimum > 1 && options.keep_protocol) {
     throw std::invalid_argument(
-        fmt::format("{} copies are not possible; the number must be from 1 to {}", replicas, kMostReplicas));
+        "a minimum of more than one copy needs protocol version 4, which --keep-protocol prevents. Remove one of these "
+        "options");
   }
+}
+
+void check_syncs(std::uint32_t minimum, const Storage& storage, std::string_view cure) {
+  if (minimum > 1 && storage.is_durable() && !storage.syncs_answers())
+    throw std::invalid_argument(fmt::format("{}. {}", wire::kMinimumNeedsSyncs, cure));
 }
 
 wire::RequestedSettings requested_settings(const NodeOptions& options, const Partitioner& partitioner) {
   wire::RequestedSettings requested{.partitions = options.partitions,
                                     .replicas = options.replicas,
                                     .when_full = options.when_full,
-                                    .partitioner = std::string(partitioner.name())};
+                                    .partitioner = std::string(partitioner.name()),
+                                    .min_copies = options.min_copies};
   if (options.lease && !options.adopts_cluster_lease)
     requested.lease_ms = static_cast<std::uint32_t>(options.lease->count());
   return requested;
@@ -122,6 +132,7 @@ NodeOptions completed(NodeOptions options, const Address& address, const Partiti
         "a node that keeps its entries on disk cannot ask for eviction: a delete frees no disk space at once. Start it "
         "without this option, or without the directory");
   }
+  check_syncs(options.min_copies.value_or(1), storage, "Remove one of these options");
   check_name_of("partitioner", partitioner.name());
   return options;
 }
@@ -130,13 +141,16 @@ std::optional<cluster::StoredMembership> recall(Storage& storage, const NodeOpti
                                                 const Partitioner& partitioner) {
   auto past = cluster::recall(storage);
   if (!past) return past;
-  const auto conflict = wire::find_conflict(requested_settings(options, partitioner), past->map->settings);
+  const auto conflict =
+      wire::find_conflict(requested_settings(options, partitioner), past->map->settings, past->map->copies);
   if (conflict) {
     throw std::invalid_argument(
-        fmt::format("this node has {}, but its stored data belongs to a cluster that was founded with {}, which is "
-                    "fixed; nothing was changed. {}, or with an empty directory",
-                    conflict->own, conflict->founded, conflict->cure));
+        fmt::format("this node has {}, but its stored data belongs to a cluster that {}; nothing was changed. {}, or "
+                    "with an empty directory",
+                    conflict->own, conflict->of_cluster(), conflict->cure));
   }
+  check_syncs(past->map->copies.wanted_minimum, storage,
+              "This node's cluster has such a minimum. Start the node without that option");
   return past;
 }
 

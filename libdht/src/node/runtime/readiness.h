@@ -20,6 +20,14 @@ inline std::string why_not_ready(const NodeStatus& status) {
   return "The node is leaving its cluster, or is excluded: see status().";
 }
 
+/// Empty if no partition is below the minimum of copies.
+inline std::string describe_shortage(const NodeStatus& status) {
+  if (status.below_minimum == 0) return {};
+  return std::to_string(status.below_minimum) + " partitions have fewer copies than the minimum of " +
+         std::to_string(status.map->copies.minimum) +
+         ", and are not served until another member has a copy. Start or add members";
+}
+
 [[noreturn]] inline void throw_not_ready(const NodeStatus& status, std::chrono::milliseconds timeout) {
   throw std::system_error(
       std::make_error_code(std::errc::timed_out),

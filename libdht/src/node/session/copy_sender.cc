@@ -28,9 +28,11 @@ bool needs_copies(const ClusterMap& map) {
   for (const NodeRecord& node : map.nodes) {
     if (node.state != NodeState::active) going.insert(node.id);
   }
+  // The copies that a higher number adds are a rebalancing.
+  const std::size_t usual_copies = map.copies.raised_from != 0 ? map.copies.raised_from : map.replicas();
   const auto is_going = [&](NodeId node) { return going.contains(node); };
   return std::ranges::any_of(map.partitions, [&](const PartitionRecord& record) {
-    return record.backups.size() + 1 < map.settings.replicas || is_going(record.primary) ||
+    return record.holders() < usual_copies || is_going(record.primary) ||
            std::ranges::any_of(record.backups, is_going) || is_gaining_second_zone(record, map);
   });
 }

@@ -103,7 +103,7 @@ void Evictor::measure_share(Instant now) {
 }
 
 bool Evictor::has_small_share(const ClusterMap& map) const noexcept {
-  const double even_share = static_cast<double>(memory_.max_bytes()) / map.settings.replicas;
+  const double even_share = static_cast<double>(memory_.max_bytes()) / map.replicas();
   return static_cast<double>(primary_bytes_) < kLeastShare * even_share && !memory_.has_full_members();
 }
 

@@ -48,14 +48,15 @@ void JoinSource::peek(std::string_view key, Function<void(std::error_code, std::
     handler(error, std::move(stored));
   };
   table_.step(table_.partition_of(key), [&](PartitionSlot& slot, ReplicaActions& effects) {
-    DHT_ASSERT(slot.replica && slot.replica->is_serving());
+    DHT_ASSERT(slot.replica && slot.replica->takes_joins());
+    if (!slot.replica->is_serving()) return effects.reads.push_back({std::move(on_read), {.error = Errc::not_applied}});
     effects.answer(on_read, slot.as_primary()->keys().get({.key = key}, time, on_read, effects));
   });
 }
 
 void JoinSource::mark_copy(std::string_view key, Version version, ClusterId cluster) {
   table_.step_primary(table_.partition_of(key), [&](PrimaryRole& primary, ReplicaActions& effects) {
-    if (primary.is_serving()) primary.joins().mark_copy(key, version, cluster, effects);
+    if (primary.takes_joins()) primary.joins().mark_copy(key, version, cluster, effects);
   });
 }
 

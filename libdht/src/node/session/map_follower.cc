@@ -34,7 +34,9 @@ std::vector<bool> concerned_partitions(const ClusterMap& before, const ClusterMa
     if (node.before != nullptr) changed.push_back(node.before->id);
   }
   const auto has_changed = [&](NodeId node) { return std::ranges::binary_search(changed, node); };
-  std::vector<bool> concerned(map.partitions.size(), has_changed(self) || before.find(self) == nullptr);
+  const bool concerns_all =
+      has_changed(self) || before.find(self) == nullptr || before.copies.minimum != map.copies.minimum;
+  std::vector<bool> concerned(map.partitions.size(), concerns_all);
   for (const std::size_t p : map.partitions.differing_indices(before.partitions))
     concerned[p] = true;
   // Skip nodes that were joining. They had no roles, so the loop above has marked each partition that they hold now.
@@ -96,6 +98,7 @@ void MapFollower::adopt(const ClusterMapPtr& map) {
     if (has_news[partition] || !adopt_unchanged(partition, map->revision, nobody_joins))
       adopt_slot(partition, *map, has_news[partition], nobody_joins);
   }
+  log_lost_changes();
   if (parts_.copies.has_waiting_copies()) parts_.host.wake_copies();  // the map may have ended other copies
   parts_.forwarder.release_reads(*map);
   // This node was down and is back. Report immediately which copies it has, because the leader waits for this.
@@ -132,6 +135,7 @@ void MapFollower::adopt_slot(PartitionId partition, const ClusterMap& map, bool 
     table_.before_unlock(slot, effects);
     if (!table_.is_paused()) parked = std::exchange(slot.parked, {});
   });
+  if (effects.has_dropped_backup_ahead) ++dropped_backups_ahead_;
   // Drop the kept copy if this node stays a member, or if the partition begins again without entries.
   if (is_kept_in_vain) parts_.retained.drop_kept(partition);
   if (dropped && dropped->is_idle() && !table_.is_durable() && parts_.copies.load_to_yield_to() > 0) {
@@ -161,14 +165,15 @@ std::unique_ptr<Replica> MapFollower::follow_record(PartitionId partition, Parti
   if (!slot.replica) return nullptr;
   if (learns && record.has_learner(table_.self())) return nullptr;  // the learner waits for its stream
   const NodeRecord* self = map.find(table_.self());
-  const bool keep = slot.has_role(replica::Role::primary) && (self == nullptr || self->state == NodeState::leaving);
+  const bool takes_along = self == nullptr || (self->state == NodeState::leaving && !map.is_short(record));
+  const bool keep = slot.has_role(replica::Role::primary) && takes_along;
   if (keep && !(slot.as_primary()->is_drained() && slot.replica->is_idle())) {
     // There was no hand-over, because the partition's loss was accepted. Drain the replica now, and keep its entries
     // later.
     slot.as_primary()->stop_alone(effects);
   } else if (keep) {
     RetainedCopies::keep(slot);
-  } else if (!parts_.retained.retain(*slot.replica, !is_down(map, record.primary), effects)) {
+  } else if (!parts_.retained.retain(*slot.replica, map, effects)) {
     slot.replica->depose(effects);
     return table_.give_up(partition, slot);
   }
@@ -194,6 +199,7 @@ std::unique_ptr<Replica> MapFollower::lead(PartitionId partition, PartitionSlot&
     log_missing_copy(partition, "primary");
     return nullptr;
   }
+  slot.replica->set_min_copies(map.copies.minimum);
   const bool is_behind = slot.replica->primary_term() < record.primary_term;
   if (is_behind) {
     slot.replica->serve(record, effects, table_.journal_time(map.revision, table_.now()));
@@ -215,6 +221,17 @@ void MapFollower::log_missing_copy(PartitionId partition, std::string_view role)
              fmt::format("partition {}: the map names this node {}, but it has no copy; the partition is not "
                          "served here",
                          partition, role));
+}
+
+/// With syncs, a change that this node has lost was never acknowledged.
+void MapFollower::log_lost_changes() {
+  const std::size_t partitions = std::exchange(dropped_backups_ahead_, 0);
+  if (partitions == 0 || parts_.storage.syncs_answers()) return;
+  parts_.log(LogLevel::error, fmt::format("acknowledged writes of {} partitions are lost: this node had not synced "
+                                          "them before its restart (--sync none), "
+                                          "and the leader has removed the backup that had them. That backup is down, "
+                                          "or the leader runs release 0.3.0 or an older one",
+                                          partitions));
 }
 
 void MapFollower::retry_beginnings() {

@@ -52,9 +52,12 @@ class MapFollower {
   /// Logs that this node has no copy for its role in the map. Logs nothing without a lease: the map may be old.
   void log_missing_copy(PartitionId partition, std::string_view role) const;
 
+  void log_lost_changes();
+
   PartitionTable& table_;
   const Parts parts_;
   std::set<PartitionId> to_begin_empty_;
+  std::size_t dropped_backups_ahead_ = 0;
 };
 
 }  // namespace dht::node

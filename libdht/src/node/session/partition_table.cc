@@ -74,6 +74,10 @@ bool PartitionTable::serves(const PartitionSlot& slot, Instant now) const {
   return !is_held_ && serves_unless_held(slot, now);
 }
 
+bool PartitionTable::takes_joins(const PartitionSlot& slot, Instant now) const {
+  return !is_held_ && slot.replica && slot.replica->takes_joins() && !is_paused_ && parts_.membership.may_serve(now);
+}
+
 bool PartitionTable::serves_unless_held(const PartitionSlot& slot, Instant now) const {
   return slot.replica && slot.replica->is_serving() && !is_paused_ && parts_.membership.may_serve(now);
 }
@@ -89,7 +93,7 @@ std::vector<PartitionId> PartitionTable::serving() const {
 }
 
 bool PartitionTable::serves_all() const {
-  const auto is_serving = [](const PartitionSlot& slot) { return slot.replica && slot.replica->is_serving(); };
+  const auto is_serving = [](const PartitionSlot& slot) { return slot.replica && slot.replica->takes_joins(); };
   for (PartitionId partition = 0; partition < size_; ++partition) {
     if (!with_slot(partition, is_serving)) return false;
   }
@@ -123,6 +127,7 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   options.overdue_after = 5 * std::chrono::milliseconds(map()->settings.lease_ms);  // failover 3, renewal 2
   auto replica = std::make_unique<Replica>(partition, std::move(storage), *this, options);
   replica->note_written_keys(notes_written_keys_);
+  replica->set_min_copies(map()->copies.minimum);
   return replica;
 }
 

@@ -164,10 +164,12 @@ class PartitionTable final : public replica::ReplicaRunner {
   void rerun(Parked parked) { runner_.rerun(std::move(parked)); }
 
   bool serves(const PartitionSlot& slot, Instant now) const;
+  /// Like `serves`, but also true for a short partition.
+  bool takes_joins(const PartitionSlot& slot, Instant now) const;
   bool serves_unless_held(const PartitionSlot& slot, Instant now) const;
   /// The partitions that this node serves at this moment. A hold only delays their operations.
   std::vector<PartitionId> serving() const;
-  /// True if this node can serve all partitions. Does not check the lease.
+  /// True if this node can serve all partitions. Checks neither the lease nor the minimum of copies.
   bool serves_all() const;
   /// Returns the statistics of all partitions whose primary is this node.
   StorageStatistics statistics() const;

@@ -113,7 +113,7 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
       fate = is_limited && !memory ? Fate::overloaded : Fate::taken;
       if (fate == Fate::taken) park(slot, from, frame, header.deadline_ms, std::move(memory));
     };
-    with_primary(parts_, header.partition, take, wait);
+    with_primary(parts_, header.partition, take, wait, Kind::kTraits.origin == request::Traits::Origin::join);
     if (fate == Fate::wrong_node) {
       send_refusal(from.link, frame.type, wrong_node(header.request, revision));
     } else if (header.revision > revision) {

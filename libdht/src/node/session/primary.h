@@ -79,12 +79,13 @@ class Primary {
 /// If this node serves the partition, calls `serve(primary)`, carries out the effects and returns true. Otherwise calls
 /// `otherwise(slot)`. Both run under the slot's lock.
 template <typename Serve, typename Otherwise>
-bool with_primary(const Primary::Parts& parts, PartitionId partition, const Serve& serve, const Otherwise& otherwise) {
+bool with_primary(const Primary::Parts& parts, PartitionId partition, const Serve& serve, const Otherwise& otherwise,
+                  bool is_for_join = false) {
   PartitionTable& table = parts.table;
   ReplicaActions effects;
   const bool is_served = table.with_slot(partition, [&](PartitionSlot& slot) {
     const Instant now = table.now();
-    if (table.is_retired() || !table.serves(slot, now)) {
+    if (table.is_retired() || !(is_for_join ? table.takes_joins(slot, now) : table.serves(slot, now))) {
       otherwise(slot);
       return false;
     }

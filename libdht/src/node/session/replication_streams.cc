@@ -65,8 +65,9 @@ bool ReplicationStreams::on_piece(const LinkInfo& from, std::string_view payload
   if (!piece || piece->stream.partition >= table_.size()) return false;
   const wire::StreamId stream = piece->stream;
   table_.step(stream.partition, [&](PartitionSlot& slot, ReplicaActions& effects) {
-    const bool is_copy = piece->start == wire::PieceKind::copy;
-    if (!slot.replica && !table_.is_retired() && is_copy && may_learn(slot, stream))
+    // The primary of a short partition asks each learner for an old copy first.
+    const bool begins = piece->start == wire::PieceKind::copy || piece->start == wire::PieceKind::resume;
+    if (!slot.replica && !table_.is_retired() && begins && may_learn(slot, stream))
       slot.replica = table_.make_replica(stream.partition);
     if (!slot.replica || table_.is_retired())
       return send_ack(from.link, {.stream = stream, .index = piece->index, .refused = true});

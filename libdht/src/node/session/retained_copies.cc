@@ -5,6 +5,9 @@
 #include <memory>
 #include <utility>
 
+#include "map/copy_rules.h"
+#include "map/node_roles.h"
+
 namespace dht::node {
 namespace {
 
@@ -31,10 +34,14 @@ void RetainedCopies::expect_stop(bool expected) {
   back_since_.reset();
 }
 
-bool RetainedCopies::retain(Replica& replica, bool has_primary, ReplicaActions& effects) {
+bool RetainedCopies::retain(Replica& replica, const ClusterMap& map, ReplicaActions& effects) {
+  const PartitionRecord& record = map.partitions[replica.partition()];
+  const bool has_primary = !cluster::is_down(map, record.primary);
   const bool is_old = may_have_old_copies_ && replica.role() == replica::Role::learner;
   const bool is_wanted = is_old || is_about_to_stop_ || keeps_what_it_loses_ || !has_primary;
-  if (!is_wanted || !replica.usable_at() || !table_.is_durable()) return false;
+  const bool is_kept =
+      cluster::must_keep_copy(map, replica.partition(), table_.self()) || (is_wanted && table_.is_durable());
+  if (!is_kept || !replica.usable_at()) return false;
   replica.keep_without_role(effects);
   may_have_old_copies_ = true;
   return true;
@@ -53,7 +60,7 @@ void RetainedCopies::drop_old_copies(Instant now) {
   if (now - *back_since_ > 2 * std::chrono::milliseconds(map->settings.lease_ms)) keeps_what_it_loses_ = false;
   const auto members = static_cast<std::size_t>(std::count_if(
       map->nodes.begin(), map->nodes.end(), [](const NodeRecord& node) { return node.state == NodeState::active; }));
-  const std::size_t copies = std::min<std::size_t>(map->settings.replicas, members);
+  const std::size_t copies = std::clamp<std::size_t>(members, map->copies.minimum, map->replicas());
   const auto is_living = [&map](NodeId id) { return map->find(id)->state != NodeState::down; };
   const auto is_settled = [&](const PartitionRecord& record) {
     const auto backups = std::count_if(record.backups.begin(), record.backups.end(), is_living);

@@ -1,7 +1,8 @@
 // RetainedCopies: the copies that this node keeps although the map gives it no role for them.
 //
-// An *old copy* stays on the disk of a member that stops or returns, because the leader may use it again. A *kept copy*
-// has the entries of which a leaving member was the primary; the node takes them along (founding_copy.h).
+// An *old copy* stays on the disk of a member that stops or returns, because the leader may use it again. The copy of a
+// short partition stays in memory, too. A *kept copy* has the entries of which a leaving member was the primary; the
+// node takes them along (founding_copy.h).
 //
 // Thread rule: on the strand. Methods that get a slot run under its lock.
 #pragma once
@@ -23,7 +24,7 @@ class RetainedCopies {
   void expect_stop(bool expected);
   /// For a replica that has lost its role. Returns true if it stays as an old copy. If no primary is alive, the copy
   /// may be the last one. An old copy stays until `drop_old_copies`, however long it waits for its turn.
-  bool retain(Replica& replica, bool has_primary, ReplicaActions& effects);
+  bool retain(Replica& replica, const ClusterMap& map, ReplicaActions& effects);
   bool is_old_copy(const PartitionSlot& slot, const ClusterMap& map, PartitionId partition) const;
   /// Drops old copies when all partitions have had all their copies for some seconds. Called regularly.
   void drop_old_copies(Instant now);

@@ -185,6 +185,7 @@ NodeReport ClusterSession::report() {
   }
   report.write_pressure = parts_.storage.write_pressure();
   report.usage.memory_bytes = parts_.storage.memory_bytes() + parts_.storage.cache_bytes();
+  report.usage.free_disk_bytes = parts_.storage.free_disk_bytes();
   report.usage.memory_limit_bytes = parts_.memory.max_bytes();
   report.usage.operations_per_s = copies_.operations_per_s();
   report.copies_of = origins_.all();

@@ -87,6 +87,7 @@ void FollowerRole::resume_following(ReplicaActions& effects) {
   }
   differing_.clear();
   followed_.resume(copy_.stream);
+  if (can_patch_again()) copy_.history.begin_copy(copy_.patched_from->seq, {});
   tell_position(effects);
 }
 
@@ -96,8 +97,9 @@ void FollowerRole::tell_position(ReplicaActions& effects) {
       SyncPurpose::answer,
       [this, stream = copy_.stream](ReplicaActions& later) {
         if (copy_.role == Role::primary || copy_.stream != stream || !followed_.is_following()) return;
-        // A partly updated old copy matches no history, so the replica reports position 0.
-        const ReplicaPosition position = copy_.is_complete ? copy_.history.position() : ReplicaPosition{};
+        // Any other partly updated old copy matches no history, so the replica reports position 0.
+        const ReplicaPosition position =
+            copy_.is_complete || can_patch_again() ? *copy_.usable_at() : ReplicaPosition{};
         later.ack = wire::StreamAck{
             .stream = stream, .index = 1, .position = position, .has_copy = copy_.usable_at().has_value()};
       },
@@ -170,14 +172,20 @@ void FollowerRole::end_piece(const StorageWriteResult& written, ReplicaActions& 
     return;
   }
   const std::uint64_t index = piece->index;
+  const bool begins_as_backup = copy_.is_complete && copy_.history.starts().empty();
+  const bool gives_role = begins_as_backup || piece->start == wire::PieceKind::copied;
   note_applied(std::move(*piece));
-  if (followed_.is_following()) acknowledge_when_durable(index, effects);
+  if (followed_.is_following()) acknowledge_when_durable(index, gives_role, effects);
 }
 
-void FollowerRole::acknowledge_when_durable(std::uint64_t index, ReplicaActions& effects) {
+/// A storage may skip the syncs of answers. But a holder must have a complete copy after a power cut, or it could
+/// become a primary that has nothing to serve. An acknowledgement covers all earlier pieces, so later ones wait, too.
+void FollowerRole::acknowledge_when_durable(std::uint64_t index, bool gives_role, ReplicaActions& effects) {
+  if (gives_role) ++role_syncs_;
   copy_.sync_then(
-      SyncPurpose::answer,
-      [this, stream = copy_.stream, index](ReplicaActions& later) {
+      role_syncs_ > 0 ? SyncPurpose::role : SyncPurpose::answer,
+      [this, stream = copy_.stream, index, gives_role](ReplicaActions& later) {
+        if (gives_role) --role_syncs_;
         if (!followed_.note_durable(stream, index)) return;
         wire::StreamAck ack = followed_.acknowledgement();
         ack.differing = std::exchange(differing_, {});
@@ -196,6 +204,7 @@ void FollowerRole::note_applied(wire::StreamPiece piece) {
     copy_.patched_from.reset();
   }
   if (piece.start == wire::PieceKind::compare) {
+    patched_in_ = copy_.is_complete || can_patch_again() ? piece.stream.term : 0;
     copy_.patched_from = copy_.usable_at();
     copy_.is_complete = false;
     copy_.merges.clear();

@@ -51,7 +51,10 @@ class FollowerRole {
   std::optional<StorageWriteResult> await_piece(std::optional<StorageWriteResult> written);
   void go_on_after(std::optional<StorageWriteResult> written, ReplicaActions& effects);
   void end_piece(const StorageWriteResult& written, ReplicaActions& effects);
-  void acknowledge_when_durable(std::uint64_t index, ReplicaActions& effects);
+  void acknowledge_when_durable(std::uint64_t index, bool gives_role, ReplicaActions& effects);
+  /// True if the copy is partly updated, and only by the present primary. All keys that were updated have then changed
+  /// since the copy's former position, so the update can begin again from there.
+  bool can_patch_again() const noexcept { return copy_.patched_from && patched_in_ == copy_.stream.term; }
   void tell_position(ReplicaActions& effects);
   void note_applied(wire::StreamPiece piece);
   std::optional<StorageWriteResult> begin_ranges(const wire::StreamPiece& piece);
@@ -62,8 +65,11 @@ class FollowerRole {
   StreamReceiver followed_;
   std::vector<wire::ScanRange> differing_;  ///< differing ranges that the next acknowledgement reports
   std::optional<wire::StreamId> resuming_;  ///< the stream that begins when all received pieces are applied
-  Epoch sealed_until_ = 0;                  ///< refuse streams of this primary term and of older ones
-  Epoch sealed_in_ = 0;                     ///< the epoch in which the map called the primary down
+  /// For a partly updated old copy: the primary term whose entries it has got; zero if it has those of several terms.
+  Epoch patched_in_ = 0;
+  unsigned role_syncs_ = 0;  ///< in flight
+  Epoch sealed_until_ = 0;   ///< refuse streams of this primary term and of older ones
+  Epoch sealed_in_ = 0;      ///< the epoch in which the map called the primary down
 };
 
 }  // namespace dht::replica

@@ -19,6 +19,10 @@ void Followers::begin(const PartitionRecord& record, ReplicaActions& effects) {
 }
 
 void Followers::configure(const PartitionRecord& record, ReplicaActions& effects) {
+  if (ahead_.backup && !record.has_backup(ahead_.backup)) {
+    ahead_ = {};
+    effects.has_dropped_backup_ahead = true;
+  }
   std::erase_if(streams_, [&](const StreamSender& stream) {
     if (record.has_backup(stream.follower())) return false;
     return stream.is_backup() ||
@@ -35,6 +39,7 @@ void Followers::configure(const PartitionRecord& record, ReplicaActions& effects
 }
 
 void Followers::add_to(PartitionReport& report) const {
+  report.backup_ahead = ahead_.backup;
   for (const StreamSender& stream : streams_) {
     if (stream.is_backup()) {
       if (stream.is_lost()) report.lost_backups.push_back(stream.follower());
@@ -134,6 +139,7 @@ void Followers::take_up(StreamSender& stream, ReplicaActions& effects) {
 
 /// Sends the backup the changes after its `position`. If this is not possible, asks the leader to remove the backup.
 void Followers::bring_level(StreamSender& stream, const ReplicaPosition& position, ReplicaActions& effects) {
+  if (position > std::max(copy_.history.position(), ahead_.at)) ahead_ = {stream.follower(), position};
   if (!copy_.history.contains(position) || !copy_.history.has_all_after(position.seq) ||
       position.seq < stream.confirmed()) {
     lose(stream, effects);

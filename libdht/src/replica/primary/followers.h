@@ -23,7 +23,10 @@ class Followers {
   void begin(const PartitionRecord& record, ReplicaActions& effects);
   /// Begins a stream to each new learner, and drops the followers that are not in the map.
   void configure(const PartitionRecord& record, ReplicaActions& effects);
-  void clear() noexcept { streams_.clear(); }
+  void clear() noexcept {
+    streams_.clear();
+    ahead_ = {};
+  }
   void add_to(PartitionReport& report) const;
   void fetch_ahead(unsigned step) const noexcept;
 
@@ -33,6 +36,8 @@ class Followers {
   /// The number up to which all counted followers have the changes, but at most `stored`.
   Seq confirmed_up_to(Seq stored) const noexcept;
   bool are_backups_level() const noexcept;
+  /// True if a backup has later changes than this primary, which then never opens with that backup.
+  bool has_backup_ahead() const noexcept { return static_cast<bool>(ahead_.backup); }
   bool are_counted_level() const noexcept;
   /// Sends the last change of the history.
   void send_change(const ReplicationLog::LoggedChange& change, const std::optional<wire::JournalState>& feeds,
@@ -84,6 +89,11 @@ class Followers {
 
   PartitionCopy& copy_;
   std::vector<StreamSender> streams_;  ///< at most one per node
+  /// The backup with the greatest position, if that is greater than this primary's.
+  struct {
+    NodeId backup{};
+    ReplicaPosition at{};
+  } ahead_;
 };
 
 }  // namespace dht::replica

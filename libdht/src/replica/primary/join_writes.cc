@@ -19,7 +19,8 @@ struct JoinWrites::MergeJob {
 
 void JoinWrites::merge(wire::MergeBatch batch, const OperationTime& time, DoneHandler handler,
                        ReplicaActions& effects) {
-  DHT_ASSERT(sequencer_.status().is_serving());
+  DHT_ASSERT(sequencer_.status().takes_joins());
+  sequencer_.release_frozen(effects);
   sequencer_.turns().wait(
       kWholePartition,
       [this, job = MergeJob{MergeResolver(std::move(batch)), time, std::move(handler)}](ReplicaActions& later) mutable {
@@ -94,7 +95,7 @@ struct JoinWrites::MarkJob {
 };
 
 void JoinWrites::mark_copy(std::string_view key, Version version, ClusterId cluster, ReplicaActions& effects) {
-  DHT_ASSERT(sequencer_.status().is_serving());
+  DHT_ASSERT(sequencer_.status().takes_joins());
   MarkJob job{.key = std::string(key), .version = version, .cluster = cluster};
   sequencer_.turns().wait(
       key, [this, job = std::move(job)](ReplicaActions& later) mutable { start_mark(std::move(job), later); }, effects);
@@ -122,7 +123,8 @@ struct JoinWrites::DropJob {
 };
 
 void JoinWrites::drop_copies(ClusterId cluster, DoneHandler handler, ReplicaActions& effects) {
-  DHT_ASSERT(sequencer_.status().is_serving() && cluster);
+  DHT_ASSERT(sequencer_.status().takes_joins() && cluster);
+  sequencer_.release_frozen(effects);
   queue_drop({cluster, std::move(handler)}, effects);
 }
 
@@ -159,7 +161,7 @@ void JoinWrites::erase_copies(DropJob job, const StorageScanResult& scanned, Rep
 }
 
 void JoinWrites::go_on_dropping(DropJob job, ReplicaActions& effects) {
-  if (!sequencer_.may_answer()) return effects.done.push_back({std::move(job.handler), Errc::not_applied});
+  if (sequencer_.status().is_deposed) return effects.done.push_back({std::move(job.handler), Errc::not_applied});
   if (job.cursor == kScanEnd) return sequencer_.answer_when_committed(std::move(job.handler), effects);
   queue_drop(std::move(job), effects);
 }

@@ -78,8 +78,14 @@ void PendingWrites::for_each_answer(Write& write, Visit visit) {
 }
 
 void PendingWrites::fail(ReplicaActions& effects) {
-  for (; !writes_.empty(); writes_.pop_front()) {
-    for_each_answer(writes_.front(), [&](Answer& answer) {
+  fail_answers(effects);
+  writes_.clear();
+  last_of_.clear();
+}
+
+void PendingWrites::fail_answers(ReplicaActions& effects) {
+  for (std::size_t i = 0; i < writes_.size(); ++i) {
+    for_each_answer(writes_[i], [&](Answer& answer) {
       if (auto* read = std::get_if<ReplicaActions::Read>(&answer)) {
         read->outcome = {.error = Errc::not_applied, .entry = {}};
       } else if (auto* written = std::get_if<ReplicaActions::Write>(&answer)) {
@@ -93,8 +99,9 @@ void PendingWrites::fail(ReplicaActions& effects) {
       }
       give_out(std::move(answer), effects);
     });
+    writes_[i].answer.reset();
+    writes_[i].more_answers.clear();
   }
-  last_of_.clear();
 }
 
 void PendingWrites::commit(Seq seq, ReplicaActions& effects) {

@@ -49,6 +49,8 @@ class PendingWrites {
   /// Ends all waiting operations with an error. Call it when this node will not learn whether the writes are committed.
   /// Writes fail with outcome_unknown. Everything else fails with not_applied, since it can be repeated.
   void fail(ReplicaActions& effects);
+  /// Like `fail`, but the writes stay pending, so later reads wait for them.
+  void fail_answers(ReplicaActions& effects);
 
  private:
   using KeyHash = std::uint64_t;

@@ -17,7 +17,7 @@ void PrimaryRole::fetch_ahead(unsigned step) const noexcept {
 }
 
 void PrimaryRole::take_over(const PartitionRecord& record) {
-  status_ = {.is_deposed = status_.is_deposed};
+  status_ = {.is_deposed = status_.is_deposed, .is_short = status_.is_short};
   followers_.clear();  // acknowledgements of an earlier term do not count, even if this node was primary
   to_activate_ = record;
 }
@@ -49,6 +49,13 @@ void PrimaryRole::open_when_level(ReplicaActions& effects) {
   effects.opened = true;
 }
 
+void PrimaryRole::set_short(bool is_short, ReplicaActions& effects) {
+  if (std::exchange(status_.is_short, is_short) == is_short) return;
+  sequencer_.on_shortage();
+  if (is_short) send_readers_back(effects);
+  if (status_.is_serving()) effects.opened = true;
+}
+
 void PrimaryRole::configure(const PartitionRecord& record, ReplicaActions& effects) {
   if (to_activate_) {
     to_activate_ = record;
@@ -64,6 +71,8 @@ void PrimaryRole::configure(const PartitionRecord& record, ReplicaActions& effec
     return;
   }
   if (std::exchange(copy_.epoch, record.epoch) != record.epoch) effects.report_changed = true;
+  // Before the streams go: otherwise the removal of the last backup would commit all pending writes.
+  set_short(record.holders() < copy_.min_copies, effects);
   followers_.configure(record, effects);
   sequencer_.commit_what_is_acknowledged(effects);
   open_when_level(effects);
@@ -106,6 +115,7 @@ void PrimaryRole::resign() noexcept {
 }
 
 void PrimaryRole::check_drained(ReplicaActions& effects) {
+  if (status_.is_stopping) sequencer_.release_frozen(effects);
   if (!status_.is_stopping || status_.is_drained || to_activate_ || !is_idle() || !followers_.are_counted_level())
     return;
   status_.is_drained = true;

@@ -5,6 +5,9 @@
 // another history, a newer map must remove the backup first. A stopped primary serves again only after a new takeover,
 // in a later term.
 //
+// A partition with fewer holders than the minimum is *short*. Its primary serves no client and commits no client's
+// write, but copies the partition to learners.
+//
 // Thread rule: guarded by the replica's lock.
 #pragma once
 
@@ -27,7 +30,11 @@ class PrimaryRole {
 
   /// True if this primary has taken over and is not stopped.
   bool is_serving() const noexcept { return status_.is_serving(); }
+  /// True also if the partition is short.
+  bool takes_joins() const noexcept { return status_.takes_joins(); }
   bool is_drained() const noexcept { return status_.is_drained; }
+  /// True if this primary answers nothing any more, and so may follow its successor before the map says so.
+  bool may_follow() const noexcept { return status_.is_drained || (followers_.has_backup_ahead() && is_idle()); }
   bool is_idle() const noexcept { return sequencer_.is_idle(); }
   /// True while an operation waits for the storage, so that the statistics may lack its changes.
   bool waits_for_storage() const noexcept { return !sequencer_.turns().is_idle(); }
@@ -76,6 +83,7 @@ class PrimaryRole {
 
  private:
   void open_when_level(ReplicaActions& effects);
+  void set_short(bool is_short, ReplicaActions& effects);
 
   PartitionCopy& copy_;
   TermStatus status_;

@@ -10,7 +10,7 @@ namespace dht::replica {
 std::optional<StorageWriteResult> Sequencer::make_change(std::span<const StorageChange> changes,
                                                          std::optional<ChangeCause> cause, ReplicaActions& effects,
                                                          std::vector<wire::LastMergedBatch> merges) {
-  if (!may_answer()) return StorageWriteResult{.error = Errc::not_applied};
+  if (status_.is_deposed) return StorageWriteResult{.error = Errc::not_applied};
   const bool is_nothing = changes.empty() && !copy_.is_durable;
   const auto written = is_nothing ? StorageWriteResult{} : copy_.storage.apply(changes, copy_.state_after(merges));
   if (written && written->error) return written;
@@ -60,7 +60,7 @@ UnsyncedChanges::Ticket Sequencer::number_and_send(std::span<const StorageChange
   UnsyncedChanges::Ticket ticket;
   if (!is_stored || !stored_.is_idle()) ticket = stored_.begin(copy_.history.seq());
   if (is_stored && ticket.seq != 0) stored_.end(ticket);
-  if (followers_.is_counting() || !stored_.is_idle()) pending_.add(copy_.history.seq(), changes);
+  if (followers_.is_counting() || !stored_.is_idle() || !pending_.empty()) pending_.add(copy_.history.seq(), changes);
   if (!waiting_reads_.empty()) wake_readers(changes, effects);
   const std::optional<wire::JournalState> feeds =
       copy_.journal.has_unsent_feeds() ? copy_.journal.take_unsent_feeds() : std::nullopt;
@@ -82,7 +82,7 @@ StorageChange Sequencer::end_of(std::string_view key, const StoredEntry& entry, 
 }
 
 void Sequencer::commit_what_is_acknowledged(ReplicaActions& effects) {
-  if (!status_.is_begun) return;
+  if (!status_.is_begun || is_frozen_) return;
   const Seq everywhere = followers_.confirmed_up_to(stored_.reached(copy_.history.seq()));
   copy_.committed = std::max(copy_.committed, everywhere);
   pending_.commit(everywhere, effects);
@@ -90,7 +90,7 @@ void Sequencer::commit_what_is_acknowledged(ReplicaActions& effects) {
 }
 
 void Sequencer::answer_when_committed(DoneHandler handler, ReplicaActions& effects) {
-  if (!may_answer()) {
+  if (status_.is_deposed) {
     effects.done.push_back({std::move(handler), Errc::not_applied});
   } else if (pending_.empty()) {
     effects.done.push_back({std::move(handler), {}});
@@ -102,6 +102,13 @@ void Sequencer::answer_when_committed(DoneHandler handler, ReplicaActions& effec
 void Sequencer::fail_pending(ReplicaActions& effects) {
   stored_.clear();
   pending_.fail(effects);
+  is_frozen_ = false;
+}
+
+void Sequencer::release_frozen(ReplicaActions& effects) {
+  if (!std::exchange(is_frozen_, false)) return;
+  pending_.fail_answers(effects);
+  commit_what_is_acknowledged(effects);
 }
 
 void Sequencer::wake_readers(std::span<const StorageChange> changes, ReplicaActions& effects) {

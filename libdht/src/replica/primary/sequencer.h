@@ -31,7 +31,11 @@ struct TermStatus {
   bool is_stopping = false;
   bool is_drained = false;  ///< `is_stopping` is true, and nothing is pending
 
-  bool is_serving() const noexcept { return is_open && !is_stopping; }
+  bool is_short = false;  ///< the partition has fewer holders than the minimum
+
+  /// A short partition takes the entries of a joining node, because that node may be the member that it lacks.
+  bool takes_joins() const noexcept { return is_open && !is_stopping; }
+  bool is_serving() const noexcept { return takes_joins() && !is_short; }
 };
 
 class Sequencer {
@@ -43,8 +47,9 @@ class Sequencer {
       : copy_(copy), status_(status), followers_(followers), on_record_(std::move(on_record)) {}
 
   const TermStatus& status() const noexcept { return status_; }
-  /// False if another node may be the primary. This replica's entries may then be outdated.
-  bool may_answer() const noexcept { return !status_.is_deposed; }
+  /// False if another node may be the primary, so that this replica's entries may be outdated. Also false in a short
+  /// partition, which may have changes that no other node has.
+  bool may_answer() const noexcept { return !status_.is_deposed && !status_.is_short; }
   bool is_idle() const noexcept { return turns_.is_idle() && pending_.empty(); }
   OperationQueue& turns() noexcept { return turns_; }
   const OperationQueue& turns() const noexcept { return turns_; }
@@ -87,6 +92,11 @@ class Sequencer {
   void answer_when_committed(DoneHandler handler, ReplicaActions& effects);
   /// Fails all answers that wait for a commit; see `PendingWrites::fail`.
   void fail_pending(ReplicaActions& effects);
+  /// Call this when `TermStatus::is_short` has changed, before the next commit. In a short partition the pending
+  /// changes are on too few nodes, so nothing commits until it is whole again, or until `release_frozen`.
+  void on_shortage() noexcept { is_frozen_ = status_.is_short && !pending_.empty(); }
+  /// Fails the answers that wait in a short partition. Their changes stay in the history.
+  void release_frozen(ReplicaActions& effects);
 
  private:
   /// `is_stored`: this node's storage has the changes, and has synced them if it is durable. Otherwise the result is
@@ -108,6 +118,7 @@ class Sequencer {
   UnsyncedChanges stored_;
   WaitingReads waiting_reads_;
   std::uint64_t now_ms_ = 0;
+  bool is_frozen_ = false;
 };
 
 }  // namespace dht::replica

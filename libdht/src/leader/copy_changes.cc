@@ -1,0 +1,130 @@
+#include "leader/copy_changes.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "leader/protocol_gate.h"
+#include "leader/refusal.h"
+#include "map/copy_rules.h"
+#include "map/node_roles.h"
+
+namespace dht::cluster {
+namespace {
+
+/// A tenth of a member's memory limit is its reserve; see `NodeOptions::max_memory_bytes`.
+constexpr double kUsableMemory = 0.9;
+
+std::vector<std::string> names_of(const LeaderContext& context, const auto& is_meant) {
+  std::vector<std::string> names;
+  for (const NodeRecord& node : context.map->nodes) {
+    if (is_meant(node, context.members.of(node.id))) names.push_back(node.name);
+  }
+  return names;
+}
+
+std::optional<wire::Answer> refuse_for_syncs(const LeaderContext& context) {
+  const std::string advice =
+      advice_on("Restart these members without that option",
+                names_of(context, [](const NodeRecord&, const TrackedMember& member) { return member.skips_syncs; }));
+  if (advice.empty()) return std::nullopt;
+  return refusal(Errc::incompatible, fmt::format("Nothing was changed: {}.{}", wire::kMinimumNeedsSyncs, advice));
+}
+
+/// Assumes that the share of each member grows by the same factor.
+std::optional<wire::Answer> refuse_for_space(std::uint32_t replicas, const LeaderContext& context) {
+  const ClusterMap& map = *context.map;
+  const std::size_t members = count_members(map);
+  const auto before = static_cast<double>(std::min<std::size_t>(map.replicas(), members));
+  const auto after = static_cast<double>(std::min<std::size_t>(replicas, members));
+  if (after <= before || map.settings.when_full == WhenFull::evict) return std::nullopt;
+  double table_bytes = 0;
+  for (const auto& [node, member] : context.members.all())
+    table_bytes += static_cast<double>(member.report.statistics.bytes);
+  const auto lacks_space = [&](const NodeRecord& node, const TrackedMember& member) {
+    const NodeUsage& usage = member.report.usage;
+    if (!is_member(&node)) return false;
+    if (member.report.is_full) return true;
+    if (node.is_durable) {
+      return usage.free_disk_bytes != 0 &&
+             table_bytes * (after - before) / static_cast<double>(members) > static_cast<double>(usage.free_disk_bytes);
+    }
+    return usage.memory_limit_bytes != 0 && static_cast<double>(usage.memory_bytes) * after / before >
+                                                kUsableMemory * static_cast<double>(usage.memory_limit_bytes);
+  };
+  const std::string advice =
+      advice_on("Add members, or give more memory or disk space to these", names_of(context, lacks_space));
+  if (advice.empty()) return std::nullopt;
+  return refusal(Errc::out_of_memory,
+                 fmt::format("Nothing was changed: {} copies of each entry would not fit.{}", replicas, advice));
+}
+
+std::optional<wire::Answer> find_copies_obstacle(CopyChanges::Counts counts, const LeaderContext& context) {
+  const ClusterMap& map = *context.map;
+  if (const auto reason = why_impossible(counts.replicas, counts.minimum))
+    return refusal(Errc::invalid_argument, fmt::format("Nothing was changed: {}.", *reason));
+  if (map.least_protocol < kCopiesProtocol) {
+    if (auto refused = find_protocol_obstacle(kCopiesProtocol, context)) return refused;
+  }
+  // Lower numbers must work with any members, because they end an outage.
+  const bool raises_minimum = counts.minimum > map.copies.wanted_minimum;
+  if (!raises_minimum && counts.replicas <= map.replicas()) return std::nullopt;
+  const auto is_unknown = [](const NodeRecord& node, const TrackedMember& member) {
+    return is_member(&node) && !member.reported_at;
+  };
+  if (!names_of(context, is_unknown).empty())
+    return refusal_for_now(Errc::not_applied, "a member has not reported yet");
+  if (!raises_minimum) return refuse_for_space(counts.replicas, context);
+  const auto active = static_cast<std::size_t>(std::ranges::count(map.nodes, NodeState::active, &NodeRecord::state));
+  if (active < counts.minimum) {
+    return refusal(Errc::conflict, fmt::format("Nothing was changed: a minimum of {0} copies needs {0} active members, "
+                                               "and the cluster has {1}. Add or start members first.",
+                                               counts.minimum, active));
+  }
+  if (auto refused = refuse_for_syncs(context)) return refused;
+  return refuse_for_space(counts.replicas, context);
+}
+
+bool has_counts(const ClusterMap& map, CopyChanges::Counts counts) {
+  return map.replicas() == counts.replicas && map.copies.wanted_minimum == counts.minimum;
+}
+
+}  // namespace
+
+wire::Answer CopyChanges::ask(Counts counts, const LeaderContext& context) {
+  if (has_counts(*context.map, counts)) return {.map = context.map};
+  if (auto refused = find_copies_obstacle(counts, context)) return *std::move(refused);
+  requested_ = counts;
+  return refusal_for_now(Errc::not_applied, "the change is being made");
+}
+
+void CopyChanges::set_requested(const LeaderContext& context, MapChange& change) {
+  const std::optional<Counts> counts = std::exchange(requested_, std::nullopt);
+  if (!counts || has_counts(*context.map, *counts) || find_copies_obstacle(*counts, context)) return;
+  if (change.map().least_protocol < kCopiesProtocol) change.raise_protocol(kCopiesProtocol);
+  change.set_copies(counts->replicas, counts->minimum);
+}
+
+void CopyChanges::complete(const LeaderContext& context, MapChange& change) {
+  const ClusterMap& map = change.map();
+  if (map.copies.raised_from != 0) {
+    const std::size_t possible = std::min<std::size_t>(map.replicas(), count_members(map));
+    const auto is_made = [possible](const PartitionRecord& record) { return record.holders() >= possible; };
+    if (std::ranges::all_of(map.partitions, is_made)) change.end_raise();
+  }
+  if (map.copies.minimum == map.copies.wanted_minimum) return;
+  const auto is_safe = [&](NodeId node) {
+    const TrackedMember& member = context.members.of(node);
+    return !is_down(map, node) && context.is_alive(node) && member.reported_at && !member.skips_syncs;
+  };
+  const auto has_enough = [&](const PartitionRecord& record) {
+    return count_holders(record, is_safe) >= map.copies.wanted_minimum;
+  };
+  if (std::ranges::all_of(map.partitions, has_enough)) change.raise_minimum();
+}
+
+}  // namespace dht::cluster

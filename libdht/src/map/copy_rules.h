@@ -1,0 +1,51 @@
+// The rules for the number of copies and their minimum.
+//
+// Thread rule: pure functions.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include <dht/cluster_map.h>
+
+namespace dht::cluster {
+
+/// Returns a sentence if no cluster can have these numbers.
+inline std::optional<std::string> why_impossible(std::uint32_t replicas, std::uint32_t minimum) {
+  if (replicas == 0 || replicas > kMostReplicas) {
+    return std::to_string(replicas) + " copies are not possible; the number must be from 1 to " +
+           std::to_string(kMostReplicas);
+  }
+  if (minimum == 1 || (minimum != 0 && minimum < replicas)) return std::nullopt;
+  return "a minimum of " + std::to_string(minimum) + " is not possible with " + std::to_string(replicas) +
+         " copies (--replicas); it must be 1, or less than the number of copies, so that one member can restart";
+}
+
+/// The bit for `count` in `CopySettings::former_replicas` and `former_minimums`.
+constexpr std::uint32_t bit_of_count(std::uint32_t count) noexcept {
+  return count <= kMostReplicas ? std::uint32_t{1} << count : 0;
+}
+
+/// Gives the first map of a cluster its minimum.
+inline void set_first_minimum(ClusterMap& map, std::uint32_t minimum) noexcept {
+  if (minimum == 1) return;
+  map.copies = {.minimum = minimum, .wanted_minimum = minimum};
+  map.least_protocol = kCopiesProtocol;
+}
+
+/// True if `node` keeps its copy when `map` removes it from the partition. Below the minimum the copy may be the last
+/// one that survives. A durable copy also saves a full transfer if it is not replaced.
+inline bool must_keep_copy(const ClusterMap& map, PartitionId partition, NodeId node) {
+  const PartitionRecord& record = map.partitions[partition];
+  return map.is_short(record) || (map.is_durable(node) && record.holders() < map.replicas());
+}
+
+/// Counts the holders of a partition for which `counts(node)` is true.
+std::size_t count_holders(const PartitionRecord& record, const auto& counts) {
+  return static_cast<std::size_t>(std::ranges::count_if(record.backups, counts)) + (counts(record.primary) ? 1 : 0);
+}
+
+}  // namespace dht::cluster
