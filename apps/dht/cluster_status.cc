@@ -25,6 +25,7 @@ MemberRow to_member(const Json& json) {
           .primary = json.at("primary"),
           .backup = json.at("backup"),
           .only_copy = json.at("only_copy"),
+          .needed_for_minimum = json.value("needed_for_minimum", std::uint64_t{0}),
           .entries = json.at("entries"),
           .bytes = json.at("bytes"),
           .memory_bytes = json.at("memory_bytes"),
@@ -59,6 +60,12 @@ std::uint64_t ClusterStatus::entries() const {
   return sum;
 }
 
+std::string ClusterStatus::describe_copies() const {
+  const std::uint64_t wanted = json_.value("wanted_min_copies", min_copies());
+  return fmt::format("up to {}, at least {}{}", counted(json_.at("replicas"), "copy", "copies"), min_copies(),
+                     wanted == min_copies() ? "" : fmt::format(" ({} when the copies are made)", wanted));
+}
+
 std::vector<std::string> ClusterStatus::symptoms() const {
   std::vector<std::string> messages;
   for (const Json& symptom : json_.value("symptoms", Json::array()))
@@ -72,7 +79,9 @@ std::string ClusterStatus::why_not_healthy(std::size_t least_members) const {
   if (!has_majority()) return fmt::format("\"{}\" has no contact with a majority of the voters.", name());
   const std::vector<std::string> messages = symptoms();
   if (const auto count = partitions("unserved")) {
+    const std::uint64_t below = json_.at("partitions").value("below_minimum", std::uint64_t{0});
     return counted(count, "partition is", "partitions are") + " not served." +
+           (below == 0 ? "" : fmt::format(" Below the minimum of {} copies: {}.", min_copies(), below)) +
            (messages.empty() ? "" : " " + messages.front() + ".");
   }
   if (!messages.empty()) return messages.front() + ".";

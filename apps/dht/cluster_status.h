@@ -27,6 +27,7 @@ struct MemberRow {
   std::uint64_t primary = 0;
   std::uint64_t backup = 0;
   std::uint64_t only_copy = 0;
+  std::uint64_t needed_for_minimum = 0;
   std::uint64_t entries = 0;
   std::uint64_t bytes = 0;
   std::uint64_t memory_bytes = 0;
@@ -48,6 +49,9 @@ class ClusterStatus {
   /// `which` is "total", "under_replicated", "unserved" or "moving".
   std::uint64_t partitions(const char* which) const { return json_.at("partitions").at(which); }
   std::uint64_t entries() const;
+  std::uint64_t min_copies() const { return json_.value("min_copies", std::uint64_t{1}); }
+  /// Such as "up to 3 copies, at least 2".
+  std::string describe_copies() const;
   /// False if the node has no contact with a majority of the voters. Then its view of the members may be old.
   bool has_majority() const;
   /// The messages of the symptoms, the most important first. A server of version 0.2.0 reports none.
@@ -64,6 +68,8 @@ class ClusterStatus {
   Json json_;
   std::vector<MemberRow> members_;
 };
+
+inline const char* newest_release_without(int protocol) noexcept { return protocol > 3 ? "0.3.0" : "0.2.0"; }
 
 /// Returns the id of the node's cluster. A node that leaves its cluster goes on answering, but from another table. So a
 /// command with many requests must compare this id.

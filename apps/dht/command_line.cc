@@ -8,6 +8,7 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include <dht/cluster_map.h>
 #include <dht/text.h>
 #include <dht/types.h>
 #include <dht/units.h>
@@ -258,7 +259,8 @@ void ToolParser::add_cluster_commands() {
   flag("--force", call_.force, "Also if the node must first leave a cluster with other members");
 
   command("leave", run_leave, "Let a member hand its data over and leave",
-          "The member's process keeps running, as a cluster of its own. The leave continues if dht is interrupted.");
+          "The member's process keeps running, as a cluster of its own: see dhtd's --refuse-after-leave. The leave "
+          "continues if dht is interrupted.");
   option("NAME", call_.name, "", "The member (default: the node at --server)");
 
   command("forget", run_forget, "Force-remove members that will never return",
@@ -268,6 +270,16 @@ void ToolParser::add_cluster_commands() {
   command("raise-protocol", run_raise_protocol, "Prepare the cluster for watches and consistent exports",
           "From then on no member can go back to release 0.2.0. The first watch with a token that may write does the "
           "same.");
+
+  command("set-copies", run_set_copies, "Change the number of copies, and their minimum",
+          "The command returns when the copies are made. The change continues if dht is interrupted. After the first "
+          "change no member can go back to release 0.3.0.");
+  option("--replicas", call_.replicas, "N", "Copies of each entry (default: as before)")
+      ->check(up_to(dht::kMostReplicas));
+  option("--min,--min-copies", call_.min_copies, "N",
+         "Serve no key that has fewer copies: 1, or less than --replicas (default: as before)")
+      ->check(up_to(dht::kMostReplicas));
+  flag("--force", call_.force, "Also if only one copy is left");
 
   command("stop-next", run_stop_next, "Wait until a member may be stopped, and print its name",
           "The member is the one that has run longest. The command stops nothing. To restart all members:\n"

@@ -59,6 +59,8 @@ struct Invocation {
   std::string zone;
   std::optional<std::string> name;
   std::vector<std::string> names;
+  std::optional<std::uint32_t> replicas;
+  std::optional<std::uint32_t> min_copies;
 
   std::string file;
   ImportRule rule = ImportRule::newer;

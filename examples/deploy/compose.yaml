@@ -28,6 +28,7 @@ x-node: &node
   # The name dhtd has the addresses of all nodes. All three must find each other before they found a cluster.
   command: >-
     --host 0.0.0.0 --join dhtd:9876 --expect 3 --data-dir /data
+    --replicas 3 --min-copies 2 --refuse-after-leave
     --tokens /etc/dhtd/tokens
     --cluster-secret-file /etc/dhtd/secret
     --tls-certificate /etc/dhtd/certificate.pem

@@ -111,10 +111,14 @@ spec:
             # The service dhtd gives each pod this name.
             - --advertise=$(POD_NAME).dhtd.$(POD_NAMESPACE).svc:9876
             - --join=dhtd:9876
-            # The number of replicas. With less, pods that restart empty behind a broken network could found a second
+            # The number of pods. With less, pods that restart empty behind a broken network could found a second
             # cluster. For the same reason never force-delete a pod that may still run.
             - --expect=3
             - --data-dir=/data/dhtd
+            # In a cluster that has other numbers, run "dht set-copies --replicas 3 --min 2" first.
+            - --replicas=3
+            - --min-copies=2
+            - --refuse-after-leave
             - --tokens=/etc/dhtd/tokens
             - --cluster-secret-file=/etc/dhtd/secret
             - --tls-certificate=/etc/dhtd/certificate.pem

@@ -49,6 +49,7 @@ class OneEntryTable final : public dht::Table {
 /// Required by the router. These benchmarks never call it.
 class NoAdmin final : public ClusterAdmin {
  public:
+  void set_copies(dht::CopyCounts /*counts*/, dht::StatusHandler /*handler*/) override {}
   void raise_protocol(dht::StatusHandler /*handler*/) override {}
   void find_cut(dht::CutHandler /*handler*/) override {}
   void join(std::string_view, dht::JoinGoal, dht::StatusHandler handler) override { handler({dht::Errc::stopped, {}}); }

@@ -30,6 +30,7 @@ void run_join(const Invocation& call);
 void run_leave(const Invocation& call);
 void run_forget(const Invocation& call);
 void run_raise_protocol(const Invocation& call);
+void run_set_copies(const Invocation& call);
 
 // plan.cc
 void run_plan_join(const Invocation& call);

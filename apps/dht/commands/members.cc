@@ -1,7 +1,9 @@
-// The commands that change the members: join, leave and forget.
+// The commands that change the cluster: join, leave, forget, raise-protocol and set-copies.
 #include <algorithm>
+#include <functional>
 #include <future>
 #include <limits>
+#include <optional>
 #include <string>
 
 #include <fmt/format.h>
@@ -16,26 +18,48 @@
 namespace dht_tool {
 namespace {
 
-/// Sends a join or leave to `node`, and shows its progress until the node answers. `sender` is the client that has
+using ShowProgress = std::function<void(const ClusterStatus&)>;
+
+/// Sends a request to `node`, and shows its progress until the node answers. `sender` is the client that has
 /// identified the node: behind a load balancer, a new connection may lead to another node.
-void post_with_progress(HttpClient& sender, const ServerOptions& node, const char* target, std::string_view body,
-                        ProgressBar bar) {
+void post_with_progress(HttpClient& sender, const ServerOptions& node, const std::string& target, std::string_view body,
+                        const ShowProgress& show) {
   const double wait_s = node.timeout_s ? 0 : std::numeric_limits<double>::infinity();
   auto answer = std::async(std::launch::async,
                            [&] { sender.send({.method = "POST", .target = target, .body = body, .wait_s = wait_s}); });
   HttpClient client(node);
-  bar.show(0, 0);
   while (answer.wait_for(kPollInterval) == std::future_status::timeout) {
     try {
-      const ClusterStatus status = ClusterStatus::fetch(client);
-      for (const Json& operation : status.json().at("operations")) {
-        if (operation.at("node") == status.name()) bar.show(operation.at("done"), operation.at("total"));
-      }
+      show(ClusterStatus::fetch(client));
     } catch (const CommandError&) {
       // Only the answer to the request tells whether the command has failed.
     }
   }
   answer.get();
+}
+
+void join_or_leave(HttpClient& sender, const ServerOptions& node, const char* target, std::string_view body,
+                   ProgressBar bar) {
+  bar.show(0, 0);
+  post_with_progress(sender, node, target, body, [&bar](const ClusterStatus& status) {
+    for (const Json& operation : status.json().at("operations")) {
+      if (operation.at("node") == status.name()) bar.show(operation.at("done"), operation.at("total"));
+    }
+  });
+}
+
+std::uint64_t count_copies(const ClusterStatus& status) {
+  std::uint64_t copies = 0;
+  for (const MemberRow& member : status.members())
+    copies += member.lease ? member.primary + member.backup : 0;
+  return copies;
+}
+
+std::uint64_t count_wanted_copies(const ClusterStatus& status) {
+  const auto members = std::ranges::count_if(
+      status.members(), [](const MemberRow& member) { return member.lease && member.state == "active"; });
+  return status.partitions("total") *
+         std::min(status.json().at("replicas").get<std::uint64_t>(), static_cast<std::uint64_t>(members));
 }
 
 /// True if `node` is known to be in the cluster of `status`. Then a join only waits for the share, and may be repeated.
@@ -82,7 +106,7 @@ void run_join(const Invocation& call) {
                     "unencrypted. Its option --tls decides, and not the scheme.",
                     name));
   }
-  post_with_progress(client, call.server, "/dht/join", call.peer, ProgressBar("Joining", "partitions", call.quiet));
+  join_or_leave(client, call.server, "/dht/join", call.peer, ProgressBar("Joining", "partitions", call.quiet));
   if (!call.quiet)
     print_notice(fmt::format("\"{}\" is a member of the cluster of {}, and has its share.", name, call.peer));
 }
@@ -112,7 +136,7 @@ void run_leave(const Invocation& call) {
                                                       "leave' with the member's own address as --server.",
                                                       node.address, member.name));
   }
-  post_with_progress(sender, node, "/dht/leave", {}, ProgressBar("Leaving", "partitions", call.quiet));
+  join_or_leave(sender, node, "/dht/leave", {}, ProgressBar("Leaving", "partitions", call.quiet));
   if (call.quiet) return;
   print_notice(status.members().size() == 1
                    ? fmt::format("\"{}\" is the only member, and keeps all entries.", member.name)
@@ -132,8 +156,46 @@ void run_raise_protocol(const Invocation& call) {
   client.send({.method = "POST", .target = "/dht/raise-protocol"});
   const int version = ClusterStatus::fetch(client).json().at("protocol");
   if (!call.quiet)
-    write_standard_output(
-        fmt::format("The cluster uses protocol version {}. No member can go back to release 0.2.0.\n", version));
+    write_standard_output(fmt::format("The cluster uses protocol version {}. No member can go back to release {}.\n",
+                                      version, newest_release_without(version)));
+}
+
+void run_set_copies(const Invocation& call) {
+  if (!call.replicas && !call.min_copies)
+    throw CommandError(ExitCode::bad_usage, "Nothing was changed. Give --replicas, --min or both.");
+  HttpClient client(call.server);
+  const ClusterStatus before = ClusterStatus::fetch(client);
+  if (before.json().contains("replicas") && !before.json().contains("min_copies"))
+    throw CommandError(
+        ExitCode::refused,
+        fmt::format("Nothing was changed: \"{}\" runs release 0.3.0 or an older one. Upgrade all members.",
+                    before.name()));
+  std::string target = fmt::format("/dht/set-copies?force={}", call.force);
+  if (call.replicas) target += fmt::format("&replicas={}", *call.replicas);
+  if (call.min_copies) target += fmt::format("&min={}", *call.min_copies);
+  std::optional<ProgressBar> bar;
+  const auto show = [&, first = count_copies(before)](const ClusterStatus& status) {
+    const std::uint64_t wanted = count_wanted_copies(status);
+    if (wanted <= first) return;
+    if (!bar) bar.emplace("Copying", "partitions", call.quiet);
+    bar->show(std::clamp(count_copies(status), first, wanted) - first, wanted - first);
+  };
+  post_with_progress(client, call.server, target, {}, show);
+  Invocation without_notices = call;
+  without_notices.quiet = true;
+  const ClusterStatus after = wait_for_status(without_notices, [&](const ClusterStatus& status) -> std::string {
+    show(status);
+    // A copy on a member that is down is replaced only after --return-patience.
+    const bool is_waiting =
+        status.partitions("moving") == 0 && std::ranges::any_of(status.members(), [](const MemberRow& member) {
+          return !member.lease && !member.dispensable;
+        });
+    return is_waiting || count_copies(status) == count_wanted_copies(status)
+               ? ""
+               : "The numbers are set, but copies are still being made or deleted: see 'dht status'.";
+  });
+  bar.reset();
+  if (!call.quiet) print_line(fmt::format("The cluster keeps {}.", after.describe_copies()));
 }
 
 }  // namespace dht_tool

@@ -74,6 +74,11 @@ std::string why_none_may_stop(const ClusterStatus& status, std::size_t least_mem
   for (const MemberRow& member : status.members()) {
     if (member.dispensable) continue;
     if (member.uptime_ms == 0) return fmt::format("The leader has no report from \"{}\" yet.", member.name);
+    if (status.min_copies() > 1 && member.needed_for_minimum > 0) {
+      return fmt::format("Without \"{}\", {} below the minimum of {} copies. A safe stop needs another member.",
+                         member.name, counted(member.needed_for_minimum, "partition is", "partitions are"),
+                         status.min_copies());
+    }
     if (member.only_copy > 0) {
       return fmt::format("Only \"{}\" has a copy of {}. A safe stop needs at least two members and --replicas 2.",
                          member.name, counted(member.only_copy, "partition", "partitions"));
@@ -103,16 +108,15 @@ void run_status(const Invocation& call) {
   print_line(fault.empty() ? "Healthy." : "Not healthy: " + fault);
   if (status.json().contains("possible_loss")) print_line("Notice: " + status.json().value("possible_loss", ""));
   if (status.members().empty()) return;
-  print_line(fmt::format("{}, leader {}. {} with up to {}.\n", counted(status.members().size(), "member", "members"),
+  print_line(fmt::format("{}, leader {}. {} with {}.\n", counted(status.members().size(), "member", "members"),
                          status.json().at("leader").dump(),
-                         counted(status.partitions("total"), "partition", "partitions"),
-                         counted(status.json().at("replicas"), "copy", "copies")));
+                         counted(status.partitions("total"), "partition", "partitions"), status.describe_copies()));
   print_members(status);
   print_symptoms(status);
   print_copies_in_memory(status);
   if (const int protocol = status.json().value("protocol", 2); protocol > 2)
-    print_line(
-        fmt::format("\nThe cluster uses protocol version {}: no member can go back to release 0.2.0.", protocol));
+    print_line(fmt::format("\nThe cluster uses protocol version {}: no member can go back to release {}.", protocol,
+                           newest_release_without(protocol)));
   if (!fault.empty()) print_risks(status);
   if (!status.has_majority()) return;  // the advice would be about an old map
   for (const Json& advice : status.json().at("zones").at("advice"))
@@ -136,8 +140,10 @@ void run_where(const Invocation& call) {
     add_row("backup", name);
   for (const Json& name : partition.at("learners"))
     add_row("learner", name);
-  print_line(
-      fmt::format("Partition {}: {}\n", partition.at("partition").dump(), partition.at("state").get<std::string>()));
+  print_line(fmt::format("Partition {}: {}{}", partition.at("partition").dump(),
+                         partition.at("state").get<std::string>(),
+                         partition.value("below_minimum", false) ? ", below the minimum" : ""));
+  print_line(fmt::format("The cluster keeps {}.\n", status.describe_copies()));
   print_table("<<<<<", rows);
 }
 

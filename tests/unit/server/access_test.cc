@@ -41,6 +41,7 @@ const std::map<std::string_view, std::pair<Role, Role>> kRouteRules{
     {"/dht/recover", {Role::operate, Role::operate}},
     {"/dht/snapshot", {Role::operate, Role::operate}},
     {"/dht/raise-protocol", {Role::operate, Role::operate}},
+    {"/dht/set-copies", {Role::operate, Role::operate}},
 };
 
 void check_rule(const std::string& line, Role needed, Role role) {

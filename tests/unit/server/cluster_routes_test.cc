@@ -124,17 +124,17 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
   CHECK(field_of(answer, "Content-Type") == "application/json");
   CHECK(nlohmann::json::parse(body_of(answer)) == nlohmann::json::parse(R"({
     "name": "a", "id": "0000000000000001", "address": "localhost:9876", "cluster": "000000000000004c", "revision": 17,
-    "leader": "a", "voters": ["a"], "replicas": 2,
+    "leader": "a", "voters": ["a"], "replicas": 2, "min_copies": 1, "wanted_min_copies": 1,
     "lease_ms": 2500, "protocol": 2, "ready": true, "symptoms": [],
     "partitions": {"total": 1024, "healthy": 1020, "under_replicated": 1, "unserved": 2, "moving": 1,
-                   "no_durable_copy": 0},
+                   "no_durable_copy": 0, "below_minimum": 0},
     "zones": {"survives_loss": false, "advice": [
       "All copies are in zone \"localhost\", so its loss would lose all entries. Start members in 2 more zones (--zone)."
       ], "list": [{"name": "localhost", "members": 1, "down": 0, "voters": 1, "several_copies": 0, "all_copies": 0,
                    "needed_for_majority": true}]},
     "has_statistics": true,
     "members": [{"name": "a", "id": "0000000000000001", "address": "localhost:9876", "state": "active", "lease": true,
-                 "zone": "localhost", "primary": 342, "backup": 341, "only_copy": 5,
+                 "zone": "localhost", "primary": 342, "backup": 341, "only_copy": 5, "needed_for_minimum": 0,
                  "entries": 100012, "bytes": 11601392, "operations_per_s": 7, "memory_bytes": 8,
                  "memory_limit_bytes": 0, "version": "",
                  "uptime_ms": 9, "durable": false, "dispensable": false, "excluded": false, "waits_for": ""}],

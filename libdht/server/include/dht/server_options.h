@@ -80,8 +80,10 @@ struct ServerOptions {
   bool adopts_cluster_lease = false;
 
   std::string advertise_redis_cluster{};  ///< a flag; empty: the advertised host, and `redis_cluster_port`
-  bool keep_protocol = false;             ///< a flag, as is the next setting
+  bool keep_protocol = false;             ///< a flag, as are the next settings
   std::uint64_t watch_history_bytes = kDefaultWatchHistoryBytes;
+  std::optional<std::uint32_t> min_copies{};
+  bool refuse_after_leave = false;
 };
 
 enum class LogFormat : std::uint8_t { text, json };

@@ -28,6 +28,7 @@ class ClusterAdmin {
   virtual void recover(dht::StatusHandler handler) = 0;
   virtual void fetch_statistics(dht::StatisticsHandler handler) = 0;
   virtual void raise_protocol(dht::StatusHandler handler) = 0;
+  virtual void set_copies(dht::CopyCounts counts, dht::StatusHandler handler) = 0;
   virtual void find_cut(dht::CutHandler handler) = 0;
   virtual dht::NodeId id() const = 0;
   virtual dht::NodeStatus status() const = 0;

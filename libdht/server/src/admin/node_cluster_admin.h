@@ -35,6 +35,9 @@ class NodeClusterAdmin final : public ClusterAdmin {
   void recover(dht::StatusHandler handler) override { node_.recover(std::move(handler)); }
   void fetch_statistics(dht::StatisticsHandler handler) override { node_.fetch_statistics(std::move(handler)); }
   void raise_protocol(dht::StatusHandler handler) override { node_.raise_protocol(std::move(handler)); }
+  void set_copies(dht::CopyCounts counts, dht::StatusHandler handler) override {
+    node_.set_copies(counts, std::move(handler));
+  }
   void find_cut(dht::CutHandler handler) override { node_.find_cut(std::move(handler)); }
   dht::NodeId id() const override { return node_.id(); }
   dht::NodeStatus status() const override { return node_.status(); }

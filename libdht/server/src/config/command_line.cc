@@ -264,10 +264,18 @@ void CommandLineParser::add_identity() {
       dht::kDefaultPartitions)
       ->check(check_partitions);
   add("--replicas", options_.replicas, "N",
-      "Copies of each entry, each on another member: 1 to 7, fixed at bootstrap\n"
+      "Copies of each entry, each on another member: 1 to 7. After the bootstrap,\n"
+      "'dht set-copies' changes it\n"
       "(default: {}, or the setting of the joined cluster)",
       dht::kDefaultReplicas)
       ->check(check_replicas);
+  add("--min-copies", options_.min_copies, "N",
+      "Serve no key that has fewer copies: 1, or less than --replicas. After the\n"
+      "bootstrap, 'dht set-copies' changes it\n"
+      "(default: 1, or the setting of the joined cluster)")
+      ->check(check_replicas);
+  app_.add_flag("--refuse-after-leave", options_.refuse_after_leave,
+                "After this node has left its cluster, refuse clients until it joins again");
   add("--lease", lease_ms_, "MS",
       "Milliseconds without contact until a member refuses requests and is\n"
       "marked down: 10 to 60000, fixed at bootstrap\n"
@@ -275,8 +283,9 @@ void CommandLineParser::add_identity() {
       dht::ClusterSettings().lease_ms)
       ->check(check_lease);
   app_.add_flag("--keep-protocol", options_.keep_protocol,
-                "Keep the option of going back to release 0.2.0: while this node is a\nmember, refuse the first watch "
-                "or consistent export of the cluster");
+                "Keep the option of going back to an older release: while this node is a\nmember, refuse the cluster's "
+                "first watch, "
+                "consistent export or\nchange of the copies");
   add("--threads", options_.threads, "N",
       "Threads that serve requests (default: one for each core that the CPU\n"
       "affinity and the quota of the control group allow)")

@@ -372,6 +372,8 @@ dht::NodeOptions Service::node_options() {
   node.former_zone = options_.former_zone;
   node.partitions = options_.partitions;
   node.replicas = options_.replicas;
+  node.min_copies = options_.min_copies;
+  node.refuse_after_leave = options_.refuse_after_leave;
   node.when_full = options_.when_full;
   node.lease = options_.lease;
   node.adopts_cluster_lease = options_.adopts_cluster_lease;

@@ -60,6 +60,11 @@ void write_cluster(PageWriter& page, const MetricsSources& sources) {
       .value(status.moving, label("state", "moving"));
   page.gauge("dhtd_partitions_without_durable_copy", "Partitions of which no member with a data directory has a copy.")
       .value(status.no_durable_copy);
+  page.gauge("dhtd_partitions_below_minimum", "Unserved partitions with a living primary, but too few copies.")
+      .value(status.below_minimum);
+  page.gauge("dhtd_replicas", "Copies that each entry should have.").value(status.map ? status.map->replicas() : 0);
+  page.gauge("dhtd_min_copies", "Copies that an entry needs to be served.")
+      .value(status.map ? status.map->copies.minimum : 0);
   page.gauge("dhtd_members", "Members in this node's cluster map.");
   for (const dht::NodeState state : {joining, active, leaving, down})
     page.value(std::ranges::count(status.members, state, &dht::MemberStatus::state), label("state", to_string(state)));

@@ -19,7 +19,7 @@ std::string over(std::string_view limit) { return "it is over a limit: " + std::
 
 std::string cause_of(std::error_code error) {
   if (error == Errc::not_applied) return "no primary took it in time. GET /dht/status on the HTTP port tells why.";
-  if (error == Errc::no_cluster) return "this node has no cluster yet. GET /readyz on the HTTP port tells why.";
+  if (error == Errc::no_cluster) return "this node is in no cluster. GET /readyz on the HTTP port tells why.";
   if (error == Errc::overloaded) return "too many requests, or too many bytes, are under way.";
   if (error == Errc::stopped) return "this node is stopping. Connect to another member.";
   if (error == Errc::conflict) return "other clients changed its keys again and again.";

@@ -43,8 +43,12 @@ const char* const kRecovered =
     "This node decides alone now. The other members that run follow it within seconds, with their copies: see GET "
     "/dht/status. When all of them are ready, remove the members that are lost for good: POST "
     "/dht/forget?name=NAME,NAME.";
+const char* const kSingleCopyWarning =
+    "Nothing was changed: this would delete all backups, and the loss of any member would then lose entries. To do it, "
+    "add force=true (dht: --force).";
 const char* const kRaised =
-    "The cluster uses protocol version 3: it has watches and consistent exports, and no member can go back to release "
+    "The cluster uses protocol version 3 or later: it has watches and consistent exports, and no member can go back to "
+    "release "
     "0.2.0.";
 
 http::HttpFailure describe_forget_error(const dht::Status& status) {
@@ -94,6 +98,8 @@ void ClusterHandler::handle(HttpOperation operation, const http::Request& reques
     case HttpOperation::raise_protocol:
       return admin_.raise_protocol(
           audited("raise-protocol", request, answer_with(std::move(responder), kRaised, describe_cluster_error)));
+    case HttpOperation::set_copies:
+      return set_copies(request, std::move(responder));
     default:
       DHT_ASSERT(operation == HttpOperation::peer);
       return take_peer(request, std::move(responder));
@@ -158,10 +164,34 @@ void ClusterHandler::forget(const http::Request& request, Responder responder) {
 
 void ClusterHandler::recover(const http::Request& request, Responder responder) {
   if (http::query_value(request.query, "force") != "true") return responder.fail({400, "bad_request", kRecoverUsage});
-  const bool founds = !why_no_cluster(admin_).empty();
+  const bool founds = admin_.status().search.has_value();
   admin_.recover(
       audited("recover", request,
               answer_with(std::move(responder), founds ? kFoundedAlone : kRecovered, describe_cluster_error)));
+}
+
+void ClusterHandler::set_copies(const http::Request& request, Responder responder) {
+  ParameterReader reader(request.query);
+  const auto count = [&reader](std::string_view name) {
+    const auto given = reader.integer(name, 1, dht::kMostReplicas);
+    return given ? std::optional(static_cast<std::uint32_t>(*given)) : std::nullopt;
+  };
+  const dht::CopyCounts counts{.replicas = count("replicas"), .min_copies = count("min")};
+  const bool is_forced = reader.flag("force");
+  reader.refuse_others();
+  if (!counts.replicas && !counts.min_copies)
+    reader.refuse("Name at least one number: POST /dht/set-copies?replicas=3&min=2.");
+  if (reader.failure()) return responder.fail(*reader.failure());
+  const dht::ClusterMapPtr map = admin_.map();
+  if (counts.replicas == 1U && map->replicas() > 1 && !is_forced)
+    return responder.fail({409, "conflict", kSingleCopyWarning});
+  const std::string numbers = fmt::format("{} copies with a minimum of {}", counts.replicas.value_or(map->replicas()),
+                                          counts.min_copies.value_or(map->copies.wanted_minimum));
+  admin_.set_copies(
+      counts, audited("set-copies to " + numbers, request,
+                      answer_with(std::move(responder),
+                                  "The cluster keeps " + numbers + ". GET /dht/status shows when all copies are made.",
+                                  describe_cluster_error)));
 }
 
 void ClusterHandler::peers(Responder responder) {

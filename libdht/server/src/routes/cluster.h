@@ -35,6 +35,7 @@ class ClusterHandler {
   void leave(const http::Request& request, http::Responder responder);
   void forget(const http::Request& request, http::Responder responder);
   void recover(const http::Request& request, http::Responder responder);
+  void set_copies(const http::Request& request, http::Responder responder);
   static void take_client(const http::Request& request, http::Responder responder);
   void take_peer(const http::Request& request, http::Responder responder);
 

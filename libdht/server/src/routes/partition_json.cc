@@ -20,6 +20,12 @@ void begin_element(std::string& out) {
   if (out.back() != '[') out.push_back(',');
 }
 
+/// See `NodeStatus::below_minimum`.
+bool is_below_minimum(const dht::NodeStatus& status, dht::PartitionId partition) {
+  return status.below_minimum > 0 && status.health[partition] == dht::PartitionHealth::unserved &&
+         status.members[status.map->index_of(status.map->partitions[partition].primary)].lease;
+}
+
 void append_partition(std::string& out, const dht::NodeStatus& status, dht::PartitionId partition) {
   const dht::ClusterMap& map = *status.map;
   const dht::PartitionRecord& record = map.partitions[partition];
@@ -36,7 +42,7 @@ void append_partition(std::string& out, const dht::NodeStatus& status, dht::Part
   out.append(R"(],"learners":[)");
   for (const dht::LearnerRecord& learner : record.learners)
     append_member(learner.node);
-  out.append("]}");
+  out.append(is_below_minimum(status, partition) ? R"(],"below_minimum":true})" : "]}");
 }
 
 }  // namespace

@@ -25,6 +25,13 @@ std::uint32_t only_copies(const dht::NodeStatus& status) {
   return self == status.members.end() ? 0 : self->only_copy;
 }
 
+std::string why_needed_for_minimum(std::size_t partitions, const dht::ClusterMap& map) {
+  return fmt::format(
+      "Without this node, {} partitions have fewer copies than the minimum of {}, and are not served. Add a member "
+      "first.",
+      partitions, map.copies.minimum);
+}
+
 /// True if a majority of `voters` is left without the node `self`.
 bool has_majority_without(const std::vector<dht::NodeId>& voters, dht::NodeId self) {
   return voters.size() > 2 || std::ranges::count(voters, self) == 0;
@@ -48,6 +55,10 @@ std::string why_sick_node_is_needed(const dht::NodeStatus& status) {
     return partition.primary == status.id && partition.backups.empty();
   });
   if (last_copies > 0) return fmt::format("Only this node has a copy of {} partitions.", last_copies);
+  const auto at_minimum = std::ranges::count_if(map.partitions, [&](const dht::PartitionRecord& partition) {
+    return partition.is_held_by(status.id) && partition.holders() <= map.copies.minimum;
+  });
+  if (at_minimum > 0) return why_needed_for_minimum(static_cast<std::size_t>(at_minimum), map);
   if (!has_majority_without(map.voters, status.id) || !has_majority_without(map.next_voters, status.id))
     return "The other voters are no majority without this node.";
   return {};
@@ -113,7 +124,7 @@ std::string why_no_cluster(const ClusterAdmin& admin) {
 
 std::string describe_risk(const ClusterAdmin& admin) {
   const std::uint32_t alone = only_copies(admin.status());
-  if (alone == 0 || admin.map()->settings.replicas == 1) return {};
+  if (alone == 0 || admin.map()->replicas() == 1) return {};
   return fmt::format(
       "Only this node has the current copy of {} partitions: keep this node running until other members have a copy.\n",
       alone);
@@ -147,6 +158,9 @@ std::string why_not_safe_to_stop(const dht::NodeStatus& status) {
   if (status.moving > 0) {
     return fmt::format("{} partitions are moving to other members: wait until they have moved.", status.moving);
   }
+  const auto self = std::ranges::find(status.members, status.id, &dht::MemberStatus::id);
+  if (status.map && status.map->copies.minimum > 1 && self != status.members.end() && self->needed_for_minimum > 0)
+    return why_needed_for_minimum(self->needed_for_minimum, *status.map);
   const std::uint32_t alone = only_copies(status);
   if (alone == 0) return {};
   return fmt::format(
@@ -171,6 +185,13 @@ std::string why_not_applied(const ClusterAdmin& admin, std::uint32_t slot) {
   }
   const dht::PartitionRecord& partition = partition_of(*map, slot);
   const dht::NodeRecord& holder = *map->find(partition.primary);
+  if (holder.state != dht::NodeState::down && map->is_short(partition)) {
+    return fmt::format(
+        "The request was not carried out and may be sent again: this key has fewer copies than the minimum of {} "
+        "(--min-copies). "
+        "It is served again when another member has a copy. Start the members that are down, and keep \"{}\" running.",
+        map->copies.minimum, holder.name);
+  }
   if (holder.state != dht::NodeState::down) {
     return "The request was not carried out and may be sent again: no primary took it in time.";
   }

@@ -43,6 +43,7 @@ constexpr Route kRoutes[] = {
     {"/dht/forget", HttpOperation::forget, Role::operate, kPost},
     {"/dht/recover", HttpOperation::recover, Role::operate, kPost},
     {"/dht/raise-protocol", HttpOperation::raise_protocol, Role::operate, kPost},
+    {"/dht/set-copies", HttpOperation::set_copies, Role::operate, kPost},
     // The transport checks the cluster secret. Nodes send no real host name, and no browser can ask for this upgrade.
     {dht::kPeerPath, HttpOperation::peer, Role::nobody, {.reads = PathMethods::set_of(Method::get), .any_host = true}},
     {dht::wire::kClientPath,
@@ -83,6 +84,7 @@ constexpr metrics::OperationLabel kLabels[] = {{"other"},
                                                {"forget", kUntimed},
                                                {"recover", kUntimed},
                                                {"raise_protocol", kUntimed},
+                                               {"set_copies", kUntimed},
                                                {"peer", kUntimed}};
 static_assert(std::size(kLabels) == static_cast<std::size_t>(HttpOperation::peer) + 1);
 

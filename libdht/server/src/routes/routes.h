@@ -43,6 +43,7 @@ enum class HttpOperation : std::uint8_t {
   forget,
   recover,
   raise_protocol,
+  set_copies,
   peer
 };
 

@@ -101,6 +101,7 @@ Json to_json(const dht::MemberStatus& member, const dht::StorageStatistics& stat
           {"primary", member.primary},
           {"backup", member.backup},
           {"only_copy", member.only_copy},
+          {"needed_for_minimum", member.needed_for_minimum},
           {"entries", statistics.entries},
           {"bytes", statistics.bytes},
           {"memory_bytes", usage.memory_bytes},
@@ -141,7 +142,9 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
     json["voters"] = Json::array();
     for (const auto voter : map.voters)
       json["voters"].push_back(name_of(map, voter));
-    json["replicas"] = map.settings.replicas;
+    json["replicas"] = map.replicas();
+    json["min_copies"] = map.copies.minimum;
+    json["wanted_min_copies"] = map.copies.wanted_minimum;
     json["lease_ms"] = map.settings.lease_ms;
     json["protocol"] = map.least_protocol;
   }
@@ -157,7 +160,8 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
                         {"under_replicated", status.under_replicated},
                         {"unserved", status.unserved},
                         {"moving", status.moving},
-                        {"no_durable_copy", status.no_durable_copy}};
+                        {"no_durable_copy", status.no_durable_copy},
+                        {"below_minimum", status.below_minimum}};
   if (status.map != nullptr) json["zones"] = zones_to_json(status);
   json["has_statistics"] = !statistics.members.empty();
   json["members"] = Json::array();

@@ -13,6 +13,7 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
     return {503, "not_applied", "The request was not carried out and may be sent again: no primary took it in time."};
   }
   if (error == dht::Errc::no_cluster) {
+    if (admin.has_left()) return {503, "no_cluster", why_refused(admin)};
     return {503, "no_cluster",
             "The request was not carried out: this node has no cluster yet. " + why_no_cluster(admin)};
   }
@@ -104,6 +105,7 @@ http::HttpFailure describe_cluster_error(const dht::Status& status) {
     return failure(503, "unreachable");
   if (status.code == dht::Errc::not_applied) return failure(503, "not_applied");
   if (status.code == dht::Errc::no_cluster) return failure(503, "no_cluster");
+  if (status.code == dht::Errc::out_of_memory) return failure(507, "out_of_memory");
   if (status.code == dht::Errc::overloaded) return failure(503, "overloaded");
   if (status.code == dht::Errc::cancelled) return failure(503, "cancelled");
   if (status.code == dht::Errc::stopped) return failure(503, "stopped");

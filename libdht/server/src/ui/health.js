@@ -36,6 +36,10 @@ export function healthOf(status) {
   const hasZones = zones.list.length > 1;
   const advice = hasZones ? zones.advice.join(' ') : '';
   const causes = describeSymptoms(symptoms);
+  if (unserved > 0 && unserved === partitions.below_minimum) {
+    const alert = `They have fewer copies than the minimum of ${status.min_copies}. Start or add members.`;
+    return { tone: 'bad', text: `${counted(unserved, 'partition')} unserved`, alert: causes || alert };
+  }
   if (unserved > 0) return { tone: 'bad', text: `${counted(unserved, 'partition')} unserved`, alert: causes || advice };
   if (causes) return { tone: 'warning', text: SYMPTOM_TITLES[symptoms[0].kind] ?? 'Not healthy', alert: causes };
   if (!ready) return { tone: 'warning', text: 'This node is not ready' };

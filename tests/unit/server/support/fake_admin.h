@@ -42,6 +42,7 @@ class FakeAdmin final : public ClusterAdmin {
   void fetch_statistics(dht::StatisticsHandler handler) override {
     handler(statistics ? std::error_code() : dht::Errc::unreachable, statistics);
   }
+  void set_copies(dht::CopyCounts /*counts*/, dht::StatusHandler handler) override { handler({}); }
   void raise_protocol(dht::StatusHandler handler) override { handler(protocol_status); }
   dht::Status protocol_status{};
   /// The cut is after all changes of a FakeTable.
