@@ -13,6 +13,7 @@
 #include <dht/testing/cluster.h>
 
 #include "../seeds.h"
+#include "support/cluster_checks.h"
 #include "support/durable_cluster.h"
 
 namespace dht::testing {
@@ -96,6 +97,45 @@ TEST_CASE("no partition is copied in whole if a return is disturbed by a broken 
     }
     REQUIRE(cluster.run_until([&] { return has_its_share(cluster, 2); }, 10min));
     CHECK(copied_by_all(cluster) - before < value.size());
+  }
+}
+
+TEST_CASE("a member that returns is sent what it missed, also across a change of leader and a second stall") {
+  constexpr int kKeys = 3000;
+  constexpr int kMissed = 150;
+  const std::string value(200, 'n');
+  for (std::uint64_t seed = 1; seed <= seeds(12); ++seed) {
+    CAPTURE(seed);
+    ClusterOptions options = durable(5, seed);
+    options.node.move_bytes_per_s = 2000;
+    options.node.return_patience = 5min;
+    Cluster cluster(std::move(options));
+    put_all(cluster, 0, kKeys, std::string(200, 'o'));
+    const std::size_t leader = scenario::leader_of(cluster, 0);
+    const std::size_t absent = (leader + 1) % 5;
+    const NodeId id = cluster.node(absent).id();
+    const auto stall = [&](std::size_t node, Duration time) {
+      cluster.pause(node);
+      cluster.run_for(time);
+      cluster.resume(node);
+    };
+    stop_in_order(cluster, absent);
+    put_all(cluster, leader, kMissed, value);
+    const std::uint64_t before = copied_by_all(cluster);
+    if (seed % 3 == 0) {
+      stall(leader, 600ms);
+      cluster.run_for(5s);
+    }
+    cluster.restart(absent);
+    REQUIRE(cluster.run_until([&] { return cluster.node(leader).map()->find(id)->state == NodeState::active; }));
+    if (seed % 3 == 1) stall(leader, 600ms);
+    REQUIRE(cluster.run_until([&] { return cluster.node(leader).status().moving > 0; }));
+    cluster.run_for(seed * 20ms);
+    stall(absent, 2s);
+    CHECK((seed % 3 == 2) == (scenario::leader_of(cluster, absent) == leader));
+    REQUIRE(cluster.run_until([&] { return has_its_share(cluster, absent); }, 1h));
+    CHECK(copied_by_all(cluster) - before < 3 * kMissed * value.size() * 2 / 5);  // it holds 2/5 of the partitions
+    CHECK(found(cluster, absent, kMissed, value) == kMissed);
   }
 }
 

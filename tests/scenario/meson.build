@@ -1,5 +1,6 @@
-scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment', 'edit', 'eviction', 'failure',
-                  'forced_recovery', 'founding', 'gray_failure', 'growth', 'join', 'late_storage', 'lease', 'leave',
+scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment', 'early_election', 'edit',
+                  'eviction', 'failure', 'forced_recovery', 'min_copies', 'set_copies', 'unsynced',
+                  'founding', 'gray_failure', 'growth', 'join', 'late_storage', 'lease', 'leave',
                   'majority_loss', 'memory', 'mixed_cluster', 'old_directory', 'operations', 'protocol_gate', 'pubsub',
                   'replication', 'restart', 'snapshot', 'standing_alone', 'storage_failure', 'takeover', 'watch',
                   'watch_history', 'zones']

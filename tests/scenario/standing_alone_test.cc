@@ -26,6 +26,27 @@ void check_joined(Cluster& cluster, const PendingStatus& joined, std::size_t joi
 
 }  // namespace
 
+TEST_CASE("with refuse_after_leave a node that has left refuses clients, also after a restart, until it joins again") {
+  Cluster cluster{{.nodes = 3, .node = {.partitions = 16, .refuse_after_leave = true}, .durable = true}};
+  scenario::fill(cluster, 0, "k", 20);
+  REQUIRE_FALSE(cluster.leave_and_wait(2));
+  for (int start = 0; start < 2; ++start) {
+    cluster.run_for(2s);
+    std::error_code error;
+    cluster.table(2).put("k0", "unseen", {}, error);
+    CHECK(error == dht::Errc::no_cluster);
+    CHECK(cluster.node(2).explain(error).find("has left its cluster") != std::string::npos);
+    CHECK_FALSE(cluster.node(2).is_ready());
+    cluster.stop(2);
+    cluster.restart(2);
+  }
+  REQUIRE_FALSE(cluster.join_and_wait(2, 0));
+  cluster.stop(2);
+  cluster.restart(2);
+  CHECK(cluster.run_until([&] { return cluster.node(2).is_ready(); }, 1min));
+  CHECK(scenario::read(cluster, 2, "k0") == "v");
+}
+
 TEST_CASE("a forget during a forced recovery waits until the recovery is done") {
   for (int delay = 0; delay < 120; delay += 10) {
     CAPTURE(delay);

@@ -199,6 +199,10 @@ PendingStatus Cluster::forget(std::size_t i, std::string_view name) {
   return begin(i, [name = std::string(name)](Node& node, StatusHandler done) { node.forget(name, std::move(done)); });
 }
 
+PendingStatus Cluster::set_copies(std::size_t i, CopyCounts counts) {
+  return begin(i, [counts](Node& node, StatusHandler handler) { node.set_copies(counts, std::move(handler)); });
+}
+
 PendingStatus Cluster::recover(std::size_t i) {
   return begin(i, [](Node& node, StatusHandler done) { node.recover(std::move(done)); });
 }

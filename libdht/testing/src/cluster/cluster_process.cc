@@ -31,6 +31,7 @@ Cluster::Process::Process(Cluster& cluster, std::uint64_t seed, const Address& a
                                 .call_max = std::max(most, least),
                                 .sync_min = cluster.options_.sync_delay,
                                 .sync_max = std::max(cluster.options_.sync_delay_max, cluster.options_.sync_delay),
+                                .syncs_answers = cluster.options_.syncs_answers,
                                 .group_commit = cluster.options_.group_commit});
   } else if (most > Duration{0}) {
     storage_ = std::make_unique<LateStorage>(scheduler_, least, most);

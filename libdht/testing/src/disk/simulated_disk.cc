@@ -92,6 +92,7 @@ class SimulatedDisk::Opened final : public Storage, private SimulatedSyncer::Dev
 
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId& partition, const PartitionOptions& options) override;
   bool is_durable() const noexcept override { return true; }
+  bool syncs_answers() const noexcept override { return times().syncs_answers; }
   std::vector<StoredPartitionId> stored() const override { return stored_; }
   void on_failure(Function<void(std::string)> handler) override {
     on_failure_ = std::move(handler);

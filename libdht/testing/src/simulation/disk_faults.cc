@@ -49,11 +49,13 @@ std::vector<std::size_t> DiskFaults::members() {
   return found;
 }
 
-std::optional<std::size_t> DiskFaults::lose_disk() {
-  const std::vector<std::size_t> members = this->members();
+std::optional<std::size_t> DiskFaults::lose_disk(std::optional<NodeId> member) {
+  std::vector<std::size_t> members = this->members();
   const auto has_forgotten = [this](std::size_t place) { return world_.has_old_directory(place); };
   // The last member keeps its disk: nothing else is left of the cluster.
   if (members.size() < 2 || std::any_of(members.begin(), members.end(), has_forgotten)) return std::nullopt;
+  std::erase_if(members, [&](std::size_t place) { return member && world_.id(place) != *member; });
+  if (members.empty()) return std::nullopt;
   const std::size_t place = dice_.pick(members);
   trace_.line("fault: {} loses its disk", world_.name(place));
   lifecycle_.lose_disk(place);

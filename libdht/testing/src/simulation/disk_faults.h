@@ -40,7 +40,7 @@ class DiskFaults {
 
   // Each ends the member's process and returns its place, or returns nullopt if the fault was not possible.
 
-  std::optional<std::size_t> lose_disk();
+  std::optional<std::size_t> lose_disk(std::optional<NodeId> member);  ///< nullopt: any member
   /// Also takes the snapshots for later calls.
   std::optional<std::size_t> put_back_directory();
 

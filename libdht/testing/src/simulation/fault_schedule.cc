@@ -8,6 +8,10 @@ namespace {
 constexpr std::size_t kWeightMax = 4;
 constexpr int kAttempts = 4;
 constexpr unsigned kCutWhileJoiningPercent = 15;
+constexpr unsigned kStrikeShortPercent = 40;
+/// In a run about the minimum few disks may be lost, so most of these losses wait for a short partition.
+constexpr unsigned kAimlessLossPercent = 10;
+constexpr unsigned kUnsyncedCutPercent = 20;
 /// The weight of lease faults in a run about leases.
 constexpr std::size_t kDuelWeight = 8;
 
@@ -30,7 +34,8 @@ FaultSchedule::FaultSchedule(World& world, Findings& findings, Lifecycle& lifecy
       disk_delays_(world, setting, trace, dice_.roll()) {
   for (const FaultDescription& description : fault_descriptions()) {
     const bool is_setting = description.fault == Fault::slow_storage || description.fault == Fault::disk ||
-                            description.fault == Fault::forced_recovery || description.fault == Fault::lost_zone;
+                            description.fault == Fault::forced_recovery || description.fault == Fault::lost_zone ||
+                            description.fault == Fault::unsynced;
     if (!setting.faults.contains(description.fault) || is_setting) continue;
     const bool is_meant = description.fault == Fault::late_grant || description.fault == Fault::duel;
     const std::size_t weight = setting.duels && is_meant ? kDuelWeight : dice_.between(1, kWeightMax);
@@ -68,6 +73,7 @@ void FaultSchedule::give_up_soon() {
 void FaultSchedule::on_new_map() {
   if (!running_) return;
   if (dice_.percent(setting_.haste_percent)) give_up_soon();
+  if (setting_.first_minimum > 1 && dice_.percent(kStrikeShortPercent)) strike_short_partition();
   const bool may_cut = setting_.faults.contains(Fault::two_way_cut);
   if (may_cut && dice_.percent(kCutWhileJoiningPercent) && network_.cut_off_joiner()) ++counts_[Fault::two_way_cut];
   if (!dice_.percent(setting_.chase_percent)) return;
@@ -104,6 +110,7 @@ bool FaultSchedule::inject(Fault fault) {
     case Fault::disk:
     case Fault::forced_recovery:
     case Fault::lost_zone:
+    case Fault::unsynced:
       return false;  // these are settings of the run, or come at its end
     case Fault::drift:
       return processes_.drift();
@@ -124,11 +131,19 @@ bool FaultSchedule::inject(Fault fault) {
     case Fault::forget:
       return operator_.give_up_any();
     case Fault::power_cut:
-      return processes_.power_cut();
+      if (!setting_.faults.contains(Fault::unsynced)) return processes_.power_cut();
+      // Only once: a holder that has lost changes is no survivor until the others have noticed that.
+      if (counts_[Fault::unsynced] != 0 || !dice_.percent(kUnsyncedCutPercent) ||
+          !processes_.power_cut_with_survivors())
+        return false;
+      ++counts_[Fault::unsynced];
+      return true;
     case Fault::orderly_restart:
       return processes_.restart_in_order();
     case Fault::lost_disk:
-      return processes_.bring_back(disks_.lose_disk());
+      return lose_disk(std::nullopt);
+    case Fault::set_copies:
+      return operator_.change_copies(setting_.first_minimum);
     case Fault::old_directory:
       return processes_.bring_back(disks_.put_back_directory());
     case Fault::doubled_directory:
@@ -151,6 +166,27 @@ bool FaultSchedule::inject(Fault fault) {
       return network_.cut_for_long();
   }
   return false;
+}
+
+bool FaultSchedule::lose_disk(std::optional<NodeId> member) {
+  const bool is_limited = setting_.first_minimum > 1;
+  if (is_limited &&
+      (counts_[Fault::lost_disk] + 1 >= setting_.first_minimum || (!member && !dice_.percent(kAimlessLossPercent))))
+    return false;
+  return processes_.bring_back(disks_.lose_disk(member));
+}
+
+void FaultSchedule::strike_short_partition() {
+  const ClusterMapPtr map = world_.newest_map();
+  if (!map) return;
+  const auto found =
+      std::ranges::find_if(map->partitions, [&](const PartitionRecord& record) { return map->is_short(record); });
+  if (found == map->partitions.end()) return;
+  planned_.after(dice_.any_scale(setting_.network.latency_max, *setting_.node.lease), [this, primary = found->primary] {
+    if (setting_.faults.contains(Fault::lost_disk) && lose_disk(primary)) ++counts_[Fault::lost_disk];
+    if (!setting_.durable && setting_.faults.contains(Fault::process_crash) && processes_.crash_member(primary))
+      ++counts_[Fault::process_crash];
+  });
 }
 
 bool FaultSchedule::zone_outage() {

@@ -4,6 +4,7 @@
 // Thread rule: that of the timeline.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "dice.h"
@@ -37,6 +38,9 @@ class FaultSchedule {
   void give_up_soon();
   /// Returns false if the fault is not possible now.
   bool inject(Fault fault);
+  bool lose_disk(std::optional<NodeId> member);
+  /// Soon takes the data from the primary of a short partition.
+  void strike_short_partition();
   bool zone_outage();
   bool join();
   bool leave();

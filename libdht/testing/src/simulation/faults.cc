@@ -39,6 +39,9 @@ constexpr std::array<FaultDescription, kFaults> kDescriptions{{
     {Fault::hanging_disk, "hanging_disk", "a disk completes no sync for a while (needs disk)"},
     {Fault::small_frames, "small_frames", "only small frames pass between some nodes, as with a wrong MTU"},
     {Fault::long_cut, "long_cut", "a single link is cut for up to twenty leases, one way or both"},
+    {Fault::set_copies, "set_copies", "an operator changes the number of copies and their minimum"},
+    {Fault::unsynced, "unsynced",
+     "no write is synced, and all but one holder of each partition lose power (needs disk, power_cut)"},
 }};
 
 constexpr std::array<FrozenFaultDescription, kFrozenFaults> kFrozenDescriptions{{

@@ -73,7 +73,8 @@ bool Healing::lose_zone() {
   std::set<std::size_t> zones;
   for (const std::size_t place : world_.all(Standing::member))
     zones.insert(setting_.zone_of(place));
-  if (zones.size() < 3 || setting_.node.replicas < 2U) return false;
+  const ClusterMap before = *world_.newest_map();
+  if (zones.size() < 3 || before.replicas() < 2 || zones.size() <= before.copies.wanted_minimum) return false;
   // Wait for the last effects of earlier faults, such as a lease that ends.
   const ClusterMapPtr at_rest = world_.newest_map();
   for (const std::string& key : workload_.home_keys())
@@ -161,6 +162,7 @@ bool Healing::come_to_rest() {
       operator_.guide_lost();
       operator_.recover_if_lost();
       operator_.give_up_dead();
+      operator_.fit_minimum();
       bring_home();
     }
     if (!run_until([] { return false; }, glance())) return false;

@@ -1,5 +1,6 @@
 #include "losses.h"
 
+#include <algorithm>
 #include <numeric>
 #include <set>
 #include <utility>
@@ -47,14 +48,16 @@ Losses::GivenUp Losses::word(const std::vector<std::size_t>& places) const {
 void Losses::follow(const ClusterMapPtr& map, const std::set<std::string>& keys,
                     const std::set<std::string>& arriving) {
   const ClusterMapPtr before = std::exchange(map_, map);
-  if (!before) return;
+  if (!before) return follow_holders(*map);
   std::map<PartitionId, const GivenUp*> losses;
   for (PartitionId partition = 0; partition < map->partitions.size(); ++partition) {
     if (const GivenUp* const loss = loss_between(*before, *map, partition)) losses.emplace(partition, loss);
   }
-  if (losses.empty()) return;
   for (const auto& [partition, loss] : losses)
     lost_.insert(partition);
+  if (map->former.empty()) std::erase_if(losses, [this](const auto& item) { return !may_lose_entries(item.first); });
+  follow_holders(*map);
+  if (losses.empty()) return;
   const HashSlotPartitioner partitioner;
   const auto lose_those_of = [&](const std::set<std::string>& some, bool are_certain) {
     for (const std::string& key : some) {
@@ -78,6 +81,34 @@ const Losses::GivenUp* Losses::loss_between(const ClusterMap& before, const Clus
   // Without an operator's command, no entry may be lost.
   const auto said = given_up_.find(old.primary);
   return now.floor != old.floor && said != given_up_.end() ? &said->second : nullptr;
+}
+
+bool Losses::has_lost_data(NodeId member) const {
+  return given_up_.contains(member) || !recorder_.world().has_data(member);
+}
+
+bool Losses::may_lose_entries(PartitionId partition) const {
+  if (holders_.empty()) return true;
+  const Holders& holders = holders_[partition];
+  return std::cmp_greater_equal(
+      std::ranges::count_if(holders.nodes, [this](NodeId node) { return has_lost_data(node); }), holders.minimum);
+}
+
+void Losses::follow_holders(const ClusterMap& map) {
+  if (holders_.empty() && map.copies.minimum == 1) return;
+  holders_.resize(map.partitions.size());
+  const bool has_joiner = std::ranges::count(map.nodes, NodeState::joining, &NodeRecord::state) > 0;
+  for (PartitionId partition = 0; partition < map.partitions.size(); ++partition) {
+    const PartitionRecord& record = map.partitions[partition];
+    std::set<NodeId> now(record.backups.begin(), record.backups.end());
+    now.insert(record.primary);
+    Holders& holders = holders_[partition];
+    if (!map.is_short(record) && std::ranges::none_of(now, [this](NodeId node) { return has_lost_data(node); }))
+      holders = {.minimum = map.copies.minimum};
+    holders.nodes.merge(now);
+    // The entries of a joining node are safe only when the partition has all its holders.
+    holders.minimum = has_joiner && map.is_short(record) ? 1 : std::min(holders.minimum, map.copies.minimum);
+  }
 }
 
 bool Losses::has_lost(std::string_view key) const {

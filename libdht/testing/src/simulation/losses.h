@@ -2,6 +2,9 @@
 // partition may have lost entries, each of its keys lost its entry, or got the entry that an old copy had at the
 // operator's command. This happened between the command and the first sight of the map.
 //
+// With a minimum of copies no entry may be lost even then, unless as many holders of the partition have lost their
+// data.
+//
 // Thread rule: that of the timeline.
 #pragma once
 
@@ -43,6 +46,15 @@ class Losses {
     Instant at{};
     std::vector<StorageWatch::NodeEntries> rooms{};
   };
+  /// The holders of a partition since it last had the minimum of holders, all with their data.
+  struct Holders {
+    std::set<NodeId> nodes{};
+    std::uint32_t minimum = 1;  ///< the lowest since then
+  };
+
+  bool has_lost_data(NodeId member) const;
+  bool may_lose_entries(PartitionId partition) const;
+  void follow_holders(const ClusterMap& map);
   GivenUp word(const std::vector<std::size_t>& places) const;
   /// Returns the command by which the partition has lost entries between the two maps; null if it has lost none.
   const GivenUp* loss_between(const ClusterMap& before, const ClusterMap& map, PartitionId partition) const;
@@ -55,6 +67,7 @@ class Losses {
   ClusterMapPtr map_;
   std::set<PartitionId> lost_;  ///< partitions that may have lost entries
   std::map<NodeId, GivenUp> given_up_;
+  std::vector<Holders> holders_;                          ///< by partition; empty until the cluster has a minimum
   std::optional<GivenUp> recovered_;                      ///< the last forced recovery
   std::map<std::string, std::set<std::size_t>> repeats_;  ///< by key: indexes of merges from `allow_merges`
 };

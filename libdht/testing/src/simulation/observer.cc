@@ -122,6 +122,11 @@ void Observer::look() {
     look_at(place, status.id, status.map);
     if (checks_grace_) look_at_lock(place, status);
     if (is_at_home && (status.ready || !status.serving.empty())) holders.push_back({world_.name(place), status.id});
+    const auto is_short = [&](PartitionId partition) {
+      return status.map->is_short(status.map->partitions[partition]);
+    };
+    if (status.map->copies.minimum > 1 && std::ranges::any_of(status.serving, is_short))
+      findings_.add("minimum of copies", fmt::format("{} serves a short partition", world_.name(place)));
     claims.push_back({world_.name(place), status.map->table(), std::move(status.serving)});
     const bool leads = is_at_home && status.map->leader == status.id;
     if (leads && (!leader || leader->map->leader_term < status.map->leader_term)) {

@@ -44,6 +44,41 @@ void Operator::give_up_dead() {
   if (!dead.empty()) give_up(dead);
 }
 
+bool Operator::change_copies(std::uint32_t least_minimum) {
+  constexpr std::size_t kMostCopies = 4;
+  const std::size_t replicas = dice_.between(least_minimum == 1 ? 1 : least_minimum + 1, kMostCopies);
+  const std::size_t minimum = dice_.between(least_minimum, std::max<std::size_t>(replicas - 1, 1));
+  return set_copies({static_cast<std::uint32_t>(replicas), static_cast<std::uint32_t>(minimum)});
+}
+
+void Operator::fit_minimum() {
+  World& world = recorder_.world();
+  const ClusterMapPtr map = world.newest_map();
+  const std::size_t staying = world.running().size() - world.all(Standing::leaving).size();
+  if (map && !is_fitting_minimum_ && std::max<std::size_t>(staying, 1) < map->copies.wanted_minimum)
+    is_fitting_minimum_ = set_copies({.min_copies = 1});
+}
+
+bool Operator::set_copies(CopyCounts counts) {
+  World& world = recorder_.world();
+  std::vector<std::size_t> members = world.active_members();
+  if (members.empty()) members = world.all(Standing::leaving);
+  std::erase_if(members,
+                [&](std::size_t place) { return world.cluster().is_paused(place) || !world.is_at_home(place); });
+  if (members.empty()) return false;
+  const std::size_t place = dice_.pick(members);
+  trace_.line("an operator on {} asks for {} copies, at least {}", world.name(place),
+              counts.replicas ? std::to_string(*counts.replicas) : "as many", *counts.min_copies);
+  const HandlerCalls::Ticket ticket =
+      recorder_.answers().ask(fmt::format("change of the copies at {}", world.name(place)));
+  world.cluster().node(place).set_copies(counts, [this, ticket](const Status& status) {
+    recorder_.findings().add("answered once", recorder_.answers().answer(ticket));
+    trace_.line("the copies are changed: {}", status ? status.message : "done");
+    is_fitting_minimum_ = false;
+  });
+  return true;
+}
+
 void Operator::guide_lost() {
   World& world = recorder_.world();
   std::vector<std::size_t> members = world.running();

@@ -30,6 +30,10 @@ class Operator {
   bool give_up_any();
   /// Gives up all members that are down and do not run in the home cluster, unless they are being given up already.
   void give_up_dead();
+  /// Sets random numbers of copies, with at least this minimum. Returns false if no member can be asked.
+  bool change_copies(std::uint32_t least_minimum);
+  /// Lowers the minimum of copies if too few nodes are left for it.
+  void fit_minimum();
   /// If a member has long had no lease, tells it the address of another member that it does not find.
   void guide_lost();
   /// Takes each new map of the home cluster.
@@ -43,6 +47,7 @@ class Operator {
   /// Gives up all `nodes` in one command, since one may have an old copy of another's entries.
   bool give_up(const std::vector<NodeRecord>& nodes);
   bool is_hosting(const NodeRecord& node);
+  bool set_copies(CopyCounts counts);
 
   OperationRecorder& recorder_;
   Lifecycle& lifecycle_;
@@ -52,6 +57,7 @@ class Operator {
   Dice dice_;
   std::set<NodeId> asked_;  ///< members that are being given up
   bool is_recovering_ = false;
+  bool is_fitting_minimum_ = false;
   std::optional<Instant> unserved_since_;
   Revision last_revision_ = 0;
   Instant last_change_{};

@@ -1,7 +1,10 @@
 #include "process_faults.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
+
+#include "properties/rest.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -100,6 +103,41 @@ bool ProcessFaults::power_cut() {
   std::vector<std::size_t> victims = world_.running();
   if (dice_.percent(50)) std::erase_if(victims, [this](std::size_t) { return dice_.percent(50); });
   return power_cut_at(victims);
+}
+
+bool ProcessFaults::power_cut_with_survivors() {
+  std::vector<std::size_t> candidates = world_.running();
+  std::vector<NodeStatus> members;
+  members.reserve(candidates.size());
+  for (const std::size_t place : candidates)
+    members.push_back(world_.cluster().node(place).status());
+  if (unrest(members) || unevenness(members)) return false;
+  std::vector<std::size_t> victims;
+  std::set<NodeId> survivors = world_.running_ids();
+  const auto has_survivor = [&](const PartitionRecord& record) {
+    return std::ranges::any_of(survivors, [&](NodeId node) { return record.is_held_by(node); });
+  };
+  while (!candidates.empty()) {
+    const std::size_t place = dice_.pick(candidates);
+    std::erase(candidates, place);
+    survivors.erase(world_.id(place));
+    if (std::ranges::all_of(members.front().map->partitions, has_survivor)) {
+      victims.push_back(place);
+    } else {
+      survivors.insert(world_.id(place));
+    }
+  }
+  return power_cut_at(victims);
+}
+
+bool ProcessFaults::crash_member(NodeId member) {
+  for (const std::size_t place : world_.running()) {
+    if (world_.id(place) != member || world_.cluster().is_paused(place) || !may_crash(place)) continue;
+    trace_.line("fault: the process of {} crashes", world_.name(place));
+    lifecycle_.crash(place, MemoryNetwork::Crash::process);
+    return true;
+  }
+  return false;
 }
 
 bool ProcessFaults::power_cut_at(const std::vector<std::size_t>& victims) {

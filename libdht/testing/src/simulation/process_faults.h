@@ -30,6 +30,9 @@ class ProcessFaults {
   bool restart();
   /// Only if nodes have disks.
   bool power_cut();
+  /// Like `power_cut`, but only in a cluster at rest, and a holder of each partition runs on.
+  bool power_cut_with_survivors();
+  bool crash_member(NodeId member);
   bool power_cut_at(const std::vector<std::size_t>& victims);
   /// Only if nodes have disks.
   bool restart_in_order();

@@ -18,6 +18,9 @@ double ms(Duration duration) { return std::chrono::duration<double, std::milli>(
 
 constexpr std::size_t kDuelsPercent = 15;
 constexpr std::size_t kMovesPercent = 10;
+constexpr std::size_t kMinimumPercent = 20;
+constexpr std::size_t kUnsyncedPercent = 5;
+constexpr unsigned kOldVotersPercent = 25;
 
 FaultSet draw_each(Dice& dice, FaultSet allowed, FaultSet meant, unsigned meant_percent, unsigned others_percent) {
   FaultSet drawn;
@@ -49,7 +52,28 @@ FaultSet draw_faults_for_moves(Dice& dice, FaultSet allowed) {
   return draw_each(dice, allowed, set_of({Fault::join, Fault::leave, Fault::slow_storage}), 95, 15);
 }
 
-/// Decides whether the run is about leases or moves.
+/// Any other loss of data, or a lower minimum, would excuse the loss of entries.
+FaultSet draw_faults_for_minimum(Dice& dice, FaultSet allowed) {
+  using enum Fault;
+  FaultSet drawn = draw_each(
+      dice, allowed, set_of({lost_disk, power_cut, process_crash, restart, pause, two_way_cut, set_copies}), 85, 25);
+  for (const Fault fault : {forget, old_directory, forced_recovery, unsynced})
+    drawn.erase(fault);
+  if (allowed.contains(disk)) drawn.insert(disk);
+  return drawn;
+}
+
+/// Without syncs an entry survives a power cut only if a holder runs on, and is not marked down meanwhile.
+FaultSet draw_faults_without_syncs(Dice& dice, FaultSet allowed) {
+  using enum Fault;
+  FaultSet drawn = set_of({unsynced, disk, power_cut});
+  for (const Fault fault : {drift, wall_clock, slow_storage}) {
+    if (allowed.contains(fault) && dice.percent(50)) drawn.insert(fault);
+  }
+  return drawn;
+}
+
+/// Decides what the run is about.
 void draw_kind(Setting& setting, Dice& dice, FaultSet allowed) {
   const bool may_duel = allowed.contains(Fault::late_grant) || allowed.contains(Fault::duel);
   const std::size_t drawn = dice.below(100);
@@ -58,6 +82,15 @@ void draw_kind(Setting& setting, Dice& dice, FaultSet allowed) {
   setting.faults = setting.duels   ? draw_faults_for_duels(dice, allowed)
                    : setting.moves ? draw_faults_for_moves(dice, allowed)
                                    : draw_faults(dice, allowed);
+  setting.faults.erase(Fault::unsynced);
+  const bool may_skip_syncs =
+      allowed.contains(Fault::unsynced) && allowed.contains(Fault::disk) && allowed.contains(Fault::power_cut);
+  if (drawn >= 100 - kUnsyncedPercent && may_skip_syncs) {
+    setting.faults = draw_faults_without_syncs(dice, allowed);
+  } else if (drawn >= 100 - kUnsyncedPercent - kMinimumPercent && allowed.contains(Fault::set_copies)) {
+    setting.first_minimum = dice.percent(80) ? 2 : 3;
+    setting.faults = draw_faults_for_minimum(dice, allowed);
+  }
 }
 
 void draw_storage(Setting& setting, Dice& dice) {
@@ -71,7 +104,8 @@ void draw_storage(Setting& setting, Dice& dice) {
 
 /// Nodes have disks in half of the runs that allow it.
 void draw_disk(Setting& setting, Dice& dice) {
-  setting.durable = setting.faults.contains(Fault::disk) && dice.percent(50);
+  setting.durable = setting.faults.contains(Fault::disk) &&
+                    (dice.percent(setting.first_minimum > 1 ? 70 : 50) || setting.faults.contains(Fault::unsynced));
   if (!setting.durable) {
     for (const Fault fault :
          {Fault::disk, Fault::power_cut, Fault::orderly_restart, Fault::lost_disk, Fault::old_directory,
@@ -127,6 +161,8 @@ void draw_clients(Setting& setting, Dice& dice) {
 void draw_replicas(Setting& setting, Dice& dice) {
   const std::size_t drawn = dice.below(100);
   setting.node.replicas = drawn < 25 ? 1 : drawn < 70 ? 2 : 3;
+  if (setting.faults.contains(Fault::unsynced)) setting.node.replicas = std::max(*setting.node.replicas, 2U);
+  if (setting.first_minimum > 1) setting.node.replicas = setting.first_minimum + 1;
 }
 
 void scale_up(Setting& setting) {
@@ -174,7 +210,10 @@ Setting draw_setting(Dice& dice, FaultSet allowed, std::size_t nodes, bool has_d
   Setting setting;
   draw_kind(setting, dice, allowed);
   setting.first_members = setting.duels && dice.percent(90) ? dice.between(3, 5) : dice.between(1, 5);
+  if (setting.first_minimum > 1) setting.first_members = dice.between(setting.first_minimum + 1, 5);
+  if (setting.faults.contains(Fault::unsynced)) setting.first_members = dice.between(2, 4);
   if (nodes != 0) setting.first_members = nodes;
+  if (setting.first_members < setting.first_minimum) setting.first_minimum = 1;
   setting.places = setting.first_members + dice.between(1, 2);
   draw_network(setting, dice);
   draw_storage(setting, dice);
@@ -186,6 +225,7 @@ Setting draw_setting(Dice& dice, FaultSet allowed, std::size_t nodes, bool has_d
   draw_clients(setting, dice);
   draw_replicas(setting, dice);
   draw_zones(setting, dice);
+  setting.has_old_voters = dice.percent(kOldVotersPercent);
   if (setting.is_large()) scale_up(setting);
   if (has_default_sizes) use_default_sizes(setting);
   if (setting.is_large() || has_default_sizes) calm_down(setting);
@@ -221,7 +261,9 @@ std::string describe(const Setting& setting) {
       setting.duels   ? ", duels"
       : setting.moves ? ", moves"
                       : "",
-      setting.has_two_loops ? ", two loops" : "", faults.empty() ? " none" : faults);
+      std::string(setting.has_two_loops ? ", two loops" : "") + (setting.has_old_voters ? ", old voters" : "") +
+          (setting.first_minimum > 1 ? fmt::format(", a minimum of {} copies", setting.first_minimum) : ""),
+      faults.empty() ? " none" : faults);
 }
 
 }  // namespace dht::testing::simulation

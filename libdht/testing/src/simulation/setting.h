@@ -31,12 +31,16 @@ struct Setting {
   std::int64_t drift = 0;  ///< millionths that a clock gains or loses at most
 
   bool has_two_loops = false;      ///< see LaggingLoops
+  bool has_old_voters = false;     ///< see old_election_rule.h
   bool has_default_sizes = false;  ///< see RunSizes::defaults
   bool is_liveness = false;        ///< a liveness run, which uses none of the fields from `faults` to `ballast`
 
   FaultSet faults{};
-  bool moves = false;          ///< the run is about moves: nodes come and go, and few keys are written all the time
-  bool duels = false;          ///< the run is about leases: many faults around them, and few others
+  bool moves = false;  ///< the run is about moves: nodes come and go, and few keys are written all the time
+  bool duels = false;  ///< the run is about leases: many faults around them, and few others
+  /// Above 1 the run is about the minimum of copies: several members are absent at once, and one less than this number
+  /// lose their disks, often while a partition is short.
+  std::uint32_t first_minimum = 1;
   Duration duration{0};        ///< how long faults are injected
   Duration pace{0};            ///< between two faults, on average
   unsigned chase_percent = 0;  ///< how often a fault comes right after a new map

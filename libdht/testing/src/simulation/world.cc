@@ -1,9 +1,12 @@
 #include "world.h"
 
+#include <array>
 #include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
+
+#include "old_election_rule.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -15,6 +18,7 @@ Duration time_of_one_sync(const Setting& setting, Duration delay) { return setti
 
 World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook)
     : clock_limits_(setting),
+      is_durable_(setting.durable),
       loops_(setting.has_two_loops, seed),
       cluster_({.nodes = setting.is_large() ? 1 : setting.first_members,
                 .seed = seed,
@@ -28,12 +32,21 @@ World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook)
                 .clock_offset_max = std::chrono::hours(1),
                 .clock_drift_max = setting.drift,
                 .on_new_process = listening(setting, std::move(hook)),
-                .group_commit = setting.group_commit}),
+                .group_commit = setting.group_commit,
+                .syncs_answers = !setting.faults.contains(Fault::unsynced)}),
       home_(cluster_.node(0).map()->cluster),
       places_(setting.first_members, Place{.standing = Standing::member}) {
   // Wait until the founding is durable: if the first node crashed before, it could not come back to its cluster.
   cluster_.run_until([this] { return cluster_.node(0).is_ready(); });
   join_together(setting.first_members);
+  if (setting.first_minimum > 1) set_minimum(setting.first_minimum);
+}
+
+void World::set_minimum(std::uint32_t minimum) {
+  const PendingStatus change = cluster_.set_copies(0, {.min_copies = minimum});
+  const bool is_done = cluster_.run_until([&] { return change.is_done(); }, std::chrono::minutes(5));
+  const Status status = is_done ? change.status() : Status{Errc::not_applied, "no answer"};
+  if (status) throw std::system_error(status.code, "the minimum cannot be set: " + status.message);
 }
 
 void World::join_together(std::size_t members) {
@@ -55,8 +68,9 @@ ProcessHook World::listening(const Setting& setting, ProcessHook hook) {
       on_unusable_(place);
     };
     const std::shared_ptr<void> loops = loops_.give_to(process);
-    // The second is destroyed first, and may use the loops.
-    return std::make_shared<std::pair<std::shared_ptr<void>, std::shared_ptr<void>>>(loops, hook(process));
+    const std::shared_ptr<void> old_rule = setting.has_old_voters ? use_old_election_rule(process) : nullptr;
+    // The last is destroyed first, and may use the others.
+    return std::make_shared<std::array<std::shared_ptr<void>, 3>>(std::array{loops, old_rule, hook(process)});
   };
 }
 
@@ -91,6 +105,14 @@ std::set<NodeId> World::running_ids() {
   for (const std::size_t i : running())
     ids.insert(cluster_.node(i).id());
   return ids;
+}
+
+bool World::has_data(NodeId member) {
+  for (std::size_t i = 0; i < places_.size(); ++i) {
+    if (id(i) != member || has_old_directory(i)) continue;
+    if (is_running(i) ? is_at_home(i) : is_durable_ && !cluster_.disk(i).is_empty()) return true;
+  }
+  return false;
 }
 
 ClusterMapPtr World::newest_map() {

@@ -67,6 +67,8 @@ class World {
   void note_old_directory(std::size_t i) { places_[i].has_forgotten = id(i); }
   /// True until the node recognizes that its directory is old. Then the node gets another id.
   bool has_old_directory(std::size_t i) { return places_[i].has_forgotten == id(i); }
+  /// True if the member has its entries: it runs in the home cluster, or its disk is as it has left it.
+  bool has_data(NodeId member);
   /// The newest map of the home cluster that a running node has; null if no node has one.
   ClusterMapPtr newest_map();
   /// The place of the leader in the newest map, if the leader runs.
@@ -106,10 +108,12 @@ class World {
   void end(std::size_t i);
   ProcessHook listening(const Setting& setting, ProcessHook hook);
   void join_together(std::size_t members);
+  void set_minimum(std::uint32_t minimum);
 
   Function<void(std::size_t)> on_unusable_ = [](std::size_t) {};
   Function<void(std::size_t)> on_end_ = [](std::size_t) {};
   const ClockLimits clock_limits_;
+  const bool is_durable_;
   LaggingLoops loops_;
   Cluster cluster_;
   ClusterId home_;

@@ -92,7 +92,8 @@ TEST_CASE("every fault is injected in some run, and none that was not asked for"
     // Only a node that has crashed can be restarted or forgotten.
     if (description.fault == Fault::restart || description.fault == Fault::forget) faults.insert(Fault::process_crash);
     // The description says whether the fault needs disks.
-    if (description.what.find("(needs disk)") != std::string_view::npos) faults.insert(Fault::disk);
+    if (description.what.find("(needs disk") != std::string_view::npos) faults.insert(Fault::disk);
+    if (description.fault == Fault::unsynced) faults.insert(Fault::power_cut);
     testing::FaultCounts counts;
     for (std::uint64_t seed = 1; seed <= 40 && counts[description.fault] == 0; ++seed)
       counts += simulate({.seed = seed, .faults = faults}).faults;

@@ -66,6 +66,8 @@ struct ClusterOptions {
   ProcessHook on_new_process{};
   /// With `durable`: see `DiskTimes::group_commit`.
   bool group_commit = false;
+  /// With `durable`: see `DiskTimes::syncs_answers`.
+  bool syncs_answers = true;
 };
 
 /// A request that a method of Cluster has started. Copies refer to the same request.
@@ -124,6 +126,7 @@ class Cluster {
   /// Asks node `i` to forget the member called `name`, which must be down.
   PendingStatus forget(std::size_t i, std::string_view name);
   PendingStatus recover(std::size_t i);
+  PendingStatus set_copies(std::size_t i, CopyCounts counts);
   /// Runs virtual time until the join or leave is done. Ends the test's process if that takes a virtual hour.
   Status join_and_wait(std::size_t i, std::size_t host);
   Status leave_and_wait(std::size_t i);

@@ -43,8 +43,10 @@ enum class Fault : std::uint8_t {
   hanging_disk,
   small_frames,
   long_cut,
+  set_copies,
+  unsynced,
 };
-inline constexpr std::size_t kFaults = 30;
+inline constexpr std::size_t kFaults = 32;
 
 struct FaultDescription {
   Fault fault;
@@ -62,7 +64,7 @@ class FaultSet {
   constexpr FaultSet() = default;
   static constexpr FaultSet all() noexcept {
     FaultSet set;
-    set.bits_ = (std::uint32_t{1} << kFaults) - 1;
+    set.bits_ = static_cast<std::uint32_t>((std::uint64_t{1} << kFaults) - 1);
     return set;
   }
 

@@ -63,6 +63,8 @@ class FaultyStorage final : public Storage {
   bool is_durable() const noexcept override { return below_->is_durable(); }
   std::vector<StoredPartitionId> stored() const override { return below_->stored(); }
   bool is_full() const noexcept override { return below_->is_full(); }
+  bool syncs_answers() const noexcept override { return below_->syncs_answers(); }
+  std::uint64_t free_disk_bytes() const noexcept override { return below_->free_disk_bytes(); }
   void on_failure(Function<void(std::string)> handler) override;
 
  private:

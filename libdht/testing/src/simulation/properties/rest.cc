@@ -34,6 +34,7 @@ std::optional<std::string> disagreement(std::span<const NodeStatus> members) {
     if (find(members, node.id) == nullptr) return fmt::format("{} is active and does not run", node.name);
   }
   if (!map.next_voters.empty()) return "the voters are changing";
+  if (map.copies.minimum != map.copies.wanted_minimum || map.copies.raised_from != 0) return "the copies are changing";
   return std::nullopt;
 }
 
@@ -57,7 +58,7 @@ std::optional<std::string> unrest(std::span<const NodeStatus> members) {
   for (PartitionId partition = 0; partition < map.partitions.size(); ++partition) {
     const PartitionRecord& record = map.partitions[partition];
     if (!record.learners.empty()) return fmt::format("partition {} is on the move", partition);
-    const std::size_t copies = std::min<std::size_t>(map.settings.replicas, members.size());
+    const std::size_t copies = std::min<std::size_t>(map.replicas(), members.size());
     if (record.backups.size() + 1 != copies)
       return fmt::format("partition {} has {} copies, not {}", partition, record.backups.size() + 1, copies);
     const NodeStatus& primary = *find(members, record.primary);
@@ -92,8 +93,8 @@ std::optional<std::string> unevenness(std::span<const NodeStatus> members) {
       ++copies[map.index_of(backup)];
   }
   const auto zones = zone_sizes(map);
-  const auto is_large = [&](const auto& zone) { return zone.second * map.settings.replicas > size; };
-  const bool can_be_even = zones.size() == 1 || size <= map.settings.replicas || std::ranges::none_of(zones, is_large);
+  const auto is_large = [&](const auto& zone) { return zone.second * map.replicas() > size; };
+  const bool can_be_even = zones.size() == 1 || size <= map.replicas() || std::ranges::none_of(zones, is_large);
   for (std::size_t a = 0; a < size; ++a) {
     for (std::size_t b = 0; b < size; ++b) {
       const std::string& one = map.nodes[a].name;

@@ -31,7 +31,7 @@ std::optional<std::string> missing_copy(const ClusterMap& map, const Sickness& s
   std::vector<NodeId> members;
   for (const NodeRecord& node : map.nodes)
     members.push_back(node.id);
-  const std::size_t wanted = std::min<std::size_t>(map.settings.replicas, count_usable(map, members, sickness));
+  const std::size_t wanted = std::min<std::size_t>(map.replicas(), count_usable(map, members, sickness));
   for (PartitionId partition = 0; partition < map.partitions.size() && wanted > 1; ++partition) {
     const std::size_t copies = usable_copies(map, map.partitions[partition], sickness);
     if (copies < wanted)
