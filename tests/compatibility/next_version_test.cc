@@ -1,4 +1,4 @@
-// What this version does with the bytes of a later one. The rules in libdht/doc/internals/wire_format.md rely on this
+// What this version does with the bytes of a later one. The rules in libdht/doc/internals/versions.md rely on this
 // behaviour.
 #include <algorithm>
 #include <memory>

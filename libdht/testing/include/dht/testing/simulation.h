@@ -29,6 +29,7 @@
 //   grace                a node that begins to serve ends no older entry for two leases
 //   bounded expiry       no entry is read or listed five leases after its expiry, also after an outage of minutes
 //   ended entries go     at rest no copy keeps an entry whose time is over, even if nobody reads the entry
+//   minimum of copies    no short partition is served; entries are lost only with as many holders as the minimum
 //   one primary          at most one node serves a partition at any instant
 //   no lease while down  a node that the newest map calls down holds no lease
 //   one chain            maps of one revision are the same everywhere, and neither revision nor leader term goes back
