@@ -1,4 +1,4 @@
-"""Conditions in which all members are healthy, so that none may be excluded."""
+"""Conditions in which all members are healthy, so that none may be excluded or marked down."""
 import contextlib
 import time
 
@@ -57,5 +57,9 @@ def run(trial, condition, duration_s):
     marked_down = {node: max(log.count(f"{node} at {node.host}:{node.port} is down") for log in logs)
                    for node in trial.nodes}
     say(f"times marked down: {marked_down}")
+    elections = max(log.count(" leads the cluster") for log in logs)
+    say(f"changes of the leader: {elections}")
+    if any(marked_down.values()) or (elections and condition == "load"):
+        trial.fail("a healthy member was marked down, or replaced as the leader")
     for name in sorted({symptom.node for symptom in symptoms if symptom.kind == "excluded"}):
         trial.fail(f"{name} was excluded, although it is healthy")

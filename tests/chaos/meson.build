@@ -1,4 +1,8 @@
 test('chaos_history', python, args: ['-B', files('history_test.py')], env: harness_env, suite: 'chaos', timeout: 120)
+if dht_rocksdb_dep.found()
+  test('chaos_lost_disk', python, args: ['-B', files('lost_disk.py'), dhtd_exe], env: harness_env, suite: 'chaos',
+       timeout: 300)
+endif
 
 # The file is an argument, so that Meson lists the faults again when it changes.
 list_faults = run_command(python, '-B', '-c', 'from faults import FAULTS; print(*FAULTS)', files('faults.py'),

@@ -22,7 +22,7 @@ from support import RECIPES, ROOT, Credentials, Login, get
 
 # These paths are for one certain node, or change the cluster for good, so the proxy refuses them.
 DENIED = ("/dht/join", "/dht/leave", "/dht/forget", "/dht/recover", "/dht/safe-to-stop", "/dht/peer",
-          "/dht/raise-protocol")
+          "/dht/raise-protocol", "/dht/set-copies")
 SERVER_TIMEOUT_S = 10
 
 

@@ -43,7 +43,7 @@ class CommandLine(ToolTest):
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.shutdown)
         for line in ("get k", "put k", "del k", "add k", "where k --json", "status --json", "ls",
-                     "watch --prefix p", "export --consistent -", "raise-protocol"):
+                     "watch --prefix p", "export --consistent -", "raise-protocol", "set-copies --min 2"):
             self.dht(f"{HOST}:{server.server_port}", *line.split(), code=REFUSED, says="Check --server", stdin=b"")
 
     def test_an_add_says_that_it_has_counted_if_it_cannot_print_the_sum(self):

@@ -5,7 +5,7 @@ endif
 
 tool_env = harness_env + {'DHT': dht_exe.full_path(), 'DHTD': dhtd_exe.full_path(),
                           'HAS_ROCKSDB': dht_rocksdb_dep.found() ? 'yes' : ''}
-foreach name : ['cluster', 'command_line', 'entries', 'export', 'surroundings', 'symptoms', 'watch']
+foreach name : ['cluster', 'command_line', 'copies', 'entries', 'export', 'surroundings', 'symptoms', 'watch']
   test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach

@@ -21,5 +21,10 @@ foreach storage : dht_rocksdb_dep.found() ? ['memory', 'disk'] : ['memory']
        args: ['-B', files('oldest_test.py'), oldest_dhtd, dhtd_exe, storage],
        env: upgrade_env, suite: 'upgrade_oldest', timeout: 600)
 endforeach
+if dht_rocksdb_dep.found()
+  test('upgrade_0.3.0_copies', python,
+       args: ['-B', files('copies_test.py'), previous_programs[0].full_path(), previous_programs[1].full_path(), dhtd_exe],
+       env: upgrade_env, depends: previous_programs, suite: 'upgrade', timeout: 600)
+endif
 test('upgrade_0.2.0_features', python, args: ['-B', files('mixed_features.py'), oldest_dhtd, dhtd_exe],
      env: upgrade_env, suite: 'upgrade_oldest', timeout: 600)

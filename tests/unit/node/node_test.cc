@@ -245,6 +245,23 @@ TEST_CASE("no partition is served by two nodes at once while a node joins") {
   CHECK(cluster.run_until([&] { return cluster.node(joiner).status().serving.size() == 21; }, 1s));
 }
 
+TEST_CASE("a membership that knows no minimum of copies refuses the option, and a change") {
+  const NodeRecord record{.id = NodeId{1}, .name = "a", .address = {"a", 1}};
+  testing::Timeline timeline;
+  testing::MemoryNetwork network(timeline);
+  testing::ManualScheduler scheduler(timeline, 1);
+  const auto transport = network.make_transport(record.address);
+  const auto membership = make_static_membership(ClusterId{9}, {.partitions = 4}, {record});
+  const NodeParts parts{.scheduler = &scheduler, .transport = transport.get(), .membership = membership.get()};
+  NodeOptions options{.id = record.id, .name = "a", .listen = "a:1", .replicas = 3, .min_copies = 2};
+  CHECK_THROWS_WITH_AS(Node(options, parts), doctest::Contains("has no minimum"), std::invalid_argument);
+  options.min_copies = 1;
+  Node node(options, parts);
+  Status refused;
+  node.set_copies({3, 2}, [&](Status status) { refused = std::move(status); });
+  CHECK(refused.code == std::errc::operation_not_supported);
+}
+
 TEST_CASE("a fixed list of nodes is a cluster that nobody joins or leaves") {
   testing::Timeline timeline;
   testing::MemoryNetwork network(timeline);

@@ -152,6 +152,7 @@ class Maker {
   }
   NodeReport report() {
     NodeReport report{.statistics = {.entries = number(), .bytes = number()}, .usage = {number(), number(), number()}};
+    report.usage.free_disk_bytes = number();
     report.is_full = coin();
     report.symptoms = symptoms();
     report.sync_pending_ms = capped_ms(number());
@@ -164,6 +165,7 @@ class Maker {
       report.partitions.push_back(
           {static_cast<PartitionId>(random_() % 16384), number(), coin(), learners(), learners(), nodes()});
       if (coin()) report.partitions.back().sealed_at = position();
+      if (coin()) report.partitions.back().backup_ahead = NodeId{number()};
     }
     for (std::size_t n = random_() % 4; n > 0; --n)
       report.old_copies.push_back({static_cast<PartitionId>(random_() % 16384), position()});
