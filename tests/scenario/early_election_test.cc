@@ -87,6 +87,22 @@ TEST_CASE("voters wait a whole lease soon after an election, and with slow links
   CHECK((crash_leader(cluster).until_election < 700ms) == is_early);
 }
 
+TEST_CASE("after an early election, a new process gets no lease while its predecessor could hold one") {
+  Cluster cluster(durable(5));
+  cluster.run_for(3s);
+  const std::size_t leader = scenario::leader_of(cluster, 0);
+  const ClusterMapPtr before = cluster.node(leader).map();
+  std::size_t member = 0;
+  while (member == leader || (before->voters.size() < 5 && before->is_voter(cluster.node(member).id())))
+    ++member;
+  const Instant crashed = cluster.timeline().now();
+  cluster.crash(leader);
+  cluster.crash(member);
+  cluster.restart(member);
+  REQUIRE(cluster.run_until([&] { return cluster.node(member).is_ready(); }, 1min));
+  CHECK(cluster.timeline().now() - crashed > 850ms);
+}
+
 TEST_CASE("a short pause of the leader, or a longer one of all members, causes no election") {
   for (std::uint64_t seed = 1; seed <= seeds(20); ++seed) {
     CAPTURE(seed);

@@ -186,6 +186,21 @@ TEST_CASE("a cluster with a minimum serves nothing before it has enough members,
   CHECK(scenario::read(cluster, 0, "early") == "nothing");
 }
 
+TEST_CASE("a node with entries joins while its first writes make the partitions short") {
+  ClusterOptions options = three_copies(3, 3);
+  options.node.replicas = 4;
+  options.durable = true;
+  Cluster cluster(std::move(options));
+  REQUIRE(cluster.run_until([&] { return cluster.node(0).status().unserved == 0; }, 1min));
+  cluster.run_for(2s);
+  cluster.crash(2);
+  cluster.run_for(3s);
+  const std::size_t guest = cluster.add_node({.partitions = 32});
+  put_all(cluster, guest, 200, "brought");
+  REQUIRE_FALSE(cluster.join_and_wait(guest, 0));
+  CHECK(found(cluster, 0, 200, "brought") == 200);
+}
+
 TEST_CASE("no member leaves if the others are too few for the minimum") {
   Cluster cluster(three_copies(3, 2));
   put_all(cluster, 0, 100, "v");
@@ -204,7 +219,8 @@ TEST_CASE("impossible options for the minimum are refused") {
     const Cluster cluster({.nodes = 1, .node = std::move(options), .durable = true, .syncs_answers = syncs});
   };
   using doctest::Contains;
-  CHECK_THROWS_WITH_AS(start({.min_copies = 2}), Contains("not possible with 2 copies"), std::invalid_argument);
+  CHECK_THROWS_WITH_AS(start({.replicas = 2, .min_copies = 2}), Contains("not possible with --replicas 2"),
+                       std::invalid_argument);
   CHECK_THROWS_WITH_AS(start({.replicas = 3, .min_copies = 0}), Contains("minimum of 0"), std::invalid_argument);
   CHECK_THROWS_WITH_AS(start({.replicas = 3, .keep_protocol = true, .min_copies = 2}), Contains("--keep-protocol"),
                        std::invalid_argument);

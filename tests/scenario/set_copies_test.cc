@@ -90,6 +90,19 @@ TEST_CASE("a node starts with each number that its cluster has had, and with no 
   CHECK_THROWS_WITH_AS(cluster.restart(2), doctest::Contains("--replicas 4"), std::invalid_argument);
 }
 
+TEST_CASE("a number that is left out is the leader's, also at a node with an old map") {
+  Cluster cluster(durable(4));
+  REQUIRE_FALSE(set_copies(cluster, {3, 1}));
+  REQUIRE(cluster.run_until([&] { return is_whole(cluster); }, 1min));
+  cluster.crash(3);
+  cluster.run_for(3s);
+  REQUIRE_FALSE(set_copies(cluster, {.replicas = 2}));
+  cluster.restart(3);
+  REQUIRE(cluster.node(3).map()->replicas() == 3);
+  CHECK_FALSE(outcome_of(cluster, cluster.set_copies(3, {.min_copies = 1})));
+  CHECK(cluster.node(1).map()->replicas() == 2);
+}
+
 TEST_CASE("a change that the cluster cannot make is refused with its cause, and raises no protocol") {
   ClusterOptions options = durable(3);
   CopyCounts counts{3, 2};

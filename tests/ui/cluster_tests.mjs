@@ -119,7 +119,7 @@ export function clusterTests() {
       await page.route('**/dht/status', (route) => route.fulfill({ json: status }));
       await page.reload();
       assert.equal(await page.getByLabel('join of b').evaluate((bar) => bar.position), 0.25);
-      await page.getByRole('img', { name: 'a: 16381 healthy, 1 moving, 1 short of copies' }).waitFor();
+      await page.getByRole('img', { name: 'a: 16381 healthy, 1 moving, 1 under-replicated' }).waitFor();
       assert.deepEqual(await styles(page, '.segment:not(.healthy)', 'width'), ['3px', '3px', '3px']);
     });
   });

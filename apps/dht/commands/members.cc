@@ -195,7 +195,10 @@ void run_set_copies(const Invocation& call) {
                : "The numbers are set, but copies are still being made or deleted: see 'dht status'.";
   });
   bar.reset();
-  if (!call.quiet) print_line(fmt::format("The cluster keeps {}.", after.describe_copies()));
+  if (call.quiet) return;
+  print_line(fmt::format("The cluster keeps {}.", after.describe_copies()));
+  if (after.members().size() < after.json().at("replicas"))
+    print_notice("A member holds only one copy of an entry, so the further copies need more members.");
 }
 
 }  // namespace dht_tool

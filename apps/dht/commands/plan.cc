@@ -59,6 +59,11 @@ class MovePlan {
       if (!member.leaves) staying.push_back({id, member.zone});
     }
     if (staying.empty()) throw CommandError(ExitCode::refused, "No member would be left to take the data.");
+    if (staying.size() < status_.min_copies()) {
+      throw CommandError(ExitCode::refused,
+                         fmt::format("The minimum of copies needs {} members. Lower it first with 'dht set-copies'.",
+                                     status_.min_copies()));
+    }
     const std::vector<PartitionHolders> before = fetch_layout();
     const auto after = dht::plan_layout(before, staying, status_.json().at("replicas"));
     for (std::size_t partition = 0; partition < before.size(); ++partition)

@@ -60,7 +60,7 @@ void print_risks(const ClusterStatus& status) {
     return member.lease && std::ranges::count(voters, member.name) > 0;
   }));
   print_line(
-      fmt::format("\nPartitions: {} not served, {} short of copies, {} moving. Voters: {} of {} answer, {} needed.",
+      fmt::format("\nPartitions: {} not served, {} under-replicated, {} moving. Voters: {} of {} answer, {} needed.",
                   status.partitions("unserved"), status.partitions("under_replicated"), status.partitions("moving"),
                   living, voters.size(), needed));
 }

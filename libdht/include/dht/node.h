@@ -75,7 +75,7 @@ struct NodeOptions {
   /// `join` has only one name and this number is zero, the node never founds a cluster: it only joins one.
   std::uint32_t expect = 0;
   /// `partitions`, `replicas`, `when_full` and `lease` are set when a cluster is founded. A joining node takes the
-  /// cluster's value for an empty option. It is refused if one of its values differs from the cluster's. Only
+  /// cluster's value for an empty option. It is refused if one of its values differs from the cluster's. Of these only
   /// `replicas` can change (`Node::set_copies`); each value that the cluster has had is then accepted.
   std::optional<std::uint32_t> partitions{};  ///< default 1024
   std::optional<std::uint32_t> replicas{};    ///< copies of each entry, the primary's included; default 2
@@ -135,8 +135,8 @@ struct NodeOptions {
   /// watchers take another quarter of it. If `max_memory_bytes` is set, this limit is at most a tenth of it.
   std::uint64_t watch_history_bytes = kDefaultWatchHistoryBytes;
   /// A partition with fewer copies is not served, so an acknowledged write is lost only if this many members lose
-  /// their data. Default 1; any other value must be less than `replicas`, and excludes `keep_protocol` and a storage
-  /// that does not sync. Set and checked like `replicas`.
+  /// their data. Default 1; any other value must be less than `replicas`, whose default is then one more, and excludes
+  /// `keep_protocol` and a storage that does not sync. Set and checked like `replicas`.
   std::optional<std::uint32_t> min_copies{};
   /// True: after this node has left its cluster, or was forgotten, it is not ready and its operations fail with
   /// Errc::no_cluster, until it is in a cluster with another node again. With durable storage this outlasts a restart.
@@ -293,10 +293,11 @@ class Node final : public Table {
   /// the changes up to these stamps (`WatchEvent::position`). The operations of all members wait meanwhile, for 100 ms
   /// at most. Errors: not_applied (try again after a pause), incompatible (no watch has begun yet), stopped.
   void find_cut(CutHandler handler);
-  /// Blocking forms of `join` and `leave`. If they fail, they throw std::system_error with the message. Inside a
-  /// handler they fail with would_deadlock.
+  /// Blocking forms. If they fail, they throw std::system_error with the message. Inside a handler they fail with
+  /// would_deadlock.
   void join(std::string_view peers);
   void leave();
+  void set_copies(CopyCounts counts);
 
   const std::string& name() const noexcept;
   NodeId id() const noexcept;

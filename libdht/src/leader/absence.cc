@@ -49,9 +49,12 @@ void note_absences(const ClusterMap& chosen, const ClusterMap& next, const MoveI
       absence.partitions.insert(copy.partition);
     for (const auto& [partition, revision] : inputs.members.of(node.id).released_at)
       absence.partitions.insert(partition);
+    const bool is_known = inputs.members.of(node.id).reported_at.has_value() || is_down(chosen, node.id);
     for (PartitionId p = 0; p < chosen.partitions.size(); ++p) {
       const auto has_old_copy = [&](const LearnerRecord& one) { return one.node == node.id && one.has_old_copy; };
-      if (std::ranges::any_of(chosen.partitions[p].learners, has_old_copy)) absence.partitions.insert(p);
+      const bool may_have_one = !is_known && chosen.partitions[p].holders() < chosen.replicas();
+      if (may_have_one || std::ranges::any_of(chosen.partitions[p].learners, has_old_copy))
+        absence.partitions.insert(p);
     }
   }
   for (const std::size_t changed : next.partitions.differing_indices(chosen.partitions)) {
@@ -70,8 +73,10 @@ void inherit_absences(const ClusterMap& map, const MoveInputs& inputs, const Abs
   if (limits.patience == Duration{0}) return;
   std::set<PartitionId> lacking;
   for (PartitionId p = 0; p < map.partitions.size(); ++p) {
-    if (map.partitions[p].holders() >= map.replicas()) continue;
-    if (!map.partitions[p].learners.empty()) return;
+    const PartitionRecord& record = map.partitions[p];
+    if (record.holders() >= map.replicas()) continue;
+    // Neither a short partition nor a member that catches up shows that the patience has ended.
+    if (!map.is_short(record) && !std::ranges::all_of(record.learners, &LearnerRecord::has_old_copy)) return;
     lacking.insert(lacking.end(), p);
   }
   for (const NodeRecord& node : map.nodes) {

@@ -19,10 +19,10 @@ namespace {
 /// A tenth of a member's memory limit is its reserve; see `NodeOptions::max_memory_bytes`.
 constexpr double kUsableMemory = 0.9;
 
-std::vector<std::string> names_of(const LeaderContext& context, const auto& is_meant) {
+std::vector<std::string> names_of(const LeaderContext& context, const auto& is_named) {
   std::vector<std::string> names;
   for (const NodeRecord& node : context.map->nodes) {
-    if (is_meant(node, context.members.of(node.id))) names.push_back(node.name);
+    if (is_named(node, context.members.of(node.id))) names.push_back(node.name);
   }
   return names;
 }
@@ -96,6 +96,8 @@ bool has_counts(const ClusterMap& map, CopyChanges::Counts counts) {
 }  // namespace
 
 wire::Answer CopyChanges::ask(Counts counts, const LeaderContext& context) {
+  if (counts.replicas == 0) counts.replicas = context.map->replicas();
+  if (counts.minimum == 0) counts.minimum = context.map->copies.wanted_minimum;
   if (has_counts(*context.map, counts)) return {.map = context.map};
   if (auto refused = find_copies_obstacle(counts, context)) return *std::move(refused);
   requested_ = counts;
@@ -109,12 +111,12 @@ void CopyChanges::set_requested(const LeaderContext& context, MapChange& change)
   change.set_copies(counts->replicas, counts->minimum);
 }
 
-void CopyChanges::complete(const LeaderContext& context, MapChange& change) {
+void CopyChanges::note_progress(const LeaderContext& context, MapChange& change) {
   const ClusterMap& map = change.map();
   if (map.copies.raised_from != 0) {
     const std::size_t possible = std::min<std::size_t>(map.replicas(), count_members(map));
-    const auto is_made = [possible](const PartitionRecord& record) { return record.holders() >= possible; };
-    if (std::ranges::all_of(map.partitions, is_made)) change.end_raise();
+    const auto has_all_copies = [possible](const PartitionRecord& record) { return record.holders() >= possible; };
+    if (std::ranges::all_of(map.partitions, has_all_copies)) change.end_raise();
   }
   if (map.copies.minimum == map.copies.wanted_minimum) return;
   const auto is_safe = [&](NodeId node) {

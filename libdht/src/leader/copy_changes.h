@@ -21,12 +21,13 @@ class CopyChanges {
     std::uint32_t minimum = 0;
   };
 
-  /// The answer has the map once the map has these numbers. Until then it says "try later", or names the obstacle.
+  /// The answer has the map once the map has these numbers. Until then it says "try later", or names the obstacle. A
+  /// number that is zero stays as it is.
   wire::Answer ask(Counts counts, const LeaderContext& context);
   /// Sets the requested numbers, if that is still possible. Call this before `change` adds a node.
   void set_requested(const LeaderContext& context, MapChange& change);
   /// Notes in the map which copies are made. Call this after all changes of roles.
-  static void complete(const LeaderContext& context, MapChange& change);
+  static void note_progress(const LeaderContext& context, MapChange& change);
 
  private:
   std::optional<Counts> requested_;

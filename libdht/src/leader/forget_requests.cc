@@ -142,7 +142,7 @@ void ForgetRequests::judge(const LeaderContext& context) {
     forget.is_due = std::ranges::all_of(forget.orphans, [](const auto& item) { return item.second.learners.empty(); });
     for (const NodeRecord& node : context.map->nodes) {
       // A joining node has no old copies yet. A member in memory keeps only those of short partitions.
-      const bool keeps_copies = node.is_durable || context.map->copies.minimum > 1;
+      const bool keeps_copies = node.is_durable || has_had_minimum(*context.map);
       const bool may_have_copies = keeps_copies && node.state != NodeState::joining;
       if (alone == 0 || !may_have_copies || forget.names(node.id)) continue;
       const bool is_missing = node.state == NodeState::down || !context.is_alive(node.id);

@@ -444,7 +444,7 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
   remove_replaced(change);
   joins_.admit(at, change);
   moves_.begin(*map_, inputs, change);
-  CopyChanges::complete(at, change);
+  CopyChanges::note_progress(at, change);
   joins_.count_moves(change.map(), moves_.moves_left());
 }
 

@@ -8,6 +8,7 @@
 
 #include "leader/map_delivery.h"
 #include "leader/refusal.h"
+#include "map/copy_rules.h"
 
 namespace dht::cluster {
 
@@ -16,23 +17,13 @@ using wire::CallKind;
 
 namespace {
 
-bool has_short_partition(const ClusterMap& map) {
-  return map.copies.minimum > 1 &&
-         std::ranges::any_of(map.partitions, [&](const auto& record) { return map.is_short(record); });
-}
-
 /// Returns why the member cannot leave, or an empty text.
 std::string why_needed(const ClusterMap& map, NodeId leaving, const LeaderContext& context) {
   const auto others = std::ranges::count_if(map.nodes, [&](const NodeRecord& node) {
     return node.id != leaving && node.state == NodeState::active && context.is_alive(node.id);
   });
   if (others == 0) return "no other member answers that could take its partitions";
-  if (std::cmp_less(others, map.copies.wanted_minimum)) {
-    return fmt::format(
-        "the minimum of {0} copies needs {0} other members that answer. Add a member, or lower the minimum with 'dht "
-        "set-copies'",
-        map.copies.wanted_minimum);
-  }
+  if (std::cmp_less(others, map.copies.wanted_minimum)) return why_too_few_stay(map);
   const auto is_at_risk = [&](const PartitionRecord& record) {
     return map.is_short(record) && is_down(map, record.primary);
   };
@@ -111,7 +102,7 @@ void LeaveRequests::begin(const LeaderContext& context, MapChange& change) {
 
 void LeaveRequests::remove(const LeaderContext& context, MapChange& change) const {
   // A leaving member may have kept a copy of a short partition.
-  if (queue_.empty() || has_short_partition(change.map())) return;
+  if (queue_.empty() || count_short_partitions(change.map()) != 0) return;
   for (const Leave& leave : queue_) {
     if (leave.removed_at) continue;
     // Wait until the member has no role in the chosen map. So the member learns that it has no role before it is

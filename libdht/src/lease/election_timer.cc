@@ -9,7 +9,7 @@ ElectionTimer::ElectionTimer(Duration lease, Instant now, std::uint64_t random) 
 void ElectionTimer::note_yes(Instant now, std::uint64_t random, Election rule) {
   rule_ = rule;
   heard_leader_ = said_yes_ = now;
-  voted_ = now - 2 * lease_;
+  voted_ = now - 2 * lease_;  // the election is over, so the vote protects no candidate
   takeover_at_ = lease::takeover_at(now, lease_, random, rule);
 }
 

@@ -13,20 +13,41 @@
 
 namespace dht::cluster {
 
-/// Returns a sentence if no cluster can have these numbers.
+/// Nullopt if a cluster can have these numbers.
 inline std::optional<std::string> why_impossible(std::uint32_t replicas, std::uint32_t minimum) {
   if (replicas == 0 || replicas > kMostReplicas) {
     return std::to_string(replicas) + " copies are not possible; the number must be from 1 to " +
            std::to_string(kMostReplicas);
   }
   if (minimum == 1 || (minimum != 0 && minimum < replicas)) return std::nullopt;
-  return "a minimum of " + std::to_string(minimum) + " is not possible with " + std::to_string(replicas) +
-         " copies (--replicas); it must be 1, or less than the number of copies, so that one member can restart";
+  return "a minimum of " + std::to_string(minimum) + " is not possible with --replicas " + std::to_string(replicas) +
+         "; it must be 1, or less than the number of copies, so that one member can restart";
+}
+
+/// The number of copies of a new cluster whose options name none.
+constexpr std::uint32_t default_replicas(std::uint32_t minimum) noexcept {
+  return std::clamp(minimum + 1, kDefaultReplicas, kMostReplicas);
+}
+
+inline std::size_t count_short_partitions(const ClusterMap& map) {
+  if (map.copies.minimum == 1) return 0;
+  const auto is_short = [&map](const PartitionRecord& record) { return map.is_short(record); };
+  return static_cast<std::size_t>(std::ranges::count_if(map.partitions, is_short));
+}
+
+inline std::string why_too_few_stay(const ClusterMap& map) {
+  return "the minimum of copies needs " + std::to_string(map.copies.wanted_minimum) +
+         " other members that answer. Add a member, or lower the minimum with 'dht set-copies'";
 }
 
 /// The bit for `count` in `CopySettings::former_replicas` and `former_minimums`.
 constexpr std::uint32_t bit_of_count(std::uint32_t count) noexcept {
   return count <= kMostReplicas ? std::uint32_t{1} << count : 0;
+}
+
+/// True if the minimum is, or once was, above 1.
+inline bool has_had_minimum(const ClusterMap& map) noexcept {
+  return map.copies.minimum > 1 || map.copies.former_minimums >= bit_of_count(2);
 }
 
 /// Gives the first map of a cluster its minimum.

@@ -65,7 +65,7 @@ std::string advise_more_zones(std::size_t present, std::size_t wanted) {
 
 std::string advise_on_copies(const std::vector<ZoneStatus>& zones, std::size_t replicas) {
   if (replicas == 1) {
-    return "Each entry has only one copy, so the loss of a zone loses entries. Create a new cluster with --replicas 2.";
+    return "Each entry has only one copy, so the loss of a zone loses entries. Run 'dht set-copies --replicas 2'.";
   }
   if (zones.size() == 1) {
     return fmt::format("All copies are in zone \"{}\", so its loss would lose all entries. {}", zones.front().name,

@@ -350,7 +350,9 @@ wire::Answer ClusterMembership::greet(const wire::Call& hello) {
   greeting.recovers = recovery_.is_running() || roll_call_.announces_recovery();
   greeting.try_later = !join_handlers_.empty();
   greeting.holds_lease = heartbeats_.holds_lease();
-  greeting.has_entries = heartbeats_.cluster_has_entries();
+  // The entries of a node that refuses clients after its leave are no rival to its former cluster.
+  greeting.has_entries =
+      heartbeats_.cluster_has_entries() && !(member_.options().refuses_after_leave && member_.store().has_left());
   // Send this voter's accepted map, too: a forced recovery needs it, and perhaps no other node has it.
   const ClusterMapPtr& accepted = voter_.accepted_map();
   if (accepted && is_newer(*accepted, *greeting.map)) greeting.reply.emplace().map = accepted;

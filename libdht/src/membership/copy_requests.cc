@@ -5,20 +5,17 @@
 
 #include <fmt/format.h>
 
-#include "map/copy_rules.h"
-
 namespace dht::cluster {
 
 void CopyRequests::start(CopyCounts counts, StatusHandler handler) {
+  if (counts.replicas == 0U || counts.min_copies == 0U)
+    return handler({Errc::invalid_argument, "Nothing was changed: both numbers must be at least 1."});
   const ClusterMapPtr map = member_.map();
-  const std::uint32_t replicas = counts.replicas.value_or(map->replicas());
-  const std::uint32_t minimum = counts.min_copies.value_or(map->copies.wanted_minimum);
-  if (const auto reason = why_impossible(replicas, minimum))
-    return handler({Errc::invalid_argument, "Nothing was changed: " + *reason + "."});
   const std::uint64_t id = ++last_id_;
-  requests_[id] = {.table = map->table(), .minimum = minimum, .handler = std::move(handler)};
+  requests_[id] = {.table = map->table(), .handler = std::move(handler)};
   wire::Call call = member_.make_call(wire::CallKind::statistics);
-  call.requested = {.replicas = replicas, .min_copies = minimum};
+  // Zero keeps the leader's number, because this node's map may be old.
+  call.requested = {.replicas = counts.replicas.value_or(0), .min_copies = counts.min_copies.value_or(0)};
   member_.ask_leader(map, std::move(call), 3 * member_.lease(),
                      [this, id](const wire::Answer& answer) { on_answer(id, answer); });
 }
@@ -33,11 +30,12 @@ void CopyRequests::on_answer(std::uint64_t id, const wire::Answer& answer) {
   // An older leader takes the call for a question about statistics.
   if (!answer.map) {
     return end(id, {Errc::incompatible,
-                    "Nothing was changed: the leader runs release 0.3.0 or an older one, which "
-                    "cannot change the copies. Upgrade all members."});
+                    "Nothing was changed: the leader runs release 0.3.0 or an older one, which cannot change the "
+                    "copies. Upgrade all members."});
   }
   member_.adopt(answer.map);
-  if (const auto found = requests_.find(id); found != requests_.end()) found->second.is_accepted = true;
+  if (const auto found = requests_.find(id); found != requests_.end())
+    found->second.minimum = answer.map->copies.wanted_minimum;
   on_map();
 }
 
@@ -48,7 +46,7 @@ void CopyRequests::on_map() {
     return request.table != map->table() || request.minimum != map->copies.wanted_minimum;
   };
   const auto is_decided = [&](const auto& item) {
-    return item.second.is_accepted && (is_replaced(item.second) || item.second.minimum == map->copies.minimum);
+    return item.second.minimum != 0 && (is_replaced(item.second) || item.second.minimum == map->copies.minimum);
   };
   for (auto at = std::ranges::find_if(requests_, is_decided); at != requests_.end();
        at = std::ranges::find_if(requests_, is_decided)) {

@@ -24,8 +24,7 @@ class CopyRequests {
  private:
   struct Request {
     ClusterId table{};
-    std::uint32_t minimum = 1;
-    bool is_accepted = false;  ///< the map has had this minimum as the wanted one
+    std::uint32_t minimum = 0;  ///< zero until the leader has accepted the request
     StatusHandler handler{};
   };
 

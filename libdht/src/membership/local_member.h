@@ -54,6 +54,7 @@ struct MemberOptions {
   /// The lease of a cluster that this node founds, if `requested` has none.
   std::optional<std::chrono::milliseconds> default_lease{};
   bool keeps_protocol = false;  ///< see NodeOptions::keep_protocol
+  bool refuses_after_leave = false;
   /// The node's strand, if it is not that of the membership.
   Scheduler* data_strand = nullptr;
   std::vector<Scheduler*> watched_loops{};   ///< see LoopWatchdog

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "map/copy_rules.h"
 #include "map/map_difference.h"
 #include "map/node_roles.h"
 
@@ -48,18 +49,14 @@ std::string describe_copies(const ClusterMap& map) {
 }
 
 void add_shortage(const ClusterMap& before, const ClusterMap& after, std::vector<MapLogLine>& events) {
-  const auto count_short = [](const ClusterMap& map) {
-    return std::ranges::count_if(map.partitions,
-                                 [&map](const PartitionRecord& record) { return map.is_short(record); });
-  };
-  const auto short_now = count_short(after);
-  if ((short_now == 0) == (count_short(before) == 0)) return;
+  const auto short_now = count_short_partitions(after);
+  if ((short_now == 0) == (count_short_partitions(before) == 0)) return;
   if (short_now == 0) return events.push_back({.line = "all partitions have the minimum of copies again"});
   events.push_back(
       {LogLevel::warning,
-       fmt::format(
-           "{} partitions have fewer copies than the minimum of {}, and are not served until another member has a copy",
-           short_now, after.copies.minimum)});
+       fmt::format("partitions have fewer copies than the minimum of {}, and are not served until another member has "
+                   "a copy. The status tells how many",
+                   after.copies.minimum)});
 }
 
 }  // namespace

@@ -67,6 +67,7 @@ class MembershipStore {
   /// Calls `then` when all changes so far are on disk, perhaps before this function returns.
   void when_durable(Function<void()> then) { record_.when_durable(std::move(then)); }
   void stop() { record_.stop(); }
+  bool has_left() const noexcept { return all_.has_left; }
 
  private:
   void note_change();

@@ -158,6 +158,9 @@ void AcceptedConnection::answer(const wire::Hello& hello, std::string_view paylo
   nonce_ = reply.nonce = random_nonce();
   const std::string encoded = wire::encode(reply);
   write_first({wire::kHelloReplyType, encoded}, hello.lane);
+  // A connection that was reset before it was accepted has no address.
+  if (reply.verdict == wire::HandshakeResult::only_loopback && remote_.port() == 0)
+    return refuse("has ended before its handshake", LogLevel::debug);
   if (reply.verdict != wire::HandshakeResult::accepted) {
     return refuse(fmt::format("refused node {} at {}: {} (wanted: cluster {}, node {})", to_string(hello.opener.node),
                               to_string(hello.opener.address), wire::to_string(reply.verdict),

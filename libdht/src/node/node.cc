@@ -114,6 +114,10 @@ void Node::leave() {
   wait_for(may_block(), [&](StatusHandler handler) { leave(std::move(handler)); });
 }
 
+void Node::set_copies(CopyCounts counts) {
+  wait_for(may_block(), [&](StatusHandler handler) { set_copies(counts, std::move(handler)); });
+}
+
 const std::string& Node::name() const noexcept { return impl_->options().name; }
 
 NodeId Node::id() const noexcept { return impl_->id(); }

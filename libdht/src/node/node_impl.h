@@ -67,7 +67,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void forget(std::string name, StatusHandler handler);
   void recover(StatusHandler handler);
   void raise_protocol(StatusHandler handler);
-  void set_copies(CopyCounts counts, StatusHandler handler) { membership_->set_copies(counts, std::move(handler)); }
+  void set_copies(CopyCounts counts, StatusHandler handler);
   NodeStatus status() const;
   void fetch_statistics(StatisticsHandler handler) { membership_->fetch_statistics(std::move(handler)); }
   ClusterMapPtr map() const { return current()->map(); }

@@ -18,8 +18,8 @@ bool lacks_members(const ClusterMap& map) {
 
 std::string describe_lack_of_members(const ClusterMap& map) {
   return fmt::format(
-      "The cluster serves no key, because its minimum of {0} copies needs {0} running members, and it has {1}. No "
-      "entry is lost. Start or add members, or lower the minimum with 'dht set-copies'.",
+      "The cluster serves no key, because its minimum of {0} copies needs {0} running members, and it has {1}. "
+      "Start or add members, or lower the minimum with 'dht set-copies'.",
       map.copies.minimum, cluster::count_members(map));
 }
 
@@ -33,6 +33,11 @@ bool Node::Impl::is_ready(const ClusterMap& map) const {
   const NodeRecord* self = map.find(id_);
   return takes_clients() && !is_excluded_ && !lacks_members(map) && self != nullptr &&
          self->state == NodeState::active && membership_->may_serve(parts_.scheduler->now());
+}
+
+void Node::Impl::set_copies(CopyCounts counts, StatusHandler handler) {
+  if (!has_cluster_ || takes_clients()) return membership_->set_copies(counts, std::move(handler));
+  strand_.post([handler = std::move(handler)]() mutable { handler({Errc::no_cluster, kHasLeft}); });
 }
 
 NodeStatus Node::Impl::status() const {
@@ -100,12 +105,12 @@ NodeStatus Node::Impl::status() const {
       for (const NodeId id : partition.backups)
         member_of(id).needed_for_minimum += lives(member_of(id)) ? 1U : 0U;
     }
-    const bool is_short = backups + 1 < wanted;
-    if (served && is_short) ++status.under_replicated;
-    if (served && !is_short && partition.learners.empty()) ++status.healthy;
+    const bool lacks_copy = backups + 1 < wanted;
+    if (served && lacks_copy) ++status.under_replicated;
+    if (served && !lacks_copy && partition.learners.empty()) ++status.healthy;
     if (!partition.learners.empty()) ++status.moving;
     using enum PartitionHealth;
-    status.health.push_back(!served ? unserved : is_short ? under_replicated : healthy);
+    status.health.push_back(!served ? unserved : lacks_copy ? under_replicated : healthy);
   }
   for (MemberStatus& member : status.members) {
     member.is_dispensable =

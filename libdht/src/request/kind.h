@@ -44,7 +44,7 @@ struct Traits {
 
 enum class Effect : std::uint8_t {
   reads,       ///< may be repeated, and is tried again after Errc::not_applied
-  idempotent,  ///< may be repeated, because it takes effect once
+  idempotent,  ///< the same, because it takes effect once
   writes,      ///< is sent again only if it has certainly not been applied
 };
 

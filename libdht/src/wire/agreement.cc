@@ -30,7 +30,7 @@ enum : std::uint32_t {
 };
 }
 namespace lease_tag {
-enum : std::uint32_t { number = 1, echo, boot, claims };
+enum : std::uint32_t { number = 1, echo, boot, claims, holds_lease };
 }
 namespace grant_tag {
 enum : std::uint32_t { number = 1, length_ms };
@@ -176,6 +176,7 @@ TaggedWriter write(const LeaseRequest& ask) {
   w.put_u64(lease_tag::echo, ask.echo);
   w.put_u64(lease_tag::boot, ask.boot);
   if (ask.claims != 0) w.put_u64(lease_tag::claims, ask.claims);
+  if (ask.holds_lease) w.put_u64(lease_tag::holds_lease, 1);
   return w;
 }
 
@@ -193,6 +194,9 @@ bool read(TaggedReader r, LeaseRequest& ask) {
         break;
       case lease_tag::claims:
         ask.claims = r.u64();
+        break;
+      case lease_tag::holds_lease:
+        ask.holds_lease = r.u64() != 0;
         break;
     }
   }

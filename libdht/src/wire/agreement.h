@@ -55,6 +55,7 @@ struct LeaseRequest {
   /// How many claims the node has made so far: its promises as a voter and its requests for a lease
   /// (membership/rollback_detector.h).
   std::uint64_t claims = 0;
+  bool holds_lease = false;  ///< so no other process of the node holds one
 
   bool operator==(const LeaseRequest&) const = default;
 };

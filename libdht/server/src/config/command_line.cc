@@ -266,7 +266,7 @@ void CommandLineParser::add_identity() {
   add("--replicas", options_.replicas, "N",
       "Copies of each entry, each on another member: 1 to 7. After the bootstrap,\n"
       "'dht set-copies' changes it\n"
-      "(default: {}, or the setting of the joined cluster)",
+      "(default: that of the joined cluster, else {}, or --min-copies + 1)",
       dht::kDefaultReplicas)
       ->check(check_replicas);
   add("--min-copies", options_.min_copies, "N",
@@ -283,9 +283,9 @@ void CommandLineParser::add_identity() {
       dht::ClusterSettings().lease_ms)
       ->check(check_lease);
   app_.add_flag("--keep-protocol", options_.keep_protocol,
-                "Keep the option of going back to an older release: while this node is a\nmember, refuse the cluster's "
-                "first watch, "
-                "consistent export or\nchange of the copies");
+                "Keep the option of going back to an older release: while this node is a\n"
+                "member, refuse the cluster's first watch, consistent export or\n"
+                "change of the copies");
   add("--threads", options_.threads, "N",
       "Threads that serve requests (default: one for each core that the CPU\n"
       "affinity and the quota of the control group allow)")

@@ -48,8 +48,7 @@ const char* const kSingleCopyWarning =
     "add force=true (dht: --force).";
 const char* const kRaised =
     "The cluster uses protocol version 3 or later: it has watches and consistent exports, and no member can go back to "
-    "release "
-    "0.2.0.";
+    "release 0.2.0.";
 
 http::HttpFailure describe_forget_error(const dht::Status& status) {
   if (status.code == dht::Errc::invalid_argument) return {404, "no_such_member", status.message};
@@ -182,16 +181,16 @@ void ClusterHandler::set_copies(const http::Request& request, Responder responde
   if (!counts.replicas && !counts.min_copies)
     reader.refuse("Name at least one number: POST /dht/set-copies?replicas=3&min=2.");
   if (reader.failure()) return responder.fail(*reader.failure());
-  const dht::ClusterMapPtr map = admin_.map();
-  if (counts.replicas == 1U && map->replicas() > 1 && !is_forced)
-    return responder.fail({409, "conflict", kSingleCopyWarning});
-  const std::string numbers = fmt::format("{} copies with a minimum of {}", counts.replicas.value_or(map->replicas()),
-                                          counts.min_copies.value_or(map->copies.wanted_minimum));
-  admin_.set_copies(
-      counts, audited("set-copies to " + numbers, request,
-                      answer_with(std::move(responder),
-                                  "The cluster keeps " + numbers + ". GET /dht/status shows when all copies are made.",
-                                  describe_cluster_error)));
+  if (counts.replicas == 1U && !is_forced) return responder.fail({409, "conflict", kSingleCopyWarning});
+  const auto text_of = [](std::optional<std::uint32_t> number) {
+    return number ? std::to_string(*number) : "as before";
+  };
+  const std::string numbers =
+      fmt::format("copies {}, minimum {}", text_of(counts.replicas), text_of(counts.min_copies));
+  admin_.set_copies(counts, audited("set-copies (" + numbers + ")", request,
+                                    answer_with(std::move(responder),
+                                                "Set: " + numbers + ". GET /dht/status shows when all copies are made.",
+                                                describe_cluster_error)));
 }
 
 void ClusterHandler::peers(Responder responder) {

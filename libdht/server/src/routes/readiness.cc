@@ -188,8 +188,8 @@ std::string why_not_applied(const ClusterAdmin& admin, std::uint32_t slot) {
   if (holder.state != dht::NodeState::down && map->is_short(partition)) {
     return fmt::format(
         "The request was not carried out and may be sent again: this key has fewer copies than the minimum of {} "
-        "(--min-copies). "
-        "It is served again when another member has a copy. Start the members that are down, and keep \"{}\" running.",
+        "(--min-copies). It is served again when another member has a copy. Start any members that are down, and keep "
+        "\"{}\" running.",
         map->copies.minimum, holder.name);
   }
   if (holder.state != dht::NodeState::down) {

@@ -47,7 +47,7 @@ export function healthOf(status) {
   const silent = members.filter((member) => member.state === 'active' && !member.lease).length;
   if (silent > 0) return { tone: 'warning', text: `${counted(silent, 'member')} silent` };
   if (otherCluster) return { tone: 'warning', text: 'Two clusters', alert: otherCluster };
-  if (underReplicated > 0) return { tone: 'warning', text: `${counted(underReplicated, 'partition')} short of copies` };
+  if (underReplicated > 0) return { tone: 'warning', text: `${counted(underReplicated, 'partition')} under-replicated` };
   if (moving > 0) return { tone: 'good', text: `Moving ${counted(moving, 'partition')}` };
   if (hasZones && !zones.survives_loss) return { tone: 'warning', text: 'Cannot lose a zone', alert: advice };
   return { tone: 'good', text: 'Healthy' };

@@ -6,7 +6,7 @@ import { colourOf, memberLabel } from './member_colours.js';
 const CONDITIONS = Object.entries({
   healthy: 'healthy',
   moving: 'moving',
-  under_replicated: 'short of copies',
+  under_replicated: 'under-replicated',
   unserved: 'unserved',
 });
 

@@ -157,7 +157,7 @@ std::optional<wire::Answer> Bootstrap::judge(const wire::Call& call) const {
   if (minimum > 1 && (member_.options().keeps_protocol || member_.skips_syncs())) {
     return refusal(
         Errc::incompatible,
-        fmt::format("{} has {}, but {} wants to found a cluster with --min-copies {}. Remove one of these options",
+        fmt::format("{} has {}, but {} bootstraps a cluster with --min-copies {}. Remove one of these options",
                     member_.options().name, member_.skips_syncs() ? "--sync none" : "--keep-protocol", call.node.name,
                     minimum));
   }

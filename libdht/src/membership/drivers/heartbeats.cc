@@ -160,6 +160,7 @@ void Heartbeats::send_own() {
   if (has_given_lease_back_) return send_call(map, std::move(call), 0);
   // Make the request now: the lease counts from this moment, not from the moment when the claim is on disk.
   call.lease_ask = ask_with(lease_);
+  call.lease_ask->holds_lease = holds_lease();
   // Make no more claims while the disk hangs. Otherwise this process could outbid one that has replaced it.
   if (member_.rollbacks().claims() - member_.rollbacks().stored_claims() < kMostClaimsInFlight)
     member_.rollbacks().claim();

@@ -58,7 +58,8 @@ void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait, bool is_elect
   claimants_.clear();
   lease_.emplace(options.lease);
   elections_ = lease::ElectionPolicy(options.lease);
-  if (is_elected) elections_.note_election(now);
+  // A winner may hear of its election from another member first.
+  if (is_elected || now < voter_.former_leases_end()) elections_.note_election(now);
   leader_.emplace(member_.id(), map, options, now, wait);
   leader_->set_closed(closed_);
   member_.note_leader_heard(map->cluster);
@@ -201,7 +202,11 @@ void LeaderDriver::on_heartbeat(wire::Call heartbeat, Answerer answer) {
   const std::uint64_t claims = heartbeat.lease_ask->claims;
   const std::uint64_t boot = heartbeat.lease_ask->boot;
   if (caller != member_.id()) rollbacks.remember(caller, claims);
-  answer = [this, caller, answer = std::move(answer)](wire::Answer given) mutable {
+  // After an early election, another process with a copy of the directory may still hold a lease of the former leader.
+  const bool must_wait = heartbeat.node.is_durable && !heartbeat.lease_ask->holds_lease &&
+                         member_.scheduler().now() < voter_.former_leases_end();
+  answer = [this, caller, must_wait, answer = std::move(answer)](wire::Answer given) mutable {
+    if (must_wait && given.grant) given.grant->length_ms = 0;
     given.member_claims = claims_to_store(caller);
     given.checks_process = true;
     answer(std::move(given));

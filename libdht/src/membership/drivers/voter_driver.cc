@@ -122,7 +122,7 @@ void VoterDriver::set_disk_allowances(Duration own, Duration others) {
 }
 
 void VoterDriver::on_call(const wire::Call& call, bool leads, Answerer answer) {
-  // A confirmation waits for no disk. Its only promise is to elect nobody for a lease, and a restarted voter keeps
+  // A confirmation waits for no disk. Its only promise is to elect nobody for a while, and a restarted voter keeps
   // that.
   if (call.kind == CallKind::confirm) return answer(confirm(call));
   wire::Answer given = judge(call, leads);
@@ -212,6 +212,7 @@ void VoterDriver::stand_for_election() {
   const std::uint64_t leader_term = member_.map()->leader_term;
   standing_in_ = leader_term;
   calls_to_old_leader_ = 0;
+  former_leases_end_ = member_.scheduler().now() + member_.lease();
   const auto succeed = [this, self = member_.id(), leader_term](const ClusterMapPtr& newest) {
     const NodeRecord* record = newest->find(self);
     const bool is_former_self = member_.names_former_process(*newest);
@@ -236,6 +237,7 @@ void VoterDriver::stand_for_election() {
     if (newest == nullptr) return;
     if (!error && newest->leader == member_.id()) {
       const auto ago = std::chrono::milliseconds(confirmed_ms_ago.value_or(0));
+      former_leases_end_ = member_.scheduler().now() + (confirmed_ms_ago ? member_.lease() - ago : Duration{0});
       return on_elected_(newest, lease::wait_of_new_leader(member_.lease(), ago));
     }
     member_.adopt(newest);

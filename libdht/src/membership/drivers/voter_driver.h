@@ -41,6 +41,8 @@ class VoterDriver {
   /// Stands for election if this node has heard of no leader for long enough. Other voters get a head start of `delay`.
   /// Returns the time until the next call is due, if no leader is heard; nullopt if this node cannot be elected now.
   std::optional<Duration> on_tick(Duration delay);
+  /// Until this time, members may hold leases of the leader that this node has last stood against.
+  Instant former_leases_end() const noexcept { return former_leases_end_; }
   /// Call this if the process was paused, and so may not have read the leader's last question yet.
   void note_pause();
   /// Stretches the waits for slow disks: `own` for this node's disk, `others` for those of the other voters.
@@ -67,6 +69,7 @@ class VoterDriver {
   unsigned calls_to_old_leader_ = 0;        ///< in the present election
   std::uint64_t early_term_ = 0;            ///< the leader term whose last question has allowed an early election
   Instant listens_until_{Duration::min()};  ///< see `note_pause`
+  Instant former_leases_end_{Duration::min()};
   Duration own_allowance_{0};
   Duration others_allowance_{0};
   std::optional<std::uint64_t> standing_in_;  ///< during an election: the leader term that should end

@@ -67,7 +67,8 @@ void check_options(const NodeOptions& options, const std::string& name) {
                                             lease.count(), kShortestLeaseMs, kLongestLeaseMs));
   }
   const std::uint32_t minimum = options.min_copies.value_or(1);
-  if (const auto reason = cluster::why_impossible(options.replicas.value_or(kDefaultReplicas), minimum))
+  if (const auto reason =
+          cluster::why_impossible(options.replicas.value_or(cluster::default_replicas(minimum)), minimum))
     throw std::invalid_argument(*reason);
   if (minimum > 1 && options.keep_protocol) {
     throw std::invalid_argument(
@@ -176,7 +177,8 @@ cluster::MemberOptions member_options(const NodeOptions& options, NodeId id, con
           .expect = options.expect,
           .founding = past && past->founding ? *past->founding : agreement::FoundingVoterState{},
           .default_lease = options.lease,
-          .keeps_protocol = options.keep_protocol};
+          .keeps_protocol = options.keep_protocol,
+          .refuses_after_leave = options.refuse_after_leave};
 }
 
 }  // namespace dht::node

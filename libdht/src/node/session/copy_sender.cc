@@ -29,7 +29,8 @@ bool needs_copies(const ClusterMap& map) {
     if (node.state != NodeState::active) going.insert(node.id);
   }
   // The copies that a higher number adds are a rebalancing.
-  const std::size_t usual_copies = map.copies.raised_from != 0 ? map.copies.raised_from : map.replicas();
+  const std::size_t usual_copies =
+      map.copies.raised_from != 0 ? std::max(map.copies.raised_from, map.copies.minimum) : map.replicas();
   const auto is_going = [&](NodeId node) { return going.contains(node); };
   return std::ranges::any_of(map.partitions, [&](const PartitionRecord& record) {
     return record.holders() < usual_copies || is_going(record.primary) ||

@@ -227,11 +227,11 @@ void MapFollower::log_missing_copy(PartitionId partition, std::string_view role)
 void MapFollower::log_lost_changes() {
   const std::size_t partitions = std::exchange(dropped_backups_ahead_, 0);
   if (partitions == 0 || parts_.storage.syncs_answers()) return;
-  parts_.log(LogLevel::error, fmt::format("acknowledged writes of {} partitions are lost: this node had not synced "
-                                          "them before its restart (--sync none), "
-                                          "and the leader has removed the backup that had them. That backup is down, "
-                                          "or the leader runs release 0.3.0 or an older one",
-                                          partitions));
+  parts_.log(LogLevel::error,
+             fmt::format("acknowledged writes of {} partitions are lost: this node had not synced "
+                         "them before its restart (--sync none), and the leader has removed the backup that had them. "
+                         "That backup is down, or the leader runs release 0.3.0 or an older one",
+                         partitions));
 }
 
 void MapFollower::retry_beginnings() {

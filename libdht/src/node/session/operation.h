@@ -47,7 +47,7 @@ struct Operation : DeadlineWheel::Link {
   bool is_repeatable() const { return facts.effect != request::Effect::writes; }
   bool is_sent_to(NodeId node) const { return state == State::sent && sent_to == node; }
   bool is_tried_again_after(std::error_code error) const {
-    return error && facts.effect == request::Effect::reads && error == Errc::not_applied;
+    return error && is_repeatable() && traits.target != request::Traits::Target::node && error == Errc::not_applied;
   }
   /// Polls and watches wait most of the time, and have limits of their own.
   bool is_background() const { return traits.origin == request::Traits::Origin::watch; }

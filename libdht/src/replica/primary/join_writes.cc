@@ -20,7 +20,6 @@ struct JoinWrites::MergeJob {
 void JoinWrites::merge(wire::MergeBatch batch, const OperationTime& time, DoneHandler handler,
                        ReplicaActions& effects) {
   DHT_ASSERT(sequencer_.status().takes_joins());
-  sequencer_.release_frozen(effects);
   sequencer_.turns().wait(
       kWholePartition,
       [this, job = MergeJob{MergeResolver(std::move(batch)), time, std::move(handler)}](ReplicaActions& later) mutable {
@@ -34,7 +33,7 @@ void JoinWrites::start_merge(MergeJob job, ReplicaActions& effects) {
   const auto mark = copy_.merges.find(batch.joiner);
   const std::uint64_t reached = mark == copy_.merges.end() ? 0 : mark->second.number;
   if (batch.number != 0 && batch.number <= reached) {
-    sequencer_.answer_when_committed(std::move(job.handler), effects);  // a repeated batch
+    sequencer_.answer_join(std::move(job.handler), effects);  // a repeated batch
   } else if (batch.number != reached + 1 || !is_sound(batch)) {
     effects.done.push_back({std::move(job.handler), Errc::invalid_argument});
   } else {
@@ -82,7 +81,7 @@ void JoinWrites::apply_merge(MergeJob job, ReplicaActions& effects) {
   if (written && written->error) return effects.done.push_back({std::move(job.handler), Errc::not_applied});
   copy_.note_merge(mark);
   effects.doubts += job.decision.doubts();
-  sequencer_.answer_when_committed(std::move(job.handler), effects);
+  sequencer_.answer_join(std::move(job.handler), effects);
   if (!written) sequencer_.await_change(kWholePartition);
 }
 
@@ -124,7 +123,6 @@ struct JoinWrites::DropJob {
 
 void JoinWrites::drop_copies(ClusterId cluster, DoneHandler handler, ReplicaActions& effects) {
   DHT_ASSERT(sequencer_.status().takes_joins() && cluster);
-  sequencer_.release_frozen(effects);
   queue_drop({cluster, std::move(handler)}, effects);
 }
 
@@ -162,7 +160,7 @@ void JoinWrites::erase_copies(DropJob job, const StorageScanResult& scanned, Rep
 
 void JoinWrites::go_on_dropping(DropJob job, ReplicaActions& effects) {
   if (sequencer_.status().is_deposed) return effects.done.push_back({std::move(job.handler), Errc::not_applied});
-  if (job.cursor == kScanEnd) return sequencer_.answer_when_committed(std::move(job.handler), effects);
+  if (job.cursor == kScanEnd) return sequencer_.answer_join(std::move(job.handler), effects);
   queue_drop(std::move(job), effects);
 }
 

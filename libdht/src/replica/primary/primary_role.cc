@@ -51,7 +51,7 @@ void PrimaryRole::open_when_level(ReplicaActions& effects) {
 
 void PrimaryRole::set_short(bool is_short, ReplicaActions& effects) {
   if (std::exchange(status_.is_short, is_short) == is_short) return;
-  sequencer_.on_shortage();
+  sequencer_.on_shortage(effects);
   if (is_short) send_readers_back(effects);
   if (status_.is_serving()) effects.opened = true;
 }

@@ -105,6 +105,18 @@ void Sequencer::fail_pending(ReplicaActions& effects) {
   is_frozen_ = false;
 }
 
+void Sequencer::on_shortage(ReplicaActions& effects) {
+  is_frozen_ = status_.is_short && !pending_.empty();
+  // The joining node sends its request again.
+  if (awaited_by_join_ != 0 && pending_.contains(awaited_by_join_)) release_frozen(effects);
+}
+
+void Sequencer::answer_join(DoneHandler handler, ReplicaActions& effects) {
+  release_frozen(effects);
+  awaited_by_join_ = copy_.history.seq();
+  answer_when_committed(std::move(handler), effects);
+}
+
 void Sequencer::release_frozen(ReplicaActions& effects) {
   if (!std::exchange(is_frozen_, false)) return;
   pending_.fail_answers(effects);

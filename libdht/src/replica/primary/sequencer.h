@@ -94,7 +94,9 @@ class Sequencer {
   void fail_pending(ReplicaActions& effects);
   /// Call this when `TermStatus::is_short` has changed, before the next commit. In a short partition the pending
   /// changes are on too few nodes, so nothing commits until it is whole again, or until `release_frozen`.
-  void on_shortage() noexcept { is_frozen_ = status_.is_short && !pending_.empty(); }
+  void on_shortage(ReplicaActions& effects);
+  /// Like `answer_when_committed`, but also in a short partition, which may need the joining node to become whole.
+  void answer_join(DoneHandler handler, ReplicaActions& effects);
   /// Fails the answers that wait in a short partition. Their changes stay in the history.
   void release_frozen(ReplicaActions& effects);
 
@@ -118,6 +120,7 @@ class Sequencer {
   UnsyncedChanges stored_;
   WaitingReads waiting_reads_;
   std::uint64_t now_ms_ = 0;
+  Seq awaited_by_join_ = 0;
   bool is_frozen_ = false;
 };
 
