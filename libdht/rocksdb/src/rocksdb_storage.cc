@@ -76,7 +76,7 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       syncer_(database_, batches_),
       writer_(1),
       readers_(std::max(1U, options.read_threads)),
-      scanners_(std::max(1U, options.read_threads)),
+      scanners_(std::max(std::clamp(options.read_threads, 1U, 2U), options.read_threads / 4)),
       watcher_(1),
       engine_{database_, batches_, entry_caches_, reclaimer_, syncer_, writer_, readers_, scanners_} {
   for (const auto& [name, record] : closed_)

@@ -7,34 +7,45 @@
 
 namespace dht::rocks {
 
-Syncer::Syncer(Database& database, OpenBatch& batches)
-    : database_(database), batches_(batches), thread_(base::start_thread([this] { run(); })) {}
+Syncer::Syncer(Database& database, OpenBatch& batches) : database_(database), batches_(batches) {
+  try {
+    for (std::thread& thread : threads_)
+      thread = base::start_thread([this] { run(); });
+  } catch (...) {
+    stop();
+    throw;
+  }
+}
 
-Syncer::~Syncer() {
+Syncer::~Syncer() { stop(); }
+
+void Syncer::stop() noexcept {
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
   changed_.notify_all();
-  thread_.join();
+  for (std::thread& thread : threads_) {
+    if (thread.joinable()) thread.join();
+  }
 }
 
 void Syncer::submit(OpenBatch::Number batch, Done done) {
-  {
-    const std::lock_guard lock(mutex_);
-    waiting_.add(batch, std::move(done));
-  }
-  changed_.notify_all();
+  std::unique_lock lock(mutex_);
+  const bool is_news = waiting_.empty() && !is_claimed_;
+  waiting_.add(batch, std::move(done));
+  lock.unlock();
+  if (is_news) changed_.notify_one();
 }
 
 void Syncer::run() {
   storage::SyncQueue requests;
   std::unique_lock lock(mutex_);
   for (;;) {
-    const auto has_news = [this] { return stopping_ || !waiting_.empty(); };
+    const auto has_news = [this] { return stopping_ || (!waiting_.empty() && !is_claimed_); };
     requests.empty() ? changed_.wait(lock, has_news) : void(changed_.wait_for(lock, kTryWriteAgainAfter, has_news));
     if (stopping_) return;
-    requests.take_all_from(waiting_);
+    is_claimed_ = true;
     lock.unlock();
     serve(requests);
     lock.lock();
@@ -43,10 +54,24 @@ void Syncer::run() {
 
 /// Leaves the requests whose batch RocksDB does not take yet. They must not delay the others.
 void Syncer::serve(storage::SyncQueue& requests) {
+  std::unique_lock syncing(syncing_, std::try_to_lock);
+  if (!syncing) {
+    batches_.write_all();
+    syncing.lock();
+  }
+  {
+    const std::lock_guard lock(mutex_);
+    if (stopping_) return;
+    requests.take_all_from(waiting_);
+    is_claimed_ = false;
+  }
   batches_.write_all();
   if (!database_.failure().failed() && database_.synced() < database_.written()) database_.sync();
   const std::error_code error = database_.failure().failed() ? database_.failure().code() : std::error_code();
-  requests.complete(database_.synced(), error);
+  const OpenBatch::Number synced = database_.synced();
+  const std::lock_guard completing(completing_);
+  syncing.unlock();
+  requests.complete(synced, error);
 }
 
 }  // namespace dht::rocks

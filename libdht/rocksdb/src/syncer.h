@@ -1,9 +1,12 @@
 // Syncer: makes writes durable. One batch and one sync of the log serve all requests that wait. Requests that come
 // during a sync wait for the next sync.
 //
-// Thread rule: may be used from any thread. `done` is called on the syncer's thread.
+// Two threads take turns. While one syncs, the other completes the last requests, and inserts the next changes.
+//
+// Thread rule: may be used from any thread. `done` is called on one of the syncer's threads, but never on both at once.
 #pragma once
 
+#include <array>
 #include <condition_variable>
 #include <mutex>
 #include <thread>
@@ -30,14 +33,18 @@ class Syncer {
  private:
   void run();
   void serve(storage::SyncQueue& requests);
+  void stop() noexcept;
 
   Database& database_;
   OpenBatch& batches_;
   std::mutex mutex_;
   std::condition_variable changed_;
   storage::SyncQueue waiting_;
+  bool is_claimed_ = false;  ///< a thread is about to take `waiting_`
   bool stopping_ = false;
-  std::thread thread_;
+  std::mutex syncing_;  ///< taken before `mutex_` and `completing_`
+  std::mutex completing_;
+  std::array<std::thread, 2> threads_;
 };
 
 }  // namespace dht::rocks

@@ -29,8 +29,9 @@ struct RocksdbOptions {
   /// Memory for caches: up to half for single entries, the rest for blocks of table files and their index. The
   /// newest writes take up to 100 MiB more.
   std::uint64_t cache_bytes = kDefaultCacheBytes;
-  /// The number of threads for reads that need the disk. Scans have as many threads of their own.
-  unsigned read_threads = 2;
+  /// The number of threads for reads that need the disk. Scans have a quarter as many of their own, and at least
+  /// two.
+  unsigned read_threads = kDefaultReadThreads;
   /// The most table files that stay open at a time, at least 20. The storage needs about 40 more file descriptors, for
   /// the log and for files that it is writing.
   int max_open_files = 256;
