@@ -220,6 +220,7 @@ void ToolParser::add_entry_commands() {
           "Control characters and backslashes are printed as \\xHH.");
   option("PREFIX", call_.prefix, "", "Only keys that begin with this text");
   flag("--values", call_.with_values, "Print a tab and the value after each key");
+  flag("--sort", call_.sorts, "Sort the keys by their bytes. Refused for more than 50,000 keys or 4 MiB");
   option("--limit", call_.limit, "N", "Stop after N entries");
   json("Print a line of JSON for each entry");
 

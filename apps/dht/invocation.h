@@ -40,6 +40,7 @@ struct Invocation {
   std::optional<std::string> value;
   std::string prefix;
   bool with_values = false;
+  bool sorts = false;
   std::optional<std::string> watched_prefix;
   std::string from;
   // The node checks the next three numbers, so that the tool has no second set of rules.

@@ -38,6 +38,7 @@ inline auto fields(const request::Merge& m) { return std::tie(m.batch); }
 inline auto fields(const request::DropCopies& m) { return std::tie(m.cluster); }
 inline auto fields(const request::Transact& m) { return std::tie(m.owned); }
 inline auto fields(const request::Poll& m) { return std::tie(m.query); }
+inline auto fields(const request::GroupPoll& m) { return std::tie(m.query); }
 inline auto fields(const request::Hold& m) { return std::tie(m.id, m.releases); }
 inline auto fields(const request::ReadChanges& m) {
   const ChangeQuery& q = m.query;

@@ -229,6 +229,14 @@ void add_messages(WireSamples& all, MessageType type) {
     case MessageType::poll:
       add_with_body("poll", sample_of(decode_request<Poll>, {kRequest, {kPollRequest}}));
       break;
+    case MessageType::group_poll:
+      add("group_poll", sample_of(decode_request<request::GroupPoll>,
+                                  {kRequest, {{71, 72, true, kStamp, 73, 74, {{"a/", 75}}, {76}}}}));
+      all["body_reply.group_poll"] =
+          body_of(sample_of(decode_reply<request::GroupPoll>,
+                            {kDone, PollAnswer{.cursor = kStamp, .added = {{PollAnswer::Status::has_more, 71}}}}),
+                  encode(kDone));
+      break;
     case MessageType::hold:
       add_with_body("hold", sample_of(decode_request<Hold>, {kRequest, kHoldRequest}));
       break;

@@ -141,7 +141,7 @@ TEST_CASE("the watchers of one prefix at a node share their polls") {
     cluster.run_for(2s);
     std::size_t polls = 0;
     cluster.network().set_filter([&](const auto&, const auto&, dht::Lane, dht::Frame frame) {
-      polls += frame.type == static_cast<std::uint16_t>(dht::wire::MessageType::poll) ? 1 : 0;
+      polls += frame.type == static_cast<std::uint16_t>(dht::wire::MessageType::group_poll) ? 1 : 0;
       return true;
     });
     fill(cluster, 1, "key", 100);
@@ -172,16 +172,17 @@ TEST_CASE("one large value reaches many watchers of a client, without an error")
 TEST_CASE("too many prefixes are refused at once, and fit again when others have ended") {
   Cluster cluster;
   std::deque<Watcher> watchers;
-  for (int i = 0; i < 256; ++i)
-    watchers.emplace_back(cluster.table(0), dht::WatchOptions{.prefix = "{t}/" + std::to_string(i)});
+  const auto prefix_of = [](int number) { return "{t}/" + std::string(888, 'p') + std::to_string(1000 + number); };
+  for (int i = 0; i < 384; ++i)
+    watchers.emplace_back(cluster.table(0), dht::WatchOptions{.prefix = prefix_of(i)});
   cluster.run_for(1s);
-  Watcher last{cluster.table(1), {.prefix = "{t}/last"}};
+  Watcher last{cluster.table(1), {.prefix = prefix_of(384)}};
   cluster.run_for(50ms);
   CHECK(last.error == Errc::overloaded);
-  CHECK(last.explain().find("256 watched prefixes") != std::string::npos);
+  CHECK(last.explain().find("384 watched prefixes") != std::string::npos);
   CHECK(std::ranges::all_of(watchers, [](const Watcher& each) { return each.count(Kind::synced) == 1; }));
   watchers.pop_back();
-  cluster.run_for(40s);
+  cluster.run_for(60s);
   last.resume();
   cluster.run_for(1s);
   CHECK(last.count(Kind::synced) == 1);

@@ -136,6 +136,7 @@ void run_ls(const Invocation& call) {
   NodeRequest request{.target = "/kv"};
   add_parameter(request.target, "prefix", call.prefix);
   if (call.with_values) add_parameter(request.target, "values", "true");
+  if (call.sorts) add_parameter(request.target, "sorted", "true");
   if (call.limit) add_parameter(request.target, "limit", *call.limit);
   LineSplitter lines;
   JsonLineParser parser;

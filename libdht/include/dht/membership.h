@@ -237,7 +237,8 @@ struct MembershipView {
   std::string outage{};
   /// After a recovery from the loss of a majority: which data may be lost. Otherwise empty.
   std::string possible_loss{};
-  std::uint32_t write_pressure = 0;  ///< the highest `Storage::write_pressure` of a member
+  std::uint32_t write_pressure = 0;               ///< the highest `Storage::write_pressure` of a member
+  std::uint16_t common_protocol = kBaseProtocol;  ///< what all running members speak; zero if not known yet
 };
 
 /// What a membership has when its node is made.

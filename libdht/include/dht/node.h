@@ -141,6 +141,9 @@ struct NodeOptions {
   /// True: after this node has left its cluster, or was forgotten, it is not ready and its operations fail with
   /// Errc::no_cluster, until it is in a cluster with another node again. With durable storage this outlasts a restart.
   bool refuse_after_leave = false;
+  /// Up to 16 prefixes whose keys this node indexes in memory. A listing or watch under one of them then reads no other
+  /// entries. For prefixes with few keys beside many others; the results are the same without it.
+  std::vector<std::string> index_prefixes{};
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the

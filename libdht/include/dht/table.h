@@ -89,6 +89,10 @@ struct ListOptions {
   /// The most entries of a page. A page has more only if the further entries have the same cursor as the last one.
   std::uint32_t page_entries = UINT32_MAX;
   std::chrono::milliseconds deadline{5000};  ///< for each page
+  /// Splits the table into `segments` parts, which can be listed in parallel, each from cursor zero. A table that
+  /// cannot split, such as a Client, has all entries in segment 0.
+  std::uint32_t segment = 0;
+  std::uint32_t segments = 1;
 };
 
 /// The place where a listing goes on. Zero begins a listing. In `TablePage::next`, zero means that the listing is

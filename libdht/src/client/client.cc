@@ -218,8 +218,9 @@ OperationId Client::do_transact(std::span<const TransactionStep> steps, const Tr
 }
 
 OperationId Client::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
-  if (options.only_own || options.prefix.size() > kMaxKeyBytes)
+  if (options.only_own || options.prefix.size() > kMaxKeyBytes || options.segment >= options.segments)
     return refuse(Errc::invalid_argument, std::move(handler));
+  if (options.segment != 0) return refuse({}, std::move(handler));
   const auto page_bytes = static_cast<std::uint32_t>(std::min(options.page_bytes, kMaxValueBytes));
   const request::ListTable list{
       from, page_bytes, options.page_entries, options.with_values, options.only_counts, options.prefix};

@@ -108,6 +108,10 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   if (may_return && !call.report.symptoms.empty()) update_exclusions(now, effects);
   answer.symptoms = exclusions_.symptoms();
   answer.sync_median_ms = exclusions_.sync_median_ms();
+  // It seldom changes, so most answers go without it.
+  constexpr std::uint64_t kRemindedEach = 16;
+  const bool is_due = call.lease_ask && (!call.lease_ask->holds_lease || call.lease_ask->number % kRemindedEach == 0);
+  if (is_due || now < common_protocol_news_until_) answer.common_protocol = common_protocol_;
   answer.write_pressure = exclusions_.write_pressure();
   if (const NodeRecord* node = map_->find(call.node.id)) note_condition(*node, now);
   answer.conditions = conditions_.changes_since(call.conditions_version);
@@ -229,8 +233,12 @@ void Leader::on_tick(Instant now, LeaderActions& effects) {
   advance_clock(now);
   update_exclusions(now, effects);
   push_map_again(context(now, effects));
-  for (const NodeRecord& node : map_->nodes)
+  std::uint16_t common = UINT16_MAX;
+  for (const NodeRecord& node : map_->nodes) {
     note_condition(node, now);
+    if (node.state != NodeState::down) common = std::min(common, members_.of(node.id).protocol);
+  }
+  if (common != 0 && std::exchange(common_protocol_, common) != common) common_protocol_news_until_ = now + lease_ / 2;
   // No other event tells that the wait for a voter is over.
   const auto is_overdue_voter = [&](NodeId voter) { return is_overdue(voter, *map_, members_, now, return_patience_); };
   if (std::ranges::any_of(map_->voters, is_overdue_voter) && count_members(*map_) >= kFewestSafeVoters) note_news();

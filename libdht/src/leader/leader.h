@@ -156,6 +156,8 @@ class Leader {
   MemberTracker members_;
   ConditionList conditions_;
   Exclusions exclusions_;
+  std::uint16_t common_protocol_ = 0;  ///< zero until all members have told their versions
+  Instant common_protocol_news_until_{Duration::min()};
   WaitingCalls waiting_;
   JoinRequests joins_;
   LeaveRequests leaves_;

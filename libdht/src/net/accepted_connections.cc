@@ -1,5 +1,6 @@
 #include "net/accepted_connections.h"
 
+#include <shared_mutex>
 #include <utility>
 
 namespace dht::net {
@@ -32,7 +33,7 @@ std::shared_ptr<AcceptedConnection> AcceptedConnections::admit(const std::shared
 }
 
 std::shared_ptr<AcceptedConnection> AcceptedConnections::find(LinkId id) const {
-  std::lock_guard lock(mutex_);
+  std::shared_lock lock(mutex_);
   const auto found = entries_.find(id);
   return found == entries_.end() || !found->second.admitted ? nullptr : found->second.connection;
 }

@@ -13,6 +13,7 @@
 
 #include <dht/transport.h>
 
+#include "base/striped.h"
 #include "net/accepted_connection.h"
 #include "net/transport_context.h"
 
@@ -44,7 +45,7 @@ class AcceptedConnections : public std::enable_shared_from_this<AcceptedConnecti
   };
 
   const std::shared_ptr<TransportContext> context_;
-  mutable std::mutex mutex_;
+  mutable base::StripedMutex mutex_;
   bool stopped_ = false;
   LinkId last_id_ = 0;
   std::unordered_map<LinkId, Entry> entries_;

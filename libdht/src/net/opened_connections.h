@@ -18,6 +18,7 @@
 
 #include <dht/transport.h>
 
+#include "base/striped.h"
 #include "net/opened_connection.h"
 #include "net/transport_context.h"
 
@@ -65,7 +66,7 @@ class OpenedConnections : public std::enable_shared_from_this<OpenedConnections>
 
   const std::shared_ptr<TransportContext> context_;
   const std::vector<asio::io_context*> loops_;
-  mutable std::shared_mutex mutex_;
+  mutable base::StripedMutex mutex_;
   bool stopped_ = false;
   std::size_t next_loop_ = 0;
   ConnectionId last_id_ = 0;

@@ -9,9 +9,8 @@ namespace {
 constexpr unsigned kPartitionBits = 14;
 constexpr unsigned kClusterBits = 12;  ///< the first of them is always set, so that a small number is no cursor
 static_assert(kClusterBits + kPartitionBits + kCursorPositionBits == 53, "a double has 53 bits for an integer");
-/// A page ends after this many requests to partitions, even if it is not full. So a page does not take long if the
-/// table is small, or if few keys have the prefix.
-constexpr unsigned kMostRequestsOfPage = 128;
+
+std::size_t bytes_of(const ListedEntry& listed) noexcept { return listed.key.size() + listed.entry.value.size(); }
 
 }  // namespace
 
@@ -23,8 +22,14 @@ std::optional<Listing> Listing::begin(const ClusterMap& map, TableCursor from, c
   if (from >> (kPartitionBits + kCursorPositionBits) != listing.mark_) from = 0;
   const auto partition = static_cast<PartitionId>(from >> kCursorPositionBits) & ((1U << kPartitionBits) - 1);
   if (partition >= map.settings.partitions) return std::nullopt;
-  listing.partition_ = only.value_or(partition);
-  listing.end_ = only ? *only + 1 : map.settings.partitions;
+  if (options.segment >= options.segments) return std::nullopt;
+  const auto begin_of = [&](std::uint64_t segment) {
+    return static_cast<PartitionId>(segment * map.settings.partitions / options.segments);
+  };
+  listing.partition_ = std::max(only.value_or(partition), begin_of(options.segment));
+  listing.end_ = std::min(only ? *only + 1 : map.settings.partitions, begin_of(options.segment + std::uint64_t{1}));
+  // These answers come from the statistics, and cost next to nothing.
+  if (options.only_counts && options.prefix.empty()) listing.window_ = PartitionWindow<Answer>(kWidestWindow);
   listing.prefix_ = options.prefix;
   listing.whole_ = {
       .from = listing.partition_ == partition ? from << (64 - kCursorPositionBits) : 0,
@@ -35,28 +40,67 @@ std::optional<Listing> Listing::begin(const ClusterMap& map, TableCursor from, c
   return listing;
 }
 
-request::ListPartition Listing::next_request() const {
+std::optional<Listing::Question> Listing::ask_next(std::size_t widest) {
+  const std::optional<PartitionId> offset = window_.ask_next(end_ - partition_, widest, filled());
+  if (!offset) return std::nullopt;
   request::ListPartition next = whole_;
   next.page_bytes -= static_cast<std::uint32_t>(bytes_);
   next.page_entries -= static_cast<std::uint32_t>(page_.entries.size());
   next.prefix = prefix_;
-  return next;
+  if (*offset == 0) {
+    is_first_exact_ = true;
+  } else {
+    next.from = 0;
+    next.page_bytes = static_cast<std::uint32_t>(window_.share_of(next.page_bytes));
+  }
+  return Question{partition_ + *offset, next};
 }
 
-std::optional<TablePage> Listing::take(request::PartitionPage part, bool is_late) {
-  for (ListedEntry& listed : part.entries) {
-    bytes_ += listed.key.size() + listed.entry.value.size();
-    page_.entries.push_back(std::move(listed));
+void Listing::put(PartitionId partition, std::error_code error, request::PartitionPage part) {
+  window_.put(partition - partition_, {error, std::move(part)});
+}
+
+std::optional<Listing::Outcome> Listing::take_answers(bool is_late) {
+  bool has_advanced = false;
+  while (partition_ < end_) {
+    std::optional<Answer> answer = window_.take();
+    if (!answer) return is_late && has_advanced ? std::optional(finish()) : std::nullopt;
+    if (answer->error) return Outcome{answer->error};
+    // Only the primary can tell where to cut an answer that is too long.
+    if (!std::exchange(is_first_exact_, false) && !fits(answer->part)) continue;
+    for (ListedEntry& listed : answer->part.entries) {
+      bytes_ += bytes_of(listed);
+      page_.entries.push_back(std::move(listed));
+    }
+    page_.count += answer->part.count;
+    const bool is_complete = answer->part.next == kScanEnd;
+    whole_.from = is_complete ? 0 : answer->part.next;
+    if (is_complete) ++partition_;
+    window_.advance(is_complete);
+    has_advanced = true;
+    if (filled() >= 1 || window_.is_spent()) break;
   }
-  page_.count += part.count;
-  whole_.from = part.next == kScanEnd ? 0 : part.next;
-  if (part.next == kScanEnd) ++partition_;
-  if (partition_ >= end_) return std::move(page_);
-  const bool is_full = bytes_ >= whole_.page_bytes || page_.entries.size() >= whole_.page_entries;
-  if (!is_full && !is_late && ++requests_ < kMostRequestsOfPage) return std::nullopt;
-  page_.next =
-      (((mark_ << kPartitionBits) | partition_) << kCursorPositionBits) | (whole_.from >> (64 - kCursorPositionBits));
-  return std::move(page_);
+  return finish();
+}
+
+bool Listing::fits(const request::PartitionPage& part) const noexcept {
+  std::size_t bytes = bytes_;
+  for (std::size_t i = 0; i + 1 < part.entries.size(); ++i)
+    bytes += bytes_of(part.entries[i]);
+  return bytes < whole_.page_bytes && page_.entries.size() + part.entries.size() <= whole_.page_entries;
+}
+
+double Listing::filled() const noexcept {
+  return std::max(static_cast<double>(bytes_) / whole_.page_bytes,
+                  static_cast<double>(page_.entries.size()) / whole_.page_entries);
+}
+
+Listing::Outcome Listing::finish() {
+  if (partition_ < end_) {
+    page_.next =
+        (((mark_ << kPartitionBits) | partition_) << kCursorPositionBits) | (whole_.from >> (64 - kCursorPositionBits));
+  }
+  return {.page = std::move(page_)};
 }
 
 }  // namespace dht::node

@@ -1,14 +1,16 @@
-// Listing: one page of a listing of the whole table. It asks the partitions one after the other, and turns the place at
-// which it ends into a cursor. Pure logic.
+// Listing: one page of a listing of the whole table. It says which partitions to ask, takes their answers in order, and
+// turns the place at which it ends into a cursor. Pure logic.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <system_error>
 
 #include <dht/cluster_map.h>
 
+#include "node/partition_window.h"
 #include "request/list.h"
 
 namespace dht::node {
@@ -23,19 +25,40 @@ class Listing {
   static std::optional<Listing> begin(const ClusterMap& map, TableCursor from, const ListOptions& options,
                                       std::optional<PartitionId> only);
 
-  PartitionId partition() const noexcept { return partition_; }
-  /// The request for `partition()`. It borrows the prefix.
-  request::ListPartition next_request() const;
-  /// Takes the answer. Returns the page if it is complete, or if it `is_late` for a further request.
-  std::optional<TablePage> take(request::PartitionPage part, bool is_late);
+  struct Question {
+    PartitionId partition = 0;
+    request::ListPartition request{};  ///< borrows the prefix
+  };
+  struct Outcome {
+    std::error_code error{};
+    TablePage page{};
+  };
+
+  /// True if there is no partition to ask.
+  bool is_empty() const noexcept { return partition_ >= end_; }
+  /// Nullopt if answers must come first. At most `widest` questions are open.
+  std::optional<Question> ask_next(std::size_t widest);
+  void put(PartitionId partition, std::error_code error, request::PartitionPage part);
+  /// Takes the answers that have come. Returns the page if it is complete, or if it `is_late` for further questions.
+  std::optional<Outcome> take_answers(bool is_late);
 
  private:
+  struct Answer {
+    std::error_code error{};
+    request::PartitionPage part{};
+  };
+
+  bool fits(const request::PartitionPage& part) const noexcept;
+  double filled() const noexcept;
+  Outcome finish();
+
   std::uint64_t mark_ = 0;  ///< a few bits that tell two clusters apart; their entries have different positions
   PartitionId partition_ = 0;
   PartitionId end_ = 0;  ///< the first partition that is not listed
   std::string prefix_;
   request::ListPartition whole_;  ///< has the position, and the limits of the whole page
-  unsigned requests_ = 0;
+  PartitionWindow<Answer> window_;
+  bool is_first_exact_ = true;  ///< the first partition was asked for exactly what the page lacks
   std::size_t bytes_ = 0;
   TablePage page_;
 };

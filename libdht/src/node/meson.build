@@ -2,6 +2,7 @@ dht_node_sources = files(
   'edit_fallback.cc',
   'join/copy_throttle.cc',
   'join/join_upload.cc',
+  'list_call.cc',
   'listing.cc',
   'membership_factory.cc',
   'node.cc',
@@ -20,6 +21,7 @@ dht_node_sources = files(
   'session/expiry_sweep.cc',
   'session/forwarder.cc',
   'session/founding_copy.cc',
+  'session/index_sweep.cc',
   'session/join_source.cc',
   'session/journal_sweep.cc',
   'session/map_follower.cc',
@@ -35,7 +37,8 @@ dht_node_sources = files(
   'session/session.cc',
   'watch/cut_finder.cc',
   'watch/page_reader.cc',
-  'watch/prefix_reader.cc',
+  'watch/poll_group.cc',
+  'watch/prefix_buffer.cc',
   'watch/watch_service.cc',
 )
 release_number = 0

@@ -79,7 +79,7 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   check_minimum(options_, *map);
   has_left_ = options_.refuse_after_leave && membership_->origin().has_left;
   replace_session(make_session(map));
-  membership_->origin().is_restored ? session_->follower().restore() : session_->follower().begin_empty_table();
+  membership_->origin().is_restored ? current()->follower().restore() : current()->follower().begin_empty_table();
   update_broker();
   parts_.transport->start({id_, map->cluster, address_}, *this);
   membership_->start(*this);
@@ -116,7 +116,7 @@ void Node::Impl::stop() {
     operation->fail(operation->given_up(Errc::stopped));
   }
   // Close the replicas here: this waits for running storage handlers, which may still call this node.
-  for (const SessionPtr& session : {session_, joining_, former_, founding_}) {
+  for (const SessionPtr& session : {current(), joining_, former_, founding_}) {
     if (session) session->table().close_replicas();
   }
 }
@@ -125,26 +125,22 @@ Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
   return std::make_shared<node::ClusterSession>(
       node::SessionParts{id_, *this, strand_, *parts_.transport, *parts_.storage, drops_, *parts_.partitioner,
                          *membership_, operations_, admission_, memory_, *request_memory_, metrics_, options_.log,
-                         view_, journal_bytes(), options_.max_value_bytes},
+                         view_, options_.index_prefixes, journal_bytes(), options_.max_value_bytes},
       std::move(map));
-}
-
-Node::Impl::SessionPtr Node::Impl::current() const {
-  std::lock_guard lock(sessions_mutex_);
-  return session_;
 }
 
 Node::Impl::SessionPtr Node::Impl::replace_session(SessionPtr next) {
   memory_.set_when_full(next->map()->settings.when_full);
-  return std::exchange(session_, std::move(next));
+  return session_.exchange(std::move(next));
 }
 
 Node::Impl::SessionPtr Node::Impl::session_in(ClusterId cluster) const {
+  if (SessionPtr session = current(); session->cluster() == cluster) return session;
   std::lock_guard lock(sessions_mutex_);
-  for (const SessionPtr& session : {session_, joining_, former_}) {
+  for (const SessionPtr& session : {current(), joining_, former_}) {
     if (session && session->cluster() == cluster) return session;
   }
-  return session_;
+  return current();
 }
 
 // Membership.
@@ -200,6 +196,7 @@ void Node::Impl::on_map(ClusterMapPtr map) {
     session->follower().adopt(map);
     if (map->nodes.size() > 1) has_left_ = false;
     update_broker();
+    watches_.on_map(*map);
   }
   wake_housekeeping();
 }
@@ -207,6 +204,7 @@ void Node::Impl::on_map(ClusterMapPtr map) {
 void Node::Impl::on_leader_answer(Duration round_trip) {
   leader_heard_ = strand_.now();
   metrics_.peer_round_trip.add(round_trip);
+  current()->copies().note_round_trip(round_trip);
 }
 
 void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) {
@@ -254,7 +252,7 @@ void Node::Impl::switch_to(ClusterMapPtr map) {
   {
     std::lock_guard lock(sessions_mutex_);
     own = replace_session(std::exchange(joining_, nullptr));
-    if (former_ && former_->cluster() == session_->cluster()) earlier = std::exchange(former_, nullptr);
+    if (former_ && former_->cluster() == current()->cluster()) earlier = std::exchange(former_, nullptr);
   }
   has_cluster_ = true;
   has_left_ = false;

@@ -20,6 +20,7 @@
 #include "base/closable_scheduler.h"
 #include "base/fork_guard.h"
 #include "base/request_memory.h"
+#include "base/striped.h"
 #include "membership/membership_store.h"
 #include "node/edit_fallback.h"
 #include "node/join/copy_throttle.h"
@@ -130,7 +131,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void hold(ClusterId cluster, request::Hold request, node::PartitionHold::Handler handler) override;
 
   std::unique_ptr<Membership> make_membership();
-  SessionPtr current() const;
+  SessionPtr current() const { return session_.load(); }
   /// Makes `next` the current session, and returns the former one. Call this under `sessions_mutex_`.
   SessionPtr replace_session(SessionPtr next);
   /// Returns the session in `cluster` or, if there is none, the current session.
@@ -140,12 +141,9 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
     return std::min(options_.watch_history_bytes,
                     options_.max_memory_bytes == 0 ? UINT64_MAX : options_.max_memory_bytes / 10);
   }
-  Instant deadline_after(std::chrono::milliseconds time) const { return strand_.now() + std::min(time, kLongestTime); }
   std::error_code check_node(std::error_code own = {}) const;
   std::error_code check_transaction(std::span<const TransactionStep> steps) const;
   bool start_admitted(OperationId id, node::Admission::Ticket ticket, Instant waited_since);
-  struct ListCall;
-  void ask_next_partition(const std::shared_ptr<ListCall>& call);
   /// Ends operations whose deadline has passed, and gives the broker and the sessions their time. Runs on the strand,
   /// and schedules its next run.
   void run_housekeeping();
@@ -175,12 +173,13 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   const std::shared_ptr<RequestMemory> request_memory_;
   node::MemoryLimit memory_;
   node::Admission admission_{strand_, std::bind_front(&Impl::start_admitted, this)};
+  std::atomic<std::size_t> list_calls_ = 0;
   node::OperationTable operations_;
   node::CopyThrottle copies_;
   std::unique_ptr<Membership> own_membership_;
   Membership* const membership_;
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
-  node::WatchService watches_{watch_parts_, journal_bytes() / 4};
+  node::WatchService watches_{watch_parts_, journal_bytes() / 4, options_.max_memory_bytes};
   node::EditFallback edit_fallback_{{strand_, operations_, options_.max_value_bytes,
                                      std::bind_front(&Impl::transact, this),
                                      std::bind_front(&Impl::route_in_current_session, this)}};
@@ -189,7 +188,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
                                    options_.max_value_bytes, options_.log, [this] { wake_housekeeping(); }});
 
   mutable std::mutex sessions_mutex_;
-  SessionPtr session_;
+  base::StripedPointer<node::ClusterSession> session_;
   SessionPtr joining_;         ///< the session in the cluster that this node is joining
   SessionPtr former_;          ///< the session in the cluster that this node left, until its operations end
   bool needs_former_ = false;  ///< keep `former_`: its entries are not dropped yet; on the strand

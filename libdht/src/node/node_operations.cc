@@ -8,7 +8,7 @@
 #include "base/blocking_call.h"
 #include "base/handler_scope.h"
 #include "base/transaction_run.h"
-#include "node/listing.h"
+#include "node/list_call.h"
 #include "node/node_impl.h"
 
 namespace dht {
@@ -25,7 +25,7 @@ constexpr Duration kEvictionInterval = std::chrono::milliseconds(10);
 std::error_code Node::Impl::check_node(std::error_code own) const {
   if (has_failed_) return Errc::stopped;
   if (!takes_clients()) return Errc::no_cluster;
-  if (operations_.size() >= options_.max_requests_in_flight) return Errc::overloaded;
+  if (operations_.has_at_least(options_.max_requests_in_flight)) return Errc::overloaded;
   return own;
 }
 
@@ -77,17 +77,6 @@ bool Node::Impl::start_admitted(OperationId id, node::Admission::Ticket ticket, 
   return is_under_way && !is_late;
 }
 
-struct Node::Impl::ListCall {
-  SessionPtr session;
-  node::Listing listing;
-  bool only_own = false;
-  Instant deadline{};
-  /// After this time the page ends without a request to a further partition. Otherwise, on a slow network, every page
-  /// would miss its deadline.
-  Instant no_requests_after{};
-  TablePageHandler handler;
-};
-
 OperationId Node::Impl::list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
   const bool must_defer = base::HandlerScope::must_defer_answer();
   const base::HandlerScope scope;
@@ -96,32 +85,16 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
       node::Listing::begin(*session->map(), from, options, session->table().only_partition_of(options.prefix));
   std::error_code error = check_node();
   if (!error && (!listing || options.prefix.size() > options_.max_key_bytes)) error = Errc::invalid_argument;
-  if (error) {
+  if (error || listing->is_empty()) {
     auto refuse = [handler = std::move(handler), error]() mutable { handler(error, {}); };
     must_defer ? strand_.post(std::move(refuse)) : refuse();
     return 0;
   }
-  const auto call = std::make_shared<ListCall>(ListCall{session, *std::move(listing), options.only_own,
-                                                        deadline_after(options.deadline),
-                                                        deadline_after(options.deadline / 4), std::move(handler)});
-  must_defer ? strand_.post([this, call] { ask_next_partition(call); }) : ask_next_partition(call);
+  const auto call = std::make_shared<node::ListCall>(
+      node::ListCall::Parts{strand_, operations_, list_calls_, options_.max_requests_in_flight / 8 + 1}, session,
+      *std::move(listing), options, std::move(handler));
+  must_defer ? strand_.post([call] { call->start(); }) : call->start();
   return 0;
-}
-
-void Node::Impl::ask_next_partition(const std::shared_ptr<ListCall>& call) {
-  const auto take = [this, call](std::error_code error, request::PartitionPage part) {
-    if (error) return call->handler(error, {});
-    const base::HandlerScope scope;
-    if (auto page = call->listing.take(std::move(part), strand_.now() > call->no_requests_after))
-      return call->handler({}, *std::move(page));
-    // Answers may nest only so deep, so the next partition is asked in a task of its own.
-    if (!base::HandlerScope::must_defer_answer()) return ask_next_partition(call);
-    strand_.post([this, call] { ask_next_partition(call); });
-  };
-  const PartitionId partition = call->listing.partition();
-  if (call->only_own && call->session->map()->partitions[partition].primary != id_) return take({}, {});
-  call->session->requests().begin(
-      node::make_operation(call->listing.next_request(), take, operations_.next_id(), call->deadline, partition));
 }
 
 OperationId Node::Impl::read_changes(const ChangeQuery& query, ChangePageHandler handler) {
@@ -182,6 +155,7 @@ void Node::Impl::on_view(const MembershipView& view) {
   }
   is_excluded_ = view_.excluded.contains(id_);
   update_broker();
+  watches_.set_common_protocol(view.common_protocol);
   // Until the repair, no failover brings these keys into the reach of an excluded member.
   std::set<NodeId> cut_off;
   for (const Symptom& symptom : view.symptoms) {

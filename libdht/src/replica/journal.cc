@@ -4,13 +4,15 @@
 #include <iterator>
 #include <utility>
 
+#include "base/hash.h"
+
 namespace dht::replica {
 namespace {
 
 /// Far more than the changes of one partition in a millisecond, so the ticks do not run ahead of the time.
 constexpr std::uint64_t kTicksPerMs = 4096;
-/// If the partition has all the feeds that it may have, a new one replaces a feed without a poll for this time.
-constexpr Duration kReplaceableAfter = std::chrono::seconds(15);
+
+using PollStatus = wire::PollAnswer::Status;
 
 }  // namespace
 
@@ -26,8 +28,7 @@ bool has_key_with(std::string_view prefix, const wire::Changes& changes) noexcep
 
 void Journal::begin_term(Version floor) noexcept {
   if (std::exchange(floor_, floor) != floor) clear();
-  for (OpenFeed& open : feeds_)
-    open.polled_at.reset();
+  feeds_.begin_term();
 }
 
 ChangeStamp Journal::advance(const JournalTime& time) noexcept {
@@ -35,98 +36,125 @@ ChangeStamp Journal::advance(const JournalTime& time) noexcept {
 }
 
 std::uint64_t Journal::open(std::string_view prefix, std::uint64_t new_id, Instant now) {
-  for (OpenFeed& open : feeds_) {
-    if (open.feed.prefix != prefix) continue;
-    open.polled_at = now;
-    return open.feed.id;
-  }
-  const auto last_poll = [now](const OpenFeed& open) { return open.polled_at.value_or(now); };
-  if (feeds_.size() >= kMostFeeds) {
-    const auto idlest = std::ranges::min_element(feeds_, {}, last_poll);
-    if (now - last_poll(*idlest) < kReplaceableAfter) return 0;
-    feeds_.erase(idlest);
-  }
-  std::vector<OpenFeed> feeds = feeds_;
-  feeds.push_back({.feed = {std::string(prefix), new_id, last_}, .polled_at = now});
-  set_feeds(std::move(feeds));
-  has_unsent_feeds_ = true;
-  return new_id;
-}
-
-const Journal::OpenFeed* Journal::find(const wire::PollRequest& request) const noexcept {
-  const auto found = std::ranges::find_if(
-      feeds_, [&](const OpenFeed& open) { return open.feed.id == request.feed && open.feed.prefix == request.prefix; });
-  return found == feeds_.end() ? nullptr : &*found;
+  const std::uint64_t id = feeds_.open(prefix, new_id, last_, now);
+  note_feeds();
+  return id;
 }
 
 /// The first poll of a listing needs no history.
-bool Journal::is_gone(const wire::PollRequest& request, const OpenFeed* open) const noexcept {
-  if (open == nullptr) return true;
-  return request.position != 0 && (request.after < open->feed.horizon || request.after > last_);
+bool Journal::is_gone(const wire::PollRequest& request, const FeedTable::Feed* feed) const noexcept {
+  return feed == nullptr || (request.position != 0 && is_gone(request.after, feed->horizon));
 }
 
 bool Journal::admit(const wire::PollRequest& request, Instant now) noexcept {
-  const OpenFeed* const open = find(request);
-  if (open != nullptr) feeds_[static_cast<std::size_t>(open - feeds_.data())].polled_at = now;
-  return !is_gone(request, open);
+  feeds_.note_poll(request.prefix, request.feed, now);
+  return !is_gone(request, feeds_.find(request.prefix, request.feed));
 }
 
-wire::Changes Journal::select(const wire::Changes& changes, const wire::PollRequest& request) const {
-  const auto is_wanted = [&](const StorageChange& change) {
-    return change.key.starts_with(request.prefix) &&
-           (request.position == kScanEnd || scan_position(scan_seed_, change.key) < request.position);
-  };
-  if (std::all_of(changes.begin(), changes.end(), is_wanted)) return changes;
-  std::vector<StorageChange> wanted;
-  std::copy_if(changes.begin(), changes.end(), std::back_inserter(wanted), is_wanted);
-  return wire::Changes(wanted);
-}
-
-wire::PollAnswer Journal::read(const wire::PollRequest& request) const {
-  const OpenFeed* const open = find(request);
-  if (is_gone(request, open)) return {.status = wire::PollAnswer::Status::gone};
-  wire::PollAnswer answer{.feed = request.feed, .cursor = last_, .position = request.position};
-  if (request.position == 0 || open->newest <= request.after) return answer;
+void Journal::add_records(ChangeStamp after, std::size_t page_bytes, const auto& is_wanted,
+                          wire::PollAnswer& answer) const {
   // Most polls need only the last few records.
   std::size_t at = records_.size();
-  while (at > 0 && records_[at - 1].mark.stamp > std::max(request.after, open->feed.opened))
+  while (at > 0 && records_[at - 1].mark.stamp > after)
     --at;
   for (std::size_t bytes = 0; at < records_.size(); ++at) {
-    wire::JournalRecord record{records_[at].mark, select(records_[at].changes, request)};
+    wire::JournalRecord record{records_[at].mark, select(records_[at].changes, is_wanted)};
     if (record.changes.empty()) continue;
     bytes += bytes_of(record);
-    if (bytes > request.page_bytes && !answer.records.empty()) {
-      answer.status = wire::PollAnswer::Status::has_more;
+    if (bytes > page_bytes && !answer.records.empty()) {
+      answer.status = PollStatus::has_more;
       answer.cursor = records_[at - 1].mark.stamp;
       break;
     }
     answer.records.push_back(std::move(record));
   }
+}
+
+wire::PollAnswer Journal::read(const wire::PollRequest& request) const {
+  const FeedTable::Feed* const feed = feeds_.find(request.prefix, request.feed);
+  if (is_gone(request, feed)) return {.status = PollStatus::gone};
+  wire::PollAnswer answer{.feed = request.feed, .cursor = last_, .position = request.position};
+  if (request.position == 0 || feed->newest <= request.after) return answer;
+  const auto is_wanted = [&](std::string_view key) {
+    return key.starts_with(request.prefix) &&
+           (request.position == kScanEnd || scan_position(scan_seed_, key) < request.position);
+  };
+  add_records(std::max(request.after, feed->opened), request.page_bytes, is_wanted, answer);
   return answer;
 }
 
-void Journal::close_idle_feeds(Instant now) {
-  const auto is_idle = [now](OpenFeed& open) {
-    if (!open.polled_at) open.polled_at = now;
-    return now - *open.polled_at >= kJournalRetention;
-  };
-  if (std::ranges::count_if(feeds_, is_idle) == 0) return;
-  std::vector<OpenFeed> feeds = feeds_;
-  std::erase_if(feeds, is_idle);
-  set_feeds(std::move(feeds));
-  // This needs no write of its own: the followers learn it with the first change that is not recorded.
-  has_unsent_feeds_ = true;
+wire::PollAnswer Journal::read(const wire::GroupPoll& request) const {
+  if (feeds_.group(request.group).digest != request.digest) return {.status = PollStatus::gone};
+  return read_group(request);
 }
 
-std::optional<wire::JournalState> Journal::take_unsent_feeds() {
-  if (!std::exchange(has_unsent_feeds_, false)) return std::nullopt;
-  return state(0).value_or(wire::JournalState{});
+wire::PollAnswer Journal::read_group(const wire::GroupPoll& request) const {
+  const FeedTable::Group& group = feeds_.group(request.group);
+  if (group.digest != 0 && is_gone(request.after, group.horizon)) return {.status = PollStatus::gone};
+  wire::PollAnswer answer{.cursor = last_};
+  if (group.digest == 0 || group.newest <= request.after) return answer;
+  add_records(
+      request.after, request.page_bytes, [&](std::string_view key) { return feeds_.covers(key, group); }, answer);
+  return answer;
+}
+
+wire::PollAnswer Journal::change_group(const wire::GroupPoll& request, std::uint64_t random, Instant now) {
+  if (request.resets) {
+    feeds_.drop_group(request.group, now);
+  } else if (feeds_.group(request.group).digest != request.digest) {
+    return {.status = PollStatus::gone};
+  }
+  feeds_.note_group_poll(request.group, now);
+  for (const std::uint64_t feed : request.removed)
+    feeds_.leave(request.group, feed, now);
+  std::vector<wire::PollAnswer::Admission> added;
+  for (const wire::GroupPoll::Member& member : request.added) {
+    const FeedTable::Feed* const feed = member.feed == 0 ? nullptr : feeds_.find(member.prefix, member.feed);
+    const bool has_history = feed != nullptr && !is_gone(request.after, feed->horizon);
+    if (has_history) feeds_.join(request.group, member.prefix, now);
+    added.push_back({has_history ? PollStatus::complete : PollStatus::gone, member.feed});
+  }
+  wire::PollAnswer answer = read_group(request);
+  // A new member has no history, so it can join only when the group has caught up.
+  for (std::size_t i = 0; i < added.size(); ++i) {
+    if (added[i].feed != 0) continue;
+    added[i].status = PollStatus::has_more;
+    if (answer.status != PollStatus::complete) continue;
+    const std::uint64_t id = open(request.added[i].prefix, base::split_mix(random) | 1U, now);
+    if (id != 0) feeds_.join(request.group, request.added[i].prefix, now);
+    added[i] = {id != 0 ? PollStatus::complete : PollStatus::too_many_feeds, id};
+  }
+  answer.added = std::move(added);
+  return answer;
+}
+
+/// This needs no write of its own: the followers learn it with the first change that is not recorded.
+void Journal::close_idle_feeds(Instant now) {
+  feeds_.close_idle(now);
+  note_feeds();
+}
+
+std::optional<wire::JournalState> Journal::take_unsent_feeds(bool as_delta) {
+  std::vector<std::string> prefixes = feeds_.take_unsent();
+  if (prefixes.empty()) return std::nullopt;
+  if (!as_delta || feeds_.empty()) return state(0).value_or(wire::JournalState{});
+  wire::JournalState delta{.floor = floor_, .is_delta = true};
+  for (std::string& prefix : prefixes) {
+    const auto feed = feeds_.all().find(prefix);
+    delta.feeds.push_back(feed == feeds_.all().end() ? wire::Feed{std::move(prefix)}
+                                                     : sent_form(*feed, records_.size()));
+  }
+  return delta;
+}
+
+wire::Feed Journal::sent_form(const FeedTable::Feeds::value_type& feed, std::size_t lacking) const {
+  const auto& [prefix, open] = feed;
+  const ChangeStamp lacks_up_to = lacking > 0 ? std::min(open.newest, records_[lacking - 1].mark.stamp) : ChangeStamp{};
+  return {prefix, open.id, open.opened, std::max(open.horizon, lacks_up_to)};
 }
 
 bool Journal::covers(std::span<const StorageChange> changes) const noexcept {
-  return std::ranges::any_of(changes, [this](const StorageChange& change) {
-    return std::ranges::any_of(feeds_, [&](const OpenFeed& open) { return change.key.starts_with(open.feed.prefix); });
-  });
+  return std::ranges::any_of(changes, [this](const StorageChange& change) { return feeds_.covers(change.key); });
 }
 
 wire::JournalMark Journal::record(const wire::Changes& changes, ChangeCause cause) {
@@ -142,10 +170,8 @@ std::optional<wire::JournalState> Journal::state(std::size_t record_bytes, std::
   for (std::size_t bytes = 0; first > 0 && (bytes += bytes_of(records_[first - 1])) <= record_bytes;)
     --first;
   wire::JournalState state{.floor = floor_};
-  for (const OpenFeed& open : feeds_) {
-    wire::Feed& feed = state.feeds.emplace_back(open.feed);
-    if (first > 0) feed.horizon = std::max(feed.horizon, std::min(open.newest, records_[first - 1].mark.stamp));
-  }
+  for (const auto& feed : feeds_.all())
+    state.feeds.push_back(sent_form(feed, first));
   for (; first < end; ++first)
     state.records.push_back(records_[first]);
   return state;
@@ -154,13 +180,8 @@ std::optional<wire::JournalState> Journal::state(std::size_t record_bytes, std::
 void Journal::follow(const std::optional<wire::JournalState>& state) {
   if (!state || std::exchange(floor_, state->floor) != state->floor) clear();
   if (!state) return;
-  std::vector<OpenFeed> feeds;
-  for (const wire::Feed& feed : state->feeds) {
-    const OpenFeed* const known = find({.prefix = feed.prefix, .feed = feed.id});
-    feeds.push_back(known != nullptr ? *known : OpenFeed{.feed = feed, .newest = feed.horizon});
-  }
-  set_feeds(std::move(feeds));
-  has_unsent_feeds_ = false;
+  feeds_.follow(*state);
+  note_feeds();
   for (const wire::JournalRecord& record : state->records)
     add(record);
 }
@@ -168,9 +189,7 @@ void Journal::follow(const std::optional<wire::JournalState>& state) {
 void Journal::add(wire::JournalRecord record) {
   last_ = std::max(last_, record.mark.stamp);
   if (feeds_.empty()) return;
-  for (OpenFeed& open : feeds_) {
-    if (has_key_with(open.feed.prefix, record.changes)) open.newest = std::max(open.newest, record.mark.stamp);
-  }
+  feeds_.note_added(record);
   const std::size_t bytes = bytes_of(record);
   records_.push_back(std::move(record));
   bytes_ += bytes;
@@ -181,14 +200,13 @@ void Journal::add(wire::JournalRecord record) {
 }
 
 void Journal::clear() noexcept {
-  set_feeds({});
-  has_unsent_feeds_ = false;
+  feeds_.clear();
+  note_feeds();
 }
 
-void Journal::set_feeds(std::vector<OpenFeed> feeds) noexcept {
-  if (budget_ != nullptr && feeds.empty() != feeds_.empty())
-    feeds.empty() ? --budget_->journals_with_feeds : ++budget_->journals_with_feeds;
-  feeds_ = std::move(feeds);
+void Journal::note_feeds() noexcept {
+  if (budget_ != nullptr && std::exchange(is_counted_, has_feeds()) != has_feeds())
+    has_feeds() ? ++budget_->journals_with_feeds : --budget_->journals_with_feeds;
   while (feeds_.empty() && !records_.empty())
     drop_oldest();
 }
@@ -205,10 +223,7 @@ void Journal::drop_before(std::uint64_t cluster_ms, bool keeps_share) noexcept {
 
 void Journal::drop_oldest() noexcept {
   const wire::JournalRecord& oldest = records_.front();
-  for (OpenFeed& open : feeds_) {
-    if (has_key_with(open.feed.prefix, oldest.changes))
-      open.feed.horizon = std::max(open.feed.horizon, oldest.mark.stamp);
-  }
+  feeds_.note_dropped(oldest);
   bytes_ -= bytes_of(oldest);
   if (budget_ != nullptr) budget_->used_bytes -= bytes_of(oldest);
   records_.pop_front();

@@ -23,13 +23,10 @@
 #include <dht/scheduler.h>
 
 #include "base/ring_queue.h"
+#include "replica/feed_table.h"
 #include "wire/journal.h"
 
 namespace dht::replica {
-
-inline constexpr std::size_t kMostFeeds = 256;
-/// A feed is closed after this time without a poll, and a record is dropped at this age.
-inline constexpr std::chrono::milliseconds kJournalRetention = std::chrono::minutes(5);
 
 /// The memory of all journals of a node.
 struct JournalBudget {
@@ -72,10 +69,18 @@ class Journal {
   bool admit(const wire::PollRequest& request, Instant now) noexcept;
   /// Answers a poll that was admitted, with the records of the keys before `request.position`.
   wire::PollAnswer read(const wire::PollRequest& request) const;
+  void note_group_poll(std::uint64_t group, Instant now) noexcept { feeds_.note_group_poll(group, now); }
+  /// Answers a poll that changes no members.
+  wire::PollAnswer read(const wire::GroupPoll& request) const;
+  bool has_news(const wire::GroupPoll& request) const noexcept {
+    return feeds_.group(request.group).newest > request.after;
+  }
+  /// Answers a poll that changes the members. New feeds get their ids from `random`.
+  wire::PollAnswer change_group(const wire::GroupPoll& request, std::uint64_t random, Instant now);
   void close_idle_feeds(Instant now);
   /// True until `take_unsent_feeds`: the followers do not know the present feeds.
-  bool has_unsent_feeds() const noexcept { return has_unsent_feeds_; }
-  std::optional<wire::JournalState> take_unsent_feeds();
+  bool has_unsent_feeds() const noexcept { return feeds_.has_unsent(); }
+  std::optional<wire::JournalState> take_unsent_feeds(bool as_delta = false);
   /// Records the changes, and returns their mark. Returns an empty mark if no feed covers them.
   wire::JournalMark record(const wire::Changes& changes, ChangeCause cause);
   bool covers(std::span<const StorageChange> changes) const noexcept;
@@ -98,22 +103,20 @@ class Journal {
   void drop_before(std::uint64_t cluster_ms, bool keeps_share) noexcept;
 
  private:
-  struct OpenFeed {
-    wire::Feed feed{};
-    ChangeStamp newest{};                ///< of its last change; at least the horizon
-    std::optional<Instant> polled_at{};  ///< nullopt until this copy has been the primary for a moment
-  };
-
-  const OpenFeed* find(const wire::PollRequest& request) const noexcept;
-  bool is_gone(const wire::PollRequest& request, const OpenFeed* open) const noexcept;
-  /// Returns the changes that the request asks for, and shares the bytes if these are all.
-  wire::Changes select(const wire::Changes& changes, const wire::PollRequest& request) const;
-  void set_feeds(std::vector<OpenFeed> feeds) noexcept;
+  bool is_gone(ChangeStamp after, ChangeStamp horizon) const noexcept { return after < horizon || after > last_; }
+  bool is_gone(const wire::PollRequest& request, const FeedTable::Feed* feed) const noexcept;
+  /// Adds the records after the stamp, with the keys that are wanted.
+  void add_records(ChangeStamp after, std::size_t page_bytes, const auto& is_wanted, wire::PollAnswer& answer) const;
+  wire::PollAnswer read_group(const wire::GroupPoll& request) const;
+  /// The feed for a follower that lacks the first `lacking` records.
+  wire::Feed sent_form(const FeedTable::Feeds::value_type& feed, std::size_t lacking) const;
+  /// Call it after feeds were opened or closed.
+  void note_feeds() noexcept;
   bool is_over_share() const noexcept { return budget_ != nullptr && bytes_ > budget_->share_bytes; }
   void drop_oldest() noexcept;
 
-  std::vector<OpenFeed> feeds_;
-  bool has_unsent_feeds_ = false;
+  FeedTable feeds_;
+  bool is_counted_ = false;  ///< in `JournalBudget::journals_with_feeds`
   JournalBudget* const budget_;
   const std::uint64_t scan_seed_;
   Version floor_ = 0;
@@ -124,6 +127,15 @@ class Journal {
 
 /// The memory that a record takes, about.
 std::size_t bytes_of(const wire::JournalRecord& record) noexcept;
+/// Returns the changes whose keys are wanted, and shares the bytes if these are all.
+wire::Changes select(const wire::Changes& changes, const auto& is_wanted) {
+  if (changes.size() == 1) return is_wanted(changes.front().key) ? changes : wire::Changes();
+  std::vector<StorageChange> wanted;
+  for (const StorageChange& change : changes) {
+    if (is_wanted(change.key)) wanted.push_back(change);
+  }
+  return wanted.size() == changes.size() ? changes : wire::Changes(wanted);
+}
 bool has_key_with(std::string_view prefix, const wire::Changes& changes) noexcept;
 
 }  // namespace dht::replica

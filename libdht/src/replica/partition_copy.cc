@@ -11,7 +11,7 @@ PartitionCopy::PartitionCopy(PartitionId id, std::unique_ptr<PartitionStorage> e
       options(settings),
       owner(replica),
       history(ChangeIndex(entries->is_durable() ? options.indexed_keys : 0, options.scan_seed)),
-      storage(id, std::move(entries), runner, replica) {
+      storage(id, std::move(entries), runner, replica, options.indexes, options.scan_seed) {
   const auto state = is_durable ? decode_replica_state(storage.state()) : std::nullopt;
   if (!state || (!state->is_complete && !state->patched_from)) return;
   is_complete = state->is_complete;

@@ -20,6 +20,7 @@
 #include "base/hybrid_clock.h"
 #include "replica/journal.h"
 #include "replica/replication_log.h"
+#include "replica/scan_meter.h"
 #include "replica/storage_calls.h"
 #include "replica/stored_replica_state.h"
 
@@ -41,6 +42,8 @@ struct ReplicaOptions {
   std::chrono::milliseconds overdue_after = std::chrono::seconds(5);
   JournalBudget* journal_budget = nullptr;              ///< null means no limit
   std::size_t max_value_bytes = kDefaultMaxValueBytes;  ///< for the results of edits
+  IndexContext* indexes = nullptr;                      ///< null if no prefix is indexed
+  ScanMeter* scan_meter = nullptr;
 };
 
 /// The upper bound of the cluster time. Expiries and remaining times count from it, so that no entry expires early.

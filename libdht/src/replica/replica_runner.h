@@ -32,6 +32,8 @@ class ReplicaRunner {
   virtual void reenter(PartitionId partition, Step step) = 0;
   /// See `Transport::is_congested`. Called under the replica's lock.
   virtual bool has_congested_backup(PartitionId /*partition*/) { return false; }
+  /// See `wire::JournalState::is_delta`. Called under the replica's lock.
+  virtual bool takes_feed_deltas(NodeId /*follower*/) { return false; }
 
  protected:
   ~ReplicaRunner() = default;

@@ -25,6 +25,7 @@
 #include "base/assert.h"
 #include "base/fetch.h"
 #include "base/request_memory.h"
+#include "replica/prefix_index.h"
 #include "replica/replica_runner.h"
 
 namespace dht::replica {
@@ -35,9 +36,10 @@ class StorageCalls {
   using Continuation = Function<void(Result, ReplicaActions&)>;
 
   StorageCalls(PartitionId partition, std::unique_ptr<PartitionStorage> storage, ReplicaRunner& runner,
-               CopyOwner& owner)
+               CopyOwner& owner, IndexContext* indexes = nullptr, std::uint64_t scan_seed = 0)
       : partition_(partition), runner_(runner), owner_(owner), storage_(std::move(storage)) {
     DHT_ASSERT(storage_ != nullptr);
+    if (indexes != nullptr) index_ = std::make_unique<PrefixIndex>(*indexes, scan_seed, statistics().entries != 0);
   }
   StorageCalls(const StorageCalls&) = delete;
   StorageCalls& operator=(const StorageCalls&) = delete;
@@ -47,7 +49,10 @@ class StorageCalls {
     return storage_->get_version(key, later<StorageReadResult>());
   }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state) {
-    return storage_->apply(changes, state, later<StorageWriteResult>());
+    auto result = storage_->apply(changes, state, later<StorageWriteResult>());
+    // After an error that comes later, the whole storage has failed.
+    if (index_ && !(result && result->error)) index_->note(changes);
+    return result;
   }
   std::optional<StorageWriteResult> sync(SyncPurpose purpose) {
     return storage_->sync(purpose, later<StorageWriteResult>());
@@ -61,7 +66,15 @@ class StorageCalls {
   std::optional<StorageScanResult> scan_unread(ScanCursor from, std::size_t max_bytes) {
     return storage_->scan_unread(from, max_bytes, later<StorageScanResult>());
   }
-  std::optional<StorageWriteResult> drop() { return storage_->drop(later<StorageWriteResult>()); }
+  std::optional<StorageWriteResult> drop() {
+    auto result = storage_->drop(later<StorageWriteResult>());
+    if (index_ && !(result && result->error)) index_->note_drop();
+    return result;
+  }
+  /// Like `scan`, but may skip keys without the prefix. No entry may change until it completes.
+  std::optional<StorageScanResult> scan_prefix(std::string_view prefix, ScanCursor from, std::size_t max_bytes);
+  /// Scans further entries for the index. Returns false if none are left, or if such a scan is in flight.
+  bool fill_index(std::size_t max_bytes);
 
   /// Loads the storage object into the caches before it is called.
   void fetch_ahead() const noexcept { base::fetch(storage_.get(), base::kCacheLine); }
@@ -82,6 +95,7 @@ class StorageCalls {
     return changed_bytes > kSmallRequestBytes && runner_.has_congested_backup(partition_);
   }
 
+  ReplicaRunner& runner() const noexcept { return runner_; }
   bool is_idle() const noexcept {
     return std::apply([](const auto&... maps) { return (maps.empty() && ...); }, awaited_);
   }
@@ -100,6 +114,10 @@ class StorageCalls {
   using Ticket = std::uint64_t;
   template <typename Result>
   using Awaited = std::unordered_map<Ticket, Continuation<Result>>;
+
+  struct IndexedScan;
+
+  std::optional<StorageScanResult> continue_scan(IndexedScan job);
 
   template <typename Result>
   Awaited<Result>& awaited() {
@@ -130,6 +148,8 @@ class StorageCalls {
   ReplicaRunner& runner_;
   CopyOwner& owner_;
   Ticket last_ticket_ = 0;
+  std::unique_ptr<PrefixIndex> index_;  ///< null if no prefix is indexed
+  bool is_filling_index_ = false;
   std::tuple<Awaited<StorageReadResult>, Awaited<StorageWriteResult>, Awaited<StorageScanResult>> awaited_;
   std::unique_ptr<PartitionStorage> storage_;  // last member: destroyed first, with the handlers that it still has
 };

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "request/get.h"
+#include "request/group_poll.h"
 #include "request/hold.h"
 #include "request/join.h"
 #include "request/list.h"
@@ -29,7 +30,7 @@ struct KindList {
 };
 
 /// Between nodes.
-using PeerKinds = KindList<Get, Write, Transact, ListPartition, Merge, DropCopies, Poll, Hold>;
+using PeerKinds = KindList<Get, Write, Transact, ListPartition, Merge, DropCopies, Poll, Hold, GroupPoll>;
 /// From a dht::Client to a server.
 using ClientKinds = KindList<Get, Write, Transact, ListTable, ReadChanges>;
 

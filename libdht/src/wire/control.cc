@@ -80,6 +80,7 @@ enum : std::uint32_t {
   symptom,
   sync_median_ms,
   write_pressure,
+  common_protocol,
 };
 }
 namespace hand_over_tag {
@@ -296,6 +297,9 @@ bool read(TaggedReader r, Answer& answer) {
       case answer_tag::symptom:
         if (!read_symptom(r.message(), answer.symptoms)) r.fail();
         break;
+      case answer_tag::common_protocol:
+        answer.common_protocol = r.u16();
+        break;
       case answer_tag::write_pressure:
         answer.write_pressure = r.u32();
         break;
@@ -383,6 +387,7 @@ std::string encode(const Answer& answer) {
   for (const Symptom& symptom : answer.symptoms)
     w.put_message(answer_tag::symptom, write(symptom));
   if (answer.sync_median_ms != 0) w.put_u64(answer_tag::sync_median_ms, capped_ms(answer.sync_median_ms));
+  if (answer.common_protocol != 0) w.put_u64(answer_tag::common_protocol, answer.common_protocol);
   if (answer.write_pressure != 0) w.put_u64(answer_tag::write_pressure, answer.write_pressure);
   return std::move(w).take();
 }

@@ -49,6 +49,7 @@ std::string encode(const JournalMark& mark, const std::optional<JournalState>& s
       put(out, feed.horizon);
     }
     put_records(out, state->records);
+    if (state->is_delta) out.put(std::uint8_t{1});
   });
 }
 
@@ -60,7 +61,8 @@ bool decode_journal_part(std::string_view bytes, JournalMark& mark, std::optiona
   read.floor = in.get<Version>();
   read.feeds = read_list(in, get_feed);
   read.records = read_list(in, get_record);
-  return in.complete();
+  read.is_delta = in.left() != 0;
+  return (!read.is_delta || in.get<std::uint8_t>() == 1) && in.complete();
 }
 
 }  // namespace dht::wire

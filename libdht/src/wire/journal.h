@@ -18,6 +18,9 @@
 
 namespace dht::wire {
 
+/// The version from which on nodes know GroupPoll and `JournalState::is_delta`.
+inline constexpr std::uint16_t kGroupPollProtocol = 4;
+
 /// The stamp is zero for a change that is not recorded.
 struct JournalMark {
   ChangeStamp stamp{};
@@ -48,6 +51,8 @@ struct JournalState {
   Version floor = 0;  ///< the partition's floor when the feeds were opened
   std::vector<Feed> feeds{};
   std::vector<JournalRecord> records{};  ///< only at the end of a copy
+  /// From protocol version 4 on: `feeds` has only those that were opened or closed. A closed one has the id zero.
+  bool is_delta = false;
 
   bool operator==(const JournalState&) const = default;
 };
@@ -72,8 +77,40 @@ struct PollRequest {
   bool operator==(const PollRequest&) const = default;
 };
 
+/// Asks a primary for the changes of many prefixes, from protocol version 4 on. The primary remembers the group's
+/// feeds, so a poll names only those that join or leave.
+struct GroupPoll {
+  struct Member {
+    std::string prefix{};
+    std::uint64_t feed = 0;  ///< zero opens the feed unless it is open, and follows it from the answer's cursor on
+
+    bool operator==(const Member&) const = default;
+  };
+
+  bool changes_members() const noexcept { return resets || !added.empty() || !removed.empty(); }
+
+  std::uint64_t group = 0;   ///< random
+  std::uint64_t digest = 0;  ///< the sum of the ids of the group's feeds before this poll
+  bool resets = false;       ///< `added` replaces all feeds, and `digest` is ignored
+  ChangeStamp after{};
+  std::uint32_t page_bytes = 0;
+  std::uint32_t wait_ms = 0;  ///< only without a change of the members
+  std::vector<Member> added{};
+  std::vector<std::uint64_t> removed{};
+
+  bool operator==(const GroupPoll&) const = default;
+};
+
+/// After a GroupPoll, *gone* means that the next poll must reset the group.
 struct PollAnswer {
   enum class Status : std::uint8_t { complete, has_more, gone, too_many_feeds };
+  /// The feed has joined the group if the status is `complete`. After `has_more`, add it again.
+  struct Admission {
+    Status status = Status::complete;
+    std::uint64_t feed = 0;
+
+    bool operator==(const Admission&) const = default;
+  };
 
   Status status = Status::complete;
   std::uint64_t feed = 0;
@@ -81,6 +118,7 @@ struct PollAnswer {
   ScanCursor position = kScanEnd;  ///< `position` of the next poll
   /// Only with keys of the prefix. Listed entries are in a last record, which has no stamp.
   std::vector<JournalRecord> records{};
+  std::vector<Admission> added{};  ///< for each of `GroupPoll::added`
 
   bool operator==(const PollAnswer&) const = default;
 };

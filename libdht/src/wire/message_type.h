@@ -24,6 +24,8 @@ enum class MessageType : std::uint16_t {
   poll = 12,
   hold = 13,
   body_reply = 14,
+  // the same, from protocol version 4 on
+  group_poll = 15,
   // replication lane
   stream_piece = 16,
   stream_ack = 17,

@@ -27,7 +27,7 @@ struct WatchCursor {
   ScanCursor list_position = 0;
   ChangeStamp list_after{};
 
-  // The next fields are valid only with the PrefixReader of this id.
+  // The next fields are valid only with the PrefixBuffer of this id.
   std::uint64_t reader = 0;
   std::uint64_t next_item = 0;
   PartitionId followed = 0;  ///< the changes of so many partitions come from the reader; at most `listed`

@@ -43,6 +43,7 @@ std::error_code FakeEntries::transact(base::TransactionRun& transaction, std::si
 
 TablePage FakeEntries::list(TableCursor from, const ListOptions& options) const {
   TablePage page;
+  if (options.segment != 0) return page;
   std::size_t bytes = 0;
   for (auto at = entries_.lower_bound({from, {}}); at != entries_.end(); ++at) {
     const auto& [place, stored] = *at;

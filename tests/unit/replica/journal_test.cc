@@ -137,5 +137,54 @@ TEST_CASE("journal: a feed without polls is closed, and the followers are told")
   CHECK((bench.journal.take_unsent_feeds() == wire::JournalState{}));
 }
 
+TEST_CASE("journal: a group gets the changes of its feeds, and must reset if the primary knows other ones") {
+  Bench bench;
+  const wire::PollAnswer joined = bench.journal.change_group({.group = 1, .added = {{"b/"}, {"c/"}}}, 1, kStart);
+  wire::GroupPoll poll{
+      .group = 1, .digest = joined.added[0].feed + joined.added[1].feed, .after = joined.cursor, .page_bytes = 1000};
+  bench.write("a/1");
+  CHECK_FALSE(bench.journal.has_news(poll));
+  const std::vector written{bench.write("b/1"), bench.write("c/1")};
+  CHECK(bench.journal.read(poll).records == written);
+  bench.journal.begin_term(0);
+  CHECK(bench.journal.read(poll).status == Outcome::gone);
+  poll.resets = true;
+  poll.added = {{"b/", joined.added[0].feed}, {"c/", kFeed}};
+  const wire::PollAnswer again = bench.journal.change_group(poll, 2, kStart);
+  CHECK(again.records == std::vector{written[0]});
+  CHECK(again.added[1].status == Outcome::gone);
+}
+
+TEST_CASE("journal: a feed joins a group only when the group has caught up, and stays open while it is polled") {
+  Bench bench;
+  bench.journal.change_group({.group = 1, .added = {{"a/"}}}, 1, kStart);
+  bench.write("a/1");
+  bench.write("a/2");
+  const wire::PollAnswer behind =
+      bench.journal.change_group({.group = 1, .digest = kFeed, .after = bench.begin, .added = {{"b/"}}}, 1, kStart);
+  CHECK(behind.added.at(0).status == Outcome::has_more);
+  bench.journal.note_group_poll(1, kStart + 1h);
+  bench.journal.close_idle_feeds(kStart + 1h);
+  CHECK(bench.journal.has_feeds());
+  bench.journal.close_idle_feeds(kStart + 2h);
+  bench.journal.close_idle_feeds(kStart + 3h);
+  CHECK_FALSE(bench.journal.has_feeds());
+}
+
+TEST_CASE("journal: a delta names only the feeds that were opened or closed") {
+  Bench primary;
+  primary.journal.open("b/", kFeed + 2, kStart + 1h);
+  Journal follower{nullptr, 1};
+  follower.follow(primary.journal.take_unsent_feeds());
+  primary.journal.open("c/", kFeed + 4, kStart + 1h);
+  primary.journal.close_idle_feeds(kStart + 1h);
+  wire::JournalMark mark;
+  std::optional<wire::JournalState> delta;
+  REQUIRE(wire::decode_journal_part(wire::encode({}, primary.journal.take_unsent_feeds(true)), mark, delta));
+  CHECK(delta.value_or(wire::JournalState{}).feeds.size() == 2);
+  follower.follow(delta);
+  CHECK((follower.state(0) == primary.journal.state(0)));
+}
+
 }  // namespace
 }  // namespace dht::replica::journal_test

@@ -50,6 +50,23 @@ TEST_CASE("each line has key, version and ttl, and the value if asked for") {
         line + ",\"value\":\"a \\\"b\\\"\\n\"}\n{\"next\":null}\n");
 }
 
+TEST_CASE("a sorted list has the smallest keys, and is refused if it is too large") {
+  ServerDouble server;
+  for (int i = 0; i < 5; ++i)
+    server.table.put("k" + std::to_string(i), std::string(1'000'000, 'v'));
+  const auto keys_of = [&server](const std::string& query) {
+    std::istringstream lines(body_of(server.exchange(http_request("GET /kv?sorted" + query))));
+    std::string keys;
+    for (std::string line; std::getline(lines, line);)
+      keys += nlohmann::json::parse(line).value("key", line) + " ";
+    return keys;
+  };
+  CHECK(keys_of("") == "k0 k1 k2 k3 k4 {\"next\":null} ");
+  CHECK(keys_of("&values&limit=2") == "k0 k1 {\"next\":null,\"truncated\":true} ");
+  CHECK(contains(keys_of("&values"), "at most 50000 entries and 4 MiB"));
+  CHECK(contains(keys_of("&cursor=5"), "no cursor"));
+}
+
 TEST_CASE("keys and values that are not UTF-8 are in base64, under other names") {
   ServerDouble server;
   server.table.put("\xff", std::string_view("\0\x80", 2));

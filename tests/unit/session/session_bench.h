@@ -92,7 +92,7 @@ struct SessionBench final : node::SessionHost {
         request_memory(options.request_memory_bytes),
         memory(options.max_memory_bytes, 1024, *storage),
         session({self, *this, scheduler, transport, *storage, drops, partitioner, membership, operations, admission,
-                 memory, request_memory, metrics, log, view},
+                 memory, request_memory, metrics, log, view, index_prefixes},
                 std::make_shared<const ClusterMap>(map)) {
     memory.set_when_full(map.settings.when_full);
     session.follower().begin_empty_table();
@@ -175,6 +175,7 @@ struct SessionBench final : node::SessionHost {
   NodeMetrics metrics;
   LogSink log;
   node::SessionView view;
+  std::vector<std::string> index_prefixes;
   std::vector<OperationId> routed_elsewhere;
   int fallbacks = 0;
   node::ClusterSession session;

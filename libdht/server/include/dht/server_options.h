@@ -84,6 +84,8 @@ struct ServerOptions {
   std::uint64_t watch_history_bytes = kDefaultWatchHistoryBytes;
   std::optional<std::uint32_t> min_copies{};
   bool refuse_after_leave = false;
+  std::vector<std::string> index_prefixes{};
+  unsigned read_threads = 0;  ///< zero: twice `threads`, and at least kDefaultReadThreads
 };
 
 enum class LogFormat : std::uint8_t { text, json };

@@ -195,6 +195,7 @@ class CommandLineParser {
   std::string slow_;
   std::string redis_exec_;
   std::string sync_;
+  std::string index_prefixes_;
   std::string when_full_;
   std::string log_level_;
   std::string log_format_;
@@ -350,6 +351,11 @@ void CommandLineParser::add_storage() {
       ->check(CLI::IsMember({"always", "none"}).description(""));
   add("--cache", options_.cache_bytes, "BYTES", "Cache for entries read from disk (default: {}M)",
       options_.cache_bytes >> 20);
+  add("--read-threads", options_.read_threads, "N",
+      "With --data-dir: threads for reads that miss the cache (default: twice\n"
+      "--threads, and at least {})",
+      dht::kDefaultReadThreads)
+      ->check(in_range(1U, dht::kMostThreads));
   add("--return-patience", return_seconds_, "SECONDS",
       "With --data-dir: how long a member may be down before other members\n"
       "take over its copies and its vote (default: {})",
@@ -384,6 +390,12 @@ void CommandLineParser::add_limits() {
       "Memory for the recent changes of watched prefixes, from which watches\n"
       "resume (default: {}M; at most a tenth of --max-memory)",
       options_.watch_history_bytes >> 20);
+  add("--index-prefix", index_prefixes_, "PREFIXES",
+      "Index the keys with these prefixes in memory, so that their listings and\n"
+      "watches read no other entries. For few keys beside many. Separated by\n"
+      "commas; give all nodes the same")
+      ->delimiter(',')
+      ->multi_option_policy(CLI::MultiOptionPolicy::Join);
   add("--when-full", when_full_, "WHAT",
       "What members do at --max-memory, fixed at bootstrap. refuse: refuse puts\n"
       "(507). evict: evict entries not used recently, also locks; not with\n"
@@ -433,6 +445,7 @@ dht::ServerOptions CommandLineParser::collect() const {
   };
   dht::ServerOptions options = options_;
   options.exec_needs_one_slot = redis_exec_ == "one-slot";
+  if (!index_prefixes_.empty()) options.index_prefixes = CLI::detail::split(index_prefixes_, ',');
   options.sync_answers = sync_ != "none";
   if (!when_full_.empty()) options.when_full = when_full_ == "evict" ? dht::WhenFull::evict : dht::WhenFull::refuse;
   if (lease_ms_) options.lease = std::chrono::milliseconds(*lease_ms_);

@@ -355,6 +355,9 @@ dht::NodeStorage Service::open_storage(const dht::ServerParts& parts) {
   return parts.open_data_dir({.directory = options_.data_dir,
                               .sync_answers = options_.sync_answers,
                               .cache_bytes = options_.cache_bytes,
+                              .read_threads = options_.read_threads != 0
+                                                  ? options_.read_threads
+                                                  : std::max(dht::kDefaultReadThreads, 2 * options_.threads),
                               .max_open_files = static_cast<int>(budget_.table_files),
                               .log = log_,
                               .sync_durations = &storage_syncs_});
@@ -384,6 +387,7 @@ dht::NodeOptions Service::node_options() {
   node.max_requests_in_flight = std::max<std::size_t>(1'000'000, 4 * options_.max_connections);
   node.return_patience = options_.return_patience;
   node.move_bytes_per_s = options_.move_bytes_per_s;
+  node.index_prefixes = options_.index_prefixes;
   node.keep_protocol = options_.keep_protocol;
   node.watch_history_bytes = options_.watch_history_bytes;
   // The node's last warning is about NodeOptions, and the stop sequence has said more exactly what is left behind.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <limits>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -18,6 +19,62 @@ namespace {
 constexpr std::int64_t kLargestLimit = 1'000'000'000;
 constexpr std::int64_t kNoLimit = std::numeric_limits<std::int64_t>::max();
 constexpr std::int64_t kLargestCursor = (std::int64_t{1} << 53) - 1;
+constexpr std::size_t kMostSortedEntries = 50'000;
+constexpr std::size_t kMostSortedBytes = std::size_t{4} << 20U;
+
+/// Answers in one piece. With a limit it keeps only the smallest keys, so the table may have any size.
+class SortedListSource final : public http::BodySource {
+ public:
+  SortedListSource(dht::Table& table, const ClusterAdmin& admin, EntryListSource::Selection selection)
+      : table_(table), admin_(admin), selection_(std::move(selection)) {}
+
+  void next(http::BodyPieceHandler handler) override {
+    table_.list(selection_.from, {.prefix = selection_.prefix, .with_values = selection_.with_values},
+                [this, handler = std::move(handler)](std::error_code error, const dht::TablePage& page) mutable {
+                  if (error) return handler({.failure = describe_table_error(error, admin_)});
+                  if (!take(page)) return handler({.failure = too_large()});
+                  page.next != 0 ? next(std::move(handler)) : handler(finish());  // may destroy this object
+                });
+  }
+
+ private:
+  static http::HttpFailure too_large() {
+    return {413, "too_large",
+            fmt::format("Nothing was listed: a sorted list has at most {} entries and {} MiB. Use a longer prefix or a "
+                        "limit, or sort the list yourself.",
+                        kMostSortedEntries, kMostSortedBytes >> 20U)};
+  }
+
+  bool take(const dht::TablePage& page) {
+    selection_.from = page.next;
+    for (const dht::ListedEntry& listed : page.entries) {
+      const bool is_full = lines_.size() >= selection_.limit;
+      is_truncated_ |= is_full;
+      if (is_full && listed.key > lines_.rbegin()->first) continue;
+      std::string line = "{";
+      append_entry_fields(line, listed, selection_.with_values);
+      bytes_ += line.size();
+      lines_.emplace(listed.key, std::move(line));
+      if (lines_.size() > selection_.limit) bytes_ -= lines_.extract(std::prev(lines_.end())).mapped().size();
+    }
+    return lines_.size() <= kMostSortedEntries && bytes_ <= kMostSortedBytes;
+  }
+
+  http::BodyPiece finish() const {
+    http::BodyPiece piece{.last = true};
+    for (const auto& [key, line] : lines_)
+      piece.bytes.append(line).append("}\n");
+    piece.bytes.append(is_truncated_ ? "{\"next\":null,\"truncated\":true}\n" : "{\"next\":null}\n");
+    return piece;
+  }
+
+  dht::Table& table_;
+  const ClusterAdmin& admin_;
+  EntryListSource::Selection selection_;
+  std::map<std::string, std::string> lines_;
+  std::size_t bytes_ = 0;
+  bool is_truncated_ = false;
+};
 
 }  // namespace
 
@@ -80,8 +137,14 @@ void send_entry_listing(dht::Table& table, const ClusterAdmin& admin, const http
   selection.limit = static_cast<std::uint64_t>(reader.integer("limit", 1, kLargestLimit).value_or(kNoLimit));
   selection.from = static_cast<dht::TableCursor>(reader.integer("cursor", 0, kLargestCursor).value_or(0));
   selection.with_values = reader.flag("values");
+  const bool is_sorted = reader.flag("sorted");
   reader.refuse_others();
+  if (is_sorted && selection.from != 0) reader.refuse("A sorted list has no cursor. Leave 'cursor' or 'sorted' out.");
   if (reader.failure()) return responder.fail(*reader.failure());
+  if (is_sorted) {
+    return send_long_answer(std::move(responder), http::ContentType::json_lines,
+                            std::make_unique<SortedListSource>(table, admin, std::move(selection)));
+  }
   send_long_answer(std::move(responder), http::ContentType::json_lines,
                    std::make_unique<EntryListSource>(table, admin, std::move(selection)));
 }

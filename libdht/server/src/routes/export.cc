@@ -1,9 +1,15 @@
 #include "routes/export.h"
 
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <dht/export_format.h>
 
@@ -15,36 +21,82 @@
 namespace dhtd {
 namespace {
 
+constexpr std::uint32_t kExportSegments = 32;
+constexpr std::size_t kLargestExportPieceBytes = std::size_t{2} << 20U;
+
+/// Each piece has one page of several segments of the table, which are read in parallel. The longer a piece takes,
+/// the more pages has the next one.
 class ExportSource final : public http::BodySource {
  public:
   ExportSource(dht::Table& table, const ClusterAdmin& admin, const WallClock& clock, std::string prefix)
-      : table_(table), admin_(admin), clock_(clock), prefix_(std::move(prefix)) {}
+      : table_(table), admin_(admin), clock_(clock), prefix_(std::move(prefix)) {
+    for (std::uint32_t number = 0; number < kExportSegments; ++number)
+      segments_.push_back({.number = number});
+  }
 
   void next(http::BodyPieceHandler handler) override {
-    table_.list(from_, {.prefix = prefix_},
-                [this, handler = std::move(handler)](std::error_code error, const dht::TablePage& page) mutable {
-                  handler(error ? http::failed_piece(describe_table_error(error, admin_))
-                                : take(page));  // may destroy this object
-                });
+    // Only the handlers of the pages own `handler`, because it may own this object.
+    const auto shared = std::make_shared<http::BodyPieceHandler>(std::move(handler));
+    const std::size_t width = width_ = std::min(width_, segments_.size());
+    began_ms_ = now_ms();
+    missing_ = width;
+    for (std::size_t i = 0; i < width; ++i) {
+      Segment& segment = segments_[i];
+      table_.list(segment.from, {.prefix = prefix_, .segment = segment.number, .segments = kExportSegments},
+                  [this, &segment, shared](std::error_code error, const dht::TablePage& page) {
+                    take(segment, error, page);
+                    if (--missing_ == 0) (*shared)(make_piece());  // may destroy this object
+                  });
+    }
   }
 
  private:
-  http::BodyPiece take(const dht::TablePage& page) {
+  struct Segment {
+    std::uint32_t number = 0;
+    dht::TableCursor from = 0;
+    // The last page.
+    std::error_code error{};
+    std::string lines{};
+    std::size_t count = 0;
+  };
+
+  std::int64_t now_ms() const { return clock_().time_since_epoch() / std::chrono::milliseconds(1); }
+
+  void take(Segment& segment, std::error_code error, const dht::TablePage& page) const {
+    segment = {.number = segment.number, .from = page.next, .error = error, .count = page.entries.size()};
+    const std::int64_t time_ms = now_ms();
+    for (const dht::ListedEntry& listed : page.entries)
+      append_exported_fields(segment.lines.append("{"), listed, time_ms);
+  }
+
+  http::BodyPiece make_piece() {
+    const auto asked = std::span(segments_).first(width_);
+    for (const Segment& segment : asked) {
+      if (segment.error) return http::failed_piece(describe_table_error(segment.error, admin_));
+    }
     // Fail if the cluster has changed. Otherwise the export would mix two tables, and still look complete.
     if (admin_.map()->cluster != cluster_) {
       return http::failed_piece(
           {503, "cluster_changed",
            "This node has joined or left a cluster during the export. Export again, from a member."});
     }
-    const std::int64_t now_ms = clock_().time_since_epoch() / std::chrono::milliseconds(1);
-    http::BodyPiece piece{.last = page.next == 0};
-    if (from_ == 0) dht::append_export_header(piece.bytes, to_string(cluster_), now_ms, prefix_);
-    for (const dht::ListedEntry& listed : page.entries)
-      append_exported_fields(piece.bytes.append("{"), listed, now_ms);
-    from_ = page.next;
-    count_ += page.entries.size();
+    http::BodyPiece piece;
+    if (!std::exchange(has_begun_, true))
+      dht::append_export_header(piece.bytes, to_string(cluster_), now_ms(), prefix_);
+    for (Segment& segment : asked) {
+      piece.bytes += std::exchange(segment.lines, {});
+      count_ += segment.count;
+    }
+    const auto asked_end = segments_.begin() + std::ssize(asked);
+    segments_.erase(std::remove_if(segments_.begin(), asked_end, [](const Segment& one) { return one.from == 0; }),
+                    asked_end);
+    piece.last = segments_.empty();
     checksum_ = dht::extend_export_checksum(checksum_, piece.bytes);
     if (piece.last) dht::append_export_footer(piece.bytes, count_, checksum_);
+    // A page costs less than a millisecond of CPU time, so a longer piece has waited for the network.
+    const auto took_ms = static_cast<std::size_t>(std::max<std::int64_t>(now_ms() - began_ms_, 0));
+    const std::size_t fitting = width_ * kLargestExportPieceBytes / (piece.bytes.size() + 1);
+    width_ = std::max<std::size_t>(1, std::min({4 * width_, took_ms, fitting}));
     return piece;
   }
 
@@ -53,7 +105,11 @@ class ExportSource final : public http::BodySource {
   const WallClock& clock_;
   const std::string prefix_;
   const dht::ClusterId cluster_ = admin_.map()->cluster;
-  dht::TableCursor from_ = 0;
+  std::vector<Segment> segments_;  ///< those that are not complete
+  std::size_t width_ = 1;
+  std::atomic<std::size_t> missing_ = 0;
+  std::int64_t began_ms_ = 0;
+  bool has_begun_ = false;
   std::uint64_t count_ = 0;
   std::uint32_t checksum_ = 0;
 };

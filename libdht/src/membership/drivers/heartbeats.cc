@@ -13,6 +13,8 @@ namespace {
 /// How long an extra heartbeat waits, so that it can carry further reports.
 constexpr Duration kSpacing = std::chrono::milliseconds(1);
 constexpr std::uint64_t kMostClaimsInFlight = 4;
+/// A leader that never tells the common protocol version runs release 0.3.0 or an older one.
+constexpr std::uint64_t kMostAnswersWithoutProtocol = 34;
 
 }  // namespace
 
@@ -42,6 +44,8 @@ void Heartbeats::start() {
 
 void Heartbeats::begin() {
   logged_loss_ = false;
+  common_protocol_ = 0;
+  answers_without_protocol_ = 0;
   forget_report();
   drop_lease();
 }
@@ -266,6 +270,10 @@ void Heartbeats::update_view(const wire::Answer& answer) {
     member.is_full = condition == wire::MemberCondition::full;
   }
   MembershipView view{.entries_elsewhere = answer.entries_elsewhere, .write_pressure = answer.write_pressure};
+  answers_without_protocol_ = answer.common_protocol != 0 ? 0 : answers_without_protocol_ + 1;
+  if (answer.common_protocol != 0) common_protocol_ = answer.common_protocol;
+  if (answers_without_protocol_ > kMostAnswersWithoutProtocol) common_protocol_ = kBaseProtocol;
+  view.common_protocol = common_protocol_;
   for (const auto& [node, member] : members)
     view.members.push_back(member);
   symptoms_.add_to(view);

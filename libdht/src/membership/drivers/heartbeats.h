@@ -113,6 +113,8 @@ class Heartbeats {
   KnownConditions conditions_;
   SymptomMonitor symptoms_{member_, [this] { send_soon(); }};
   bool has_own_entries_ = false;
+  std::uint16_t common_protocol_ = 0;
+  std::uint64_t answers_without_protocol_ = 0;
   bool has_told_symptoms_ = false;  ///< the last view for the node had symptoms
   bool is_running_ = false;
   bool logged_loss_ = false;

@@ -212,7 +212,8 @@ void VoterDriver::stand_for_election() {
   const std::uint64_t leader_term = member_.map()->leader_term;
   standing_in_ = leader_term;
   calls_to_old_leader_ = 0;
-  former_leases_end_ = member_.scheduler().now() + member_.lease();
+  const bool may_be_early = member_.map()->voters.size() >= kFewestSafeVoters;
+  if (may_be_early) former_leases_end_ = member_.scheduler().now() + member_.lease();
   const auto succeed = [this, self = member_.id(), leader_term](const ClusterMapPtr& newest) {
     const NodeRecord* record = newest->find(self);
     const bool is_former_self = member_.names_former_process(*newest);
@@ -237,7 +238,8 @@ void VoterDriver::stand_for_election() {
     if (newest == nullptr) return;
     if (!error && newest->leader == member_.id()) {
       const auto ago = std::chrono::milliseconds(confirmed_ms_ago.value_or(0));
-      former_leases_end_ = member_.scheduler().now() + (confirmed_ms_ago ? member_.lease() - ago : Duration{0});
+      const bool is_early = confirmed_ms_ago && newest->voters.size() >= kFewestSafeVoters;
+      former_leases_end_ = member_.scheduler().now() + (is_early ? member_.lease() - ago : Duration{0});
       return on_elected_(newest, lease::wait_of_new_leader(member_.lease(), ago));
     }
     member_.adopt(newest);

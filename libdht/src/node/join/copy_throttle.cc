@@ -12,8 +12,6 @@ constexpr double kBusyOperationsPerS = 2500;
 /// The pause after a chunk is this many times as long as the chunk took.
 constexpr int kFullPaceFactor = 2;
 constexpr int kQuietPaceFactor = 40;
-/// Limits quiet copies from a disk, whose work is done on other threads and is not measured.
-constexpr std::uint64_t kQuietBytesPerS = std::uint64_t{8} << 20;
 /// Limits a quiet pause, because a chunk seems to take long if the process was interrupted.
 constexpr Duration kLongestQuietPause = std::chrono::milliseconds(100);
 

@@ -15,6 +15,9 @@
 
 namespace dht::node {
 
+/// Limits quiet copies from a disk, whose work is done on other threads and is not measured.
+inline constexpr std::uint64_t kQuietBytesPerS = std::uint64_t{8} << 20;
+
 /// Returns how busy a node is that serves so many operations as a primary: from 0 for idle to 1 for busy.
 double load_at(std::uint64_t operations_per_s) noexcept;
 

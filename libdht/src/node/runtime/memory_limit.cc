@@ -49,7 +49,7 @@ bool MemoryLimit::is_eviction_behind() const noexcept {
 bool MemoryLimit::fits_here(std::uint64_t added_bytes) noexcept {
   if (storage_.is_full()) return false;
   if (max_bytes_ == 0) return true;
-  if (storage_.memory_bytes() + added_bytes <= limit_for_puts()) return true;
+  if (used_bytes() + added_bytes <= limit_for_puts()) return true;
   if (is_cache() && !is_eviction_behind() && added_bytes <= for_clients_) return true;
   has_refused_.store(true, std::memory_order_relaxed);
   return false;
@@ -82,7 +82,7 @@ void MemoryLimit::set_view(const MembershipView& view) {
 
 double MemoryLimit::part_to_free() noexcept {
   if (max_bytes_ == 0 || !is_cache()) return 0;
-  const std::uint64_t used = storage_.memory_bytes();
+  const std::uint64_t used = used_bytes();
   const bool was_evicting = is_evicting_;
   const bool is_evicting = used > (was_evicting ? for_clients_ - max_bytes_ / 20 : for_clients_);
   if (is_evicting != was_evicting) is_evicting_ = is_evicting;
@@ -125,7 +125,7 @@ std::optional<MemoryLimit::LogNotice> MemoryLimit::news_of_disk() {
 std::optional<MemoryLimit::LogNotice> MemoryLimit::news_of_memory() {
   if (max_bytes_ == 0) return std::nullopt;
   const bool has_refused = has_refused_.exchange(false, std::memory_order_relaxed);
-  const std::uint64_t used = storage_.memory_bytes();
+  const std::uint64_t used = used_bytes();
   if (when_full_ == WhenFull::evict) {
     if (has_refused && !std::exchange(told_full_, true)) {
       return LogNotice{LogLevel::warning,

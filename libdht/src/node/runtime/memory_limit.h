@@ -34,6 +34,11 @@ class MemoryLimit {
   MemoryLimit(std::uint64_t max_bytes, std::uint64_t largest_value, const Storage& storage) noexcept;
 
   std::uint64_t max_bytes() const noexcept { return max_bytes_; }
+  /// The indexes of prefixes count their memory here.
+  std::atomic<std::uint64_t>& index_bytes() noexcept { return index_bytes_; }
+  std::uint64_t used_bytes() const noexcept {
+    return storage_.memory_bytes() + index_bytes_.load(std::memory_order_relaxed);
+  }
   /// Call this when the node's cluster is known or changes.
   void set_when_full(WhenFull when_full) noexcept { when_full_ = when_full; }
 
@@ -58,11 +63,11 @@ class MemoryLimit {
 
   bool is_cache() const noexcept { return when_full_.load(std::memory_order_relaxed) == WhenFull::evict; }
   /// True if this node has only its reserve left, so that entries must be evicted. Every put makes this call.
-  bool must_evict() const noexcept { return max_bytes_ != 0 && is_cache() && storage_.memory_bytes() > for_clients_; }
+  bool must_evict() const noexcept { return max_bytes_ != 0 && is_cache() && used_bytes() > for_clients_; }
   /// The bytes above half of the reserve. This node must free them at once, without waiting for other primaries.
   std::uint64_t urgent_bytes() const noexcept {
     if (max_bytes_ == 0 || !is_cache()) return 0;
-    const std::uint64_t used = storage_.memory_bytes();
+    const std::uint64_t used = used_bytes();
     return used - std::min(used, for_clients_ + (max_bytes_ - for_clients_) / 2);
   }
   /// Returns which part of this node's memory is in the reserve. A node that has begun to evict returns at least
@@ -105,15 +110,14 @@ class MemoryLimit {
  private:
   /// Above these bytes puts are refused.
   std::uint64_t limit_for_puts() const noexcept { return when_full_ == WhenFull::evict ? max_bytes_ : for_clients_; }
-  bool is_full() const noexcept {
-    return storage_.is_full() || (max_bytes_ != 0 && storage_.memory_bytes() > limit_for_puts());
-  }
+  bool is_full() const noexcept { return storage_.is_full() || (max_bytes_ != 0 && used_bytes() > limit_for_puts()); }
   std::optional<LogNotice> news_of_disk();
   std::optional<LogNotice> news_of_memory();
 
   const std::uint64_t max_bytes_;
   const std::uint64_t for_clients_;
   const Storage& storage_;
+  std::atomic<std::uint64_t> index_bytes_ = 0;
   const bool can_be_full_;
   std::atomic<bool> may_refuse_;
   std::atomic<bool> has_full_members_ = false;

@@ -1,5 +1,6 @@
 #include "node/runtime/node_setup.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <stdexcept>
@@ -36,6 +37,11 @@ void check_limits(const NodeOptions& options) {
   check_bytes("max_key_bytes", options.max_key_bytes, kMaxKeyBytes);
   check_bytes("max_value_bytes", options.max_value_bytes, kMaxValueBytes);
   if (!options.metadata.empty()) check_bytes("metadata", options.metadata.size(), kMaxMetadataBytes);
+  constexpr std::size_t kMostIndexPrefixes = 16;  // each write is compared with all
+  if (options.index_prefixes.size() > kMostIndexPrefixes || std::ranges::count(options.index_prefixes, "") != 0) {
+    throw std::invalid_argument(
+        fmt::format("at most {} prefixes can be indexed (--index-prefix), and none may be empty", kMostIndexPrefixes));
+  }
   check_least("max_requests_in_flight", options.max_requests_in_flight == 0 ? 0 : 1, 1);
   check_least("max_moves_per_node", options.max_moves_per_node.value_or(1), 1);
   check_time("join_step_timeout", options.join_step_timeout, std::chrono::milliseconds(1));

@@ -13,6 +13,8 @@ namespace {
 /// copies to one member together.
 constexpr std::size_t kMostBytesInFlight = 4 * 1024 * 1024;
 constexpr std::size_t kYieldingChunksInFlight = 4;
+/// The more requests may have to wait behind the copies, the less is in flight.
+constexpr std::uint64_t kBytesTimesOperationsPerS = std::uint64_t{32} << 20U;
 
 /// True if the partition has several copies, all in one zone, and a learner in another zone.
 bool is_gaining_second_zone(const PartitionRecord& record, const ClusterMap& map) {
@@ -103,8 +105,12 @@ void CopySender::watch(Instant now, bool is_throttled) {
 std::size_t CopySender::most_bytes_in_flight(std::uint64_t bytes_per_s) {
   // With a fixed rate, a tenth of a second: chunks from disk are counted late, and must not add up to a burst.
   if (bytes_per_s != 0) return std::clamp<std::uint64_t>(bytes_per_s / 10, 1, kMostBytesInFlight);
-  const bool yields = operations_per_s() != 0 && !are_copies_urgent();
-  return yields ? kYieldingChunksInFlight * table_.chunk_bytes() : kMostBytesInFlight;
+  const std::uint64_t operations = operations_per_s();
+  if (operations == 0 || are_copies_urgent()) return kMostBytesInFlight;
+  const auto round_trip_us = static_cast<std::uint64_t>(round_trip_ / std::chrono::microseconds(1));
+  const std::uint64_t for_quiet_rate = kQuietBytesPerS * round_trip_us / 1'000'000;
+  return std::clamp<std::uint64_t>(std::max(kBytesTimesOperationsPerS / operations, for_quiet_rate),
+                                   kYieldingChunksInFlight * table_.chunk_bytes(), kMostBytesInFlight);
 }
 
 std::uint64_t CopySender::operations_per_s() {

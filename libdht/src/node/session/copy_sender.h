@@ -3,7 +3,9 @@
 // Thread rule: on the strand; `queue` and `has_more_quiet_copies` from any thread.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -31,6 +33,11 @@ class CopySender {
   /// up. Called regularly.
   void watch(Instant now, bool is_throttled);
   std::optional<Instant> stalled_since() const { return watchdog_.stalled_since(); }
+  /// Takes the round trip to any other member.
+  void note_round_trip(Duration time) noexcept {
+    // A single late answer says little about the network.
+    round_trip_ = std::min(time, round_trip_ * 2 + std::chrono::milliseconds(1));
+  }
   void on_new_map() { map_has_urgent_copies_.reset(); }
   bool has_waiting_copies() const noexcept { return queue_.has_waiting_copies(); }
   /// True if copies run slowly, and more of them wait.
@@ -53,6 +60,7 @@ class CopySender {
   CopyQueue queue_;
   CopyWatchdog watchdog_;
   RateMeter operation_rate_;
+  Duration round_trip_{0};
   std::optional<bool> map_has_urgent_copies_;  ///< computed when first needed after a new map
   std::atomic<bool> has_more_quiet_copies_ = false;
   base::Mutex mutex_;

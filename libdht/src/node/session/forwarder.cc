@@ -72,6 +72,9 @@ std::error_code Forwarder::send_under_lock(const Destination& way, Operation& op
     if (protocol != 0 || operation.has_probed) is_protocol_untold_ = protocol == 0;
     if (protocol <= kBaseProtocol) return Errc::incompatible;
   }
+  if (operation.traits.type == wire::MessageType::group_poll && way.least_protocol < wire::kGroupPollProtocol &&
+      parts_.transport.protocol_of(way.peer, Lane::request) == kWatchProtocol)
+    return Errc::incompatible;
   const wire::RequestHeader header{operation.id, milliseconds_left(way.now, operation.deadline), operation.partition,
                                    way.revision};
   const SendResult sent = operation.send(parts_.transport, way.peer, header);
@@ -158,7 +161,8 @@ OperationId Forwarder::on_reply(const Peer& peer, Frame frame) {
   const OperationPtr ended = parts_.operations.take(header->request, [&](const Operation& operation) {
     // Ignore a reply of another kind: the operation has no handler for it.
     if (operation.state != Operation::State::sent || operation.traits.reply_type != type) return false;
-    answering_[operation.connection % answering_.size()] = operation.connection;
+    std::atomic<ConnectionId>& answering = answering_[operation.connection % answering_.size()];
+    if (answering != operation.connection) answering = operation.connection;
     is_put_off = operation.is_tried_again_after(header->error_code());
     return !is_put_off;
   });

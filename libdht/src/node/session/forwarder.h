@@ -92,8 +92,8 @@ class Forwarder {
   PartitionTable& table_;
   const Parts parts_;
   RetryList& retries_;
-  /// Connections that have brought a reply, by their id modulo the size. Used under the operation table's lock.
-  std::array<ConnectionId, 64> answering_{};
+  /// Connections that have brought a reply, by their id modulo the size.
+  std::array<std::atomic<ConnectionId>, 64> answering_{};
   std::atomic<bool> is_protocol_untold_ = false;  ///< by the transport, even after a probe
   std::atomic<bool> has_barred_peers_ = false;
   mutable base::Mutex mutex_;  ///< no other lock is taken under it

@@ -6,49 +6,83 @@
 #include "base/assert.h"
 
 namespace dht::node {
+namespace {
 
-Operation& OperationTable::insert(OperationPtr& operation) {
-  Operation*& place = operations_[operation->id];
+constexpr std::size_t kReservedTogether = 128;
+
+}  // namespace
+
+OperationId OperationTable::next_id() noexcept {
+  std::atomic<OperationId>& next = ids_[base::stripe_of_this_thread()].next;
+  for (OperationId seen = next.load(std::memory_order_relaxed);;) {
+    const OperationId id = seen % kIdsOfBlock == 0 ? next_block_.fetch_add(kIdsOfBlock) + 1 : seen;
+    if (next.compare_exchange_strong(seen, id + 1, std::memory_order_relaxed)) return id;
+  }
+}
+
+Operation& OperationTable::insert(Stripe& stripe, OperationPtr& operation) {
+  Operation*& place = stripe.operations[operation->id];
   DHT_ASSERT(place == nullptr);
   place = operation.release();
-  deadlines_.add(*place);
-  if (place->is_background()) ++background_;
-  size_.store(operations_.size() - background_, std::memory_order_relaxed);
+  stripe.deadlines.add(*place);
+  if (place->is_background()) return *place;
+  const std::size_t size = stripe.size.load(std::memory_order_relaxed) + 1;
+  stripe.size.store(size, std::memory_order_relaxed);
+  if (size > stripe.reserved) {
+    stripe.reserved += kReservedTogether;
+    reserved_ += kReservedTogether;
+  }
   return *place;
 }
 
-OperationPtr OperationTable::remove(Operation& operation) {
-  deadlines_.remove(operation);
-  const bool was_there = operations_.erase(operation.id);
+OperationPtr OperationTable::remove(Stripe& stripe, Operation& operation) {
+  stripe.deadlines.remove(operation);
+  const bool was_there = stripe.operations.erase(operation.id);
   DHT_ASSERT(was_there);
-  if (operation.is_background()) --background_;
-  size_.store(operations_.size() - background_, std::memory_order_relaxed);
+  if (operation.is_background()) return OperationPtr(&operation);
+  const std::size_t size = stripe.size.load(std::memory_order_relaxed) - 1;
+  stripe.size.store(size, std::memory_order_relaxed);
+  if (size + 2 * kReservedTogether < stripe.reserved) {
+    stripe.reserved -= kReservedTogether;
+    reserved_ -= kReservedTogether;
+  }
   return OperationPtr(&operation);
 }
 
-std::vector<Operation*> OperationTable::find_all(const Filter& is_wanted) const {
+std::size_t OperationTable::size() const noexcept {
+  std::size_t size = 0;
+  for (const Stripe& stripe : stripes_)
+    size += stripe.size.load(std::memory_order_relaxed);
+  return size;
+}
+
+std::vector<Operation*> OperationTable::find_all(const Stripe& stripe, const Filter& is_wanted) {
   std::vector<Operation*> found;
-  operations_.for_each([&](OperationId, Operation* operation) {
+  stripe.operations.for_each([&](OperationId, Operation* operation) {
     if (is_wanted(*operation)) found.push_back(operation);
   });
-  std::sort(found.begin(), found.end(),
-            [](const Operation* one, const Operation* other) { return one->id < other->id; });
   return found;
 }
 
 std::vector<OperationPtr> OperationTable::take_if(const Filter& is_wanted) {
-  std::lock_guard lock(mutex_);
   std::vector<OperationPtr> taken;
-  for (Operation* const operation : find_all(is_wanted))
-    taken.push_back(remove(*operation));
+  for (Stripe& stripe : stripes_) {
+    std::lock_guard lock(stripe.mutex);
+    for (Operation* const operation : find_all(stripe, is_wanted))
+      taken.push_back(remove(stripe, *operation));
+  }
+  std::ranges::sort(taken, {}, &Operation::id);
   return taken;
 }
 
 std::vector<OperationPtr> OperationTable::take_expired(Instant now) {
-  std::lock_guard lock(mutex_);
   std::vector<OperationPtr> taken;
-  deadlines_.take_expired(now,
-                          [&](DeadlineWheel::Link& link) { taken.push_back(remove(static_cast<Operation&>(link))); });
+  for (Stripe& stripe : stripes_) {
+    std::lock_guard lock(stripe.mutex);
+    if (stripe.operations.size() == 0) continue;
+    stripe.deadlines.take_expired(
+        now, [&](DeadlineWheel::Link& link) { taken.push_back(remove(stripe, static_cast<Operation&>(link))); });
+  }
   std::sort(taken.begin(), taken.end(), [](const OperationPtr& one, const OperationPtr& other) {
     return std::tie(one->deadline, one->id) < std::tie(other->deadline, other->id);
   });
@@ -56,36 +90,41 @@ std::vector<OperationPtr> OperationTable::take_expired(Instant now) {
 }
 
 std::vector<OperationPtr> OperationTable::take_all(bool close) {
-  if (close) {
-    std::lock_guard lock(mutex_);
-    closed_ = true;
-  }
+  if (close) closed_ = true;
   return take_if([](const Operation&) { return true; });
 }
 
 std::vector<OperationId> OperationTable::park_sent(const Filter& is_lost) {
-  std::lock_guard lock(mutex_);
   std::vector<OperationId> parked;
-  for (Operation* const operation : find_all(is_lost)) {
-    if (operation->state != Operation::State::sent) continue;
-    operation->state = Operation::State::parked;
-    parked.push_back(operation->id);
+  for (Stripe& stripe : stripes_) {
+    std::lock_guard lock(stripe.mutex);
+    for (Operation* const operation : find_all(stripe, is_lost)) {
+      if (operation->state != Operation::State::sent) continue;
+      operation->state = Operation::State::parked;
+      parked.push_back(operation->id);
+    }
   }
+  std::ranges::sort(parked);
   return parked;
 }
 
 void OperationTable::add_nodes_awaited_since(Instant time, std::set<NodeId>& nodes) const {
   if (size() == 0) return;
-  std::lock_guard lock(mutex_);
-  operations_.for_each([&](OperationId, const Operation* operation) {
-    if (operation->state == Operation::State::sent && !operation->facts.waits_for_change && operation->sent_at <= time)
-      nodes.insert(operation->sent_to);
-  });
+  for (const Stripe& stripe : stripes_) {
+    std::lock_guard lock(stripe.mutex);
+    stripe.operations.for_each([&](OperationId, const Operation* operation) {
+      if (operation->state == Operation::State::sent && !operation->facts.waits_for_change &&
+          operation->sent_at <= time)
+        nodes.insert(operation->sent_to);
+    });
+  }
 }
 
 bool OperationTable::has(const Filter& is_wanted) const {
-  std::lock_guard lock(mutex_);
-  return !find_all(is_wanted).empty();
+  return std::ranges::any_of(stripes_, [&is_wanted](const Stripe& stripe) {
+    std::lock_guard lock(stripe.mutex);
+    return !find_all(stripe, is_wanted).empty();
+  });
 }
 
 }  // namespace dht::node

@@ -35,15 +35,9 @@ PartitionTable::PartitionTable(const Parts& parts, ClusterMapPtr map, EffectRunn
   });
 }
 
-ClusterMapPtr PartitionTable::map() const {
-  const base::Lock lock(map_mutex_);
-  return map_;
-}
-
 void PartitionTable::set_map(ClusterMapPtr map) {
   cluster_.store(map->cluster, std::memory_order_relaxed);
-  const base::Lock lock(map_mutex_);
-  map_.swap(map);
+  map_.exchange(std::move(map));
 }
 
 bool PartitionTable::share_partition(std::span<const TransactionStep> steps) const noexcept {
@@ -122,6 +116,8 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   options.chunk_bytes = chunk_bytes();
   options.max_value_bytes = parts_.max_value_bytes;
   options.journal_budget = &journal_budget_;
+  options.indexes = indexes_.prefixes.empty() ? nullptr : &indexes_;
+  options.scan_meter = &scan_meter_;
   options.scan_seed = map()->settings.scan_seed;
   options.grace = 2 * std::chrono::milliseconds(map()->settings.lease_ms);
   options.overdue_after = 5 * std::chrono::milliseconds(map()->settings.lease_ms);  // failover 3, renewal 2

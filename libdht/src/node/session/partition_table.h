@@ -21,6 +21,7 @@
 
 #include "base/mutex.h"
 #include "base/request_memory.h"
+#include "base/striped.h"
 #include "node/session/partition_dropper.h"
 #include "replica/replica.h"
 #include "wire/data.h"
@@ -70,6 +71,7 @@ class EffectRunner {
   virtual void after_unlock(ReplicaActions& effects) = 0;
   virtual void rerun(Parked parked) = 0;
   virtual bool has_congested_backup(PartitionId partition) = 0;
+  virtual bool takes_feed_deltas(NodeId follower) = 0;
 
  protected:
   ~EffectRunner() = default;
@@ -86,6 +88,8 @@ class PartitionTable final : public replica::ReplicaRunner {
     const Membership& membership;
     std::uint64_t max_journal_bytes;
     std::size_t max_value_bytes;
+    const std::vector<std::string>& index_prefixes;
+    std::atomic<std::uint64_t>& index_bytes;
   };
   using PrimaryStep = Function<void(PrimaryRole&, ReplicaActions&)>;
 
@@ -104,7 +108,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   ClusterId cluster() const noexcept { return cluster_.load(std::memory_order_relaxed); }
   /// The storage keeps the entries under this id; see ClusterMap::table.
   ClusterId id() const noexcept { return id_; }
-  ClusterMapPtr map() const;
+  ClusterMapPtr map() const { return map_.load(); }
   void set_map(ClusterMapPtr map);
   Duration lease() const { return std::chrono::milliseconds(map()->settings.lease_ms); }
   PartitionId partition_of(std::string_view key) const noexcept { return parts_.partitioner.partition_of(key, size_); }
@@ -149,6 +153,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   }
   void reenter(PartitionId partition, replica::Step run) override;
   bool has_congested_backup(PartitionId partition) override { return runner_.has_congested_backup(partition); }
+  bool takes_feed_deltas(NodeId follower) override { return runner_.takes_feed_deltas(follower); }
   /// Like `step`, but only if this node is the primary.
   void step_primary(PartitionId partition, auto&& run) {
     ReplicaActions effects;
@@ -178,6 +183,8 @@ class PartitionTable final : public replica::ReplicaRunner {
   replica::JournalTime journal_time(Revision revision, Instant now) const {
     return {revision, cluster_time(now).now_ms, now};
   }
+  const replica::IndexContext& indexes() const noexcept { return indexes_; }
+  replica::ScanMeter& scan_meter() noexcept { return scan_meter_; }
   const replica::JournalBudget& journal_budget() const noexcept { return journal_budget_; }
 
   /// See Table::expect.
@@ -227,14 +234,15 @@ class PartitionTable final : public replica::ReplicaRunner {
   const ClusterId id_;
   const PartitionId size_;
   replica::JournalBudget journal_budget_{parts_.max_journal_bytes, parts_.max_journal_bytes / 2 / size_};
+  replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes};
+  replica::ScanMeter scan_meter_;
   const std::unique_ptr<LockedSlot[]> slots_;
   std::atomic<bool> is_paused_ = false;
   std::atomic<bool> is_held_ = false;
   std::atomic<bool> is_detached_ = false;
   std::atomic<bool> is_retired_ = false;
   std::atomic<bool> notes_written_keys_ = false;
-  mutable base::Mutex map_mutex_;  ///< no other lock is taken under it
-  ClusterMapPtr map_ DHT_GUARDED_BY(map_mutex_);
+  base::StripedPointer<const ClusterMap> map_;
 };
 
 }  // namespace dht::node

@@ -124,6 +124,11 @@ void Primary::poll(const wire::PollRequest& request, request::Handler<request::P
   role_.polls().poll(request, slot_.revision, table_.cluster_time(now_), new_feed_id, std::move(handler), effects_);
 }
 
+void Primary::poll(const wire::GroupPoll& request, request::Handler<request::Poll> handler) {
+  const std::uint64_t random = request.added.empty() ? 0 : parts_.scheduler.random();
+  role_.polls().poll(request, table_.journal_time(slot_.revision, now_), random, std::move(handler), effects_);
+}
+
 void Primary::merge(wire::MergeBatch batch, request::Handler<request::Merge> handler) {
   parts_.origins.add_from(batch.changes);
   role_.joins().merge(std::move(batch), table_.operation_time(now_), without_result(std::move(handler)), effects_);
@@ -157,6 +162,7 @@ void Primary::scan_for_page(const request::ListPartition& request, std::size_t s
                                    handler = std::move(handler)](StorageScanResult scanned) mutable {
     if (scanned.error) return handler(Errc::not_applied, {});
     request.prefix = prefix;
+    parts.table.scan_meter().note(prefix, partition, request.from, scanned.chunk);
     const bool has_whole_group = scanned.chunk.next == kScanEnd || first_in_group(scanned.chunk.next) > request.from;
     if (has_whole_group) return handler({}, page_of(std::move(scanned.chunk), request, now_ms));
     const auto scan_more = [&](Primary& primary) {
@@ -164,7 +170,7 @@ void Primary::scan_for_page(const request::ListPartition& request, std::size_t s
     };
     if (!with_primary(parts, partition, scan_more, [](PartitionSlot&) {})) handler(Errc::not_applied, {});
   };
-  effects_.answer(on_scanned, role_.keys().scan(request.from, scan_bytes, on_scanned, effects_, time));
+  effects_.answer(on_scanned, role_.keys().scan(request.from, scan_bytes, on_scanned, effects_, time, request.prefix));
 }
 
 }  // namespace dht::node

@@ -57,6 +57,7 @@ class Primary {
   }
   void list(const request::ListPartition& request, PageHandler handler);
   void poll(const wire::PollRequest& request, request::Handler<request::Poll> handler);
+  void poll(const wire::GroupPoll& request, request::Handler<request::Poll> handler);
   void merge(wire::MergeBatch batch, request::Handler<request::Merge> handler);
   void drop_copies(ClusterId cluster, request::Handler<request::DropCopies> handler);
 

@@ -50,6 +50,14 @@ bool ReplicationStreams::has_congested_backup(PartitionId partition) const {
   });
 }
 
+bool ReplicationStreams::speaks(NodeId follower, std::uint16_t protocol) const {
+  const ClusterMapPtr map = table_.map();
+  if (map->least_protocol >= protocol) return true;
+  const NodeRecord* const record = map->find(follower);
+  return record != nullptr &&
+         transport_.protocol_of({record->address, map->cluster, follower}, Lane::replication) >= protocol;
+}
+
 void ReplicationStreams::watch_followers() {
   if (!awaits_followers_ && !awaits_followers_.exchange(true)) host_.wake_housekeeping();
 }

@@ -23,6 +23,8 @@ class ReplicationStreams {
   void send_pieces(PartitionSlot& slot, ReplicaActions& effects);
   /// See `Transport::is_congested`.
   bool has_congested_backup(PartitionId partition) const;
+  /// False also if the version is not known.
+  bool speaks(NodeId follower, std::uint16_t protocol) const;
   void send_ack(LinkId link, const wire::StreamAck& ack);
   /// Returns false if the piece is malformed.
   bool on_piece(const LinkInfo& from, std::string_view payload);

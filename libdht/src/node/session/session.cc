@@ -131,6 +131,7 @@ Instant ClusterSession::tick(Instant now) {
   streams_.check(now, parts_.view.disk_allowance);
   forwarder_.end_writes_to_down_members(now, parts_.view.excluded);
   journals_.run(now);
+  indexes_.run();
   Duration until_expiry = kSweepInterval;
   if (now >= next_expiry_run_) {
     until_expiry = expiry_.run(now);
@@ -156,7 +157,7 @@ void ClusterSession::retry() {
 
 bool ClusterSession::has_put_off() const {
   return peers_.has_parked_requests() || streams_.awaits_followers() || !retries_.is_empty() ||
-         follower_.has_beginnings() || forwarder_.has_former_members();
+         follower_.has_beginnings() || forwarder_.has_former_members() || indexes_.has_work();
 }
 
 NodeReport ClusterSession::report() {
@@ -184,7 +185,7 @@ NodeReport ClusterSession::report() {
     report.symptoms.push_back({Symptom::Kind::stalled_copies, parts_.self, {}, static_cast<std::uint64_t>(stalled_ms)});
   }
   report.write_pressure = parts_.storage.write_pressure();
-  report.usage.memory_bytes = parts_.storage.memory_bytes() + parts_.storage.cache_bytes();
+  report.usage.memory_bytes = parts_.memory.used_bytes() + parts_.storage.cache_bytes();
   report.usage.free_disk_bytes = parts_.storage.free_disk_bytes();
   report.usage.memory_limit_bytes = parts_.memory.max_bytes();
   report.usage.operations_per_s = copies_.operations_per_s();

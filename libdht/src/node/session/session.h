@@ -11,6 +11,7 @@
 #include "node/session/copy_sender.h"
 #include "node/session/evictor.h"
 #include "node/session/expiry_sweep.h"
+#include "node/session/index_sweep.h"
 #include "node/session/join_source.h"
 #include "node/session/journal_sweep.h"
 #include "node/session/map_follower.h"
@@ -46,6 +47,7 @@ struct SessionParts {
   NodeMetrics& metrics;
   const LogSink& log;
   const SessionView& view;
+  const std::vector<std::string>& index_prefixes;
   std::uint64_t max_journal_bytes = kDefaultWatchHistoryBytes;
   std::size_t max_value_bytes = kDefaultMaxValueBytes;
 };
@@ -55,7 +57,7 @@ class ClusterSession final : private EffectRunner {
   ClusterSession(const SessionParts& parts, ClusterMapPtr map)
       : parts_(parts),
         table_({parts.self, parts.scheduler, parts.storage, parts.drops, parts.partitioner, parts.membership,
-                parts.max_journal_bytes, parts.max_value_bytes},
+                parts.max_journal_bytes, parts.max_value_bytes, parts.index_prefixes, parts.memory.index_bytes()},
                std::move(map), *this) {}
   ~ClusterSession() { table_.close_replicas(); }
   ClusterSession(const ClusterSession&) = delete;
@@ -104,6 +106,7 @@ class ClusterSession final : private EffectRunner {
   void after_unlock(ReplicaActions& effects) override;
   void rerun(Parked parked) override;
   bool has_congested_backup(PartitionId partition) override { return streams_.has_congested_backup(partition); }
+  bool takes_feed_deltas(NodeId follower) override { return streams_.speaks(follower, wire::kGroupPollProtocol); }
   void measure_waits(const ReplicaActions& effects);
   void close_malformed(const LinkInfo& from, std::string_view what);
   /// Logs how many conflicts in joins could not be decided for certain, because a clock was wrong. Does nothing while
@@ -124,6 +127,7 @@ class ClusterSession final : private EffectRunner {
   CopySender copies_{table_, streams_, parts_.host, parts_.memory, parts_.metrics};
   ExpirySweep expiry_{table_, parts_.host};
   JournalSweep journals_{table_};
+  IndexSweep indexes_{table_, log_};
   PartitionHold hold_{table_, expiry_, parts_.scheduler};
   Evictor evictor_{table_, parts_.memory};
   RetainedCopies retained_{table_, parts_.drops};

@@ -11,8 +11,8 @@ namespace {
 
 constexpr std::size_t kChangePageBytes = std::size_t{128} * 1024;
 constexpr std::uint32_t kStepBytes = 64 * 1024;
-/// A page ends after so many polls, so that the followed partitions are not left waiting.
-constexpr unsigned kMostPollsOfPage = 128;
+/// Most of the entries that a step reads may lack the prefix.
+constexpr std::size_t kLeastStepBytes = std::size_t{16} * 1024;
 constexpr std::chrono::milliseconds kUnknownAge{UINT32_MAX};
 
 }  // namespace
@@ -26,47 +26,47 @@ PageReader::PageReader(const ChangeQuery& query, std::optional<wire::WatchCursor
   if (query.catches_up) cursor_.is_synced = false;
 }
 
-PageReader::Need PageReader::advance(PrefixReader& reader, std::uint64_t now_ms) {
+PageReader::Need PageReader::advance(PrefixBuffer& buffer, std::uint64_t now_ms) {
   // Attaching anew repeats changes, which must not be in one page.
-  if (has_advanced() && !is_attached_to(reader)) return Need::nothing;
-  if (page_.is_gone || !attach(reader)) {
+  if ((has_advanced() || window_) && !is_attached_to(buffer)) return Need::nothing;
+  if (page_.is_gone || !attach(buffer)) {
     page_.is_gone = true;
     return Need::nothing;
   }
   if (wants_refresh_) {
-    if (awaited_refresh_ == 0) awaited_refresh_ = reader.refresh();
-    if (reader.refreshes() < awaited_refresh_) return Need::refresh;
+    if (awaited_refresh_ == 0) awaited_refresh_ = buffer.refresh();
+    if (buffer.refreshes() < awaited_refresh_) return Need::refresh;
     wants_refresh_ = false;
-    cursor_.synced_at_item = reader.end();
+    cursor_.synced_at_item = buffer.end();
   }
   // Only before the polls: later the buffer may have changes that a poll has brought into this page, too.
-  if (polls_ == 0) take_buffered(reader, now_ms);
+  if (!window_) take_buffered(buffer, now_ms);
   const bool is_whole = cursor_.followed == partitions_;
   if (!cursor_.is_synced && is_whole && cursor_.next_item >= cursor_.synced_at_item) {
     cursor_.is_synced = true;
     return Need::nothing;
   }
-  if (bytes_ >= kChangePageBytes || polls_ >= kMostPollsOfPage) return Need::nothing;
+  if (is_full()) return Need::nothing;
   if (!is_whole) return Need::poll;
   return has_advanced() ? Need::nothing : Need::changes;
 }
 
-bool PageReader::is_attached_to(const PrefixReader& reader) const noexcept {
-  return cursor_.reader == reader.id() && reader.begin() <= cursor_.next_item && cursor_.next_item <= reader.end();
+bool PageReader::is_attached_to(const PrefixBuffer& buffer) const noexcept {
+  return cursor_.reader == buffer.id() && buffer.begin() <= cursor_.next_item && cursor_.next_item <= buffer.end();
 }
 
-bool PageReader::attach(PrefixReader& reader) {
-  first_partition_ = reader.range().first_partition;
-  partitions_ = reader.range().partitions;
+bool PageReader::attach(PrefixBuffer& buffer) {
+  first_partition_ = buffer.range().first_partition;
+  partitions_ = buffer.range().partitions;
   if (std::exchange(is_new_, false))
-    cursor_ = {.lineage = reader.lineage(), .reader = reader.id(), .next_item = reader.end()};
-  if (cursor_.lineage != reader.lineage()) return false;
+    cursor_ = {.lineage = buffer.lineage(), .reader = buffer.id(), .next_item = buffer.end()};
+  if (cursor_.lineage != buffer.lineage()) return false;
   cursor_.listed = std::min(cursor_.listed, partitions_);
   cursor_.followed = std::min(cursor_.followed, cursor_.listed);
-  if (is_attached_to(reader)) return true;
-  const bool is_buffered = reader.reaches_back_to(cursor_.low_water);
-  cursor_.reader = reader.id();
-  cursor_.next_item = is_buffered ? reader.begin() : reader.end();
+  if (is_attached_to(buffer)) return true;
+  const bool is_buffered = buffer.reaches_back_to(cursor_.low_water);
+  cursor_.reader = buffer.id();
+  cursor_.next_item = is_buffered ? buffer.begin() : buffer.end();
   cursor_.followed = is_buffered ? cursor_.listed : 0;
   cursor_.catch_up_after = cursor_.low_water;
   cursor_.synced_at_item = 0;
@@ -76,37 +76,65 @@ bool PageReader::attach(PrefixReader& reader) {
   return true;
 }
 
-void PageReader::take_buffered(PrefixReader& reader, std::uint64_t now_ms) {
-  for (; cursor_.next_item < reader.end() && bytes_ < kChangePageBytes; ++cursor_.next_item) {
-    const PrefixReader::Item& item = reader.item(cursor_.next_item);
+void PageReader::take_buffered(PrefixBuffer& buffer, std::uint64_t now_ms) {
+  for (; cursor_.next_item < buffer.end() && bytes_ < kChangePageBytes; ++cursor_.next_item) {
+    const PrefixBuffer::Item& item = buffer.item(cursor_.next_item);
     if (item.partition < cursor_.followed && item.record.mark.stamp > cursor_.low_water)
       add(first_partition_ + item.partition, item.record, now_ms);
   }
   confirmed_at_.reset();
   if (cursor_.followed < cursor_.listed) return;
-  const PrefixReader::Progress progress = reader.progress_at(cursor_.next_item);
+  const PrefixBuffer::Progress progress = buffer.progress_at(cursor_.next_item);
   cursor_.low_water = std::max(cursor_.low_water, progress.low_water);
   confirmed_at_ = progress.confirmed_at;
 }
 
-wire::PollRequest PageReader::request(const PrefixReader& reader) const noexcept {
-  return {.prefix = prefix_,
-          .feed = reader.feed_of(cursor_.followed),
-          .after = is_listing() ? cursor_.list_after : cursor_.catch_up_after,
-          .position = is_listing() ? cursor_.list_position : kScanEnd,
-          .page_bytes = kStepBytes,
-          .with_values = with_values_};
+/// A page also ends after many round trips, so that the followed partitions are not left waiting.
+bool PageReader::is_full() const noexcept { return bytes_ >= kChangePageBytes || (window_ && window_->is_spent()); }
+
+std::optional<PageReader::Question> PageReader::ask_next(const PrefixBuffer& buffer, std::size_t widest) {
+  if (!window_) window_.emplace();
+  const std::optional<PartitionId> offset =
+      window_->ask_next(partitions_ - cursor_.followed, widest, static_cast<double>(bytes_) / kChangePageBytes);
+  if (!offset) return std::nullopt;
+  const PartitionId at = cursor_.followed + *offset;
+  wire::PollRequest request{
+      .prefix = prefix_, .feed = buffer.feed_of(at), .page_bytes = kStepBytes, .with_values = with_values_};
+  if (at < cursor_.listed) {
+    request.after = *offset == 0 ? cursor_.catch_up_after : cursor_.low_water;
+  } else {
+    request.after = cursor_.list_after;
+    request.position = at == cursor_.listed ? cursor_.list_position : 0;
+  }
+  if (*offset != 0)
+    request.page_bytes = static_cast<std::uint32_t>(std::max(window_->share_of(kStepBytes), kLeastStepBytes));
+  return Question{first_partition_ + at, request};
 }
 
-void PageReader::take(const wire::PollAnswer& answer, std::uint64_t now_ms) {
+bool PageReader::take(PartitionId partition, std::optional<wire::PollAnswer> answer, std::uint64_t now_ms) {
+  if (!window_) return false;
+  window_->put(partition - first_partition_ - cursor_.followed, std::move(answer));
+  while (!page_.is_gone && !is_full()) {
+    const auto first = window_->take();
+    if (!first) break;
+    if (!*first) return false;
+    const PartitionId followed = cursor_.followed;
+    take_first(**first, now_ms);
+    window_->advance(cursor_.followed != followed);
+  }
+  return true;
+}
+
+void PageReader::take_first(const wire::PollAnswer& answer, std::uint64_t now_ms) {
   ++polls_;
   page_.is_gone = answer.status == wire::PollAnswer::Status::gone;
   if (page_.is_gone) return;
+  const PartitionId partition = first_partition_ + cursor_.followed;
   for (const wire::JournalRecord& record : answer.records)
-    add(partition(), record, now_ms);
-  page_.reached.push_back({partition(), answer.cursor});
+    add(partition, record, now_ms);
+  page_.reached.push_back({partition, answer.cursor});
   const bool is_done = answer.status == wire::PollAnswer::Status::complete && answer.position == kScanEnd;
-  if (is_listing()) {
+  if (cursor_.followed == cursor_.listed) {
     cursor_.list_position = is_done ? 0 : answer.position;
     cursor_.list_after = answer.cursor;
     if (is_done) ++cursor_.listed;

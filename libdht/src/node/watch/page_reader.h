@@ -1,11 +1,12 @@
 // PageReader: fills one page of `Table::read_changes`. It decides what the page needs next, and its owner does that.
 //
-// The changes of the *followed* partitions come from the PrefixReader's buffer. The other partitions are asked one
-// after the other: for their entries if they are not listed yet, or for their journal if the buffer does not reach back
-// far enough. Each is followed from then on. Each page begins with the buffer, so a long listing does not fall behind.
+// The changes of the *followed* partitions come from the PrefixBuffer. The other partitions are asked, and their
+// answers are taken in order: for their entries if they are not listed yet, or for their journal if the buffer does not
+// reach back far enough. Each is followed from then on. Each page begins with the buffer, so a long listing does not
+// fall behind.
 //
 // Skipping a buffered change of a partition that is not followed is safe, because its next step begins later, and so
-// covers that change.
+// covers that change. For the same reason a page takes only answers to its own polls.
 //
 // Thread rule: the strand.
 #pragma once
@@ -17,7 +18,8 @@
 
 #include <dht/changes.h>
 
-#include "node/watch/prefix_reader.h"
+#include "node/partition_window.h"
+#include "node/watch/prefix_buffer.h"
 #include "wire/watch.h"
 
 namespace dht::node {
@@ -26,7 +28,7 @@ class PageReader {
  public:
   enum class Need : std::uint8_t {
     nothing,  ///< the page is complete
-    poll,     ///< send `request()` to `partition()`, and pass the answer to `take`
+    poll,     ///< send the polls of `ask_next`, and pass their answers to `take`
     refresh,  ///< call `advance` again after the next news
     changes,  ///< the same, but the page may also end empty
   };
@@ -35,11 +37,16 @@ class PageReader {
   PageReader(const ChangeQuery& query, std::optional<wire::WatchCursor> cursor);
 
   const std::string& prefix() const noexcept { return prefix_; }
-  /// `reader` must be following. `now_ms` is the cluster time, for the TTLs.
-  Need advance(PrefixReader& reader, std::uint64_t now_ms);
-  PartitionId partition() const noexcept { return first_partition_ + cursor_.followed; }
-  wire::PollRequest request(const PrefixReader& reader) const noexcept;
-  void take(const wire::PollAnswer& answer, std::uint64_t now_ms);
+  /// `buffer` must be following. `now_ms` is the cluster time, for the TTLs.
+  Need advance(PrefixBuffer& buffer, std::uint64_t now_ms);
+  struct Question {
+    PartitionId partition = 0;
+    wire::PollRequest request{};
+  };
+  /// Nullopt if answers must come first. At most `widest` questions are open.
+  std::optional<Question> ask_next(const PrefixBuffer& buffer, std::size_t widest);
+  /// `answer` is nullopt after an error. Returns false if the page cannot go on because of such an error.
+  bool take(PartitionId partition, std::optional<wire::PollAnswer> answer, std::uint64_t now_ms);
 
   /// True if the page is worth returning, even if it is not complete.
   bool has_advanced() const noexcept { return polls_ > 0 || bytes_ > 0; }
@@ -48,12 +55,13 @@ class PageReader {
   ChangePage finish(Instant now);
 
  private:
-  bool is_attached_to(const PrefixReader& reader) const noexcept;
+  bool is_attached_to(const PrefixBuffer& buffer) const noexcept;
   /// Returns false if the cursor is of other feeds.
-  bool attach(PrefixReader& reader);
-  void take_buffered(PrefixReader& reader, std::uint64_t now_ms);
+  bool attach(PrefixBuffer& buffer);
+  void take_buffered(PrefixBuffer& buffer, std::uint64_t now_ms);
   void add(PartitionId partition, const wire::JournalRecord& record, std::uint64_t now_ms);
-  bool is_listing() const noexcept { return cursor_.followed == cursor_.listed; }
+  void take_first(const wire::PollAnswer& answer, std::uint64_t now_ms);
+  bool is_full() const noexcept;
 
   const std::string prefix_;
   const bool with_values_;
@@ -66,7 +74,8 @@ class PageReader {
   std::optional<Instant> confirmed_at_;
   ChangePage page_;
   std::size_t bytes_ = 0;
-  unsigned polls_ = 0;
+  unsigned polls_ = 0;                                                      ///< whose answers are in the page
+  std::optional<PartitionWindow<std::optional<wire::PollAnswer>>> window_;  ///< from the first poll on
 };
 
 }  // namespace dht::node

@@ -44,15 +44,15 @@ struct WatchParts {
     };
   }
 
-  /// Polls the primary of a partition of `cluster`. `handler` runs in a later task.
-  void poll(ClusterId cluster, PartitionId partition, const wire::PollRequest& request, Instant deadline,
+  /// Polls the primary of a partition of `cluster`, with a Poll or a GroupPoll. `handler` runs in a later task.
+  void poll(ClusterId cluster, PartitionId partition, auto request, Instant deadline,
             Function<void(std::error_code, wire::PollAnswer)> handler) const {
     auto on_answer =
         on_strand([handler = std::move(handler)](std::error_code error, request::Poll::Result answer) mutable {
           answer && !error ? handler({}, *std::move(answer)) : handler(error ? error : Errc::corrupt, {});
         });
     OperationPtr operation =
-        make_operation(request::Poll{request}, std::move(on_answer), operations.next_id(), deadline, partition);
+        make_operation(std::move(request), std::move(on_answer), operations.next_id(), deadline, partition);
     const auto session = current_session();
     if (session->cluster() != cluster) return operation->fail(Errc::not_applied);
     session->requests().begin(std::move(operation));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -12,8 +13,9 @@ namespace dht::node {
 namespace {
 
 constexpr std::size_t kMostWatchers = 16384;
-/// A prefix without a hash tag has a poll for each partition.
+/// A prefix without a hash tag has a feed in each partition. So many always fit, and no more if each needs a poll.
 constexpr std::size_t kMostPolls = 65536;
+constexpr std::uint64_t kMostFeedBytesOfNode = std::uint64_t{256} << 20U;
 constexpr std::size_t kMostPrefixes = 4096;
 constexpr std::size_t kWokenTogether = 16;
 constexpr std::size_t kBytesOfPagesTogether = std::size_t{256} << 10U;
@@ -37,7 +39,7 @@ Status too_many(std::string_view what, std::size_t limit) {
                   limit, what)};
 }
 
-PrefixReader::Range range_of(std::string_view prefix, ClusterSession& session) {
+PollGroup::Range range_of(std::string_view prefix, ClusterSession& session) {
   if (const auto only = session.table().only_partition_of(prefix)) return {session.cluster(), *only, 1};
   return {session.cluster(), 0, session.table().size()};
 }
@@ -97,12 +99,20 @@ void WatchService::raise_protocol(Call& call) {
                "The cluster is not prepared for watches. That ends the option of going back to release 0.2.0, "
                "so a token that may only read, a foreign web page and HEAD cannot do it. Run 'dht raise-protocol'."});
   }
+  raising_.insert(call.id);
   parts_.membership.raise_protocol([this, id = call.id](Status status) {
     parts_.strand.post([this, id, status = std::move(status)] {
-      if (const auto found = calls_.find(id); found != calls_.end())
+      if (const auto found = calls_.find(id); raising_.erase(id) != 0 && found != calls_.end())
         status ? finish(*found->second, status) : advance(*found->second);
     });
   });
+}
+
+/// The map comes sooner than the leader's answer.
+void WatchService::on_map(const ClusterMap& map) {
+  if (map.least_protocol < kWatchProtocol) return;
+  for (const OperationId id : std::exchange(raising_, {}))
+    parts_.strand.post(later(id, &WatchService::advance));
 }
 
 void WatchService::advance(Call& call) {
@@ -110,22 +120,27 @@ void WatchService::advance(Call& call) {
   if (session->cluster() != call.cluster)
     return finish(call, {Errc::not_applied, "This node has joined or left a cluster meanwhile. Try again."});
   if (!call.has_prefix && session->map()->least_protocol < kWatchProtocol) return raise_protocol(call);
-  Prefix* const prefix = find_or_open(call, *session);
-  if (prefix == nullptr && prefixes_.size() >= kMostPrefixes)
+  const std::string& text = call.page.prefix();
+  if (prefixes_.size() >= kMostPrefixes && !prefixes_.contains(text))
     return finish(call, too_many("watched prefixes on one node", kMostPrefixes));
-  if (prefix == nullptr) {
-    return finish(call,
-                  too_many("watched partitions on one node (a prefix without a hash tag watches all)", kMostPolls));
+  if (prefixes_.empty()) close_timer_ = parts_.strand.call_later(kPrefixLinger, [this] { close_unused(); });
+  Prefix* const prefix = &prefixes_[text];
+  if (!std::exchange(call.has_prefix, true)) ++prefix->calls;
+  if (const Status refusal = open(text, *prefix, *session))
+    return refusal.code == Errc::not_applied ? wait(call, *prefix, call.fail_at) : finish(call, refusal);
+  PrefixBuffer& buffer = *prefix->buffer;
+  if (buffer.state() == PrefixBuffer::State::too_many_feeds) {
+    return finish(call, too_many("watched prefixes of this length in one partition",
+                                 replica::kMostFeedBytes / replica::bytes_of_feed(text)));
   }
-  PrefixReader& reader = *prefix->reader;
-  if (reader.state() == PrefixReader::State::too_many_feeds)
-    return finish(call, too_many("watched prefixes in one partition", replica::kMostFeeds));
-  if (reader.state() == PrefixReader::State::opening) return wait(call, *prefix, call.fail_at);
-  switch (call.page.advance(reader, now_ms())) {
+  // The buffer was replaced while polls of this page were in flight.
+  if (buffer.state() == PrefixBuffer::State::opening && call.is_polling) return finish(call);
+  if (buffer.state() == PrefixBuffer::State::opening) return wait(call, *prefix, call.fail_at);
+  switch (call.page.advance(buffer, now_ms())) {
     case PageReader::Need::nothing:
       return finish(call);
     case PageReader::Need::poll:
-      return poll(call, reader);
+      return poll(call, buffer);
     case PageReader::Need::refresh:
       return wait(call, *prefix, call.fail_at);
     case PageReader::Need::changes:
@@ -136,18 +151,25 @@ void WatchService::advance(Call& call) {
   }
 }
 
-void WatchService::poll(Call& call, const PrefixReader& reader) {
+void WatchService::poll(Call& call, const PrefixBuffer& buffer) {
   // On a slow network, or behind a failover, a page with what is there beats an error.
-  if (parts_.strand.now() >= call.fail_at) return time_out(call);
-  call.timer = parts_.strand.call_later(call.fail_at - parts_.strand.now(), later(call.id, &WatchService::time_out));
-  parts_.poll(call.cluster, call.page.partition(), call.page.request(reader), call.fail_at,
-              [this, id = call.id](std::error_code error, const wire::PollAnswer& answer) {
-                const auto found = calls_.find(id);
-                if (found == calls_.end()) return;
-                if (error) return time_out(*found->second);
-                found->second->page.take(answer, now_ms());
-                advance(*found->second);
-              });
+  const Instant now = parts_.strand.now();
+  if (now >= call.fail_at) return time_out(call);
+  if (!std::exchange(call.is_polling, true)) {
+    ++polling_calls_;
+    call.timer = parts_.strand.call_later(call.fail_at - now, later(call.id, &WatchService::time_out));
+  }
+  while (const auto question = call.page.ask_next(buffer, window_share(polling_calls_))) {
+    parts_.poll(call.cluster, question->partition, request::Poll{question->request}, call.fail_at,
+                [this, id = call.id, partition = question->partition](std::error_code error, wire::PollAnswer answer) {
+                  const auto found = calls_.find(id);
+                  if (found == calls_.end()) return;
+                  Call& asking = *found->second;
+                  const bool goes_on =
+                      asking.page.take(partition, error ? std::nullopt : std::optional(std::move(answer)), now_ms());
+                  goes_on ? advance(asking) : time_out(asking);
+                });
+  }
 }
 
 void WatchService::wait(Call& call, Prefix& prefix, Instant until) {
@@ -178,40 +200,77 @@ void WatchService::forget(Call& call) {
     prefix.waiting.erase(call.id);
     prefix.used_at = parts_.strand.now();
     // The next call may find room.
-    if (prefix.calls == 0 && prefix.reader->state() > PrefixReader::State::following)
+    if (prefix.calls == 0 && (!prefix.buffer || prefix.buffer->state() > PrefixBuffer::State::following)) {
+      close(prefix);
       prefixes_.erase(call.page.prefix());
+    }
   }
+  if (call.is_polling) --polling_calls_;
   calls_.erase(OperationId{call.id});
 }
 
-WatchService::Prefix* WatchService::find_or_open(Call& call, ClusterSession& session) {
-  const std::string& text = call.page.prefix();
-  auto found = prefixes_.find(text);
-  if (found == prefixes_.end()) {
-    std::size_t polls = range_of(text, session).partitions;
-    for (const auto& [other_text, other] : prefixes_)
-      polls += other.reader->range().partitions;
-    if (polls > kMostPolls || prefixes_.size() >= kMostPrefixes) return nullptr;
-    found = prefixes_.try_emplace(text).first;
-    buffer_bytes_ = all_buffer_bytes_ / prefixes_.size();
-    if (prefixes_.size() == 1) close_timer_ = parts_.strand.call_later(kPrefixLinger, [this] { close_unused(); });
+WatchService::WatchService(const WatchParts& parts, std::uint64_t buffer_bytes, std::uint64_t max_memory_bytes)
+    : parts_(parts),
+      most_feed_bytes_(max_memory_bytes == 0 ? kMostFeedBytesOfNode
+                                             : std::min(kMostFeedBytesOfNode, max_memory_bytes / 4)),
+      budget_{buffer_bytes} {}
+
+Status WatchService::open(const std::string& text, Prefix& prefix, ClusterSession& session) {
+  if (prefix.buffer && prefix.buffer->state() != PrefixBuffer::State::gone &&
+      prefix.buffer->range().cluster == session.cluster())
+    return {};
+  close(prefix);
+  update_sharing();
+  const PollGroup::Range range = range_of(text, session);
+  const std::uint64_t bytes = range.partitions * replica::bytes_of_feed(text);
+  const bool is_many = feeds_ + range.partitions > kMostPolls;
+  if (is_many && feed_bytes_ + bytes > most_feed_bytes_)
+    return too_many("MiB for the watched prefixes of one node", most_feed_bytes_ >> 20U);
+  if (is_many && !shares_polls_ && common_protocol_ == 0) return unanswered();
+  if (is_many && !shares_polls_) {
+    return too_many(
+        "watched partitions on one node while a member runs release 0.3.0 (a prefix without a hash tag watches all)",
+        kMostPolls);
   }
-  Prefix& prefix = found->second;
-  if (!std::exchange(call.has_prefix, true)) ++prefix.calls;
-  if (!prefix.reader || prefix.reader->state() == PrefixReader::State::gone ||
-      prefix.reader->range().cluster != session.cluster()) {
-    prefix.reader = std::make_shared<PrefixReader>(parts_, text, range_of(text, session), buffer_bytes_,
-                                                   [this, text] { wake(text); });
-    prefix.reader->start();
-  }
-  return &prefix;
+  std::shared_ptr<PollGroup> group = shares_polls_ ? groups_[range].lock() : nullptr;
+  if (!group) group = std::make_shared<PollGroup>(parts_, range, shares_polls_);
+  if (shares_polls_) groups_[range] = group;
+  prefix.buffer = std::make_unique<PrefixBuffer>(std::move(group), text, parts_.strand.random(), budget_,
+                                                 [this, &prefix] { wake(prefix); });
+  feeds_ += range.partitions;
+  feed_bytes_ += bytes;
+  budget_.share_bytes = budget_.limit_bytes / 2 / prefixes_.size();
+  return {};
 }
 
-void WatchService::wake(const std::string& prefix) {
-  const bool was_idle = woken_.empty();
-  for (const OperationId id : std::exchange(prefixes_.at(prefix).waiting, {}))
+void WatchService::close(Prefix& prefix) {
+  if (!prefix.buffer) return;
+  feeds_ -= prefix.buffer->range().partitions;
+  feed_bytes_ -= prefix.buffer->range().partitions * replica::bytes_of_feed(prefix.buffer->prefix());
+  prefix.buffer.reset();
+}
+
+void WatchService::set_common_protocol(std::uint16_t version) {
+  if (std::exchange(common_protocol_, version) != version) update_sharing();
+}
+
+/// The watchers that still fit go on with new buffers, without a reset, because the feeds stay.
+void WatchService::update_sharing() {
+  const ClusterMapPtr map = parts_.current_session()->map();
+  const bool may_share =
+      std::max(common_protocol_, map->least_protocol) >= wire::kGroupPollProtocol || map->nodes.size() == 1;
+  if (std::exchange(shares_polls_, may_share) == may_share) return;
+  for (auto& [text, prefix] : prefixes_) {
+    close(prefix);
+    wake(prefix);
+  }
+}
+
+void WatchService::wake(Prefix& prefix) {
+  if (prefix.waiting.empty()) return;
+  if (woken_.empty()) parts_.strand.post([this] { advance_woken(); });
+  for (const OperationId id : std::exchange(prefix.waiting, {}))
     woken_.push_back(id);
-  if (was_idle && !woken_.empty()) parts_.strand.post([this] { advance_woken(); });
 }
 
 /// Takes only a few calls in one task. So many watchers do not hold up other work, and each copy of a large value
@@ -228,14 +287,19 @@ void WatchService::advance_woken() {
 
 void WatchService::close_unused() {
   const Instant now = parts_.strand.now();
-  std::erase_if(prefixes_, [now](const auto& item) {
-    return item.second.calls == 0 && now - item.second.used_at >= kPrefixLinger;
-  });
+  update_sharing();
+  for (auto at = prefixes_.begin(); at != prefixes_.end();) {
+    const bool is_unused = at->second.calls == 0 && now - at->second.used_at >= kPrefixLinger;
+    if (is_unused) close(at->second);
+    at = is_unused ? prefixes_.erase(at) : std::next(at);
+  }
+  std::erase_if(groups_, [](const auto& group) { return group.second.expired(); });
   if (prefixes_.empty()) return;
-  buffer_bytes_ = all_buffer_bytes_ / prefixes_.size();
+  budget_.share_bytes = budget_.limit_bytes / 2 / prefixes_.size();
   // A quiet prefix may still have the larger share of an earlier time.
-  for (const auto& [text, prefix] : prefixes_)
-    prefix.reader->trim();
+  for (const auto& [text, prefix] : prefixes_) {
+    if (prefix.buffer) prefix.buffer->trim();
+  }
   close_timer_ = parts_.strand.call_later(kPrefixLinger, [this] { close_unused(); });
 }
 

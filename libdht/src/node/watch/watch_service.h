@@ -1,5 +1,5 @@
 // WatchService: answers the calls of `Table::read_changes` on a node. It owns a PageReader for each call, and a
-// PrefixReader for each prefix that was asked for lately.
+// PrefixBuffer for each prefix that was asked for lately.
 //
 // Thread rule: `read` from any thread; all else runs on the strand.
 #pragma once
@@ -12,17 +12,20 @@
 
 #include "base/ring_queue.h"
 #include "node/watch/page_reader.h"
-#include "node/watch/prefix_reader.h"
+#include "node/watch/prefix_buffer.h"
 
 namespace dht::node {
 
 class WatchService {
  public:
   /// The buffers of all prefixes share `buffer_bytes`.
-  WatchService(const WatchParts& parts, std::uint64_t buffer_bytes) : parts_(parts), all_buffer_bytes_(buffer_bytes) {}
+  WatchService(const WatchParts& parts, std::uint64_t buffer_bytes, std::uint64_t max_memory_bytes);
 
   /// If `refusal` is set, the call only fails with it.
   OperationId read(const ChangeQuery& query, ChangePageHandler handler, Status refusal);
+  void on_map(const ClusterMap& map);
+  /// See `MembershipView::common_protocol`.
+  void set_common_protocol(std::uint16_t version);
 
  private:
   struct Call {
@@ -34,10 +37,11 @@ class WatchService {
     Instant fail_at{};
     std::shared_ptr<ChangePageHandler> handler{};  ///< shared with the operation; called by whoever takes that
     bool has_prefix = false;                       ///< counted in `Prefix::calls`
+    bool is_polling = false;                       ///< counted in `polling_calls_`
     std::unique_ptr<Scheduler::Timer> timer{};
   };
   struct Prefix {
-    std::shared_ptr<PrefixReader> reader{};
+    std::unique_ptr<PrefixBuffer> buffer{};  ///< null until a call needs it
     std::size_t calls = 0;
     std::set<OperationId> waiting{};
     Instant used_at{};
@@ -48,24 +52,34 @@ class WatchService {
   Function<void()> later(OperationId id, void (WatchService::*step)(Call&));
   void raise_protocol(Call& call);
   void advance(Call& call);
-  void poll(Call& call, const PrefixReader& reader);
+  void poll(Call& call, const PrefixBuffer& buffer);
   void wait(Call& call, Prefix& prefix, Instant until);
   void time_out(Call& call);
   void finish(Call& call, const Status& status = {});
   void forget(Call& call);
 
-  /// Returns null if there are too many prefixes.
-  Prefix* find_or_open(Call& call, ClusterSession& session);
-  void wake(const std::string& prefix);
+  /// Gives the prefix a buffer, unless it has one that works. Fails if there are too many, with Errc::not_applied if
+  /// that is not certain yet.
+  Status open(const std::string& text, Prefix& prefix, ClusterSession& session);
+  void close(Prefix& prefix);
+  void update_sharing();
+  void wake(Prefix& prefix);
   void advance_woken();
   void close_unused();
   std::uint64_t now_ms() const;
 
   const WatchParts& parts_;
-  const std::uint64_t all_buffer_bytes_;
-  std::uint64_t buffer_bytes_ = 0;  ///< of each prefix
+  const std::uint64_t most_feed_bytes_;
+  BufferBudget budget_;
+  std::uint16_t common_protocol_ = kBaseProtocol;
+  bool shares_polls_ = false;
+  std::map<PollGroup::Range, std::weak_ptr<PollGroup>> groups_;
+  std::size_t feeds_ = 0;  ///< one for each partition of each buffer
+  std::uint64_t feed_bytes_ = 0;
+  std::size_t polling_calls_ = 0;
   std::map<OperationId, std::unique_ptr<Call>> calls_;
   std::map<std::string, Prefix> prefixes_;
+  std::set<OperationId> raising_;  ///< the calls that wait for the protocol of watches
   base::RingQueue<OperationId> woken_;
   std::size_t given_bytes_ = 0;  ///< in the pages since `advance_woken` began
   std::unique_ptr<Scheduler::Timer> close_timer_;

@@ -39,7 +39,8 @@ class KeyOperations {
   /// Returns no entries if this primary is drained: another node then is or becomes the primary.
   /// Given a `time`, which needs a serving primary, it erases and leaves out the entries that may expire at this time.
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler& handler,
-                                        ReplicaActions& effects, const ClusterTime& time = {});
+                                        ReplicaActions& effects, const ClusterTime& time = {},
+                                        std::string_view prefix = {});
 
  private:
   struct WriteJob;
@@ -57,8 +58,9 @@ class KeyOperations {
   std::optional<WriteOutcome> answer_unchanged(std::string_view key, const WriteOutcome& outcome,
                                                WriteHandler& handler);
   void write_as_transaction(const WriteJob& job, WriteHandler handler, ReplicaActions& effects);
-  std::optional<StorageScanResult> start_scan(ScanCursor from, std::size_t max_bytes, const ClusterTime& time,
-                                              StorageScanHandler& handler, ReplicaActions& effects);
+  std::optional<StorageScanResult> start_scan(std::string_view prefix, ScanCursor from, std::size_t max_bytes,
+                                              const ClusterTime& time, StorageScanHandler& handler,
+                                              ReplicaActions& effects);
   std::optional<StorageScanResult> finish_scan(StorageScanResult scanned, const ClusterTime& time,
                                                StorageScanHandler& handler, ReplicaActions& effects);
 

@@ -42,7 +42,10 @@ void Polls::poll(const wire::PollRequest& request, Revision revision, const Clus
     if (poll.fields.feed == 0) return answer_poll(std::move(poll), {.status = Outcome::too_many_feeds}, effects);
     return sequencer_.turns().wait(
         kWholePartition,
-        [this, poll = std::move(poll)](ReplicaActions& later) mutable { announce_feeds(std::move(poll), later); },
+        [this, poll = std::move(poll)](ReplicaActions& later) mutable {
+          wire::PollAnswer opened{.feed = poll.fields.feed, .cursor = poll.fields.after};
+          announce_feeds(std::move(poll), std::move(opened), later);
+        },
         effects);
   }
   if (!copy_.journal.admit(request, time.at)) return answer_poll(std::move(poll), {.status = Outcome::gone}, effects);
@@ -57,19 +60,55 @@ void Polls::poll(const wire::PollRequest& request, Revision revision, const Clus
   answer_poll(std::move(poll), std::move(answer), effects);
 }
 
+void Polls::poll(const wire::GroupPoll& request, const JournalTime& time, std::uint64_t random, PollHandler handler,
+                 ReplicaActions& effects) {
+  DHT_ASSERT(sequencer_.status().is_serving());
+  Poll poll{{},
+            {},
+            time.at + std::chrono::milliseconds(std::min(request.wait_ms, kLongestPollMs)),
+            std::move(handler),
+            request};
+  poll.group->page_bytes = std::min(request.page_bytes, kLargestPollBytes);
+  copy_.journal.advance(time);
+  if (request.changes_members()) {
+    return sequencer_.turns().wait(
+        kWholePartition,
+        [this, random, now = time.at, poll = std::move(poll)](ReplicaActions& later) mutable {
+          change_group(std::move(poll), random, now, later);
+        },
+        effects);
+  }
+  copy_.journal.note_group_poll(request.group, time.at);
+  wire::PollAnswer answer = copy_.journal.read(*poll.group);
+  if (answer.status == Outcome::complete && answer.records.empty() && request.wait_ms != 0) {
+    // Otherwise a change of a feed that has left the group would wake this poll at each later record.
+    poll.group->after = answer.cursor;
+    return waiting_polls_.push_back(std::move(poll));
+  }
+  answer_poll(std::move(poll), std::move(answer), effects);
+}
+
+void Polls::change_group(Poll poll, std::uint64_t random, Instant now, ReplicaActions& effects) {
+  if (!sequencer_.may_answer() || !poll.group) return refuse_poll(std::move(poll), effects);
+  // The sender ignores the answer to its earlier poll.
+  const std::uint64_t group = poll.group->group;
+  wake_polls([group](const Poll& earlier) { return earlier.group && earlier.group->group == group; }, effects);
+  wire::PollAnswer answer = copy_.journal.change_group(*poll.group, random, now);
+  announce_feeds(std::move(poll), std::move(answer), effects);
+}
+
 /// Answers the poll that has opened a feed, once every follower has the feed. A change without entries carries it.
-void Polls::announce_feeds(Poll poll, ReplicaActions& effects) {
+void Polls::announce_feeds(Poll poll, wire::PollAnswer answer, ReplicaActions& effects) {
   if (!sequencer_.may_answer()) return refuse_poll(std::move(poll), effects);
   const auto written =
       copy_.journal.has_unsent_feeds() ? sequencer_.make_change({}, std::nullopt, effects) : StorageWriteResult{};
   if (written && written->error) return refuse_poll(std::move(poll), effects);
-  wire::PollAnswer answer{.feed = poll.fields.feed, .cursor = poll.fields.after};
   answer_poll(std::move(poll), std::move(answer), effects);
   if (!written) sequencer_.await_change(kWholePartition);
 }
 
 void Polls::list_for(Poll poll, const ClusterTime& time, ReplicaActions& effects) {
-  auto result = copy_.storage.scan(poll.fields.position, poll.fields.page_bytes);
+  auto result = copy_.storage.scan_prefix(poll.prefix, poll.fields.position, poll.fields.page_bytes);
   sequencer_.when_done(std::move(result), effects,
                        [this, time, poll = std::move(poll)](StorageScanResult scanned, ReplicaActions& later) mutable {
                          finish_listing(std::move(poll), std::move(scanned), time, later);
@@ -81,6 +120,8 @@ void Polls::list_for(Poll poll, const ClusterTime& time, ReplicaActions& effects
 void Polls::finish_listing(Poll poll, StorageScanResult scanned, const ClusterTime& time, ReplicaActions& effects) {
   expiry_.erase_expired(scanned, time, effects);
   if (scanned.error) return refuse_poll(std::move(poll), effects);
+  if (ScanMeter* const meter = copy_.options.scan_meter)
+    meter->note(poll.prefix, copy_.partition, poll.fields.position, scanned.chunk);
   wire::PollAnswer answer = copy_.journal.read(poll.request());
   // Both a change and an entry may have the largest value, and two of those do not fit into a frame.
   const bool is_full = !answer.records.empty() && bytes_of(answer.records.front()) > poll.fields.page_bytes;
@@ -109,14 +150,18 @@ template <typename IsDue>
 void Polls::wake_polls(IsDue is_due, ReplicaActions& effects) {
   const auto due = std::partition(waiting_polls_.begin(), waiting_polls_.end(), std::not_fn(is_due));
   for (Poll& poll : std::span(due, waiting_polls_.end())) {
-    wire::PollAnswer answer = copy_.journal.read(poll.request());
+    wire::PollAnswer answer = poll.group ? copy_.journal.read(*poll.group) : copy_.journal.read(poll.request());
     answer_poll(std::move(poll), std::move(answer), effects);
   }
   waiting_polls_.erase(due, waiting_polls_.end());
 }
 
 void Polls::on_record(const wire::Changes& changes, ReplicaActions& effects) {
-  wake_polls([&](const Poll& poll) { return has_key_with(poll.prefix, changes); }, effects);
+  wake_polls(
+      [&](const Poll& poll) {
+        return poll.group ? copy_.journal.has_news(*poll.group) : has_key_with(poll.prefix, changes);
+      },
+      effects);
 }
 
 void Polls::end_polls(const JournalTime& time, ReplicaActions& effects) {

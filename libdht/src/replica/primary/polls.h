@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,9 @@ class Polls {
   /// A feed that the poll opens gets `new_feed_id`. Call it only while the primary serves.
   void poll(const wire::PollRequest& request, Revision revision, const ClusterTime& time, std::uint64_t new_feed_id,
             PollHandler handler, ReplicaActions& effects);
+  /// Feeds that the poll opens get their ids from `random`.
+  void poll(const wire::GroupPoll& request, const JournalTime& time, std::uint64_t random, PollHandler handler,
+            ReplicaActions& effects);
   /// Answers the polls that wait for one of these changes.
   void on_record(const wire::Changes& changes, ReplicaActions& effects);
   /// Answers the polls that have waited long enough, and closes idle feeds.
@@ -37,6 +41,7 @@ class Polls {
     wire::PollRequest fields;
     Instant until;
     PollHandler handler;
+    std::optional<wire::GroupPoll> group{};  ///< if set, `prefix` and `fields` are unused
 
     wire::PollRequest request() const noexcept {
       wire::PollRequest request = fields;
@@ -45,7 +50,8 @@ class Polls {
     }
   };
 
-  void announce_feeds(Poll poll, ReplicaActions& effects);
+  void change_group(Poll poll, std::uint64_t random, Instant now, ReplicaActions& effects);
+  void announce_feeds(Poll poll, wire::PollAnswer answer, ReplicaActions& effects);
   void list_for(Poll poll, const ClusterTime& time, ReplicaActions& effects);
   void finish_listing(Poll poll, StorageScanResult scanned, const ClusterTime& time, ReplicaActions& effects);
   void answer_poll(Poll poll, wire::PollAnswer answer, ReplicaActions& effects);

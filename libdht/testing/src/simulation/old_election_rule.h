@@ -10,6 +10,8 @@
 
 namespace dht::testing::simulation {
 
+/// Under an old leader, watches also poll as in release 0.3.0, and old followers get no deltas of the feeds.
+///
 /// Wraps the process's transport. The result must outlive the node.
 std::shared_ptr<void> use_old_election_rule(const NewProcess& process);
 

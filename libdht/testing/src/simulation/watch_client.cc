@@ -51,6 +51,11 @@ void WatchClient::act(std::size_t place) {
   const Call call = begin(place, "write of a watched key");
   const auto done = [this, call](std::error_code error, const auto& /*result*/) { end(call, error); };
   const std::string fleeting = fmt::format("{}fleeting-{}", kWatchedPrefix, dice_.below(kFleetingKeys));
+  if (dice_.percent(4)) {
+    // Other prefixes join and leave the polls of the watched one.
+    const std::string other = fleeting.substr(0, dice_.between(1, fleeting.size()));
+    table.read_changes({.prefix = other, .may_raise_protocol = false}, [](std::error_code, const ChangePage&) {});
+  }
   const std::size_t drawn = dice_.below(20);
   if (drawn == 0) {
     table.erase(fleeting, {.deadline = deadline_}, done);

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "old_election_rule.h"
+#include "watched_keys.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -63,6 +64,8 @@ void World::join_together(std::size_t members) {
 ProcessHook World::listening(const Setting& setting, ProcessHook hook) {
   return [this, setting, hook = std::move(hook)](const NewProcess& process) mutable {
     if (!setting.zones.empty()) process.options.zone = fmt::format("zone{}", setting.zone_of(process.node));
+    // The results must not depend on which nodes have an index.
+    if (process.node % 3 != 1) process.options.index_prefixes = {"listed", std::string(kWatchedPrefix), "{expiring}"};
     process.options.on_failure = [this, place = process.node](std::string_view) {
       places_[place].is_unusable = true;
       on_unusable_(place);

@@ -1,0 +1,69 @@
+#include "node/list_call.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/handler_scope.h"
+
+namespace dht::node {
+namespace {
+
+/// This node's own partitions answer inside the call, so other work gets a turn after this many.
+constexpr int kQuestionsOfTask = 16;
+
+}  // namespace
+
+ListCall::ListCall(const Parts& parts, std::shared_ptr<ClusterSession> session, Listing listing,
+                   const ListOptions& options, TablePageHandler handler)
+    : parts_(parts),
+      session_(std::move(session)),
+      only_own_(options.only_own),
+      deadline_(parts.strand.now() + std::min(options.deadline, kLongestTime)),
+      late_at_(parts.strand.now() + std::min(options.deadline / 4, kLongestTime)),
+      handler_(std::move(handler)),
+      listing_(std::move(listing)) {
+  ++parts_.calls;
+}
+
+void ListCall::go_on() {
+  const base::HandlerScope scope;
+  for (int count = 0; count < kQuestionsOfTask && !base::HandlerScope::must_defer_answer(); ++count) {
+    std::optional<Listing::Question> question;
+    {
+      const base::Lock lock(mutex_);
+      if (!is_over_) question = listing_.ask_next(std::min(window_share(parts_.calls), parts_.widest_window));
+      is_asking_ = question.has_value();
+    }
+    if (!question) return;
+    ask(*question);
+  }
+  parts_.strand.post([self = shared_from_this()] { self->go_on(); });
+}
+
+void ListCall::ask(const Listing::Question& question) {
+  const PartitionId partition = question.partition;
+  if (only_own_ && session_->map()->partitions[partition].primary != session_->table().self())
+    return on_answer(partition, {}, {});
+  auto take = [self = shared_from_this(), partition](std::error_code error, request::PartitionPage part) {
+    self->on_answer(partition, error, std::move(part));
+  };
+  session_->requests().begin(
+      make_operation(question.request, std::move(take), parts_.operations.next_id(), deadline_, partition));
+}
+
+void ListCall::on_answer(PartitionId partition, std::error_code error, request::PartitionPage part) {
+  std::optional<Listing::Outcome> outcome;
+  {
+    const base::Lock lock(mutex_);
+    if (is_over_) return;
+    listing_.put(partition, error, std::move(part));
+    outcome = listing_.take_answers(parts_.strand.now() > late_at_);
+    is_over_ = outcome.has_value();
+    if (!outcome && std::exchange(is_asking_, true)) return;
+  }
+  if (!outcome) return go_on();
+  --parts_.calls;
+  std::exchange(handler_, nullptr)(outcome->error, std::move(outcome->page));
+}
+
+}  // namespace dht::node
