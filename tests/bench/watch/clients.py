@@ -31,12 +31,12 @@ class Client:
 class RedisWriter(Client):
     """Overwrites `keys` keys in turn, with pipelines of `depth` commands that are encoded in advance."""
 
-    def __init__(self, port: int, keys: int, depth: int) -> None:
+    def __init__(self, port: int, keys: int, depth: int, value: bytes = VALUE) -> None:
         self.depth = depth
         self.written = 0
         self._replies = b"+OK\r\n" * depth
         self._pipelines = itertools.cycle([
-            b"".join(encode("SET", f"{PREFIX}{key:06}", VALUE) for key in range(first, first + depth))
+            b"".join(encode("SET", f"{PREFIX}{key:06}", value) for key in range(first, first + depth))
             for first in range(0, keys, depth)])
         super().__init__(port)
 

@@ -20,16 +20,18 @@ FRAME_HEADER_BYTES = 9
 
 
 @contextmanager
-def etcd_cluster(directory: Path) -> Iterator[list[int]]:
-    """Yields the ports for clients."""
+def etcd_cluster(directory: Path, relays: dict[int, int] | None = None) -> Iterator[list[int]]:
+    """Yields the ports for clients. The members connect to the keys of `relays`, and listen on its values."""
     ports = free_ports(3)
-    peers = {f"etcd-{number}": f"http://{HOST}:{port}" for number, port in enumerate(free_ports(3))}
+    relays = relays or {port: port for port in free_ports(3)}
+    peers = {f"etcd-{number}": f"http://{HOST}:{port}" for number, port in enumerate(relays)}
     with ExitStack() as stack:
-        for port, (name, peer) in zip(ports, peers.items(), strict=True):
+        for port, (name, peer), listened in zip(ports, peers.items(), relays.values(), strict=True):
             url = f"http://{HOST}:{port}"
             member = Server(name, port, [
                 "etcd", "--name", name, "--data-dir", directory / name, "--listen-client-urls", url,
-                "--advertise-client-urls", url, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+                "--advertise-client-urls", url, "--listen-peer-urls", f"http://{HOST}:{listened}",
+                "--initial-advertise-peer-urls", peer,
                 "--initial-cluster", ",".join(map("=".join, peers.items()))], directory)
             stack.callback(member.kill)
         wait_for("etcd is healthy", lambda: all(b"true" in (http_get(port, "/health") or b"") for port in ports))
@@ -48,6 +50,11 @@ def short_string(text: bytes) -> bytes:
 
 def field(number: int, content: bytes) -> bytes:
     return bytes([number << 3 | 2]) + short_string(content)
+
+
+def key_range(prefix: str) -> bytes:
+    first = prefix.encode()
+    return field(1, first) + field(2, first[:-1] + bytes([first[-1] + 1]))
 
 
 class GrpcClient(Client):
@@ -81,19 +88,24 @@ class GrpcClient(Client):
             has_message |= kind == DATA and bool(payload)
         return has_message
 
+    def read_message(self) -> None:
+        while not self.receive():
+            pass
+
 
 class EtcdWriter(GrpcClient):
     def send_put(self, key: str) -> None:
         self.call(b"KV/Put", field(1, key.encode()) + field(2, VALUE), END_STREAM)
 
+    def send_range(self, prefix: str) -> None:
+        self.call(b"KV/Range", key_range(prefix), END_STREAM)
+
 
 class EtcdWatcher(GrpcClient):
     def __init__(self, port: int, prefix: str) -> None:
         super().__init__(port)
-        first = prefix.encode()
-        self.call(b"Watch/Watch", field(1, field(1, first) + field(2, first[:-1] + bytes([first[-1] + 1]))), 0)
+        self.call(b"Watch/Watch", field(1, key_range(prefix)), 0)
 
     def read_until_synced(self) -> None:
         """The first message confirms the watch."""
-        while not self.receive():
-            pass
+        self.read_message()

@@ -8,6 +8,9 @@ Usage: PYTHONPATH=tests python3 -B tests/bench/watch/run.py DHTD [PART...] [--ba
     rate      whether one watcher keeps up with 50,000 changes a second
     stalled   write rate and memory with a watcher that never reads
     rest      CPU time of a cluster at rest, with and without a watch
+    prefixes  what 1 and 1,000 quiet prefixes cost at rest, and a write
+    network   a listing, a watch and an export behind relays with a round trip, beside etcd
+    index     CPU time of a listing and a watch in a large table, with and without --index-prefix
     export    the longest wait of a writer during dht export --consistent
 
 Values have 100 bytes, and no prefix has a hash tag, so each watch follows all partitions. TMPDIR must be on a disk.
@@ -20,11 +23,13 @@ from pathlib import Path
 from cost import cost
 from export import export
 from latency import latency
+from network import index, network
 from setting import Setting
 from throughput import rate, stalled
-from watchers import rest, watchers
+from watchers import prefixes, rest, watchers
 
-PARTS = {part.__name__: part for part in (cost, latency, watchers, rate, stalled, rest, export)}
+PARTS = {part.__name__: part for part in (cost, latency, watchers, rate, stalled, rest, prefixes, network, index,
+                                          export)}
 
 
 def main() -> None:

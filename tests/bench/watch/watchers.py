@@ -5,7 +5,7 @@ from contextlib import closing
 from clients import RedisWriter, Watcher, reading
 from harness import require, wait_for
 from harness.nodes import Node, Servers
-from setting import Setting, Table, cpu_seconds
+from setting import Setting, Table, cpu_seconds, resident_mib
 
 # Slow enough for 1,000 watchers. A node that falls behind gets several changes with one poll, which costs less.
 WRITES_PER_SECOND = 50
@@ -65,3 +65,31 @@ def rest(setting: Setting) -> None:
         require(not watcher.error and not watcher.resets, f"the watch at rest was reset or ended. {watcher.error}")
         table.row("one watch", f"{with_watch:.2f}")
         table.row("difference", f"{with_watch - without:+.2f}")
+
+
+def measure_prefixes(setting: Setting, table: Table, count: int) -> None:
+    writes = 20_000 if setting.is_quick else 300_000
+    with Servers(setting.dhtd) as servers:
+        nodes = servers.start_cluster(3)
+        began = time.monotonic()
+        # The written keys lie between these prefixes, which is the worst case for the search.
+        clients = [Watcher(nodes[0].port, f"watched/{number * 20:06}/") for number in range(count)]
+        with reading(clients), closing(RedisWriter(nodes[1].redis_port, 20_000, 500)) as writer:
+            wait_for("the watchers are synced", lambda: all(each.is_synced or each.error for each in clients), 120)
+            sync_seconds = time.monotonic() - began
+            at_rest = percent_of_core(nodes, POLL_SECONDS * (1 if setting.is_quick else 3))
+            before = cpu_seconds(nodes)
+            while writer.written < writes:
+                writer.write()
+            write_us = (cpu_seconds(nodes) - before) / writes * 1e6
+            for each in clients:
+                require(not each.error and not each.resets and not each.puts, f"a watcher has failed. {each.error}")
+        table.row(f"prefixes: {count}", f"{sync_seconds:.2f}", f"{at_rest:.2f}", f"{write_us:.1f}",
+                  f"{resident_mib(nodes[0]):.0f}")
+
+
+def prefixes(setting: Setting) -> None:
+    table = Table("Quiet prefixes on one of three nodes", "start: seconds", "at rest: % of a core", "us of a write",
+                  "MiB of the node")
+    for count in (1, 100 if setting.is_quick else 1000):
+        measure_prefixes(setting, table, count)
