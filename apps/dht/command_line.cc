@@ -216,7 +216,7 @@ void ToolParser::add_entry_commands() {
   option("AMOUNT", call_.amount, "", "An integer, which may be negative (default: 1)");
   option("--ttl", call_.ttl, "SECONDS", "A new counter expires after this time (default: never)");
 
-  command("ls", run_ls, "List keys, in no particular order",
+  command("ls", run_ls, "List keys, in no particular order unless you give --sort",
           "Control characters and backslashes are printed as \\xHH.");
   option("PREFIX", call_.prefix, "", "Only keys that begin with this text");
   flag("--values", call_.with_values, "Print a tab and the value after each key");

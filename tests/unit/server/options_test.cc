@@ -68,6 +68,13 @@ TEST_CASE("the options of durable storage") {
   CHECK(parse({"--help"}).out.find("lost if the machine") != std::string::npos);
 }
 
+TEST_CASE("indexed prefixes keep their case, and add up") {
+  const std::vector<std::string> expected{"Config/", "b:", "c"};
+  CHECK(parse({"--index-prefix", "Config/,b:", "--index-prefix", "c"}).options.value().index_prefixes == expected);
+  const File file("index-prefix = Config/,b:\nindex-prefix = c\n");
+  CHECK(parse({"--config", file.path()}).options.value().index_prefixes == expected);
+}
+
 TEST_CASE("short and long names") {
   const auto parsed = parse({"-n",           "a",
                              "-k",           "::1",

@@ -353,8 +353,8 @@ void CommandLineParser::add_storage() {
       options_.cache_bytes >> 20);
   add("--read-threads", options_.read_threads, "N",
       "With --data-dir: threads for reads that miss the cache (default: twice\n"
-      "--threads, and at least {})",
-      dht::kDefaultReadThreads)
+      "--threads, and at least {}; maximum: {})",
+      dht::kDefaultReadThreads, dht::kMostThreads)
       ->check(in_range(1U, dht::kMostThreads));
   add("--return-patience", return_seconds_, "SECONDS",
       "With --data-dir: how long a member may be down before other members\n"
@@ -390,10 +390,10 @@ void CommandLineParser::add_limits() {
       "Memory for the recent changes of watched prefixes, from which watches\n"
       "resume (default: {}M; at most a tenth of --max-memory)",
       options_.watch_history_bytes >> 20);
-  add("--index-prefix", index_prefixes_, "PREFIXES",
+  add("--index-prefix", index_prefixes_, "LIST",
       "Index the keys with these prefixes in memory, so that their listings and\n"
       "watches read no other entries. For few keys beside many. Separated by\n"
-      "commas; give all nodes the same")
+      "commas, at most 16; give all nodes the same")
       ->delimiter(',')
       ->multi_option_policy(CLI::MultiOptionPolicy::Join);
   add("--when-full", when_full_, "WHAT",
@@ -480,7 +480,7 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   if (!config_.empty()) options_.former_zone = take_config_file(app_, config_, sources, values_);
   std::vector<std::string> warnings = values_.take_warnings();
   dht::ServerOptions options = collect();
-  for (const char* option : {"--sync", "--cache", "--return-patience"}) {
+  for (const char* option : {"--sync", "--cache", "--read-threads", "--return-patience"}) {
     if (!options.data_dir.empty() || app_.get_option(option)->empty()) continue;
     warnings.push_back(source_of(option, sources) +
                        " has no effect without --data-dir: this node keeps its entries in memory");

@@ -20,7 +20,7 @@ constexpr int kFillScansOfRun = 8;
 void IndexSweep::run() {
   if (has_work()) fill();
   if (const std::optional<std::string> prefix = table_.scan_meter().take_found();
-      prefix && !(has_work() && table_.indexes().covers(*prefix))) {
+      prefix && !table_.indexes().covers(*prefix)) {
     log_(LogLevel::info,
          fmt::format("a listing or watch{} has read a thousand times more entries than it has returned. If few keys "
                      "have that prefix, start all nodes with --index-prefix",
