@@ -41,7 +41,7 @@ class SortedListSource final : public http::BodySource {
   static http::HttpFailure too_large() {
     return {413, "too_large",
             fmt::format("Nothing was listed: a sorted list has at most {} entries and {} MiB. Use a longer prefix or a "
-                        "limit, or sort the list yourself.",
+                        "limit, leave the values out, or sort the list yourself.",
                         kMostSortedEntries, kMostSortedBytes >> 20U)};
   }
 
