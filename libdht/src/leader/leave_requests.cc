@@ -23,7 +23,12 @@ std::string why_needed(const ClusterMap& map, NodeId leaving, const LeaderContex
     return node.id != leaving && node.state == NodeState::active && context.is_alive(node.id);
   });
   if (others == 0) return "no other member answers that could take its partitions";
-  if (std::cmp_less(others, map.copies.wanted_minimum)) return why_too_few_stay(map);
+  if (std::cmp_less(others, map.copies.wanted_minimum)) {
+    return fmt::format(
+        "the minimum of {0} copies needs {0} other members that answer. Add a member, or lower the minimum with 'dht "
+        "set-copies'",
+        map.copies.wanted_minimum);
+  }
   const auto is_at_risk = [&](const PartitionRecord& record) {
     return map.is_short(record) && is_down(map, record.primary);
   };

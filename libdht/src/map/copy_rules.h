@@ -35,11 +35,6 @@ inline std::size_t count_short_partitions(const ClusterMap& map) {
   return static_cast<std::size_t>(std::ranges::count_if(map.partitions, is_short));
 }
 
-inline std::string why_too_few_stay(const ClusterMap& map) {
-  return "the minimum of copies needs " + std::to_string(map.copies.wanted_minimum) +
-         " other members that answer. Add a member, or lower the minimum with 'dht set-copies'";
-}
-
 /// The bit for `count` in `CopySettings::former_replicas` and `former_minimums`.
 constexpr std::uint32_t bit_of_count(std::uint32_t count) noexcept {
   return count <= kMostReplicas ? std::uint32_t{1} << count : 0;

@@ -6,7 +6,6 @@
 
 #include <dht/error.h>
 
-#include "map/copy_rules.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
@@ -45,10 +44,6 @@ void LeaveProcedure::step() {
     return stand_alone(parts_, [this](Status status) { end(std::move(status)); });
   }
   if (!leader_.is_leading()) return ask_to_go();
-  // The next leader would refuse the leave, so keep the leadership.
-  if (const ClusterMapPtr map = member_.map();
-      !comes_back_ && map->copies.wanted_minimum > 1 && count_members(*map) <= map->copies.wanted_minimum)
-    return end({Errc::not_applied, "this node stays a member: " + why_too_few_stay(*map)});
   leader_.hand_over([this](Status status) {
     if (status.code == Errc::conflict) return wait_for_successor(std::move(status));
     if (status) return end(std::move(status));
