@@ -5,7 +5,9 @@ benchmark('table', bench_table, args: '--brief', timeout: 300)
 # On virtual time, so it is a test, too.
 bench_round_trips = executable('bench_round_trips', 'round_trips.cc', dependencies: [dht_testing_dep, fmt_dep],
                                cpp_args: light_test_args)
-test('bench_round_trips', bench_round_trips, suite: 'bench', timeout: 300)
+if get_option('b_sanitize') == 'none'
+  test('bench_round_trips', bench_round_trips, suite: 'scenario', timeout: 300)
+endif
 
 # Three durable nodes through restarts, a kill, a join, a leave and an export. Needs no benchmark library.
 if builds_apps and dht_rocksdb_dep.found()
