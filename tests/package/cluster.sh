@@ -51,9 +51,12 @@ example_makes_a_protected_cluster() {
   for machine in $machines; do
     on "$machine" "$(echo "$recipe" | grep -E '^(install|cp) ')"
     on "$machine" "sed -i -E 's/^(name|advertise) = a/\1 = $machine/' /etc/dhtd.conf"
+    on "$machine" "sed -i -E 's/^(replicas|min-copies) =/#later &/' /etc/dhtd.conf"  # a has already run alone
     on "$machine" "$(echo "$recipe" | grep '^systemctl ')"
   done
   wait_for_cluster
+  expect a 'dht set-copies --replicas 3 --min 2' 'at least 2'
+  for machine in $machines; do on "$machine" "sed -i 's/^#later //' /etc/dhtd.conf"; done
   on b 'for i in $(seq 20); do dht put key$i value$i; done' >/dev/null
   expect_entries c
 }
