@@ -103,6 +103,19 @@ TEST_CASE("after an early election, a new process gets no lease while its predec
   CHECK(cluster.timeline().now() - crashed > 850ms);
 }
 
+TEST_CASE("a process that has stepped aside is not elected when the leader pauses") {
+  Cluster cluster(durable(3));
+  cluster.run_for(2s);
+  const std::size_t leader = scenario::leader_of(cluster, 0);
+  const std::size_t stopping = (leader + 1) % 3;
+  const PendingStatus aside = cluster.step_aside(stopping);
+  cluster.run_for(3s);
+  REQUIRE(aside.is_done());
+  cluster.pause(leader);
+  cluster.run_for(3s);
+  CHECK(cluster.node((leader + 2) % 3).map()->leader != cluster.node(stopping).id());
+}
+
 TEST_CASE("a short pause of the leader, or a longer one of all members, causes no election") {
   for (std::uint64_t seed = 1; seed <= seeds(20); ++seed) {
     CAPTURE(seed);

@@ -162,7 +162,8 @@ void ClusterMembership::tick() {
   leader_.on_tick();
   Duration pause = std::min(kLongestTick, lease::tick_interval(member_.lease()));
   if (now - tick_due_ > member_.lease() / 20) voter_.note_pause();
-  if (!member_.is_stalled()) {
+  // A process that has given its lease back hears no leader. If it were elected, it would end as the leader.
+  if (!member_.is_stalled() && !heartbeats_.has_given_lease_back()) {
     pause = std::min(pause, voter_.on_tick(symptoms.election_delay()).value_or(pause));
     roll_call_.on_tick();
   }
