@@ -67,8 +67,9 @@ class Cluster(ToolTest):
         c.kill()
         self.servers.wait_for("two voters", lambda: b"Voters: 2 of 3 answer, 2 needed." in self.dht(a, "status"))
         b.kill()
-        self.servers.wait_for("no majority", lambda: b"reaches 2 of these voters: " in self.dht(a, "status"))
-        self.assertNotIn(b"forget", self.dht(a, "status"))
+        # The leader can renew its own lease for a moment after the first lapse, so one answer must show both.
+        self.servers.wait_for("no majority, and no advice to forget a member", lambda: (
+            b"reaches 2 of these voters: " in (status := self.dht(a, "status")) and b"forget" not in status))
 
     def test_stop_next_names_each_member_once(self):
         nodes = self.cluster(3)

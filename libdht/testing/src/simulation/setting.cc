@@ -229,6 +229,12 @@ Setting draw_setting(Dice& dice, FaultSet allowed, std::size_t nodes, bool has_d
   if (setting.is_large()) scale_up(setting);
   if (has_default_sizes) use_default_sizes(setting);
   if (setting.is_large() || has_default_sizes) calm_down(setting);
+  // Without syncs, a survivor that cannot reach the restarted members within its lease is cut off, and loses writes.
+  if (setting.faults.contains(Fault::unsynced)) {
+    const Duration longest = setting.network.latency_max * 4 + *setting.node.lease / 8;
+    setting.network.connect_timeout = std::min(setting.network.connect_timeout, longest);
+    setting.network.backoff = std::min(setting.network.backoff, longest);
+  }
   return setting;
 }
 
