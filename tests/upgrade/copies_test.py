@@ -53,7 +53,7 @@ def main():
         parser.add_argument(name)
     arguments = parser.parse_args()
     with old_cluster(arguments.old_dhtd, arguments.new_dhtd, on_disk=True) as cluster:
-        with cluster.under_load():
+        with cluster.under_load(refused_command="set-copies"):
             cluster.restart(check_old_leader(cluster), "new")
             say(set_copies(cluster.nodes[0], expected=200))
             cluster.wait_for_protocol(COPIES_PROTOCOL)

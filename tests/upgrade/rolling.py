@@ -59,13 +59,14 @@ class Cluster:
                  lambda: all(node.status().get("protocol") == protocol for node in self.nodes))
 
     @contextlib.contextmanager
-    def under_load(self):
+    def under_load(self, refused_command=None):
         """Fails in the end if a client got a wrong answer, or if a node could not read a message or a file."""
         workload = Workload(self.nodes, seed=1, pause_s=CLIENT_PAUSE_S)
         workload.start()
         yield
         errors = workload.finish()
-        errors += [f"{node} logs: {match[0]}" for node in self.nodes for match in MISUNDERSTANDING.finditer(node.log())]
+        errors += [f"{node} logs: {match[0]}" for node in self.nodes for match in MISUNDERSTANDING.finditer(node.log())
+                   if refused_command is None or f" {refused_command} " not in match[0]]
         require_none(errors)
 
     def _check(self, check_mix):

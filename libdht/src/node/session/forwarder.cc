@@ -72,8 +72,7 @@ std::error_code Forwarder::send_under_lock(const Destination& way, Operation& op
     if (protocol != 0 || operation.has_probed) is_protocol_untold_ = protocol == 0;
     if (protocol <= kBaseProtocol) return Errc::incompatible;
   }
-  if (operation.traits.type == wire::MessageType::group_poll && way.least_protocol < wire::kGroupPollProtocol &&
-      parts_.transport.protocol_of(way.peer, Lane::request) == kWatchProtocol)
+  if (operation.traits.type == wire::MessageType::group_poll && !may_send_group_poll(way, operation.has_probed))
     return Errc::incompatible;
   const wire::RequestHeader header{operation.id, milliseconds_left(way.now, operation.deadline), operation.partition,
                                    way.revision};
@@ -96,7 +95,7 @@ void Forwarder::set_cut_off_peers(const std::set<NodeId>& peers) {
 }
 
 void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_code error) {
-  if (error == Errc::incompatible && divert_edit(way, id)) return;
+  if (error == Errc::incompatible && (divert_edit(way, id) || probe_for_group_poll(way, id))) return;
   if (error != Errc::unreachable) {
     if (auto operation = parts_.operations.take(id)) operation->fail(error);
     return;
@@ -125,6 +124,28 @@ bool Forwarder::divert_edit(const Destination& way, OperationId id) {
   });
   if (is_edit) probe ? static_cast<void>(add_and_send(way, probe)) : parts_.host.run_edit_fallback(id);
   return is_edit;
+}
+
+bool Forwarder::may_send_group_poll(const Destination& way, bool has_probed) {
+  if (way.least_protocol >= wire::kGroupPollProtocol) return true;
+  const std::uint16_t protocol = parts_.transport.protocol_of(way.peer, Lane::request);
+  if (protocol != 0 && !has_told_protocol_) has_told_protocol_ = true;
+  return protocol >= wire::kGroupPollProtocol || (has_probed && !has_told_protocol_);
+}
+
+bool Forwarder::probe_for_group_poll(const Destination& way, OperationId id) {
+  if (parts_.transport.protocol_of(way.peer, Lane::request) == kWatchProtocol) return false;
+  OperationPtr probe;
+  parts_.operations.visit(id, [&](Operation& waiting) {
+    if (waiting.traits.type != wire::MessageType::group_poll || std::exchange(waiting.has_probed, true)) return;
+    const auto go_on = [&host = parts_.host, id](auto...) { host.route_in_current_session(id); };
+    probe = make_operation(request::ListPartition{.page_bytes = 1, .page_entries = 1, .only_counts = true}, go_on,
+                           parts_.operations.next_id(), waiting.deadline, waiting.partition);
+    probe->in_cluster = waiting.in_cluster;
+  });
+  if (!probe) return false;
+  parts_.host.wake_housekeeping();
+  return add_and_send(way, probe);
 }
 
 void Forwarder::note_failed_connection(NodeId node) {

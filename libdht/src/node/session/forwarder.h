@@ -83,6 +83,11 @@ class Forwarder {
   /// Passes an edit to the EditFallback. But if the primary's protocol is not known, first opens the connection with a
   /// read, and routes the edit again. Returns false if the operation is no edit.
   bool divert_edit(const Destination& way, OperationId id);
+  /// Release 0.3.0 closes the connection at a GroupPoll. So if the peer's version is not known, a read opens the
+  /// connection first. Only a transport that never tells versions relies on the leader's word.
+  bool may_send_group_poll(const Destination& way, bool has_probed);
+  /// Returns false if the operation must fail.
+  bool probe_for_group_poll(const Destination& way, OperationId id);
   OperationId on_wrong_node(const wire::ReplyHeader& header);
   /// True if the peer's record has this mark.
   bool is_barred(NodeId node, bool PeerRecord::*mark) const;
@@ -95,6 +100,7 @@ class Forwarder {
   /// Connections that have brought a reply, by their id modulo the size.
   std::array<std::atomic<ConnectionId>, 64> answering_{};
   std::atomic<bool> is_protocol_untold_ = false;  ///< by the transport, even after a probe
+  std::atomic<bool> has_told_protocol_ = false;
   std::atomic<bool> has_barred_peers_ = false;
   mutable base::Mutex mutex_;  ///< no other lock is taken under it
   std::map<NodeId, PeerRecord> peers_ DHT_GUARDED_BY(mutex_);

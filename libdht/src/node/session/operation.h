@@ -63,7 +63,7 @@ struct Operation : DeadlineWheel::Link {
   State state = State::parked;
   ClusterId in_cluster{};     ///< the cluster of the session that handles it
   PartitionId partition = 0;  ///< for an operation with a key the router sets it
-  bool has_probed = false;    ///< see `Forwarder::divert_edit`
+  bool has_probed = false;    ///< a read has opened the connection for it; see Forwarder
 
   // In the state `sent`.
   NodeId sent_to{};
