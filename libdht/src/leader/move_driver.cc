@@ -316,7 +316,7 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
     return;
   }
   const auto has_old_copy = [&](NodeId node) { return inputs.members.of(node).old_copy(p).has_value(); };
-  std::ranges::stable_partition(wanted, has_old_copy);
+  std::stable_partition(wanted.begin(), wanted.end(), has_old_copy);
   if (awaits_reports_ || awaits_old_copy(p, record.primary, wanted.front(), inputs)) {
     ++moves_left_[wanted.front()];
     retry_by(inputs.now + kFirstBackOff);
