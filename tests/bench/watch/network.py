@@ -83,7 +83,8 @@ def measure_etcd(setting: Setting, round_trip_ms: int) -> list[str]:
             with closing(EtcdWatcher(ports[0], CONFIG)) as watcher:
                 watcher.read_until_synced()
 
-        return [median_ms(read_range), median_ms(read_range_and_watch)]
+        figures = [median_ms(read_range), median_ms(read_range_and_watch)]
+    return figures
 
 
 def network(setting: Setting) -> None:
