@@ -16,6 +16,7 @@
 #include "pubsub/frames.h"
 #include "wire/client.h"
 #include "wire/fragment.h"
+#include "wire/query.h"
 #include "wire/stream.h"
 #include "wire/watch.h"
 
@@ -265,6 +266,11 @@ void add_messages(WireSamples& all, MessageType type) {
       add("census_reply",
           sample_of(pubsub::decode_census_reply,
                     {71, pubsub::CensusReplyFrame::Status::complete, {72, 73}, {{"a", 74}}}),
+          Lane::replication);
+      break;
+    case MessageType::query:
+    case MessageType::query_reply:
+      add(type == MessageType::query ? "query" : "query_reply", sample_of(decode_query, {71, "body"}),
           Lane::replication);
       break;
     case MessageType::publish:

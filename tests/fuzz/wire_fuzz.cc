@@ -21,6 +21,7 @@
 #include "wire/frame.h"
 #include "wire/handshake.h"
 #include "wire/journal.h"
+#include "wire/query.h"
 #include "wire/stream.h"
 #include "wire/watch.h"
 
@@ -144,6 +145,7 @@ void fuzz_watches(std::string_view bytes) {
 }
 
 void fuzz_pubsub(std::string_view bytes) {
+  require_stable(decode_query, bytes);
   require_stable(pubsub::decode_ack, bytes);
   require_stable(pubsub::decode_census, bytes);
   require_stable(pubsub::decode_census_reply, bytes);

@@ -40,6 +40,10 @@
 
 namespace dht {
 
+namespace detail {
+struct Inspection;
+}  // namespace detail
+
 class RequestMemory;
 
 inline constexpr unsigned kMostThreads = 1024;
@@ -337,6 +341,8 @@ class Node final : public Table {
   std::vector<std::string> peers() const;
   /// The reference is valid as long as the node exists.
   const NodeMetrics& metrics() const noexcept;
+  /// Only for dht::Server.
+  detail::Inspection& inspection() noexcept;
 
  private:
   class Impl;

@@ -38,7 +38,9 @@ bool is_utf8(std::string_view bytes) noexcept;
 /// Replaces each byte of a character that can control a terminal, or reorder what it shows, by `\xHH`: C0 and C1
 /// controls, line separators and bidirectional controls. The ASCII characters in `also` are replaced, too.
 std::string escape_controls(std::string_view text, std::string_view also = {});
-/// Replaces the same characters, except "\n" and "\t", by `\uHHHH`. So JSON keeps its meaning.
+/// Like `escape_controls`, but also replaces the bytes that are not UTF-8. So the result is always text.
+std::string escape_as_text(std::string_view bytes, std::string_view also = {});
+/// Replaces the characters of `escape_controls`, except "\n" and "\t", by `\uHHHH`. So JSON keeps its meaning.
 std::string escape_controls_as_json(std::string_view text);
 
 }  // namespace dht

@@ -110,7 +110,7 @@ void RequestServer::begin(const wire::RequestHeader& header, Kind& kind, std::si
   open.may_write = facts.effect == request::Effect::writes;
   std::chrono::milliseconds deadline(header.deadline_ms);
   if (may_wait) deadline = std::min(deadline, wire::kLongestClientWait);
-  start<Kind>(header.request, open, facts.label,
+  start<Kind>(header.request, std::move(open), facts.label, facts.key,
               [&](auto done) { return kind.start(host_.table(), deadline, std::move(done)); });
 }
 
@@ -121,7 +121,7 @@ bool RequestServer::begin_pubsub(Frame frame, const wire::RequestHeader& header)
   const std::chrono::milliseconds deadline(header.deadline_ms);
   const std::string_view body = frame.payload.substr(wire::kRequestHeaderBytes);
   const auto run = [&](Label label, auto call) {
-    start<request::BrokerCall>(header.request, {.bytes = frame.payload.size(), .may_write = true}, label,
+    start<request::BrokerCall>(header.request, {.bytes = frame.payload.size(), .may_write = true}, label, {},
                                [&](ServedSubscriptions::ReplyHandler done) {
                                  call(std::move(done));
                                  return OperationId{0};
@@ -159,7 +159,8 @@ bool RequestServer::begin_pubsub(Frame frame, const wire::RequestHeader& header)
 }
 
 template <typename Kind, typename Start>
-void RequestServer::start(std::uint64_t request, OpenRequest open, Label label, Start start_operation) {
+void RequestServer::start(std::uint64_t request, OpenRequest open, Label label, std::string_view key,
+                          Start start_operation) {
   open.admission = host_.note_begin(label);
   batch_.back().may_write = open.may_write;
   starting_ = &open;
@@ -182,10 +183,12 @@ void RequestServer::start(std::uint64_t request, OpenRequest open, Label label, 
       say_goodbye_if_done();
     });
   });
-  if (std::exchange(starting_, nullptr) == nullptr) return;
+  const bool is_open = std::exchange(starting_, nullptr) != nullptr;
+  if (!key.empty()) host_.note_started(is_open ? &open.admission : nullptr, key);
+  if (!is_open) return;
   request_bytes_ += open.bytes;
   if (waits_for_change(label)) ++waiting_reads_;
-  open_.emplace(request, open);
+  open_.emplace(request, std::move(open));
 }
 
 void RequestServer::forget(std::map<std::uint64_t, OpenRequest>::iterator at) {

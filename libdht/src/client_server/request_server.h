@@ -36,6 +36,7 @@ class RequestHost {
   struct Admission {
     request::Label label{};
     Instant began{};
+    std::string key{};  ///< see `note_started`
   };
 
   /// The table as this client may use it.
@@ -56,6 +57,8 @@ class RequestHost {
   /// Called for the reply of each operation. False replaces it by a refusal, which is possible only for a read.
   virtual bool admit_reply(std::size_t /*bytes*/, bool /*is_refusable*/) { return true; }
   virtual Admission note_begin(request::Label label) { return {label}; }
+  /// Called after the table has taken a request with a key. `open` is null if the request has ended already.
+  virtual void note_started(Admission* /*open*/, std::string_view /*key*/) {}
   virtual void note_end(const Admission& /*request*/, std::error_code /*error*/, bool /*is_absent*/) {}
 
  protected:
@@ -103,7 +106,8 @@ class RequestServer {
   bool has_room_for_messages() const noexcept;
   bool begin_pubsub(Frame frame, const wire::RequestHeader& header);
   template <typename Kind, typename Start>
-  void start(std::uint64_t request, OpenRequest open, request::Label label, Start start_operation);
+  void start(std::uint64_t request, OpenRequest open, request::Label label, std::string_view key,
+             Start start_operation);
   void confirm_batch();
   void answer_routes(const wire::RoutesRequest& request);
   void cancel(std::uint64_t request);

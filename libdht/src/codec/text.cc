@@ -43,6 +43,21 @@ bool controls_terminal(std::uint32_t code) noexcept {
          (code >= 0x2066 && code <= 0x2069);
 }
 
+std::string escape(std::string_view text, std::string_view also, bool escapes_stray_bytes) {
+  std::string escaped;
+  while (!text.empty()) {
+    const auto [code, bytes] = take_character(text);
+    const bool is_stray = escapes_stray_bytes && bytes.size() == 1 && code >= 0x80;
+    if (!is_stray && !controls_terminal(code) && also.find(bytes) == std::string_view::npos) {
+      escaped.append(bytes);
+      continue;
+    }
+    for (const char byte : bytes)
+      fmt::format_to(std::back_inserter(escaped), "\\x{:02x}", static_cast<unsigned char>(byte));
+  }
+  return escaped;
+}
+
 }  // namespace
 
 std::string_view TextDecoder::decode(std::string_view piece) {
@@ -120,19 +135,9 @@ bool is_utf8(std::string_view bytes) noexcept {
   return true;
 }
 
-std::string escape_controls(std::string_view text, std::string_view also) {
-  std::string escaped;
-  while (!text.empty()) {
-    const auto [code, bytes] = take_character(text);
-    if (!controls_terminal(code) && also.find(bytes) == std::string_view::npos) {
-      escaped.append(bytes);
-      continue;
-    }
-    for (const char byte : bytes)
-      fmt::format_to(std::back_inserter(escaped), "\\x{:02x}", static_cast<unsigned char>(byte));
-  }
-  return escaped;
-}
+std::string escape_controls(std::string_view text, std::string_view also) { return escape(text, also, false); }
+
+std::string escape_as_text(std::string_view bytes, std::string_view also) { return escape(bytes, also, true); }
 
 std::string escape_controls_as_json(std::string_view text) {
   std::string escaped;

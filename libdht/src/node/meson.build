@@ -4,6 +4,7 @@ dht_node_sources = files(
   'join/join_upload.cc',
   'list_call.cc',
   'listing.cc',
+  'member_queries.cc',
   'membership_factory.cc',
   'node.cc',
   'node_impl.cc',

@@ -208,6 +208,8 @@ OperationId Node::do_read_changes(const ChangeQuery& query, ChangePageHandler ha
   return impl_->read_changes(query, std::move(handler));
 }
 
+detail::Inspection& Node::inspection() noexcept { return impl_->inspection(); }
+
 std::shared_ptr<pubsub::Broker> Node::do_broker() {
   return impl_->is_inherited() ? pubsub::stopped_broker() : impl_->broker();
 }

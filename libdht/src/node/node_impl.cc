@@ -112,6 +112,7 @@ void Node::Impl::stop() {
   parts_.transport->stop();
   membership_->stop();
   broker_->stop();
+  inspection_.queries.stop();
   for (const node::OperationPtr& operation : operations_.take_all(true)) {
     operation->fail(operation->given_up(Errc::stopped));
   }
@@ -125,7 +126,8 @@ Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
   return std::make_shared<node::ClusterSession>(
       node::SessionParts{id_, *this, strand_, *parts_.transport, *parts_.storage, drops_, *parts_.partitioner,
                          *membership_, operations_, admission_, memory_, *request_memory_, metrics_, options_.log,
-                         view_, options_.index_prefixes, journal_bytes(), options_.max_value_bytes},
+                         view_, options_.index_prefixes, journal_bytes(), options_.max_value_bytes,
+                         &inspection_.large_values},
       std::move(map));
 }
 
@@ -367,6 +369,7 @@ void Node::Impl::on_request(const LinkInfo& from, Frame frame) {
     return;
   }
   if (pubsub::ClusterBroker::takes(from.lane, frame)) return broker_->on_request(from, frame);
+  if (node::MemberQueries::takes(from.lane, frame)) return inspection_.queries.on_request(from, frame);
   current()->on_request(from, frame);
 }
 
@@ -379,6 +382,7 @@ void Node::Impl::on_reply(const Peer& peer, Lane lane, Frame frame) {
     return;
   }
   if (pubsub::ClusterBroker::takes(lane, frame)) return broker_->on_reply(peer, frame);
+  if (node::MemberQueries::takes(lane, frame)) return inspection_.queries.on_reply(peer, frame);
   session_in(peer.cluster)->on_reply(peer, lane, frame);
 }
 
@@ -389,6 +393,7 @@ void Node::Impl::on_broken(const Peer& peer, Lane lane, ConnectionId connection,
     return;
   }
   if (lane == pubsub::kPubSubLane) broker_->on_broken(peer, connection);
+  inspection_.queries.on_broken(connection);
   session_in(peer.cluster)->on_broken(peer, lane, connection, reason);
 }
 

@@ -25,6 +25,7 @@
 #include "node/edit_fallback.h"
 #include "node/join/copy_throttle.h"
 #include "node/join/join_upload.h"
+#include "node/member_queries.h"
 #include "node/runtime/default_parts.h"
 #include "node/runtime/memory_limit.h"
 #include "node/session/founding_copy.h"
@@ -57,6 +58,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   OperationId read_changes(const ChangeQuery& query, ChangePageHandler handler);
   void find_cut(CutHandler handler) { node::find_cut(watch_parts_, std::move(handler)); }
   std::shared_ptr<pubsub::Broker> broker() const noexcept { return broker_; }
+  detail::Inspection& inspection() noexcept { return inspection_; }
   void cancel(OperationId id);
   void expect(std::span<const std::string_view> keys) { current()->table().expect(keys); }
   bool runs_on_this_thread() const noexcept { return strand_.runs_on_this_thread(); }
@@ -172,6 +174,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   node::PartitionDropper drops_;
   const std::shared_ptr<RequestMemory> request_memory_;
   node::MemoryLimit memory_;
+  detail::Inspection inspection_{{id_, strand_, *parts_.transport}};
   node::Admission admission_{strand_, std::bind_front(&Impl::start_admitted, this)};
   std::atomic<std::size_t> list_calls_ = 0;
   node::OperationTable operations_;

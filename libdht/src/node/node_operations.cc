@@ -68,6 +68,7 @@ bool Node::Impl::start_admitted(OperationId id, node::Admission::Ticket ticket, 
     is_late = now - waited_since > 3 * (operation.deadline - now);
     cluster = operation.in_cluster;
     operation.ticket = std::move(ticket);
+    operation.timing.admitted = now;
   });
   if (is_late) {
     if (const node::OperationPtr late = operations_.take(id)) late->fail(Errc::overloaded);

@@ -18,6 +18,7 @@
 #include <dht/membership.h>
 
 #include "base/hybrid_clock.h"
+#include "base/large_values.h"
 #include "replica/journal.h"
 #include "replica/replication_log.h"
 #include "replica/scan_meter.h"
@@ -44,6 +45,12 @@ struct ReplicaOptions {
   std::size_t max_value_bytes = kDefaultMaxValueBytes;  ///< for the results of edits
   IndexContext* indexes = nullptr;                      ///< null if no prefix is indexed
   ScanMeter* scan_meter = nullptr;
+  base::LargeValues* large_values = nullptr;
+
+  /// Call this for each value that a client reads or writes.
+  void note_value(std::string_view key, std::size_t bytes) const {
+    if (bytes >= base::LargeValues::kLeastBytes && large_values != nullptr) large_values->note(key, bytes);
+  }
 };
 
 /// The upper bound of the cluster time. Expiries and remaining times count from it, so that no entry expires early.

@@ -34,7 +34,7 @@ struct ReplyHeader {
   std::uint64_t request = 0;
   Code code = Code::done;
   std::uint8_t error = 0;  ///< an Errc, if `code` is `failed`
-  /// For `wrong_node`. In a peer's reply to a transaction that is `done`: `TransactionResult::touched_bytes`.
+  /// For `wrong_node`. A peer's other replies have a ReplyCost here.
   Revision revision = 0;
 
   std::error_code error_code() const;

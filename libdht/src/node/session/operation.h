@@ -4,8 +4,10 @@
 // Thread rule: `OperationTable` guards the operations under way.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <system_error>
 
 #include <dht/transport.h>
@@ -15,6 +17,7 @@
 #include "node/session/admission.h"
 #include "node/session/deadline_wheel.h"
 #include "request/kind.h"
+#include "wire/reply_cost.h"
 
 namespace dht::node {
 
@@ -56,6 +59,25 @@ struct Operation : DeadlineWheel::Link {
     const bool may_be_done = state != State::parked && !is_repeatable();
     return may_be_done ? Errc::outcome_unknown : certain;
   }
+  /// Tells the flow where the time went. `reply` is empty if no other node has answered.
+  void note_delays(const std::optional<wire::ReplyCost>& reply) const {
+    using enum base::DelayCause;
+    if (!timing.flow) return;
+    const Instant now = timing.clock->now();
+    if (now - timing.began < base::kShortestDelay) return;
+    const Instant admitted = std::min(timing.admitted, now);
+    const Instant attempted = state == State::in_replica ? timing.run_at : reply ? sent_at : now;
+    base::Delays delays;
+    delays[queue] = admitted - timing.began;
+    delays[failover] = attempted - admitted;
+    delays[reply ? forwarding : base::StorageScope::cause_of_wait()] = now - attempted;
+    if (reply) {
+      const Duration wait = std::min(reply->wait, delays[forwarding]);
+      delays[forwarding] -= wait;
+      delays[reply->cause] += wait;
+    }
+    timing.flow->delays.add(timing.began, now, delays);
+  }
 
   const request::Traits traits;
   request::Facts facts;
@@ -70,6 +92,14 @@ struct Operation : DeadlineWheel::Link {
   Instant sent_at{};
   Revision sent_by = 0;  ///< this node's map revision at the time of sending
   ConnectionId connection = 0;
+
+  struct Timing {
+    std::shared_ptr<base::Flow> flow{};  ///< null if the operation is not timed
+    const Scheduler* clock = nullptr;
+    Instant began{};
+    Instant admitted = began;  ///< in the future while the operation waits for the Admission
+    Instant run_at = began;    ///< when this node's replica took it
+  } timing{};
 
   RequestMemory::Reservation memory{};  ///< empty if this node's replica took the request
   Admission::Ticket ticket{};           ///< empty if the operation belongs to no base::Flow, or waits

@@ -6,6 +6,7 @@
 #include <functional>
 #include <mutex>
 
+#include "base/delays.h"
 #include "base/fetch.h"
 #include "base/handler_scope.h"
 
@@ -49,6 +50,7 @@ bool PartitionTable::share_partition(std::span<const TransactionStep> steps) con
 
 void PartitionTable::reenter(PartitionId partition, replica::Step run) {
   const base::HandlerScope scope;  // the storage may call this function on its own thread
+  const base::StorageScope of_storage;
   step(partition, [&run](PartitionSlot& slot, ReplicaActions& effects) {
     if (slot.replica) run(*slot.replica, effects);
   });
@@ -118,6 +120,7 @@ std::unique_ptr<Replica> PartitionTable::make_replica(PartitionId partition,
   options.journal_budget = &journal_budget_;
   options.indexes = indexes_.prefixes.empty() ? nullptr : &indexes_;
   options.scan_meter = &scan_meter_;
+  options.large_values = parts_.large_values;
   options.scan_seed = map()->settings.scan_seed;
   options.grace = 2 * std::chrono::milliseconds(map()->settings.lease_ms);
   options.overdue_after = 5 * std::chrono::milliseconds(map()->settings.lease_ms);  // failover 3, renewal 2

@@ -41,6 +41,7 @@ struct Parked {
     std::string payload;
     Instant expires{};
     RequestMemory::Reservation memory;  ///< counts the bytes of `payload`
+    Instant parked_at{};
   };
   std::vector<OperationId> operations{};  ///< of this node's clients
   std::vector<Request> requests{};        ///< of peers
@@ -90,6 +91,7 @@ class PartitionTable final : public replica::ReplicaRunner {
     std::size_t max_value_bytes;
     const std::vector<std::string>& index_prefixes;
     std::atomic<std::uint64_t>& index_bytes;
+    base::LargeValues* large_values = nullptr;
   };
   using PrimaryStep = Function<void(PrimaryRole&, ReplicaActions&)>;
 

@@ -21,8 +21,8 @@ constexpr std::chrono::milliseconds kRefusalMargin{250};
 /// See Transport::has_room_for_reply. A small reply is not much larger than a refusal.
 constexpr std::size_t kSmallReplyBytes = 512;
 
-ReplyHeader reply_header(std::uint64_t request, std::error_code error) {
-  ReplyHeader header{.request = request};
+ReplyHeader reply_header(std::uint64_t request, std::error_code error, const wire::ReplyCost& cost = {}) {
+  ReplyHeader header{.request = request, .revision = cost.pack()};
   if (error) {
     header.code = ReplyHeader::Code::failed;
     header.error = static_cast<std::uint8_t>(
@@ -58,10 +58,11 @@ void send_reply(Transport& transport, LinkId link, const ReplyHeader& header, ty
 
 }  // namespace
 
-bool PeerServer::on_request(const LinkInfo& from, Frame frame, RequestMemory::Reservation memory) {
+bool PeerServer::on_request(const LinkInfo& from, Frame frame, RequestMemory::Reservation memory,
+                            std::optional<Instant> parked_at) {
   bool is_sound = false;
   request::PeerKinds::find(MessageType{frame.type}, [&]<typename Kind>(std::type_identity<Kind>) {
-    is_sound = serve<Kind>(from, frame, memory);
+    is_sound = serve<Kind>(from, frame, memory, parked_at);
   });
   return is_sound;
 }
@@ -77,22 +78,29 @@ void PeerServer::send_refusal(LinkId link, std::uint16_t type, const ReplyHeader
 }
 
 template <typename Kind>
-bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reservation& memory) {
+bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reservation& memory,
+                       std::optional<Instant> parked_at) {
   auto message = request::decode_request<Kind>(frame.payload);
   if (!message || message->header.partition >= table_.size()) return false;
   const wire::RequestHeader& header = message->header;
   const request::Facts facts = message->body.facts();
   if (!facts.key.empty() && table_.partition_of(facts.key) != header.partition) return false;
-  // The handler may outlive the session, so it uses only the transport.
-  const auto reply = [&transport = transport_, link = from.link, id = header.request,
-                      is_refusable = facts.effect != request::Effect::writes](std::error_code error,
-                                                                              typename Kind::Result result) {
-    ReplyHeader ended = reply_header(id, error);
-    if constexpr (std::is_same_v<Kind, request::Transact>) ended.revision = error ? 0 : result.touched_bytes;
-    send_reply<Kind>(transport, link, ended, std::move(result), is_refusable);
+  // The handler may outlive the session, so it uses only the transport and the scheduler.
+  const auto reply_to = [&](Instant arrived) {
+    return [&transport = transport_, &clock = parts_.scheduler, link = from.link, id = header.request, arrived,
+            is_refusable = facts.effect != request::Effect::writes,
+            was_parked = parked_at.has_value()](std::error_code error, typename Kind::Result result) {
+      wire::ReplyCost cost;
+      if constexpr (Kind::kTraits.origin == request::Traits::Origin::client) {
+        cost.wait = clock.now() - arrived;
+        cost.cause = was_parked ? base::DelayCause::failover : base::StorageScope::cause_of_wait();
+      }
+      if constexpr (std::is_same_v<Kind, request::Transact>) cost.touched_bytes = error ? 0 : result.touched_bytes;
+      send_reply<Kind>(transport, link, reply_header(id, error, cost), std::move(result), is_refusable);
+    };
   };
   if constexpr (Kind::kTraits.target == request::Traits::Target::node) {
-    parts_.host.hold(from.cluster, message->body, reply);
+    parts_.host.hold(from.cluster, message->body, reply_to(table_.now()));
   } else {
     enum class Fate { taken, wrong_node, overloaded } fate = Fate::wrong_node;
     Revision revision = 0;
@@ -101,7 +109,8 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
       revision = primary.revision();
       if (is_late()) return;
       fate = Fate::taken;
-      primary.run(message->body, std::chrono::milliseconds(header.deadline_ms) - kWaitMargin, reply);
+      primary.run(message->body, std::chrono::milliseconds(header.deadline_ms) - kWaitMargin,
+                  reply_to(parked_at.value_or(primary.now())));
     };
     const auto wait = [&](PartitionSlot& slot) {
       revision = slot.revision;
@@ -111,7 +120,7 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
       const bool is_limited = Kind::kTraits.origin == request::Traits::Origin::client;
       if (is_limited && !memory) memory = request_memory_.take(frame.payload.size());
       fate = is_limited && !memory ? Fate::overloaded : Fate::taken;
-      if (fate == Fate::taken) park(slot, from, frame, header.deadline_ms, std::move(memory));
+      if (fate == Fate::taken) park(slot, from, frame, header.deadline_ms, std::move(memory), parked_at);
     };
     with_primary(parts_, header.partition, take, wait, Kind::kTraits.origin == request::Traits::Origin::join);
     if (fate == Fate::wrong_node) {
@@ -119,16 +128,18 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
     } else if (header.revision > revision) {
       membership_.heard_of(table_.cluster(), header.revision);
     }
-    if (fate == Fate::overloaded) reply(Errc::overloaded, {});
+    if (fate == Fate::overloaded) reply_to(table_.now())(Errc::overloaded, {});
   }
   return true;
 }
 
 void PeerServer::park(PartitionSlot& slot, const LinkInfo& from, Frame frame, std::uint32_t deadline_ms,
-                      RequestMemory::Reservation memory) {
+                      RequestMemory::Reservation memory, std::optional<Instant> parked_at) {
   const std::chrono::milliseconds left{deadline_ms};
-  const Instant expires = table_.now() + std::min(left - std::min(left / 4, kRefusalMargin), kLongestParked);
-  slot.parked.requests.push_back({from, frame.type, std::string(frame.payload), expires, std::move(memory)});
+  const Instant now = table_.now();
+  const Instant expires = now + std::min(left - std::min(left / 4, kRefusalMargin), kLongestParked);
+  slot.parked.requests.push_back(
+      {from, frame.type, std::string(frame.payload), expires, std::move(memory), parked_at.value_or(now)});
   if (!has_parked_requests_.exchange(true)) parts_.host.wake_housekeeping();
 }
 
@@ -153,7 +164,8 @@ void PeerServer::expire_parked_requests(Instant now) {
   });
   for (const Parked::Request& request : expired) {
     const auto header = wire::decode_request_header(request.payload);
-    send_refusal(request.from.link, request.type, reply_header(header->request, Errc::not_applied));
+    const wire::ReplyCost cost{.wait = now - request.parked_at, .cause = base::DelayCause::failover};
+    send_refusal(request.from.link, request.type, reply_header(header->request, Errc::not_applied, cost));
   }
 }
 

@@ -32,17 +32,21 @@ class RequestOperation final : public Operation {
   static request::Handler<Kind> ender(RetryList& retries, OperationId id) {
     return [&retries, id](std::error_code error, typename Kind::Result result) {
       if (const OperationPtr ended = retries.take_or_add(id, error))
-        static_cast<RequestOperation&>(*ended).answer(error, std::move(result));
+        static_cast<RequestOperation&>(*ended).answer(error, std::move(result), std::nullopt);
     };
   }
 
   const Kind& request() const noexcept { return request_; }
-  void fail(std::error_code error) override { handler(error, {}); }
+  void fail(std::error_code error) override {
+    note_delays(std::nullopt);
+    handler(error, {});
+  }
   bool complete(std::string_view bytes) override {
     auto reply = request::decode_reply<Kind>(bytes);
     if (!reply) return false;
-    if constexpr (std::is_same_v<Kind, request::Transact>) reply->result.touched_bytes = reply->header.revision;
-    answer(reply->header.error_code(), std::move(reply->result));
+    const wire::ReplyCost cost = wire::ReplyCost::unpack(reply->header.revision);
+    if constexpr (std::is_same_v<Kind, request::Transact>) reply->result.touched_bytes = cost.touched_bytes;
+    answer(reply->header.error_code(), std::move(reply->result), cost);
     return true;
   }
   void run(Primary& primary, RetryList& retries) override {
@@ -73,7 +77,8 @@ class RequestOperation final : public Operation {
   request::Handler<Kind> handler;
 
  private:
-  void answer(std::error_code error, typename Kind::Result&& result) {
+  void answer(std::error_code error, typename Kind::Result&& result, const std::optional<wire::ReplyCost>& reply) {
+    note_delays(reply);
     if constexpr (requires { Kind::touched_bytes(result); }) {
       // A failure tells no cost, or too low a one.
       if (!error) ticket.settle(static_cast<std::int64_t>(std::min(Kind::touched_bytes(result), kMaxFramePayload)));

@@ -47,6 +47,7 @@ void RequestRouter::admit(OperationPtr operation, base::Flow& flow, Admission::C
   if (operation->ticket) return dispatch(std::move(operation), claim.primary);
   if (!reserve_memory(*operation)) return operation->fail(Errc::overloaded);
   const OperationId id = operation->id;
+  operation->timing.admitted = {Duration::max()};
   add(operation) ? admission_.wait(flow, claim, id) : operation->fail(Errc::stopped);
 }
 
@@ -82,6 +83,7 @@ void RequestRouter::route(OperationId id) {
   const auto serve = [&](Primary& primary) {
     operations_.visit(id, [&](Operation& operation) {
       operation.state = Operation::State::in_replica;
+      operation.timing.run_at = primary.now();
       operation.run(primary, retries_);
     });
   };

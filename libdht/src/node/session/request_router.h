@@ -86,13 +86,16 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
   const request::Facts facts = request.facts();
   const bool writes = facts.effect == request::Effect::writes;
   const PartitionId partition = refusal ? 0 : table_.partition_of(facts.key);
+  base::Flow* const flow = facts.waits_for_change || must_defer ? nullptr : base::Flow::current();
   const auto make = [&](Operation::State state) -> OperationPtr {
     // A write that this node's replica has taken is never sent again.
     const bool may_run_again = state == Operation::State::parked || !writes;
     auto operation = std::make_unique<RequestOperation<Kind>>(request, std::move(handler), !refusal && may_run_again);
     operation->id = id;
     operation->state = state;
-    operation->deadline = table_.now() + (facts.waits_for_change ? time + kWaitMargin : time);
+    const Instant now = table_.now();
+    if (flow != nullptr) operation->timing = {flow->shared_from_this(), &parts_.scheduler, now};
+    operation->deadline = now + (facts.waits_for_change ? time + kWaitMargin : time);
     operation->in_cluster = table_.cluster();
     operation->partition = partition;
     return operation;
@@ -101,7 +104,14 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
     begin_later(make(Operation::State::parked), refusal);
     return id;
   }
-  base::Flow* const flow = facts.waits_for_change ? nullptr : base::Flow::current();
+  if (flow != nullptr) {
+    if constexpr (std::is_same_v<Kind, request::Transact>) {
+      for (const TransactionStep& step : request.steps())
+        flow->note_key(step.key, step.may_write());
+    } else {
+      flow->note_key(facts.key, writes);
+    }
+  }
   auto later = RequestOperation<Kind>::ender(retries_, id);
   decltype(request.run(std::declval<Primary&>(), time, later)) outcome;
   OperationPtr refused;

@@ -123,7 +123,7 @@ void ClusterSession::rerun(Parked parked) {
   for (const OperationId id : parked.operations)
     requests_.route(id);
   for (Parked::Request& request : parked.requests)
-    peers_.on_request(request.from, {request.type, request.payload}, std::move(request.memory));
+    peers_.on_request(request.from, {request.type, request.payload}, std::move(request.memory), request.parked_at);
 }
 
 Instant ClusterSession::tick(Instant now) {

@@ -50,6 +50,7 @@ struct SessionParts {
   const std::vector<std::string>& index_prefixes;
   std::uint64_t max_journal_bytes = kDefaultWatchHistoryBytes;
   std::size_t max_value_bytes = kDefaultMaxValueBytes;
+  base::LargeValues* large_values = nullptr;
 };
 
 class ClusterSession final : private EffectRunner {
@@ -57,7 +58,8 @@ class ClusterSession final : private EffectRunner {
   ClusterSession(const SessionParts& parts, ClusterMapPtr map)
       : parts_(parts),
         table_({parts.self, parts.scheduler, parts.storage, parts.drops, parts.partitioner, parts.membership,
-                parts.max_journal_bytes, parts.max_value_bytes, parts.index_prefixes, parts.memory.index_bytes()},
+                parts.max_journal_bytes, parts.max_value_bytes, parts.index_prefixes, parts.memory.index_bytes(),
+                parts.large_values},
                std::move(map), *this) {}
   ~ClusterSession() { table_.close_replicas(); }
   ClusterSession(const ClusterSession&) = delete;

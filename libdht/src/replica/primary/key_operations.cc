@@ -44,6 +44,7 @@ std::optional<ReadOutcome> KeyOperations::finish_get(const ReadRequest& request,
   ReadOutcome outcome;
   if (read.entry) {
     effects.touched_bytes += read.entry->value.size();
+    copy_.options.note_value(request.key, read.entry->value.size());
     outcome.entry = Entry{.value = std::move(read.entry->value), .version = read.entry->version};
     if (read.entry->expires_at_ms != 0) {
       if (expiry_.may_end(*read.entry, time)) {
@@ -165,6 +166,7 @@ std::optional<WriteOutcome> KeyOperations::apply_write(WriteJob& job, const Stor
     return answer_unchanged(job.key(), {{}, {0, false}}, handler);
   }
   effects.touched_bytes += job.request.value.size();
+  copy_.options.note_value(job.key(), job.request.value.size());
   if (copy_.storage.must_refuse(job.request.value.size())) return WriteOutcome{Errc::overloaded, {}};
   if (job.ttl.kind() != Ttl::Kind::none) {
     expiry_.note_lease(job.time.cluster);

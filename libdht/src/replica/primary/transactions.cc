@@ -83,13 +83,19 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
                                                           ReplicaActions& effects) {
   if (!sequencer_.may_answer()) return TransactionOutcome{.error = Errc::not_applied};
   expiry_.note_lease(job.time.cluster);
+  if (job.run.read_bytes() >= base::LargeValues::kLeastBytes) {
+    for (const base::TransactionRun::KeyState& state : job.run.keys())
+      copy_.options.note_value(state.key, state.entry ? state.entry->value.size() : 0);
+  }
   const std::error_code error = job.run.run(upper_bound_ms(job.time.cluster), copy_.options.max_value_bytes,
                                             [&] { return copy_.clock.next(job.time.wall_ms); });
   TransactionOutcome outcome{error, std::move(job.run.result())};
   const std::span<const StorageChange> changes = error ? std::span<const StorageChange>() : job.run.changes();
   std::size_t changed_bytes = 0;
-  for (const StorageChange& change : changes)
+  for (const StorageChange& change : changes) {
     changed_bytes += change.value.size();
+    copy_.options.note_value(change.key, change.value.size());
+  }
   outcome.result.touched_bytes = job.run.read_bytes() + changed_bytes;
   effects.touched_bytes += outcome.result.touched_bytes;
   if (copy_.storage.must_refuse(changed_bytes)) return TransactionOutcome{.error = Errc::overloaded};

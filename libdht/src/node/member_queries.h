@@ -1,0 +1,88 @@
+// MemberQueries: carries a server's question to the servers of all members, and collects their answers. The node does
+// not read either. A query needs no leader, no lease and no protocol version, because operators ask during incidents.
+//
+// Thread rule: all methods may be called from any thread. The work is done, and the handlers are called, on the strand.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <dht/cluster_map.h>
+#include <dht/node.h>
+#include <dht/scheduler.h>
+#include <dht/transport.h>
+
+#include "base/large_values.h"
+#include "base/member_answer.h"
+
+namespace dht::node {
+
+class MemberQueries {
+ public:
+  /// May be called from any thread, as long as the node exists. The answer must not be empty.
+  using Reply = Function<void(std::string answer)>;
+  using Answerer = std::function<void(std::string question, Reply)>;
+
+  /// A member that has not answered within this time is left out.
+  static constexpr std::chrono::seconds kPatience{2};
+
+  MemberQueries(NodeId self, Scheduler& strand, Transport& transport) noexcept
+      : self_(self), strand_(strand), transport_(transport) {}
+
+  /// Until this call the node says that it has no server.
+  void set_answerer(Answerer answerer);
+  /// Asks all nodes of `map`, this one too, or only those with the name `only`. The answers are sorted by name.
+  void ask(ClusterMapPtr map, std::string question, std::optional<std::string> only,
+           base::MemberAnswersHandler handler);
+  /// Drops the handlers. Call this after the strand is closed.
+  void stop() noexcept { open_.clear(); }
+
+  /// True for the frames that the next two methods take.
+  static bool takes(Lane lane, Frame frame) noexcept;
+  void on_request(const LinkInfo& from, Frame frame);
+  void on_reply(const Peer& peer, Frame frame);
+  void on_broken(ConnectionId connection);
+
+ private:
+  struct Asked {
+    Peer peer;
+    ConnectionId connection = 0;
+    base::MemberAnswer answer{};
+
+    bool is_awaited() const noexcept { return answer.body.empty() && answer.failure.empty(); }
+  };
+  struct Query {
+    std::vector<Asked> asked;
+    base::MemberAnswersHandler handler;
+    std::unique_ptr<Scheduler::Timer> timer;
+  };
+
+  void send(std::uint64_t id, const std::string& question, const NodeRecord& node, Asked& asked);
+  void answer(std::string question, Reply reply) const;
+  void take(std::uint64_t id, NodeId member, std::string answer);
+  void end_if_complete(std::uint64_t id);
+  void end(std::uint64_t id);
+
+  const NodeId self_;
+  Scheduler& strand_;
+  Transport& transport_;
+  Answerer answerer_;
+  std::map<std::uint64_t, Query> open_;
+  std::uint64_t last_id_ = 0;
+  std::atomic<bool> has_asked_ = false;
+};
+
+}  // namespace dht::node
+
+/// What `Node::inspection` gives to a server.
+struct dht::detail::Inspection {
+  node::MemberQueries queries;
+  base::LargeValues large_values{};
+};
