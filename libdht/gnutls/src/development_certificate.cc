@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <cstdint>
 
@@ -12,6 +13,13 @@
 namespace dht {
 namespace gnutls {
 namespace {
+
+/// Returns an empty text if `get` fails.
+std::string id_by(auto get) {
+  std::array<unsigned char, 64> id{};
+  std::size_t size = id.size();
+  return get(id.data(), &size) < 0 ? std::string() : std::string(id.data(), id.data() + size);
+}
 
 /// A new key, and its certificate. Complete the certificate, and then call `sign_by`.
 class CertificateDraft {
@@ -33,6 +41,20 @@ class CertificateDraft {
                                               system_clock::to_time_t(system_clock::now() - std::chrono::days(1))));
     check(gnutls_x509_crt_set_expiration_time(get(), system_clock::to_time_t(system_clock::now() + lifetime)));
     key_id_ = id;
+  }
+  /// Reads the PEM of an authority and its key.
+  explicit CertificateDraft(const std::string& pem) {
+    const gnutls_datum_t datum = datum_of(pem);
+    if (gnutls_x509_crt_import(get(), &datum, GNUTLS_X509_FMT_PEM) < 0 ||
+        gnutls_x509_crt_get_ca_status(get(), nullptr) < 1)
+      throw std::invalid_argument("it has no certificate of an authority");
+    if (gnutls_x509_privkey_import2(key_.get(), &datum, GNUTLS_X509_FMT_PEM, nullptr, 0) < 0)
+      throw std::invalid_argument("it has no private key of the authority");
+    if (id_by([this](auto* id, auto* size) { return gnutls_x509_crt_get_key_id(get(), 0, id, size); }) !=
+        id_by([this](auto* id, auto* size) { return gnutls_x509_privkey_get_key_id(key_.get(), 0, id, size); }))
+      throw std::invalid_argument("its key does not belong to its certificate");
+    key_id_ =
+        id_by([this](auto* id, auto* size) { return gnutls_x509_crt_get_subject_key_id(get(), id, size, nullptr); });
   }
 
   gnutls_x509_crt_t get() const noexcept { return certificate_.get(); }
@@ -56,8 +78,13 @@ class CertificateDraft {
 
   /// Returns the certificate as PEM.
   std::string sign_by(const CertificateDraft& issuer) {
-    check(gnutls_x509_crt_set_authority_key_id(get(), issuer.key_id_.data(), issuer.key_id_.size()));
+    if (!issuer.key_id_.empty())
+      check(gnutls_x509_crt_set_authority_key_id(get(), issuer.key_id_.data(), issuer.key_id_.size()));
     check(gnutls_x509_crt_sign2(get(), issuer.get(), issuer.key_.get(), GNUTLS_DIG_SHA256, 0));
+    return certificate_pem();
+  }
+
+  std::string certificate_pem() const {
     gnutls_datum_t pem{};
     check(gnutls_x509_crt_export2(get(), GNUTLS_X509_FMT_PEM, &pem));
     return take_bytes(pem);
@@ -75,22 +102,40 @@ class CertificateDraft {
   std::string key_id_;
 };
 
-}  // namespace
-}  // namespace gnutls
-
-TlsCredentials make_development_certificate(const std::vector<std::string>& hosts, std::chrono::seconds lifetime) {
-  using gnutls::check;
+TlsCredentials issue(const CertificateDraft& authority, const std::vector<std::string>& hosts,
+                     std::chrono::seconds lifetime) {
   if (hosts.empty()) throw std::invalid_argument("a certificate needs at least one host");
-  gnutls::CertificateDraft authority("libdht development authority", lifetime);
-  check(gnutls_x509_crt_set_basic_constraints(authority.get(), 1, 0));
-  check(gnutls_x509_crt_set_key_usage(authority.get(), GNUTLS_KEY_KEY_CERT_SIGN));
-  gnutls::CertificateDraft node("libdht node", lifetime);
+  CertificateDraft node("libdht node", lifetime);
   check(gnutls_x509_crt_set_basic_constraints(node.get(), 0, -1));
   check(gnutls_x509_crt_set_key_usage(node.get(), GNUTLS_KEY_DIGITAL_SIGNATURE));
   check(gnutls_x509_crt_set_key_purpose_oid(node.get(), GNUTLS_KP_TLS_WWW_SERVER, 0));
   for (const std::string& host : hosts)
     node.add_host(host);
-  return {.certificate = node.sign_by(authority), .key = node.key_pem(), .authorities = authority.sign_by(authority)};
+  return {.certificate = node.sign_by(authority), .key = node.key_pem(), .authorities = authority.certificate_pem()};
+}
+
+}  // namespace
+}  // namespace gnutls
+
+TlsCredentials make_development_certificate(const std::vector<std::string>& hosts, std::chrono::seconds lifetime) {
+  return gnutls::issue(gnutls::CertificateDraft(make_authority(lifetime)), hosts, lifetime);
+}
+
+std::string make_authority(std::chrono::seconds lifetime) {
+  gnutls::CertificateDraft authority("libdht development authority", lifetime);
+  gnutls::check(gnutls_x509_crt_set_basic_constraints(authority.get(), 1, 0));
+  gnutls::check(gnutls_x509_crt_set_key_usage(authority.get(), GNUTLS_KEY_KEY_CERT_SIGN));
+  return authority.sign_by(authority) + authority.key_pem();
+}
+
+TlsCredentials issue_certificate(const std::string& authority, const std::vector<std::string>& hosts,
+                                 std::chrono::seconds lifetime) {
+  using std::chrono::system_clock;
+  const gnutls::CertificateDraft issuer(authority);
+  const std::chrono::seconds left(gnutls_x509_crt_get_expiration_time(issuer.get()) -
+                                  system_clock::to_time_t(system_clock::now()));
+  if (left.count() <= 0) throw std::invalid_argument("the authority has expired");
+  return gnutls::issue(issuer, hosts, std::min(lifetime, left));
 }
 
 }  // namespace dht

@@ -68,4 +68,12 @@ std::shared_ptr<const TlsContext> make_client_tls_context(const std::string& aut
 TlsCredentials make_development_certificate(const std::vector<std::string>& hosts,
                                             std::chrono::seconds lifetime = std::chrono::days(365));
 
+/// Makes an authority for `issue_certificate`. Returns its certificate and its key, as PEM. Whoever has this text can
+/// pose as any node.
+std::string make_authority(std::chrono::seconds lifetime = std::chrono::days(3650));
+/// Like `make_development_certificate`, but signed by a result of `make_authority`, and not valid for longer than this.
+/// Also throws std::invalid_argument if `authority` is no such text, or has expired.
+TlsCredentials issue_certificate(const std::string& authority, const std::vector<std::string>& hosts,
+                                 std::chrono::seconds lifetime = std::chrono::days(365));
+
 }  // namespace dht

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <stdexcept>
 #include <tuple>
+#include <vector>
 
 #include <fcntl.h>
 #include <fmt/core.h>
@@ -74,17 +75,51 @@ void make_secret(const std::string& path) {
   append_to_file(path, as_next_line(text, access::random_secret()), kOnlyForOwner);
 }
 
-void make_certificate(const std::filesystem::path& directory, std::span<const std::string> further_hosts) {
+/// Empty paths stand for options that are not given.
+struct AuthorityFiles {
+  std::string to_keep;
+  std::string to_use;
+};
+
+/// Whoever has the key of the authority can pose as any node, so it must not reach the nodes.
+void check_place_of_authority(const std::string& file, const std::filesystem::path& directory) {
+  namespace fs = std::filesystem;
+  const fs::path folder = fs::weakly_canonical(fs::absolute(file)).parent_path();
+  const fs::path from_directory = folder.lexically_relative(fs::weakly_canonical(fs::absolute(directory)));
+  if (*from_directory.begin() != ".." || (fs::exists(folder / "key.pem") && fs::exists(folder / "authority.pem")))
+    throw std::invalid_argument(file + " must not be in a directory that is copied to the nodes. Name another place");
+}
+
+dht::TlsCredentials issue_by(const std::string& file, const std::vector<std::string>& hosts) {
+  const std::string authority = dht::decode_text(read_small_file(file));
+  try {
+    dht::issue_certificate(authority, {"localhost"});
+  } catch (const std::invalid_argument& error) {
+    throw std::invalid_argument(
+        fmt::format("{} cannot be used: {}. Name the file that --keep-authority has written", file, error.what()));
+  }
+  return dht::issue_certificate(authority, hosts);
+}
+
+void make_certificate(const std::filesystem::path& directory, std::span<const std::string> further_hosts,
+                      const AuthorityFiles& authority) {
   std::vector<std::string> hosts{"localhost", "127.0.0.1", "::1"};
   hosts.insert(hosts.end(), further_hosts.begin(), further_hosts.end());
-  const dht::TlsCredentials made = dht::make_development_certificate(hosts);
-  const std::tuple<std::string, std::string, mode_t> files[] = {
+  const std::string kept = authority.to_keep.empty() ? "" : dht::make_authority();
+  const dht::TlsCredentials made = !authority.to_use.empty() ? issue_by(authority.to_use, hosts)
+                                   : kept.empty()            ? dht::make_development_certificate(hosts)
+                                                             : dht::issue_certificate(kept, hosts);
+  if (const std::string file = authority.to_keep + authority.to_use; !file.empty())
+    check_place_of_authority(file, directory);
+  std::vector<std::tuple<std::string, std::string, mode_t>> files{
       {directory / "key.pem", made.key, kOnlyForOwner},
       {directory / "certificate.pem", made.certificate, kReadableForAll},
       {directory / "authority.pem", made.authorities, kReadableForAll}};
+  if (!kept.empty()) files.emplace_back(authority.to_keep, kept, kOnlyForOwner);
   for (const auto& [path, text, mode] : files) {
     if (std::filesystem::exists(std::filesystem::symlink_status(path)))
-      throw std::invalid_argument(path + " exists already. Name another directory");
+      throw std::invalid_argument(path + " exists already. Name another " +
+                                  (path == authority.to_keep ? "file" : "directory"));
   }
   std::filesystem::create_directories(directory);
   try {
@@ -97,8 +132,25 @@ void make_certificate(const std::filesystem::path& directory, std::span<const st
   }
 }
 
+/// Removes `OPTION VALUE` or `OPTION=VALUE` from `words`, and returns the value.
+std::string take_option(std::vector<std::string>& words, const std::string& option) {
+  for (auto word = words.begin(); word != words.end(); ++word) {
+    const bool is_joined = word->starts_with(option + '=');
+    if (!is_joined && (*word != option || word + 1 == words.end())) continue;
+    std::string value = is_joined ? word->substr(option.size() + 1) : word[1];
+    if (!value.empty()) words.erase(word, word + (is_joined ? 1 : 2));
+    return value;
+  }
+  return {};
+}
+
 /// Returns false if the words are none of the commands.
-bool run_if_well_formed(std::span<const std::string> words) {
+bool run_if_well_formed(std::vector<std::string> words) {
+  AuthorityFiles authority;
+  if (words[0] == "make-certificate") {
+    authority.to_keep = take_option(words, "--keep-authority");
+    if (authority.to_keep.empty()) authority.to_use = take_option(words, "--authority");
+  }
   if (std::ranges::any_of(words, [](const std::string& word) { return word.empty() || word.front() == '-'; }))
     return false;
   if (words[0] == "make-token" && (words.size() == 4 || words.size() == 5)) {
@@ -106,7 +158,7 @@ bool run_if_well_formed(std::span<const std::string> words) {
   } else if (words[0] == "make-secret" && words.size() == 2) {
     make_secret(words[1]);
   } else if (words[0] == "make-certificate" && words.size() >= 2) {
-    make_certificate(words[1], words.subspan(2));
+    make_certificate(words[1], std::span(words).subspan(2), authority);
   } else {
     return false;
   }
@@ -117,7 +169,7 @@ bool run_if_well_formed(std::span<const std::string> words) {
 }  // namespace dhtd
 
 int dht::run_make_command(std::span<const std::string> arguments) try {
-  if (!arguments.empty() && dhtd::run_if_well_formed(arguments)) return 0;
+  if (!arguments.empty() && dhtd::run_if_well_formed({arguments.begin(), arguments.end()})) return 0;
   const bool wants_help = !arguments.empty() && (arguments.back() == "--help" || arguments.back() == "-h");
   fmt::print(wants_help ? stdout : stderr, "Usage:\n{}", dhtd::kMakeCommandsUsage);
   return wants_help ? 0 : 2;

@@ -8,6 +8,8 @@ inline constexpr const char* kMakeCommandsUsage =
     "                                           ROLE: read, write or operate. PREFIX: the key prefix it may use\n"
     "  dhtd make-secret FILE                    adds a new secret to the file of --cluster-secret-file\n"
     "  dhtd make-certificate DIR [HOST...]      writes certificate.pem, key.pem and authority.pem, for development:\n"
-    "                                           valid for one year, for localhost and these names or addresses\n";
+    "                                           valid for one year, for localhost and these names or addresses\n"
+    "      --keep-authority FILE                also writes the new authority with its key into FILE, outside of DIR\n"
+    "      --authority FILE                     signs with the authority in such a FILE, for a further node\n";
 
 }  // namespace dhtd
