@@ -97,15 +97,16 @@ std::string format_log_line(LogFormat format, dht::LogLevel level, std::chrono::
 }
 
 Log::Log(LogFormat format, dht::LogLevel least)
-    : logger_(std::make_shared<spdlog::logger>("dhtd", std::make_shared<LogWriterSink>(format))) {
-  logger_->set_level(to_spdlog(least));
+    : logger_(std::make_shared<spdlog::logger>("dhtd", std::make_shared<LogWriterSink>(format))), least_(least) {
+  logger_->set_level(spdlog::level::debug);
   logger_->set_error_handler([](const std::string&) {});  // the default handler writes to stderr, which may block
 }
 
 Log::~Log() { flush(); }
 
 dht::LogSink Log::sink() const {
-  return [logger = logger_](dht::LogLevel level, std::string_view line) {
+  return [logger = logger_, least = least_](dht::LogLevel level, std::string_view line) {
+    if (level < least && !line.starts_with(dht::kAuditLinePrefix)) return;
     logger->log(to_spdlog(level), spdlog::string_view_t(line.data(), line.size()));
   };
 }

@@ -38,7 +38,8 @@ class Log {
   void flush() const;
 
  private:
-  std::shared_ptr<spdlog::logger> logger_;  ///< shared with the functions that `sink` returns
+  std::shared_ptr<spdlog::logger> logger_;
+  const dht::LogLevel least_;  ///< shared with the functions that `sink` returns
 };
 
 }  // namespace dhtd

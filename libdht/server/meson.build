@@ -59,8 +59,12 @@ subdir('src/ui')
 server_common_sources = files(
   'src/access/access_control.cc',
   'src/access/account.cc',
+  'src/access/audited_table.cc',
   'src/access/secret_file.cc',
   'src/access/token.cc',
+  'src/activity/activity.cc',
+  'src/activity/client.cc',
+  'src/activity/recorder.cc',
   'src/admin/diagnosis.cc',
   'src/config/config_file.cc',
   'src/http/text.cc',
@@ -78,6 +82,7 @@ server_http_sources = files(
   'src/http/response.cc',
   'src/http/session.cc',
   'src/http/target.cc',
+  'src/routes/activity.cc',
   'src/routes/batch.cc',
   'src/routes/batch_answer.cc',
   'src/routes/batch_line.cc',
@@ -113,6 +118,7 @@ server_redis_sources = files(
   'src/redis/command.cc',
   'src/redis/command_reader.cc',
   'src/redis/command_table.cc',
+  'src/redis/commands/activity.cc',
   'src/redis/commands/bits.cc',
   'src/redis/commands/cluster.cc',
   'src/redis/commands/connection.cc',
@@ -182,11 +188,14 @@ server_includes_of = []
 foreach used : server_uses
   server_includes_of += used.partial_dependency(compile_args: true, includes: true)
 endforeach
-# CLI11 takes long to optimize, and its speed does not matter.
+# CLI11 and the reports take long to optimize, and their speed does not matter.
 server_parts = [static_library('server_command_line',
-  'src/config/command_line.cc', 'src/config/option_sources.cc', 'src/config/option_values.cc',
+  'src/config/command_line.cc', 'src/config/flag_checks.cc', 'src/config/option_sources.cc',
+  'src/config/option_values.cc',
   include_directories: server_include, cpp_args: version_args, dependencies: server_includes_of,
   override_options: rarely_run + in_units)]
+server_parts += static_library('server_reports', 'src/activity/cluster_report.cc', 'src/activity/node_report.cc',
+  include_directories: server_include, dependencies: server_includes_of, override_options: rarely_run + in_units)
 foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources + server_common_sources,
                          'runtime': server_runtime_sources}
   server_parts += static_library('server_' + name, sources, include_directories: server_include,

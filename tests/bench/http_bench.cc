@@ -10,6 +10,7 @@
 
 #include <dht/error.h>
 #include <dht/table.h>
+#include <dht/testing/manual_scheduler.h>
 
 #include "http/request_batch.h"
 #include "http/session.h"
@@ -108,8 +109,13 @@ void serve(benchmark::State& state, const std::string& request) {
   dht::RequestMemory pool(dht::kDefaultRequestMemoryBytes);
   listener::MemoryShare memory(pool, audit);
   metrics::RequestMeter meter("http", http_operation_labels(), {steady_now});
-  HttpRouter router({admin, limits, service, audit, {}});
-  http::HttpSession session(limits, login, memory, meter);
+  activity::Activity activity({.now = steady_now, .wall_ms = [] { return std::int64_t{0}; }});
+  activity::Client client(activity.add_recorder(), login.account(), "127.0.0.1", 0);
+  const dht::base::LargeValues large_values;
+  dht::testing::ManualScheduler reports;
+  activity::Reporter reporter(activity, large_values, reports, {});
+  HttpRouter router({admin, limits, service, audit, reporter, {}});
+  http::HttpSession session(limits, login, client, memory, meter);
   http::RequestBatch requests(router);
   const auto sink = std::make_shared<SessionSink>(session);
   const auto depth = state.range(0);

@@ -57,7 +57,7 @@ if benchmark_dep.found()
 
   if builds_apps
     bench_http = executable('bench_http', 'http_bench.cc', include_directories: [server_include],
-                            dependencies: [benchmark_dep, dht_server_dep, server_uses])
+                            dependencies: [benchmark_dep, dht_server_dep, dht_testing_dep, server_uses])
     test('bench_http', bench_http, suite: 'bench', args: bench_args, timeout: 120)
 
     # The programs that compare.sh measures with. The short run here only shows that they work.

@@ -24,13 +24,16 @@ namespace wire = dht::wire;
 
 struct FuzzedHost final : listener::SessionHost {
   explicit FuzzedHost(testing::SharedParts& shared)
-      : its_login(shared.control, {"10.0.0.7"}), its_memory(shared.memory, shared.audit) {}
+      : its_login(shared.control, {"10.0.0.7"}),
+        its_memory(shared.memory, shared.audit),
+        listed(shared, its_login, "client") {}
 
   bool runs_here() const noexcept override { return true; }
   void post(dht::Function<void()> task) override { tasks.push_back(std::move(task)); }
   void wake() override {}
   bool admit_client() override { return true; }
   access::Login& login() noexcept override { return its_login; }
+  activity::Client& client() noexcept override { return *listed.client; }
   listener::MemoryShare& memory() noexcept override { return its_memory; }
   void log_refusal(std::string_view /*reason*/) override {}
 
@@ -48,6 +51,7 @@ struct FuzzedHost final : listener::SessionHost {
 
   access::Login its_login;
   listener::MemoryShare its_memory;
+  testing::ListedClient listed;
   std::unique_ptr<listener::ProtocolSession> session;
   std::deque<dht::Function<void()>> tasks;
 };
@@ -88,6 +92,7 @@ void serve(std::string_view input, std::size_t read_size, std::string_view token
   host->session->end_of_input();
   host->read_replies();
   if (host->session->end() == listener::SessionEnd::none) std::abort();  // a request has no reply
+  host->client().close();
 }
 
 }  // namespace

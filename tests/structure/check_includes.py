@@ -11,7 +11,8 @@ import sys
 
 PARTS_IN_QUOTES = ("base", "codec", "map", "wire", "agreement", "lease", "plan", "leader", "membership", "replica",
                    "storage", "pubsub", "request", "net", "node", "client", "client_server", "coordination")
-SERVER_PARTS = ("admin", "access", "metrics", "listener", "http", "routes", "redis", "native", "config", "lifecycle")
+SERVER_PARTS = ("admin", "access", "activity", "metrics", "listener", "http", "routes", "redis", "native", "config",
+                "lifecycle")
 
 # The folders of each part. A file belongs to the first part whose folder it is in.
 PLACES = {
@@ -65,11 +66,12 @@ ALLOWED = {
     "server": {"contracts", "facade"},
     "admin": {"base", "contracts", "facade"},
     "access": {"base", "contracts", "pubsub", "gnutls", "server"},
-    "metrics": {"base", "contracts", "facade", "admin", "access"},
-    "listener": {"base", "contracts", "asio", "net", "access", "metrics"},
+    "activity": {"base", "contracts", "codec", "access"},
+    "metrics": {"base", "contracts", "facade", "admin", "access", "activity"},
+    "listener": {"base", "contracts", "asio", "net", "access", "activity", "metrics"},
     "http": {"base", "contracts", "access", "listener"},
-    "routes": {"base", "contracts", "facade", "wire", "coordination", "server", "admin", "access", "metrics", "listener",
-               "http"},
+    "routes": {"base", "contracts", "facade", "wire", "coordination", "server", "admin", "access", "activity", "metrics",
+               "listener", "http"},
     "redis": {"base", "contracts", "facade", "pubsub", "admin", "access", "metrics", "listener"},
     "native": {"base", "contracts", "facade", "wire", "client_server", "admin", "metrics", "listener"},
     "config": {"base", "contracts", "facade", "server", "access", "http"},

@@ -25,6 +25,7 @@ std::map<std::string, Role> command_rules() {
        "unsubscribe pubsub pubsub|channels pubsub|help pubsub|numpat pubsub|numsub pubsub|shardchannels "
        "pubsub|shardnumsub "
        "asking bitcount bitpos getbit substr "
+       "slowlog slowlog|help client|info "
        "client client|getname client|help client|id client|setinfo client|setname cluster cluster|help "
        "cluster|info cluster|keyslot cluster|myid cluster|nodes cluster|shards cluster|slots command command|count "
        "command|getkeys command|help command|info command|list config config|get config|help dbsize discard echo exec "
@@ -37,7 +38,8 @@ std::map<std::string, Role> command_rules() {
        "copy rename renamenx setbit "
        "append decr decrby del eval evalsha expire expireat flushall flushdb getdel getex getset incr incrby "
        "incrbyfloat mset msetnx persist pexpire pexpireat psetex script|flush script|load set setex setnx setrange "
-       "unlink"}};
+       "unlink"},
+      {Role::operate, "client|kill client|list slowlog|get slowlog|len slowlog|reset"}};
   std::map<std::string, Role> rules;
   for (const auto& [role, names] : lists) {
     std::istringstream stream(names);

@@ -42,6 +42,9 @@ const std::map<std::string_view, std::pair<Role, Role>> kRouteRules{
     {"/dht/snapshot", {Role::operate, Role::operate}},
     {"/dht/raise-protocol", {Role::operate, Role::operate}},
     {"/dht/set-copies", {Role::operate, Role::operate}},
+    {"/dht/top", {Role::operate, Role::operate}},
+    {"/dht/slow", {Role::operate, Role::operate}},
+    {"/dht/clients", {Role::operate, Role::operate}},
 };
 
 void check_rule(const std::string& line, Role needed, Role role) {
@@ -174,7 +177,8 @@ TEST_CASE_FIXTURE(ServerWithTokens, "the log tells who changes the cluster") {
   ask("operate", "POST /dht/leave");
   admin.leave_handlers.at(0)({});
   CHECK(shared.log ==
-        "leave requested by token \"operate\" at 10.0.0.7\nleave requested by token \"operate\" at 10.0.0.7 is done\n");
+        "audit: leave requested by token \"operate\" at 10.0.0.7\n"
+        "audit: leave requested by token \"operate\" at 10.0.0.7 is done\n");
 }
 
 TEST_CASE_FIXTURE(ServerWithTokens, "a flood of refusals neither fills the log nor hides another reason") {

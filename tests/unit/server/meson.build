@@ -10,6 +10,7 @@ uses_rocksdb = dht_rocksdb_dep.found() and not many_threads_only
 unit_server = executable('unit_server',
   files(
     'access_test.cc',
+    'activity_test.cc',
     'backpressure_test.cc',
     'bad_input_test.cc',
     'base_contract_test.cc',

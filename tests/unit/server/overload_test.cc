@@ -146,6 +146,7 @@ TEST_CASE("a client is served before each giant pipeline has had more than two t
 
 TEST_CASE("a turn of over 100 ms of CPU time is logged with its client, and counted") {
   struct Account final : listener::TurnAccount {
+    Account() { set_flow(std::make_shared<dht::base::Flow>()); }
     std::string describe() override { return "the heavy client"; }
   } account;
   const auto thread_cpu_ms = [] {

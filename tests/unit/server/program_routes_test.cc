@@ -106,6 +106,7 @@ TEST_CASE("a route for anyone still needs TLS where TLS is required") {
                            .limits = limits,
                            .state = state,
                            .audit = shared.audit,
+                           .reporter = shared.reporter,
                            .metrics_page = {},
                            .program_routes = &routes});
   for (const bool has_tls : {false, true}) {

@@ -72,7 +72,7 @@ struct ThreeMembers : ServerDouble {
     const dht::NodeMetrics node;
     const dht::DurationHistogram syncs;
     return metrics::metrics_page(
-        {"1", status, node, syncs, syncs, shared.audit, {}, 0, 0, 0, 0, 0, 0, {}, {}, false, {}, 0, {}});
+        {"1", status, node, syncs, syncs, shared.audit, {}, {}, 0, 0, 0, 0, 0, 0, {}, {}, false, {}, 0, {}});
   }
 
   dht::NodeStatus& status = admin.node_status;

@@ -18,6 +18,7 @@ TEST_CASE("a watched file is applied once it has stopped changing, unless it is 
   const auto apply = [&](const std::vector<std::string>& texts) {
     if (texts.front() == "bad") throw std::invalid_argument("it is bad");
     applied += texts.front() + ';';
+    return std::string();
   };
   const auto log = [&](dht::LogLevel level, std::string_view) { errors += level == dht::LogLevel::error; };
   CHECK_THROWS_AS(WatchedFiles("words", {path}, apply, log), std::runtime_error);

@@ -200,7 +200,7 @@ TEST_CASE("an accepted socket knows the address of a client that has reset the c
   client.set_option(tcp::socket::linger(true, 0));
   client.close();
   std::error_code error;
-  CHECK(SocketHandle::accept(acceptor, error).remote().to_string() == "127.0.0.7");
+  CHECK(SocketHandle::accept(acceptor, error).remote().address().to_string() == "127.0.0.7");
 }
 
 TEST_CASE("an IPv6 socket recognizes loopback for clients of both families") {
@@ -219,8 +219,8 @@ TEST_CASE("an IPv6 socket recognizes loopback for clients of both families") {
   client.connect({asio::ip::address_v4::loopback(), acceptor.local_endpoint().port()});
   const SocketHandle socket = SocketHandle::accept(acceptor, error);
   REQUIRE_FALSE(error);
-  CHECK(socket.remote().to_string() == "::ffff:127.0.0.1");
-  CHECK(dht::is_loopback(socket.remote()));
+  CHECK(socket.remote().address().to_string() == "::ffff:127.0.0.1");
+  CHECK(dht::is_loopback(socket.remote().address()));
 }
 
 }  // namespace

@@ -19,8 +19,8 @@ struct Node {
   explicit Node(bool over_loopback) : wire(router, server.shared, {}, over_loopback) {}
 
   HeldDouble server;
-  HttpRouter router{
-      {server.admin, server.limits, server.state, server.shared.audit, no_metrics, http::AllowedHosts("here")}};
+  HttpRouter router{{server.admin, server.limits, server.state, server.shared.audit, server.shared.reporter, no_metrics,
+                     http::AllowedHosts("here")}};
   Wire wire;
 
   std::string ask(std::string_view request, std::string_view fields) {

@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <dht/cluster_map.h>
@@ -86,7 +87,13 @@ struct ServerOptions {
   bool refuse_after_leave = false;
   std::vector<std::string> index_prefixes{};
   unsigned read_threads = 0;  ///< zero: twice `threads`, and at least kDefaultReadThreads
+  bool logs_slow_keys = false;
+  std::vector<std::string> audit_prefixes{};
+  bool flush_needs_operate = false;  ///< --flush-role operate
 };
+
+/// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.
+inline constexpr std::string_view kAuditLinePrefix = "audit: ";
 
 enum class LogFormat : std::uint8_t { text, json };
 

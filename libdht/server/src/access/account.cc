@@ -3,6 +3,7 @@
 #include <dht/prefixed_table.h>
 
 #include "access/account_broker.h"
+#include "access/audited_table.h"
 
 namespace dhtd::access {
 namespace {
@@ -17,21 +18,32 @@ dht::OperationId deny(dht::Function<void(std::error_code, Result)>& handler, Res
 
 struct Account::InDatabase {
   InDatabase(const Account& outer, Database database)
-      : table(outer.inner(), database.prefix()), account(table, outer.audit_, outer.token_, outer.reason_) {}
+      : table(outer.inner(), database.prefix()),
+        account(table, outer.audit_, outer.token_, outer.reason_, database, outer.is_revoked_) {}
 
   dht::PrefixedTable table;
   Account account;
 };
 
 Account::Account(dht::Table& table, AuditLog& audit, Token token, RefusalReason reason)
-    : TableDecorator(table), audit_(audit), token_(std::move(token)), reason_(reason) {}
+    : Account(table, audit, std::move(token), reason, {}, std::make_shared<std::atomic<bool>>(false)) {}
+
+Account::Account(dht::Table& table, AuditLog& audit, Token token, RefusalReason reason, Database database,
+                 std::shared_ptr<std::atomic<bool>> is_revoked)
+    : TableDecorator(table),
+      audit_(audit),
+      token_(std::move(token)),
+      reason_(reason),
+      audited_(audit.prefixes().empty() ? nullptr
+                                        : std::make_unique<AuditedTable>(checked_table(), *this, audit, database)),
+      is_revoked_(std::move(is_revoked)) {}
 
 Account::~Account() = default;
 
-dht::Table& Account::prefixed_table(Database database) {
+Account& Account::prefixed(Database database) {
   std::unique_ptr<InDatabase>& made = databases_.at(database.number());
   std::call_once(has_database_.at(database.number()), [&] { made = std::make_unique<InDatabase>(*this, database); });
-  return made->account.table();
+  return made->account;
 }
 
 std::string Account::explain_refusal(Role needed) const {

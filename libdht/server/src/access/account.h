@@ -39,12 +39,17 @@ class Account final : private dht::TableDecorator {
   bool authorize(Role needed, std::string_view key) const;
 
   /// An operation that is not allowed fails with Errc::access_denied. A listing or watch has only the allowed keys.
-  dht::Table& table() noexcept { return has_role(Role::write) && token_.prefix.empty() ? inner() : *this; }
+  dht::Table& table() noexcept { return *table_; }
   /// The same for the keys of a database. The token's prefix applies to the keys without that of the database.
-  dht::Table& table(Database database) { return database.has_prefix() ? prefixed_table(database) : table(); }
+  dht::Table& table(Database database) { return in(database).table(); }
+  /// This account as one whose `table()` is that database.
+  Account& in(Database database) { return database.has_prefix() ? prefixed(database) : *this; }
+  /// Like `table`, but --audit-prefix does not apply. For a flush, which has audit lines of its own.
+  dht::Table& unaudited_table(Database database) { return in(database).checked_table(); }
   /// Never null. Unlike that of `table()`, it always ends its subscriptions when the token is revoked.
   using dht::Table::broker;
 
+  const AuditLog& audit() const noexcept { return audit_; }
   /// Why a request is refused if `has_role` is false.
   RefusalReason refusal_reason() const noexcept { return reason_; }
   /// Tells the client why the request is refused and what to do. The text begins in lower case.
@@ -53,6 +58,9 @@ class Account final : private dht::TableDecorator {
   std::string client_name(std::string_view address) const;
 
  private:
+  Account(dht::Table& table, AuditLog& audit, Token token, RefusalReason reason, Database database,
+          std::shared_ptr<std::atomic<bool>> is_revoked);
+
   dht::OperationId do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) override;
   dht::OperationId do_write(const dht::WriteRequest& request, const dht::WriteOptions& options,
                             dht::WriteHandler handler) override;
@@ -65,14 +73,17 @@ class Account final : private dht::TableDecorator {
   /// Empty, because the cause describes the cluster, which the token may have no right to see.
   std::string do_explain(std::error_code /*error*/) const override { return {}; }
 
-  dht::Table& prefixed_table(Database database);
+  dht::Table& checked_table() noexcept { return has_role(Role::write) && token_.prefix.empty() ? inner() : *this; }
+  Account& prefixed(Database database);
 
   struct InDatabase;
 
   AuditLog& audit_;
   const Token token_;
   const RefusalReason reason_;
-  const std::shared_ptr<std::atomic<bool>> is_revoked_ = std::make_shared<std::atomic<bool>>(false);
+  const std::unique_ptr<dht::Table> audited_;  ///< null without --audit-prefix
+  dht::Table* const table_ = audited_ ? audited_.get() : &checked_table();
+  const std::shared_ptr<std::atomic<bool>> is_revoked_;
   std::array<std::once_flag, Database::kCount> has_database_;
   std::array<std::unique_ptr<InDatabase>, Database::kCount> databases_;
 };

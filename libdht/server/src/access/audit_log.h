@@ -1,5 +1,5 @@
-// AuditLog: logs who has changed the cluster and who was refused, and counts the refusals. Callers never pass a token,
-// a key, a value, or any other text of a client that is not authenticated.
+// AuditLog: logs who has changed the cluster or flushed it, and who was refused, and counts the refusals. Callers never
+// pass a token, a value, or any text of a client that is not authenticated. They pass a key only for --audit-prefix.
 //
 // Thread rule: may be used from any thread.
 #pragma once
@@ -11,9 +11,11 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <dht/log.h>
 #include <dht/scheduler.h>
+#include <dht/server_options.h>
 
 #include "base/log_budget.h"
 
@@ -41,10 +43,27 @@ static_assert(kRefusalReasonNames.size() == static_cast<std::size_t>(RefusalReas
 
 class AuditLog {
  public:
-  AuditLog(dht::LogSink log, std::function<dht::Instant()> now) : log_(std::move(log)), now_(std::move(now)) {}
+  AuditLog(dht::LogSink log, std::function<dht::Instant()> now, std::vector<std::string> prefixes = {})
+      : log_(std::move(log)), now_(std::move(now)), prefixes_(std::move(prefixes)) {}
 
-  /// Logs a change of the cluster. No LogBudget limits these lines.
-  void log_change(std::string_view line) const { log_(dht::LogLevel::info, line); }
+  /// Of the keys whose changes are logged: see AuditedTable.
+  const std::vector<std::string>& prefixes() const noexcept { return prefixes_; }
+
+  /// Logs an action with its result. `subject` says what and who. No LogBudget limits these lines.
+  void log_result(std::string_view subject, std::string_view failure = {}, std::string_view detail = {}) const {
+    std::string line(subject);
+    line.append(failure.empty() ? " is done" : " has failed: ").append(failure);
+    log_change(detail.empty() ? line : line.append(" (").append(detail).append(")"));
+  }
+  /// Logs that an action begins, because the node may end before the result. Returns the subject for `log_result`.
+  std::string log_request(std::string_view what, std::string_view who) const {
+    std::string subject = subject_of(what, who);
+    log_change(subject);
+    return subject;
+  }
+  static std::string subject_of(std::string_view what, std::string_view who) {
+    return std::string(what).append(" requested by ").append(who);
+  }
 
   /// Counts and logs. Each reason has its own LogBudget, so a flood of one kind hides no other kind.
   void log_refusal(RefusalReason reason, std::string_view who, std::string_view what) {
@@ -58,8 +77,13 @@ class AuditLog {
   std::uint64_t refusals(RefusalReason reason) const noexcept { return refusals_[static_cast<std::size_t>(reason)]; }
 
  private:
+  void log_change(std::string_view line) const {
+    log_(dht::LogLevel::info, std::string(dht::kAuditLinePrefix).append(line));
+  }
+
   const dht::LogSink log_;
   const std::function<dht::Instant()> now_;
+  const std::vector<std::string> prefixes_;
   std::array<std::atomic<std::uint64_t>, kRefusalReasonNames.size()> refusals_{};
   std::array<dht::base::LogBudget, kRefusalReasonNames.size()> budgets_{};
 };

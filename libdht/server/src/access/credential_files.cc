@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <stdexcept>
+#include <utility>
 
 #include <dht/text.h>
 
@@ -50,12 +51,13 @@ void CredentialFiles::poll() {
   has_refused_file_ = std::ranges::any_of(files_, &WatchedFiles::is_refused);
 }
 
-void CredentialFiles::apply_tokens(const std::vector<std::string>& texts) {
-  tokens_ = access::parse_tokens(texts.front());
+std::string CredentialFiles::apply_tokens(const std::vector<std::string>& texts) {
+  const std::vector<access::Token> before = std::exchange(tokens_, access::parse_tokens(texts.front()));
   if (control_ != nullptr) control_->set_tokens(tokens_);
+  return access::describe_changes(before, tokens_);
 }
 
-void CredentialFiles::apply_secrets(const std::vector<std::string>& texts) {
+std::string CredentialFiles::apply_secrets(const std::vector<std::string>& texts) {
   const auto [lines, secrets, has_two_readings] = access::parse_secret_file(texts.front());
   if (lines == 0 || lines > 2)
     throw std::invalid_argument(
@@ -63,22 +65,24 @@ void CredentialFiles::apply_secrets(const std::vector<std::string>& texts) {
         "dhtd make-secret writes such a line");
   secret_ ? secret_->set(secrets[0], secrets[1])
           : void(secret_ = std::make_shared<dht::HmacSecret>(secrets[0], secrets[1]));
-  if (!has_two_readings) return;
+  const std::string changes = lines == 1 ? "one secret" : "two secrets";
+  if (!has_two_readings) return changes;
   log_(dht::LogLevel::warning,
        "the file of the cluster secret has a byte order mark, UTF-16 or a comment, which release 0.2.0 took for a part "
        "of the secret. Nodes with the same file connect in any case. When no node runs 0.2.0, save the file as plain "
        "text without "
        "comments");
+  return changes;
 }
 
-void CredentialFiles::apply_certificate(const std::vector<std::string>& texts) {
+std::string CredentialFiles::apply_certificate(const std::vector<std::string>& texts) {
   const bool has_authority = texts.size() > 2;
   // An empty text would make the node trust all authorities of the system.
   if (has_authority && dht::decode_text(texts[2]).empty()) throw std::invalid_argument("the authority's file is empty");
   const dht::TlsCredentials credentials{dht::decode_text(texts[0]), dht::decode_text(texts[1]),
                                         has_authority ? dht::decode_text(texts[2]) : ""};
-  if (tls_) return tls_->replace(credentials);
-  tls_ = dht::make_tls_context(credentials);
+  tls_ ? tls_->replace(credentials) : void(tls_ = dht::make_tls_context(credentials));
+  return {};
 }
 
 }  // namespace dhtd

@@ -39,9 +39,9 @@ class CredentialFiles {
   bool has_refused_file() const noexcept { return has_refused_file_; }
 
  private:
-  void apply_tokens(const std::vector<std::string>& texts);
-  void apply_secrets(const std::vector<std::string>& texts);
-  void apply_certificate(const std::vector<std::string>& texts);
+  std::string apply_tokens(const std::vector<std::string>& texts);
+  std::string apply_secrets(const std::vector<std::string>& texts);
+  std::string apply_certificate(const std::vector<std::string>& texts);
 
   const dht::LogSink log_;
   std::vector<access::Token> tokens_;

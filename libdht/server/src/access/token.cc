@@ -6,6 +6,7 @@
 #include <set>
 #include <sstream>
 #include <stdexcept>
+#include <unordered_map>
 
 #include <gnutls/crypto.h>
 
@@ -76,6 +77,30 @@ std::vector<Token> parse_tokens(std::string_view text) {
     }
   }
   return tokens;
+}
+
+std::string describe_changes(const std::vector<Token>& before, const std::vector<Token>& after) {
+  constexpr std::size_t kMostNamed = 20;
+  std::string text;
+  const auto name_missing = [&text](std::string_view verb, const auto& tokens, const auto& others) {
+    std::unordered_map<std::string_view, const Token*> by_hash;
+    for (const Token& other : others)
+      by_hash[other.sha256] = &other;
+    std::size_t count = 0;
+    for (const Token& token : tokens) {
+      const Token* const same = by_hash[token.sha256];
+      if ((same != nullptr && *same == token) || ++count > kMostNamed) continue;
+      text.append(text.empty() ? "" : ", ")
+          .append(verb)
+          .append(" \"" + token.name + "\" (")
+          .append(to_string(token.role));
+      text.append(token.prefix.empty() ? ")" : ", prefix " + token.prefix + ")");
+    }
+    if (count > kMostNamed) text += " and " + std::to_string(count - kMostNamed) + " more";
+  };
+  name_missing("removed", before, after);
+  name_missing("added", after, before);
+  return text.empty() ? "the tokens are the same" : text;
 }
 
 std::string sha256_of(std::string_view text) {

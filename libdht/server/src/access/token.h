@@ -29,6 +29,8 @@ struct Token {
 /// Throws std::invalid_argument with the number of the first malformed line. The error quotes nothing, because the line
 /// may contain a token by mistake.
 std::vector<Token> parse_tokens(std::string_view text);
+/// For the audit line, such as `added "shop" (write), removed "old" (read)`. Has no hash.
+std::string describe_changes(const std::vector<Token>& before, const std::vector<Token>& after);
 
 std::string sha256_of(std::string_view text);
 /// Returns 256 random bits in hexadecimal digits.

@@ -6,6 +6,8 @@
 
 #include <fmt/core.h>
 
+#include <dht/server_options.h>
+
 #include "base/read_file.h"
 
 namespace dhtd {
@@ -54,17 +56,18 @@ void WatchedFiles::poll() try {
   const std::vector<std::string> texts = read_all();
   if (std::exchange(last_read_, texts) != texts) return;
   if (texts != applied_) {
-    apply_(texts);
+    const std::string changes = apply_(texts);
     applied_ = texts;
-    log_(dht::LogLevel::info, "now using the changed " + name_);
+    log_(dht::LogLevel::info, fmt::format("{}now using the changed {}{}{}", dht::kAuditLinePrefix, name_,
+                                          changes.empty() ? "" : ": ", changes));
   }
   refusal_.clear();
 } catch (const std::exception& error) {
   if (std::exchange(refusal_, error.what()) == error.what()) return;
   log_(dht::LogLevel::error,
        fmt::format(
-           "the changed {} cannot be used: {}. The former contents stay in use. Correct this before the next restart",
-           name_, refusal_));
+           "{}the changed {} cannot be used: {}. The former contents stay in use. Correct this before the next restart",
+           dht::kAuditLinePrefix, name_, refusal_));
 }
 
 }  // namespace dhtd

@@ -17,8 +17,9 @@ std::string read_small_file(const std::string& path);
 
 class WatchedFiles {
  public:
-  /// Gets one text for each path. Throws std::exception, and changes nothing, if it refuses the texts.
-  using Apply = std::function<void(const std::vector<std::string>& texts)>;
+  /// Gets one text for each path, and may return what has changed, for the log. Throws std::exception, and changes
+  /// nothing, if it refuses the texts.
+  using Apply = std::function<std::string(const std::vector<std::string>& texts)>;
 
   /// Reads and applies the files. Throws std::runtime_error if this fails. `what` names the contents: "tokens".
   WatchedFiles(std::string what, std::vector<std::string> paths, Apply apply, dht::LogSink log);

@@ -17,16 +17,15 @@
 #include <dht/units.h>
 
 #include "access/make_commands.h"
+#include "config/flag_checks.h"
 #include "config/option_checks.h"
 #include "config/option_sources.h"
-#include "http/allowed_hosts.h"
 
 namespace dhtd {
 namespace {
 
 constexpr int kBadUsage = 2;
 constexpr std::chrono::seconds kSecond{1};
-constexpr double kLongestSeconds = std::chrono::duration<double>(kLongestTimeout).count();
 
 constexpr const char* kDescription =
     "dhtd: one node of a distributed hash table, used over HTTP or with a Redis client.\n"
@@ -61,86 +60,6 @@ constexpr const char* kFooter =
     "\n"
     "Without --tokens and --cluster-secret-file a node serves only clients and members on its own machine.\n"
     "Changed token, secret and certificate files take effect within a second. These commands write them:\n";
-
-std::string check_name(const std::string& name) {
-  if (name.empty() || name.size() > 255) return "a name must have 1 to 255 bytes";
-  const bool printable = std::none_of(
-      name.begin(), name.end(), [](char c) { return static_cast<unsigned char>(c) < 0x20 || c == 0x7f || c == ','; });
-  if (!printable) return "a name must not have control characters or commas";
-  return dht::is_valid_name(name) ? "" : "a name must not begin or end with a blank or a colon";
-}
-
-std::string check_address(const std::string& text) {
-  if (dht::parse_address(text)) return "";
-  return fmt::format("'{}' is not of the form HOST:PORT", text);
-}
-
-std::string check_advertised(const std::string& text) {
-  const auto address = dht::parse_address(text);
-  if (address && (address->host == "0.0.0.0" || address->host == "::")) {
-    return fmt::format("'{}' is no address that other nodes can connect to", text);
-  }
-  return check_address(text);
-}
-
-std::string check_peers(const std::string& text) {
-  std::string bad;
-  const auto peers = dht::parse_peer_list(text, &bad);
-  if (!peers) return fmt::format("'{}' is not of the form HOST:PORT or NAME:HOST:PORT", bad);
-  return peers->empty() ? "the list of peers is empty" : "";
-}
-
-std::string check_hosts(const std::string& text) {
-  const std::string_view bad = http::find_bad_host(text);
-  return bad.empty() ? "" : fmt::format("'{}' is not a host name such as dht.example.com or *.example.com", bad);
-}
-
-std::string check_partitions(const std::string& text) {
-  std::uint32_t count = 0;
-  if (CLI::detail::lexical_cast(text, count) && dht::is_valid_partition_count(count)) return "";
-  return "the number of partitions must be a power of two from 1 to 16384";
-}
-
-std::string check_replicas(const std::string& text) {
-  std::uint32_t copies = 0;
-  if (CLI::detail::lexical_cast(text, copies) && copies >= 1 && copies <= dht::kMostReplicas) return "";
-  return fmt::format("the number of copies must be from 1 to {}, not '{}'", dht::kMostReplicas, text);
-}
-
-std::string check_lease(const std::string& text) {
-  std::uint32_t milliseconds = 0;
-  if (CLI::detail::lexical_cast(text, milliseconds) && milliseconds >= dht::kShortestLeaseMs &&
-      milliseconds <= dht::kLongestLeaseMs) {
-    return "";
-  }
-  return fmt::format("'{}' is not a number of milliseconds from {} to {}", text, dht::kShortestLeaseMs,
-                     dht::kLongestLeaseMs);
-}
-
-std::string check_move_rate(const std::string& text) {
-  const std::uint64_t bytes_per_s = dht::parse_count(text).value_or(0);
-  if (bytes_per_s == 0 || bytes_per_s >= kLeastMoveBytesPerS) return "";
-  return fmt::format("{} bytes a second is too slow to move data; give at least 16K, such as 50M", bytes_per_s);
-}
-
-/// Also refuses "nan", because nan >= 0.001 is false.
-std::string check_seconds(const std::string& text) {
-  double seconds = 0;
-  if (CLI::detail::lexical_cast(text, seconds) && seconds >= 0.001 && seconds <= kLongestSeconds) return "";
-  return fmt::format("'{}' is not a number of seconds from 0.001 to {}", text, kLongestSeconds);
-}
-
-/// Parses a time with its unit, such as "100ms".
-std::optional<std::chrono::microseconds> parse_time(const std::string& text) {
-  const auto time = dht::parse_duration(text, {});
-  return time && *time <= kLongestTimeout ? time : std::nullopt;
-}
-
-std::string check_time(const std::string& text) {
-  return parse_time(text) ? "" : fmt::format("'{}' is not a time such as 500us, 100ms or 2s", text);
-}
-
-std::string check_file_name(const std::string& text) { return text.empty() ? "the name of the file is empty" : ""; }
 
 dht::LogLevel to_level(std::string_view name) noexcept {
   if (name == "debug") return dht::LogLevel::debug;
@@ -196,6 +115,8 @@ class CommandLineParser {
   std::string redis_exec_;
   std::string sync_;
   std::string index_prefixes_;
+  std::string audit_prefixes_;
+  std::string flush_role_;
   std::string when_full_;
   std::string log_level_;
   std::string log_format_;
@@ -298,6 +219,9 @@ void CommandLineParser::add_security() {
       "Require a token from this file of every client, also of local ones\n"
       "(default: no tokens, and only local clients are served)")
       ->check(check_file_name);
+  add("--flush-role", flush_role_, "ROLE",
+      "The role that FLUSHALL and FLUSHDB need: write or operate. Give all nodes\nthe same (default: write)")
+      ->check(CLI::IsMember({"write", "operate"}).description(""));
   add("--cluster-secret-file", options_.cluster_secret_file, "FILE",
       "File with one or two secrets. Other nodes must know one of them\n"
       "(default: no secret, and only nodes on this machine may connect)")
@@ -433,6 +357,13 @@ void CommandLineParser::add_limits() {
 
 void CommandLineParser::add_log() {
   add("--slow", slow_, "TIME", "Log requests that take longer, such as 100ms (default: none)")->check(check_time);
+  app_.add_flag("--log-slow-keys", options_.logs_slow_keys,
+                "With --slow, also log the key. Keys can be secrets, such as session ids");
+  add("--audit-prefix", audit_prefixes_, "LIST",
+      "Log each write and delete of a key with one of these prefixes, with key,\n"
+      "token, address and result. Separated by commas; give all nodes the same")
+      ->delimiter(',')
+      ->multi_option_policy(CLI::MultiOptionPolicy::Join);
   add("--log-level", log_level_, "LEVEL", "Lowest level on stderr: debug, info, warning, error (default: info)")
       ->check(CLI::IsMember({"debug", "info", "warning", "error"}).description(""));
   add("--log-format", log_format_, "FORMAT", "Format of the log: text or json (default: text)")
@@ -446,6 +377,8 @@ dht::ServerOptions CommandLineParser::collect() const {
   dht::ServerOptions options = options_;
   options.exec_needs_one_slot = redis_exec_ == "one-slot";
   if (!index_prefixes_.empty()) options.index_prefixes = CLI::detail::split(index_prefixes_, ',');
+  if (!audit_prefixes_.empty()) options.audit_prefixes = CLI::detail::split(audit_prefixes_, ',');
+  options.flush_needs_operate = flush_role_ == "operate";
   options.sync_answers = sync_ != "none";
   if (!when_full_.empty()) options.when_full = when_full_ == "evict" ? dht::WhenFull::evict : dht::WhenFull::refuse;
   if (lease_ms_) options.lease = std::chrono::milliseconds(*lease_ms_);
@@ -485,6 +418,10 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
     warnings.push_back(source_of(option, sources) +
                        " has no effect without --data-dir: this node keeps its entries in memory");
   }
+  if (options.flush_needs_operate && options.tokens_file.empty())
+    warnings.push_back(source_of("--flush-role", sources) + " has no effect without --tokens: every client may flush");
+  if (options.logs_slow_keys && !options.slow)
+    warnings.push_back(source_of("--log-slow-keys", sources) + " has no effect without --slow");
   for (const std::string& option : values_.https_options()) {
     if (std::string warning = warning_for_https(source_of(option, sources), tls_mode_of(options)); !warning.empty())
       warnings.push_back(std::move(warning));

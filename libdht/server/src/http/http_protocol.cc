@@ -14,7 +14,10 @@ using listener::SessionEnd;
 class HostedSession final : public listener::ProtocolSession, public ResponseSink {
  public:
   HostedSession(listener::SessionHost& host, metrics::RequestMeter& meter, const Limits& limits, RequestBatch& batch)
-      : host_(host), limits_(limits), batch_(batch), session_(limits, host.login(), host.memory(), meter) {}
+      : host_(host),
+        limits_(limits),
+        batch_(batch),
+        session_(limits, host.login(), host.client(), host.memory(), meter) {}
 
   /// If the session does not take all bytes, handles the batch and then offers the rest.
   std::size_t take(std::string_view bytes) override {
@@ -90,6 +93,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   }
   bool admit_client() override { return host_.admit_client(); }
   void enter() override { host_.enter(); }
+  void on_handled(RequestTag tag, const Request& request) override { session_.on_handled(tag, request); }
 
  private:
   std::shared_ptr<ResponseSink> sink() { return {host_.shared_from_this(), this}; }

@@ -49,6 +49,7 @@ struct Request {
   const access::ClientOrigin* origin = nullptr;  ///< set by the session
   std::string_view path;                         ///< still percent-encoded
   std::string_view query;                        ///< the text after the `?`, still percent-encoded
+  std::optional<access::Database> database;      ///< set by the router for `?db=N`; `account` is then in it
   std::string_view body;
   std::string* body_copy = nullptr;                ///< the memory of `body` if it is a copy: see `take_body`
   std::uint16_t present = 0;                       ///< one bit per Field, set if the request has the field
@@ -62,6 +63,8 @@ struct Request {
     return fields[index];
   }
 
+  /// True if a listing must leave the keys of the other databases out.
+  bool hides_reserved_keys() const noexcept { return database == access::Database(); }
   std::string client_name() const { return account->client_name(origin->address); }
   /// Returns the body, for a handler that needs it after its call. A large body is moved, so `body` is then invalid.
   std::string take_body() const { return body_copy == nullptr ? std::string(body) : std::move(*body_copy); }

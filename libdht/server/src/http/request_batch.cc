@@ -23,8 +23,10 @@ void RequestBatch::handle() {
   handling_ = true;
   if (requests_.size() > 1) handler_.expect(requests_);
   for (std::size_t i = 0; i < requests_.size(); ++i) {
-    askers_[i].sink->enter();
+    ResponseSink& sink = *askers_[i].sink;  // its connection lives until the end of the step
+    sink.enter();
     handler_.handle(requests_[i], Responder(std::move(askers_[i].sink), askers_[i].tag));
+    sink.on_handled(askers_[i].tag, requests_[i]);
   }
   requests_.clear();
   askers_.clear();

@@ -17,8 +17,8 @@
 
 namespace dhtd::http {
 
-/// Takes the answers; see http_protocol.cc. Thread rule: call `upgrade`, `admit_client`, `enter` and
-/// `when_unwanted` on the connection's thread. All other methods may be called from any thread.
+/// Takes the answers; see http_protocol.cc. Thread rule: call `upgrade`, `admit_client`, `enter`,
+/// `on_handled` and `when_unwanted` on the connection's thread. All other methods may be called from any thread.
 class ResponseSink {
  public:
   virtual ~ResponseSink() = default;
@@ -36,6 +36,8 @@ class ResponseSink {
   virtual bool admit_client() { return true; }
   /// See SessionHost::enter.
   virtual void enter() {}
+  /// Called when the handler of a request has returned.
+  virtual void on_handled(RequestTag /*tag*/, const Request& /*request*/) {}
 };
 
 class Responder {

@@ -4,7 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include <dht/units.h>
+
 #include "base/assert.h"
+#include "http/target.h"
 
 namespace dhtd::http {
 namespace {
@@ -19,6 +22,25 @@ constexpr std::uint64_t kBodyProgressUnit = 1024;
 /// The longest head of a client that is not authenticated yet.
 constexpr std::size_t kMostUnauthenticatedHeadBytes = 32u * 1024;
 
+/// Enough for the shown part of a key, even if all its bytes are percent-encoded.
+constexpr std::size_t kKeptPathBytes = 4 * access::kShownKeyBytes;
+
+access::Database database_of(const Request& request) {
+  if (request.query.empty() || !request.path.starts_with("/kv/")) return {};
+  const auto number = dht::parse_count(query_value(request.query, "db").value_or("")).value_or(0);
+  return access::Database(number < access::Database::kCount ? static_cast<unsigned>(number) : 0);
+}
+
+activity::ShownKey key_at(std::string_view path, access::Database database) {
+  if (!path.starts_with("/kv/") && !path.starts_with("/db/")) return {};
+  if (path.size() >= kKeptPathBytes) {
+    path = path.substr(0, kKeptPathBytes);
+    path = path.substr(0, path.find('%', kKeptPathBytes - 2));
+  }
+  std::string space;
+  return activity::ShownKey::of(database.prefix().append(percent_decode(path.substr(4), space).value_or("")));
+}
+
 metrics::RequestResult result_of(unsigned status) noexcept {
   using enum metrics::RequestResult;
   if (status < 400) return ok;
@@ -31,10 +53,11 @@ metrics::RequestResult result_of(unsigned status) noexcept {
 
 }  // namespace
 
-HttpSession::HttpSession(const Limits& limits, access::Login& login, listener::MemoryShare& memory,
-                         metrics::RequestMeter& meter)
+HttpSession::HttpSession(const Limits& limits, access::Login& login, activity::Client& client,
+                         listener::MemoryShare& memory, metrics::RequestMeter& meter)
     : limits_(limits),
       authorization_(login),
+      client_(client),
       memory_(memory),
       meter_(meter),
       parser_(limits),
@@ -68,6 +91,7 @@ std::size_t HttpSession::take(std::string_view bytes, const std::shared_ptr<Resp
 bool HttpSession::take_head(bool is_complete, const std::shared_ptr<ResponseSink>& sink, RequestBatch& batch) {
   Request& request = parser_.request();
   authorization_.authenticate(request);
+  client_.use(*request.account);
   const RequestKind kind = batch.handler().classify(request);
   const auto refuse_with = [&](const HttpFailure& failure) {
     refuse(failure, kTryAgainSoon, request.method == Method::head, kind.operation);
@@ -108,6 +132,7 @@ RequestTag HttpSession::give_ticket(const Request& request, const RequestKind& k
                    .is_refusable = kind.is_for_clients && request.method == Method::get});
   open_bytes_ += open_.back().bytes;
   last_operation_ = kind.operation;
+  client_.count_request(meter_.label_of(kind.operation).name);
   const bool is_last = ending_ || !request.keep_alive;
   const RequestTag tag{next_ticket_++, request.method == Method::head, request.http_1_0, is_last};
   closing_ = closing_ || tag.close;
@@ -195,8 +220,19 @@ void HttpSession::refuse_read(RequestTag tag) {
   respond(tag, {503, ContentType::json, 0, kTryAgainSoon, to_json(no_request_memory())});
 }
 
+void HttpSession::watch_time(RequestTag tag, const Request& request) {
+  const access::Database database = database_of(request);
+  if (tag.number < first_unanswered_)
+    return meter_.time_last(client_, dht::base::DelayCause::work, [&] { return key_at(request.path, database); });
+  OpenRequest& open = open_[tag.number - first_unanswered_];
+  open.path = {request.path, kKeptPathBytes};
+  open.database = database;
+}
+
 void HttpSession::close_oldest_request() {
   meter_.end(open_.front().ticket, result_of(open_.front().status));
+  if (const OpenRequest& open = open_.front(); open.path)
+    meter_.time_last(client_, dht::base::DelayCause::queue, [&] { return key_at(open.path.view(), open.database); });
   open_bytes_ -= open_.front().bytes;
   open_.pop_front();
   ++first_unanswered_;

@@ -42,7 +42,8 @@ namespace dhtd::http {
 class HttpSession {
  public:
   /// The arguments must exist as long as the session is used.
-  HttpSession(const Limits& limits, access::Login& login, listener::MemoryShare& memory, metrics::RequestMeter& meter);
+  HttpSession(const Limits& limits, access::Login& login, activity::Client& client, listener::MemoryShare& memory,
+              metrics::RequestMeter& meter);
 
   /// Parses requests from `bytes` and adds them to `batch`. Returns the number of bytes taken. The caller passes the
   /// rest again once the batch is handled and `wants_input()` is true. The caller must handle the batch before it
@@ -71,6 +72,10 @@ class HttpSession {
   void send_piece(RequestTag tag, BodyPiece piece, const std::shared_ptr<ResponseSink>& sink);
   void upgrade(RequestTag tag, std::string_view answer);
 
+  /// Call this when the handler has returned. Only a request that is not answered yet needs a copy of its key.
+  void on_handled(RequestTag tag, const Request& request) {
+    if (tag.number >= first_unanswered_ || client_.is_worth_timing()) watch_time(tag, request);
+  }
   /// See Responder::when_unwanted.
   void when_unwanted(RequestTag tag, dht::Function<void()> action) { waiting_for(tag).unwanted = std::move(action); }
   /// Tells the handlers of waiting requests that the connection ends.
@@ -120,6 +125,8 @@ class HttpSession {
     std::size_t bytes = 0;      ///< for the MemoryShare
     bool is_refusable = false;  ///< a client's read: a 503 may replace its answer
     unsigned status = 200;
+    activity::KeptText path{};  ///< if the request may turn out to be slow
+    access::Database database{};
   };
 
   /// An answer that waits until all earlier requests are answered.
@@ -137,6 +144,7 @@ class HttpSession {
   RequestTag give_ticket(const Request& request, const RequestKind& kind);
   bool accept_answer(RequestTag tag, unsigned status, std::size_t bytes);
   void refuse_read(RequestTag tag);
+  void watch_time(RequestTag tag, const Request& request);
   void close_oldest_request();
   bool may_go_on_after(const Request& request) const noexcept;
   void conclude(Parser::Outcome outcome);
@@ -153,6 +161,7 @@ class HttpSession {
 
   const Limits& limits_;
   Authorization authorization_;
+  activity::Client& client_;
   listener::MemoryShare& memory_;
   metrics::RequestMeter& meter_;
   Parser parser_;

@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "access/account.h"
+#include "base/flow.h"
 #include "base/handler_scope.h"
 #include "pubsub/broker.h"
 
@@ -71,7 +73,21 @@ dht::OperationId ClosableTable::do_list(dht::TableCursor from, const dht::ListOp
                  [&](dht::TablePageHandler done) { return inner().list(from, options, std::move(done)); });
 }
 
+/// The first watch raises the protocol, which is an action on the cluster.
+dht::ChangePageHandler ClosableTable::audited(dht::ChangePageHandler handler) const {
+  const dht::base::Flow* const flow = dht::base::Flow::current();
+  if (flow == nullptr || admin_.map()->least_protocol >= dht::kWatchProtocol) return handler;
+  return [&account = *static_cast<const access::Account*>(flow->tenant), address = flow->address,
+          handler = std::move(handler)](std::error_code error, dht::ChangePage page) mutable {
+    if (!error)
+      account.audit().log_result(
+          access::AuditLog::subject_of("raise-protocol (by a watch)", account.client_name(address)));
+    handler(error, std::move(page));
+  };
+}
+
 dht::OperationId ClosableTable::do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) {
+  if (query.may_raise_protocol && !has_left_ && state() == ServiceState::serving) handler = audited(std::move(handler));
   return forward(std::move(handler), kReadOwnCopy,
                  [&](dht::ChangePageHandler done) { return inner().read_changes(query, std::move(done)); });
 }

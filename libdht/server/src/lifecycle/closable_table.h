@@ -58,6 +58,7 @@ class ClosableTable final : public dht::TableDecorator {
 
   ServiceState state() const noexcept { return state_.load(std::memory_order_acquire); }
   bool is_in_cluster() const;
+  dht::ChangePageHandler audited(dht::ChangePageHandler handler) const;
 
   const ClusterAdmin& admin_;
   const SharedServiceState& state_;

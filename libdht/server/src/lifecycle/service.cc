@@ -24,6 +24,7 @@
 #include "http/http_protocol.h"
 #include "metrics/metrics_page.h"
 #include "native/native_protocol.h"
+#include "node/member_queries.h"
 #include "redis/command_table.h"
 #include "redis/redis_session.h"
 #include "routes/readiness.h"
@@ -46,6 +47,8 @@ constexpr std::chrono::milliseconds kLastAnswers{1000};
 
 /// See SlotMapCache::current.
 constexpr std::chrono::milliseconds kClusterViewInterval{100};
+
+constexpr std::chrono::seconds kLargeValuesPeriod{30};
 
 /// Throws std::runtime_error if the limit of open files is too low.
 DescriptorBudget descriptor_budget(const dht::ServerOptions& options, bool is_durable) {
@@ -121,9 +124,7 @@ dht::Address cluster_address(const dht::ServerOptions& options) {
 
 dht::Instant steady_now() { return {std::chrono::steady_clock::now().time_since_epoch()}; }
 
-metrics::MeterOptions meter_options(const dht::ServerOptions& options, const dht::LogSink& log) {
-  return {.now = steady_now, .slow = options.slow ? *options.slow : dht::Duration::max(), .log = log};
-}
+std::int64_t wall_ms() { return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1); }
 
 std::string why_no_join(const dht::ServerOptions& options, const listener::ListeningSockets& bound) {
   if (!options.advertise.empty() || !bound.has_wildcard()) return {};
@@ -143,12 +144,13 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
       request_memory_(std::make_shared<dht::RequestMemory>(options.max_request_memory_bytes,
                                                            options.max_connections * dht::kSmallRequestBytes)),
       credentials_(options, log_),
-      audit_(log_, steady_now),
-      http_requests_("http", http_operation_labels(), meter_options(options, log_)),
-      redis_requests_("redis", redis::command_labels(), meter_options(options, log_)),
-      native_requests_("client", native::operation_labels(), meter_options(options, log_)),
+      audit_(log_, steady_now, options.audit_prefixes),
+      http_requests_("http", http_operation_labels(), meter_options()),
+      redis_requests_("redis", redis::command_labels(), meter_options()),
+      native_requests_("client", native::operation_labels(), meter_options()),
       serving_(options.threads),
-      scheduler_(std::in_place, serving_.front()) {
+      scheduler_(std::in_place, serving_.front()),
+      activity_({meter_options().now, wall_ms, log_, options.slow, options.logs_slow_keys}) {
   std::vector<listener::ListenerPort> ports = open_ports();
   const listener::ListeningSockets& bound = ports.front().sockets;
   transport_ = dht::make_tcp_transport(loops(), {.max_queue_bytes = dht::queue_bytes_for(options.max_value_bytes),
@@ -186,13 +188,17 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                        .insecure = options.insecure,
                                        .requires_tls = options.tls == dht::TlsMode::required});
   credentials_.watch_tokens(*access_);
-  router_ = std::make_unique<HttpRouter>(RouterParts{.admin = *admin_,
-                                                     .limits = limits_,
-                                                     .state = state_,
-                                                     .audit = audit_,
-                                                     .metrics_page = [this] { return metrics_page(); },
-                                                     .hosts = allowed_hosts(options),
-                                                     .program_routes = added});
+  open_reports();
+  router_ = std::make_unique<HttpRouter>(
+      RouterParts{.admin = *admin_,
+                  .limits = limits_,
+                  .state = state_,
+                  .audit = audit_,
+                  .reporter = *reporter_,
+                  .metrics_page = [this] { return metrics_page(); },
+                  .hosts = allowed_hosts(options),
+                  .program_routes = added,
+                  .before_database_write = [this] { redis_->database_marker.note_write(*table_, steady_now()); }});
   redis_.emplace(redis_parts());
   if (const std::string warning = warning_for_memory_limit(options, read_container_limits());
       !parts.storage && !warning.empty())
@@ -208,7 +214,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   serve.spare_connections = budget_.spare;
   serve.max_batching_delay = options.max_batching_delay;
   serve.log = log_;
-  listener_ = std::make_unique<listener::Listener>(loops(), std::move(ports), std::move(serve), *access_,
+  listener_ = std::make_unique<listener::Listener>(loops(), std::move(ports), std::move(serve), *access_, activity_,
                                                    std::bind_front(&dht::TcpTransport::adopt, transport_.get()));
   const std::chrono::seconds longest_copy_pause(
       options.move_bytes_per_s == 0 ? 0 : 2 * options.max_value_bytes / options.move_bytes_per_s);
@@ -240,6 +246,7 @@ Service::~Service() {
   state_ = ServiceState::left;  // the table now refuses the further steps of unfinished commands
   node_.reset();                // the node answers all unfinished requests
   transport_.reset();
+  report_scheduler_.reset();
   scheduler_.reset();  // destroys waiting tasks; their requests get a 503
   program_routes_->close();
   listener_->write_last_answers(kLastAnswers);
@@ -277,9 +284,10 @@ redis::RedisParts Service::redis_parts() {
           .admin = *admin_,
           .limits = limits_,
           .exec_needs_one_slot = options_.exec_needs_one_slot,
+          .flush_needs_operate = options_.flush_needs_operate,
           .cluster_port = cluster_address(options_).port,
           .now = steady_now,
-          .wall_ms = [] { return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1); },
+          .wall_ms = wall_ms,
           .process_facts =
               [this] {
                 return redis::ProcessFacts{
@@ -300,6 +308,22 @@ redis::RedisParts Service::redis_parts() {
           .log_sink = log_};
 }
 
+/// The meters have the node's clock, because they compare their times with those of its operations.
+metrics::MeterOptions Service::meter_options() {
+  return {.now = [this] { return membership_scheduler_.now(); },
+          .slow = options_.slow ? *options_.slow : dht::Duration::max(),
+          .log = log_};
+}
+
+void Service::open_reports() {
+  dht::detail::Inspection& inspection = node_->inspection();
+  reporter_.emplace(activity_, inspection.large_values, *report_scheduler_,
+                    [this, &inspection](std::string question, std::optional<std::string> only, auto handler) {
+                      inspection.queries.ask(node_->map(), std::move(question), std::move(only), std::move(handler));
+                    });
+  inspection.queries.set_answerer(std::bind_front(&activity::Reporter::answer, &*reporter_));
+}
+
 std::string Service::metrics_page() const {
   std::error_code has_no_disk;
   const std::uint64_t free_bytes = std::filesystem::space(options_.data_dir, has_no_disk).available;
@@ -312,6 +336,7 @@ std::string Service::metrics_page() const {
                                 .loop_steps = loop_steps,
                                 .audit = audit_,
                                 .protocols = {&http_requests_, &redis_requests_, &native_requests_},
+                                .requests_by_token = activity_.requests_by_token(),
                                 .unknown_commands = redis_->unsupported.commands(),
                                 .unknown_scripts = redis_->unsupported.scripts(),
                                 .memory_bytes = storage_->memory_bytes(),
@@ -431,6 +456,7 @@ std::optional<dht::Status> Service::run() {
     repeat(cluster_view_timer_, kClusterViewInterval, [this] { redis_->cluster.current(); });
   if (!credentials_.empty())
     repeat(credentials_timer_, CredentialFiles::kPollInterval, [this] { credentials_.poll(); });
+  repeat(large_values_timer_, kLargeValuesPeriod, [this] { node_->inspection().large_values.begin_period(); });
   const auto until_the_end = asio::make_work_guard(control_);
   control_.run();
   return result_;

@@ -2,8 +2,8 @@
 // as a new member gets a new Service.
 //
 // Each serving thread has an event loop. The node's scheduler runs on the first of these loops. The membership
-// has a thread of its own. The loop of `run` waits for `end`, polls the credential files, and refreshes the view of
-// Redis' cluster clients.
+// has a thread of its own. The loop of `run` waits for `end`, polls the credential files, refreshes the view of
+// Redis' cluster clients, and makes the reports for operators.
 //
 // Thread rule: `begin_stop`, `abort`, `table` and `node` from any thread; the other methods from one thread at a time.
 #pragma once
@@ -66,6 +66,8 @@ class Service {
   dht::NodeStorage open_storage(const dht::ServerParts& parts);
   dht::NodeOptions node_options();
   redis::RedisParts redis_parts();
+  void open_reports();
+  metrics::MeterOptions meter_options();
   std::string metrics_page() const;
   void repeat(asio::steady_timer& timer, std::chrono::milliseconds interval, std::function<void()> task);
   void announce(const listener::ListeningSockets& bound) const;
@@ -95,13 +97,17 @@ class Service {
   dht::net::OwnThreads membership_thread_{1};
   asio::steady_timer cluster_view_timer_{control_};
   asio::steady_timer credentials_timer_{control_};
+  asio::steady_timer large_values_timer_{control_};
   std::unique_ptr<StopSequence> stop_sequence_;
   /// The scheduler runs on the first serving loop. So messages of other nodes that arrive on this loop need no other
   /// thread.
   std::optional<dht::AsioScheduler> scheduler_;
   std::list<dht::AsioScheduler> other_schedulers_;  ///< of the other serving loops, for the membership's watchdog
   dht::AsioScheduler membership_scheduler_{*membership_thread_.loops().front()};
+  activity::Activity activity_;
   std::unique_ptr<listener::Listener> listener_;
+  std::optional<dht::AsioScheduler> report_scheduler_{std::in_place, control_};
+  std::optional<activity::Reporter> reporter_;
   std::optional<ProgramRoutes> program_routes_;
   std::unique_ptr<HttpRouter> router_;
   std::optional<redis::RedisService> redis_;

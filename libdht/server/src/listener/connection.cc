@@ -15,17 +15,22 @@ namespace dhtd::listener {
 
 Connection::Connection(SocketHandle socket, Worker& worker, std::span<const std::unique_ptr<Protocol>> protocols)
     : worker_(worker),
-      login_(worker.access(),
-             {.address = socket.remote().to_string(), .is_loopback = dht::is_loopback(socket.remote())}),
+      login_(worker.access(), {.address = socket.remote().address().to_string(),
+                               .is_loopback = dht::is_loopback(socket.remote().address())}),
+      client_(std::make_shared<activity::Client>(worker.recorder(), login_.account(), login_.origin().address,
+                                                 socket.remote().port())),
       memory_(worker.memory(), worker.access().audit()),
       socket_(worker.loop(), std::move(socket)),
       stream_(socket_, worker.options().tls.get()),
       protocol_(protocols.front().get()),
       other_protocols_(protocols.subspan(1)),
-      session_(protocol_->open(*this)) {}
+      session_(protocol_->open(*this)) {
+  set_flow(client_);
+}
 
 void Connection::start() {
   protocol_->meter().add_connections(1);
+  client_->open(*this, protocol_->meter().protocol());
   track_authentication();
   if (socket_.watch([self = shared()] {
         self->readable_ = true;
@@ -45,7 +50,7 @@ void Connection::join_round() {
 void Connection::leave_step() {
   end_turn();
   is_in_step_ = false;
-  if (open_) flow().tenant = &login_.account();
+  if (!open_) client_->close();  // only now the CPU time of its last turn is known
   if (in_round_) worker_.join_round(shared());
 }
 
@@ -96,6 +101,7 @@ void Connection::choose_protocol(char first_byte) {
 void Connection::switch_to(Protocol& protocol) {
   std::exchange(protocol_, &protocol)->meter().add_connections(-1);
   protocol_->meter().add_connections(1);
+  client_->describe([&](activity::ConnectionFacts& facts) { facts.protocol = protocol.meter().protocol(); });
   session_ = protocol_->open(*this);
 }
 
@@ -310,6 +316,7 @@ void Connection::hand_over() {
 
 void Connection::leave_worker() {
   memory_.close();
+  if (!is_in_step_) client_->close();
   protocol_->meter().add_connections(-1);
   protocol_->meter().end_step();
   track_authentication();
@@ -335,6 +342,10 @@ void Connection::give_up() {
   const auto self = shared();
   close();
   session_->end_waiting_reads();
+}
+
+void Connection::close_soon() {
+  asio::post(worker_.loop(), [self = shared()] { self->give_up(); });
 }
 
 void Connection::close_unauthenticated(std::string_view why) {
@@ -398,6 +409,8 @@ bool Connection::has_client_read() {
 
 void Connection::sweep() {
   if (!open_ || close_if_abusive()) return;
+  client_->use(login_.account());
+  client_->report();
   // A connection that takes no input does not see the end of its input.
   if (session_->has_waiting_read() && !session_->wants_input() && socket_.has_client_closed())
     session_->end_waiting_reads();

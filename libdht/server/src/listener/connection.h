@@ -36,7 +36,7 @@ namespace dhtd::listener {
 
 class Worker;
 
-class Connection final : public SessionHost, public TurnAccount {
+class Connection final : public SessionHost, public TurnAccount, private activity::ObservedConnection {
  public:
   /// `worker` must exist as long as this connection is used: see Worker. For `protocols` see ListenerPort.
   Connection(SocketHandle socket, Worker& worker, std::span<const std::unique_ptr<Protocol>> protocols);
@@ -92,6 +92,7 @@ class Connection final : public SessionHost, public TurnAccount {
   std::string describe() override;
   bool admit_client() override;
   access::Login& login() noexcept override { return login_; }
+  activity::Client& client() noexcept override { return *client_; }
   MemoryShare& memory() noexcept override { return memory_; }
   void log_refusal(std::string_view reason) override;
 
@@ -106,6 +107,8 @@ class Connection final : public SessionHost, public TurnAccount {
   static constexpr unsigned kCarefulReads = 8;
 
   std::shared_ptr<Connection> shared() { return {shared_from_this(), this}; }
+  State state() const noexcept override { return {stream_.moved_bytes(), total_cpu(), session_->has_subscription()}; }
+  void close_soon() override;
   void choose_protocol(char first_byte);
   void switch_to(Protocol& protocol);
   void upgrade();
@@ -133,6 +136,7 @@ class Connection final : public SessionHost, public TurnAccount {
 
   Worker& worker_;
   access::Login login_;
+  const std::shared_ptr<activity::Client> client_;
   /// Set while the client is not authenticated: see Worker::add_unauthenticated.
   std::optional<std::list<Connection*>::iterator> unauthenticated_;
   std::chrono::steady_clock::time_point unauthenticated_since_;

@@ -15,8 +15,9 @@ constexpr std::chrono::milliseconds kTurn{10};
 }  // namespace
 
 Listener::Listener(const std::vector<asio::io_context*>& loops, std::vector<ListenerPort> ports,
-                   ListenerOptions options, access::AccessControl& access, UpgradeHandler upgrade)
-    : service_(std::move(options), access, std::move(upgrade)) {
+                   ListenerOptions options, access::AccessControl& access, activity::Activity& activity,
+                   UpgradeHandler upgrade)
+    : service_(std::move(options), access, activity, std::move(upgrade)) {
   for (std::size_t i = 0; i < loops.size(); ++i) {
     Worker& worker = workers_.emplace_back(*loops[i], service_);
     for (ListenerPort& port : ports) {

@@ -34,9 +34,9 @@ struct ListenerPort {
 class Listener {
  public:
   /// The sockets come from `bind_all` for the same `loops`. Each loop must run on one thread only. New connections
-  /// wait until `start` is called. `access` must outlive the listener.
+  /// wait until `start` is called. `access` and `activity` must outlive the listener.
   Listener(const std::vector<asio::io_context*>& loops, std::vector<ListenerPort> ports, ListenerOptions options,
-           access::AccessControl& access, UpgradeHandler upgrade);
+           access::AccessControl& access, activity::Activity& activity, UpgradeHandler upgrade);
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
 

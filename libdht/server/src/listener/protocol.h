@@ -17,6 +17,7 @@
 #include <dht/function.h>
 
 #include "access/login.h"
+#include "activity/client.h"
 #include "listener/memory_share.h"
 #include "metrics/request_metrics.h"
 
@@ -58,6 +59,7 @@ class SessionHost : public std::enable_shared_from_this<SessionHost> {
   /// Counts this connection as a client until it closes. Returns false if there are too many clients.
   virtual bool admit_client() = 0;
   virtual access::Login& login() noexcept = 0;
+  virtual activity::Client& client() noexcept = 0;
   virtual MemoryShare& memory() noexcept = 0;
   /// Logs that the input was malformed or over a limit.
   virtual void log_refusal(std::string_view reason) = 0;

@@ -13,7 +13,7 @@ SocketHandle SocketHandle::accept(asio::ip::tcp::acceptor& acceptor, std::error_
   auto size = static_cast<socklen_t>(remote.capacity());
   const int handle = ::accept4(acceptor.native_handle(), remote.data(), &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
   error = handle >= 0 ? std::error_code() : std::error_code(errno, asio::error::get_system_category());
-  return SocketHandle(handle, remote.address());
+  return SocketHandle(handle, remote);
 }
 
 SocketHandle::~SocketHandle() {

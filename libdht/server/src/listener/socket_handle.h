@@ -25,15 +25,15 @@ class SocketHandle {
 
   /// The client's address, from the moment of `accept`. Later the system may not know it: the client may have reset the
   /// connection after its request.
-  const asio::ip::address& remote() const noexcept { return remote_; }
+  const asio::ip::tcp::endpoint& remote() const noexcept { return remote_; }
   /// Gives the file descriptor to the caller, who must close it.
   int release() noexcept { return std::exchange(handle_, -1); }
 
  private:
-  SocketHandle(int handle, const asio::ip::address& remote) noexcept : handle_(handle), remote_(remote) {}
+  SocketHandle(int handle, const asio::ip::tcp::endpoint& remote) noexcept : handle_(handle), remote_(remote) {}
 
   int handle_;
-  asio::ip::address remote_;
+  asio::ip::tcp::endpoint remote_;
 };
 
 }  // namespace dhtd::listener

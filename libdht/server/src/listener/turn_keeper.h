@@ -34,10 +34,12 @@ class TurnAccount {
   virtual std::string describe() = 0;
 
   dht::base::Flow& flow() const noexcept { return *flow_; }
+  Duration total_cpu() const noexcept { return total_cpu_; }
   bool has_had_turn() const noexcept { return expected_.has_value(); }
   /// The likely CPU time of the next turn. It follows a rise at once, and a fall slowly.
   Duration expected() const noexcept { return expected_.value_or(kLightTurn / 2); }
   void end_turn() noexcept {
+    total_cpu_ += used_;
     expected_ = std::max(std::exchange(used_, {}), expected_.value_or(Duration::zero()) / 2);
     flow_->turn_bytes = 0;
   }
@@ -45,10 +47,14 @@ class TurnAccount {
  protected:
   ~TurnAccount() = default;
 
+  /// Call this before the first turn.
+  void set_flow(std::shared_ptr<dht::base::Flow> flow) noexcept { flow_ = std::move(flow); }
+
  private:
   friend class TurnKeeper;
 
-  std::shared_ptr<dht::base::Flow> flow_ = std::make_shared<dht::base::Flow>();
+  std::shared_ptr<dht::base::Flow> flow_;
+  Duration total_cpu_{};
   Duration used_{};
   std::optional<Duration> expected_;
 };

@@ -316,6 +316,7 @@ void Worker::sweep() {
     if (slice.is_over()) return asio::post(loop_, [this] { sweep(); });
     if (const auto connection = unswept_.back().lock(); connection) connection->sweep();
   }
+  recorder_->tick();
   schedule_sweep();
 }
 

@@ -71,15 +71,18 @@ using UpgradeHandler =
 
 /// The settings and counters that all workers share.
 struct SharedWorkerState {
-  SharedWorkerState(ListenerOptions its_options, access::AccessControl& its_access, UpgradeHandler its_upgrade)
+  SharedWorkerState(ListenerOptions its_options, access::AccessControl& its_access, activity::Activity& its_activity,
+                    UpgradeHandler its_upgrade)
       : options(std::move(its_options)),
         access(its_access),
+        activity(its_activity),
         upgrade(std::move(its_upgrade)),
         connections(options.max_connections + options.spare_connections),
         clients(options.max_connections) {}
 
   const ListenerOptions options;
   access::AccessControl& access;
+  activity::Activity& activity;
   UpgradeHandler upgrade;
   std::vector<Worker*> workers;  ///< all workers; complete before the first worker starts
   ConnectionQuota connections;   ///< all open connections
@@ -117,6 +120,7 @@ class Worker {
   const ListenerOptions& options() const noexcept { return service_.options; }
   access::AccessControl& access() noexcept { return service_.access; }
   dht::RequestMemory& memory() noexcept { return *service_.options.memory; }
+  const std::shared_ptr<activity::Recorder>& recorder() const noexcept { return recorder_; }
   TurnKeeper& turns() noexcept { return turns_; }
   const dht::DurationHistogram& step_times() const noexcept { return turns_.steps(); }
   /// A buffer for the connection that is reading now. The next connection that reads overwrites the contents.
@@ -173,6 +177,7 @@ class Worker {
 
   asio::io_context& loop_;
   SharedWorkerState& service_;
+  const std::shared_ptr<activity::Recorder> recorder_ = service_.activity.add_recorder();
   std::list<Protocols> protocols_;  ///< one item for each port
   std::list<ListeningSocket> doors_;
   std::list<Connection*> unauthenticated_;  ///< the oldest first

@@ -4,12 +4,24 @@
 
 #include <fmt/core.h>
 
+#include <dht/text.h>
+
 #include "admin/diagnosis.h"
 
 namespace dhtd::metrics {
 namespace {
 
 std::string label(std::string_view name, std::string_view value) { return fmt::format("{}=\"{}\"", name, value); }
+
+/// Prometheus refuses the whole page for a label that is not UTF-8.
+std::string label_value_of(std::string_view text) {
+  std::string value;
+  for (const char c : dht::escape_as_text(text)) {
+    if (c == '\\' || c == '"') value += '\\';
+    value += c;
+  }
+  return value;
+}
 
 /// `gauge`, `counter` and `histogram` begin a metric. `value` and `buckets` add samples to it.
 class PageWriter {
@@ -116,6 +128,9 @@ void write_clients(PageWriter& page, const MetricsSources& sources) {
   page.counter("dhtd_requests_total", "Answered requests of this node's clients.");
   for (const RequestMetrics* protocol : sources.protocols)
     write_request_counts(page, *protocol);
+  page.counter("dhtd_token_requests_total", "Requests that this node has received, by the name of their token.");
+  for (const auto& [token, count] : sources.requests_by_token)
+    page.value(count, label("token", label_value_of(token)));
   page.histogram("dhtd_request_duration_seconds",
                  "From a complete request to its answer. Without requests that are meant to take long.");
   for (const RequestMetrics* protocol : sources.protocols) {

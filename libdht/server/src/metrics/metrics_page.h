@@ -1,10 +1,11 @@
-// The answer to `GET /metrics`, in Prometheus' text format. No label has a key, a client or a token.
+// The answer to `GET /metrics`, in Prometheus' text format. No label has a key or an address.
 //
 // Thread rule: a pure function.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,6 +27,7 @@ struct MetricsSources {
   const dht::DurationHistogram& loop_steps;
   const access::AuditLog& audit;
   std::vector<const RequestMetrics*> protocols;
+  std::map<std::string, std::uint64_t> requests_by_token;
   std::uint64_t unknown_commands;
   std::uint64_t unknown_scripts;
   std::uint64_t memory_bytes;

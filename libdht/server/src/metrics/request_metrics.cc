@@ -6,17 +6,17 @@ namespace dhtd::metrics {
 
 void RequestMeter::time_ended_requests() {
   const dht::Instant now = options_.now();
-  for (const auto& [ticket, count] : ended_) {
+  for (const auto& [ticket, count, logged] : ended_) {
     const OperationLabel& operation = operations_[ticket.operation];
     const dht::Duration duration = now - ticket.began;
     add(times_us_[ticket.operation], count * static_cast<std::uint64_t>(duration / std::chrono::microseconds(1)));
     if (!operation.is_timed) continue;
     durations_.add(duration, count);
-    if (duration <= options_.slow) continue;
+    if (duration <= options_.slow || logged >= count) continue;
     slow_lines_.write(options_.log, now.since_start, dht::LogLevel::warning,
                       fmt::format("slow request: {} {} took {:.3f} ms{}", protocol_, operation.name,
                                   std::chrono::duration<double, std::milli>(duration).count(),
-                                  count > 1 ? fmt::format(" ({} times)", count) : ""));
+                                  count > logged + 1 ? fmt::format(" ({} times)", count - logged) : ""));
   }
   ended_.clear();
 }

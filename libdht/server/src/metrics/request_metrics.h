@@ -25,6 +25,7 @@
 #include <dht/metrics.h>
 #include <dht/scheduler.h>
 
+#include "activity/client.h"
 #include "base/log_budget.h"
 
 namespace dhtd::metrics {
@@ -48,7 +49,7 @@ struct OperationLabel {
 
 struct MeterOptions {
   std::function<dht::Instant()> now;
-  dht::Duration slow = dht::Duration::max();  ///< a request that takes longer is logged
+  dht::Duration slow = dht::Duration::max();  ///< a request that takes longer is logged, also without its client
   dht::LogSink log{};
 };
 
@@ -78,6 +79,23 @@ class RequestMeter {
     add(counts_[ticket.operation][static_cast<std::size_t>(result)], 1);
     if (ended_.empty() || ended_.back().ticket != ticket) ended_.push_back({ticket});
     ++ended_.back().count;
+    last_result_ = result;
+  }
+  /// Tells `client` if the request that has ended last was slow. Only then it calls `key_of` for the ShownKey. For
+  /// `rest` see `Client::add_slow`. This reads the clock, so call it only for a request that may have been slow.
+  template <typename KeyOf>
+  void time_last(activity::Client& client, dht::base::DelayCause rest, KeyOf key_of) {
+    if (ended_.empty() || !operations_[ended_.back().ticket.operation].is_timed) return;
+    const dht::Instant now = options_.now();
+    const Ticket& ticket = ended_.back().ticket;
+    if (!client.activity().is_slow(now - ticket.began) || !client.admit_slow(now - ticket.began)) return;
+    if (now - ticket.began > options_.slow) ++ended_.back().logged;
+    client.add_slow({.protocol = protocol_,
+                     .operation = operations_[ticket.operation].name,
+                     .result = kResultNames[static_cast<std::size_t>(last_result_)],
+                     .key = key_of(),
+                     .duration = now - ticket.began},
+                    now, rest);
   }
   void end_step() {
     step_began_.reset();
@@ -85,6 +103,8 @@ class RequestMeter {
   }
   void add_connections(std::int64_t count) noexcept { connections_ += count; }
 
+  std::string_view protocol() const noexcept { return protocol_; }
+  const OperationLabel& label_of(std::size_t operation) const noexcept { return operations_[operation]; }
   std::string name_of(std::size_t operation) const {
     return std::string(protocol_) + ' ' + std::string(operations_[operation].name);
   }
@@ -100,7 +120,8 @@ class RequestMeter {
  private:
   struct EndedRequests {
     Ticket ticket;
-    std::uint64_t count = 0;
+    std::uint32_t count = 0;
+    std::uint32_t logged = 0;
   };
 
   /// Only one thread writes, so no locked instruction is needed.
@@ -113,6 +134,7 @@ class RequestMeter {
   const std::span<const OperationLabel> operations_;
   const MeterOptions options_;
   std::optional<dht::Instant> step_began_;
+  RequestResult last_result_{};
   std::vector<EndedRequests> ended_;  ///< in this step
   std::vector<std::array<std::atomic<std::uint64_t>, kResultNames.size()>> counts_;
   std::vector<std::atomic<std::uint64_t>> times_us_;

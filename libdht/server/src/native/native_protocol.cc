@@ -139,10 +139,20 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
   }
   Admission note_begin(Label label) override {
     last_operation_ = static_cast<std::size_t>(label);
+    client_.count_request(kOperationLabels[last_operation_].name);
     return {label, meter_.begin(last_operation_).began};
+  }
+  void note_started(Admission* open, std::string_view key) override {
+    if (open != nullptr) {
+      open->key = key.substr(0, access::Database::kPrefixBytes + access::kShownKeyBytes + 1);
+    } else if (client_.is_worth_timing()) {
+      meter_.time_last(client_, dht::base::DelayCause::work, [key] { return activity::ShownKey::of(key); });
+    }
   }
   void note_end(const Admission& request, std::error_code error, bool is_absent) override {
     meter_.end({request.began, static_cast<std::size_t>(request.label)}, result_of(error, is_absent));
+    if (!request.key.empty())
+      meter_.time_last(client_, dht::base::DelayCause::queue, [&] { return activity::ShownKey::of(request.key); });
   }
 
  private:
@@ -218,6 +228,7 @@ class NativeSession final : public listener::ProtocolSession, public dht::client
 
   const NativeParts parts_;
   listener::SessionHost& host_;
+  activity::Client& client_ = host_.client();
   metrics::RequestMeter& meter_;
   listener::OutputBuffer output_;
   listener::AnswerSizeEstimate expected_answer_;

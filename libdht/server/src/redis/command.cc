@@ -74,9 +74,17 @@ access::Database to_database(std::string_view argument) {
 void check_access(const CommandCall& call) {
   const access::Account& account = call.account;
   if (!account.has_role(call.command.role())) {
-    call.host.login().log_refusal(account.refusal_reason(), call.command.name);
+    // Redis' exporter asks for the slow log at each scrape, with a token that may only read.
+    if (!account.is_authenticated() || !call.command.name.starts_with("slowlog|") ||
+        call.command.name == "slowlog|reset")
+      call.host.login().log_refusal(account.refusal_reason(), call.command.name);
     if (!account.is_authenticated()) throw CommandError("NOAUTH Authentication required.");
     throw CommandError("NOPERM the command was not carried out: " + account.explain_refusal(call.command.role()));
+  }
+  if (call.command.is_flush() && call.service.flush_needs_operate && !account.has_role(access::Role::operate)) {
+    call.host.login().log_refusal(access::RefusalReason::role, call.command.name);
+    throw CommandError("NOPERM nothing was deleted, because this node runs with --flush-role operate: " +
+                       account.explain_refusal(access::Role::operate));
   }
   if (account.token().prefix.empty()) return;
   const Arguments keys = key_arguments(call.command, call.arguments);

@@ -70,6 +70,7 @@ struct Command {
 
   /// The role that a client needs for this command.
   access::Role role() const noexcept { return access == Access::writes ? access::Role::write : least_role; }
+  bool is_flush() const noexcept { return walk != nullptr && access == Access::writes; }
   bool is_of_pubsub() const noexcept { return call_broker != nullptr || (is_for_subscribers && run != nullptr); }
   bool is_subcommand() const noexcept { return name.find('|') != std::string_view::npos; }
   /// Empty unless this is a subcommand.
@@ -98,7 +99,6 @@ struct ClientState {
   std::uint64_t id = 0;
   std::uint64_t commands = 0;  ///< gives each command another random seed
   RespVersion version = RespVersion::two;
-  std::string name{};
   access::Database database{};
   /// True after a SELECT that has failed. Some clients ignore the error, and would write into the former database.
   bool has_select_failed = false;
@@ -134,6 +134,7 @@ struct CommandCall {
   std::size_t size() const noexcept { return arguments.size(); }
   std::string_view key() const noexcept { return arguments[1]; }
   dht::Table& table() const { return account.table(database); }
+  std::string client_name() const { return account.client_name(host.login().origin().address); }
   /// A call of the same connection.
   CommandCall with(const Command& other, Arguments words) const {
     return {other, words, client, service, host, account, subscriber};

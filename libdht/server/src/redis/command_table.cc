@@ -76,10 +76,10 @@ std::span<const Command> all_commands() {
   static const auto commands = [] {
     std::vector<Command> all;
     for (const auto part :
-         {bit_commands(), cluster_commands(), connection_commands(), copying_commands(), expiry_commands(),
-          hash_commands(), introspection_commands(), key_commands(), keyspace_commands(), multi_get_commands(),
-          number_commands(), pubsub_commands(), script_commands(), server_commands(), set_commands(), string_commands(),
-          transaction_commands()}) {
+         {activity_commands(), bit_commands(), cluster_commands(), connection_commands(), copying_commands(),
+          expiry_commands(), hash_commands(), introspection_commands(), key_commands(), keyspace_commands(),
+          multi_get_commands(), number_commands(), pubsub_commands(), script_commands(), server_commands(),
+          set_commands(), string_commands(), transaction_commands()}) {
       all.insert(all.end(), part.begin(), part.end());
     }
     return all;

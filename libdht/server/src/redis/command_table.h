@@ -33,6 +33,7 @@ const Command* command_named(std::string_view name);
 const Command& find_command(Arguments arguments);
 
 // The parts of the table. Each is in a file of the folder `commands`.
+std::span<const Command> activity_commands();
 std::span<const Command> bit_commands();
 std::span<const Command> cluster_commands();
 std::span<const Command> connection_commands();

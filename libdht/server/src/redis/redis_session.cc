@@ -73,11 +73,14 @@ RedisSession::RedisSession(RedisProtocol& protocol, RedisService& service, View 
       service_(service),
       host_(host),
       login_(host.login()),
+      observed_(host.client()),
       memory_(host.memory()),
       commands_(all_commands()),
       reader_(service.limits.max_batch_bytes),
       replies_(host, service.admin, service.limits, protocol.meter()),
-      client_{.view = view, .id = ++service.connections} {}
+      client_{.view = view, .id = observed_.id()} {
+  ++service.connections;
+}
 
 std::size_t RedisSession::take(std::string_view bytes) {
   if (is_closing_ || (refusal_ && refusal_->is_input_malformed) || !admit()) return bytes.size();
@@ -224,6 +227,7 @@ bool RedisSession::read_commands() {
 bool RedisSession::begin(Arguments arguments) {
   const Command* command = nullptr;
   access::Account& account = login_.account();
+  observed_.use(account);
   try {
     command = &find_command(arguments);
     check_access({*command, arguments, client_, service_, host_, account, subscriber_});
@@ -263,15 +267,29 @@ bool RedisSession::begin(Arguments arguments) {
     if (command->access == Access::reads && !command->is_never_queued && !memory_.may_begin_read())
       throw CommandError(error_text(dht::Errc::overloaded));
     if (client_.view == View::cluster && !redirector_.admit(call, slots, reader_.is_at_last_command())) return false;
+    observed_.count_request(command->name);
     replier.emplace(replies_, replies_.add(begun), client_.version);
     batched ? slot_batch_.add(call, slots, *std::move(batched), *std::move(replier))
             : run_command(call, slots, *replier);
+    if (!replies_.empty() || observed_.is_worth_timing()) watch_time(*command, arguments);
   } catch (const CommandError& error) {
     if (client_.queued && command->name == "exec") client_.end_transaction();
     const std::string reply = error_reply(error.what());
     replier ? replier->send_raw(reply) : reply_with(reply, command);
   }
   return true;
+}
+
+void RedisSession::watch_time(const Command& command, Arguments arguments) {
+  using dht::base::DelayCause;
+  const Arguments keys = key_arguments(command, arguments);
+  const std::string_view key = !keys.empty()            ? keys.front()
+                               : command.name == "exec" ? transaction_key_
+                                                        : std::string_view();
+  replies_.watch_time(client_.database, key,
+                      command.walk != nullptr  ? DelayCause::work
+                      : command.is_of_pubsub() ? DelayCause::forwarding
+                                               : DelayCause::queue);
 }
 
 /// Here and below, `command` is null for input that is no valid command.
@@ -320,7 +338,9 @@ void RedisSession::queue(const Command& command, Arguments arguments, SlotUse sl
           "Send them outside of MULTI.",
           &command);
     }
-    queued.keys += key_arguments(command, arguments).size();
+    const Arguments keys = key_arguments(command, arguments);
+    if (queued.keys == 0) transaction_key_ = keys.empty() ? "" : keys.front().substr(0, access::kShownKeyBytes + 1);
+    queued.keys += keys.size();
     queued.items.push_back({&command, OwnedArguments(arguments)});
     queued.slots.add(slots);
   }
@@ -328,6 +348,7 @@ void RedisSession::queue(const Command& command, Arguments arguments, SlotUse sl
 }
 
 void RedisSession::reply_with(std::string_view reply, const Command* command) {
+  observed_.count_request(protocol_.meter().label_of(operation_of(command)).name);
   replies_.complete(replies_.add({operation_of(command)}), [reply](std::string& bytes) { bytes.append(reply); });
 }
 

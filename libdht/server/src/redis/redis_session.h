@@ -97,6 +97,7 @@ class RedisSession final : public listener::ProtocolSession {
   bool admit();
   std::size_t operation_of(const Command* command) const noexcept;
   bool begin(Arguments arguments);
+  void watch_time(const Command& command, Arguments arguments);
   void send_slot_batch();
   void write_messages();
   void refuse_command(Arguments arguments, std::string_view error, const Command* command);
@@ -108,6 +109,7 @@ class RedisSession final : public listener::ProtocolSession {
   RedisService& service_;
   listener::SessionHost& host_;
   access::Login& login_;
+  activity::Client& observed_;
   listener::MemoryShare& memory_;
   const std::span<const Command> commands_;
   CommandReader reader_;
@@ -115,7 +117,8 @@ class RedisSession final : public listener::ProtocolSession {
   ClientState client_;
   Subscriber subscriber_{host_};
   Redirector redirector_;
-  SlotBatch slot_batch_;  ///< empty outside of `resume`
+  SlotBatch slot_batch_;         ///< empty outside of `resume`
+  std::string transaction_key_;  ///< the first key after MULTI, for a slow EXEC
   std::uint64_t begun_commands_ = 0;
   std::size_t last_operation_ = commands_.size();
   std::optional<Refusal> refusal_;

@@ -74,6 +74,17 @@ ReplyQueue::CommandNumber ReplyQueue::add(const BegunCommand& command) {
   return oldest_ + pending_.size() - 1;
 }
 
+void ReplyQueue::watch_time(access::Database database, std::string_view key, dht::base::DelayCause rest) {
+  if (!pending_.empty() && !pending_.back().is_complete) {
+    pending_.back().key = {key, access::kShownKeyBytes + 1};
+    pending_.back().database = database;
+    pending_.back().rest = rest;
+  } else if (!is_broken_ && host_.client().is_worth_timing()) {
+    meter_.time_last(host_.client(), dht::base::DelayCause::work,
+                     [&] { return activity::ShownKey::in(database, key); });
+  }
+}
+
 /// The reply, or its last part, is in `text` from the offset `begin` on.
 void ReplyQueue::note_complete(CommandNumber number, std::string& text, std::size_t begin) {
   PendingReply& reply = pending_[number - oldest_];
@@ -85,6 +96,10 @@ void ReplyQueue::note_complete(CommandNumber number, std::string& text, std::siz
     text.replace(begin, std::string::npos, error_reply(error_text(dht::Errc::overloaded))).shrink_to_fit();
   }
   meter_.end(reply.ticket, result_of(std::string_view(text).substr(begin), reply.is_refusable));
+  if (reply.key) {
+    meter_.time_last(host_.client(), reply.rest,
+                     [&reply] { return activity::ShownKey::in(reply.database, reply.key.view()); });
+  }
   if (number != oldest_) pending_bytes_ += text.size() - begin;
   while (pending_.front().is_complete) {
     pending_weight_ -= pending_.front().weight;

@@ -70,6 +70,8 @@ class ReplyQueue {
   bool has_conflict(SlotUse slots) const noexcept;
 
   CommandNumber add(const BegunCommand& command);
+  /// Call this after the last command was added and run. `rest`: see `activity::Client::add_slow`.
+  void watch_time(access::Database database, std::string_view key, dht::base::DelayCause rest);
   /// The size of the commands under way and of the replies that wait.
   std::size_t held_bytes() const noexcept { return command_bytes_ + pending_bytes_ + output_.unsent().size(); }
   /// Ends a command. `write` appends the reply, or its last part, to a std::string.
@@ -96,6 +98,9 @@ class ReplyQueue {
     bool is_refusable = false;
     bool is_complete = false;
     bool has_parts = false;
+    dht::base::DelayCause rest{};
+    access::Database database{};
+    activity::KeptText key{};  ///< set if the command may turn out to be slow
     std::size_t weight = 1;
     std::size_t command_bytes = 0;
     metrics::RequestMeter::Ticket ticket{};

@@ -52,7 +52,8 @@ struct RedisParts {
   const ClusterAdmin& admin;
   const listener::ConnectionLimits& limits;
   bool exec_needs_one_slot = false;  ///< true: EXEC refuses keys of several hash slots
-  std::uint16_t cluster_port = 0;    ///< zero if the node has no cluster view
+  bool flush_needs_operate = false;
+  std::uint16_t cluster_port = 0;  ///< zero if the node has no cluster view
   std::function<dht::Instant()> now;
   std::function<std::int64_t()> wall_ms;  ///< since 1970
   std::function<ProcessFacts()> process_facts;

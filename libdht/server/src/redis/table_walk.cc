@@ -32,6 +32,7 @@ bool TableWalk::count_memory(std::size_t bytes) {
 
 void TableWalk::finish(std::error_code error) {
   context_.host.memory().release_collected(counted_bytes_);
+  on_finish(error);
   result_.error = error;
   std::exchange(handler_, nullptr)(std::move(result_));
 }

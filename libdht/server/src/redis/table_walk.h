@@ -30,6 +30,7 @@ class TableWalk : public std::enable_shared_from_this<TableWalk> {
       : context_(context), view_(call.client.view), version_(call.client.version), cursor_(from) {}
 
   virtual void begin() { read_page(); }
+  virtual void on_finish(std::error_code /*error*/) {}
   /// False: the pages of database 0 lack the keys of the other databases.
   virtual bool takes_reserved_keys() const noexcept { return false; }
   virtual bool takes_values() const noexcept { return false; }

@@ -108,11 +108,10 @@ void ClusterHandler::handle(HttpOperation operation, const http::Request& reques
 /// Logs who asks for a change. Returns a handler that logs the result, and then calls `handler`.
 dht::StatusHandler ClusterHandler::audited(const std::string& change, const http::Request& request,
                                            dht::StatusHandler handler) {
-  std::string subject = change + " requested by " + request.client_name();
-  audit_.log_change(subject);
+  std::string subject = audit_.log_request(change, request.client_name());
   return
       [&audit = audit_, subject = std::move(subject), handler = std::move(handler)](const dht::Status& status) mutable {
-        audit.log_change(subject + (status ? " has failed: " + status.code.message() : " is done"));
+        audit.log_result(subject, status ? status.code.message() : "");
         handler(status);
       };
 }
@@ -214,7 +213,8 @@ void ClusterHandler::where(const http::Request& request, Responder responder) {
   if (reader.failure()) return responder.fail(*reader.failure());
   const dht::NodeStatus status = admin_.status();
   if (!status.map) return send_failure(responder, describe_table_error(dht::Errc::no_cluster, admin_));
-  const dht::PartitionId partition = dht::HashSlotPartitioner().partition_of(key, status.map->settings.partitions);
+  const dht::PartitionId partition = dht::HashSlotPartitioner().partition_of(
+      request.database.value_or(access::Database()).prefix() + key, status.map->settings.partitions);
   responder.send({200, ContentType::json, 0, {}, partition_to_json(status, partition)});
 }
 

@@ -78,7 +78,8 @@ void EntryHandler::handle(const http::Request& request, Responder responder) {
   if (has_empty_condition(request)) {
     return responder.fail({400, "bad_request", "If-Match or If-None-Match is empty. Both take * or entity tags."});
   }
-  const AnswerContext context{dht::hash_slot(*key), request.path.starts_with(kStrictPrefix)};
+  const AnswerContext context{request.database ? request.database->slot_of(*key) : dht::hash_slot(*key),
+                              request.path.starts_with(kStrictPrefix)};
   EntryParameters parameters;
   if (!request.query.empty()) {
     if (context.is_strict && asks_for_elements(request.query))

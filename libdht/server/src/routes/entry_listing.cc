@@ -48,6 +48,7 @@ class SortedListSource final : public http::BodySource {
   bool take(const dht::TablePage& page) {
     selection_.from = page.next;
     for (const dht::ListedEntry& listed : page.entries) {
+      if (!selection_.shows(listed.key)) continue;
       const bool is_full = lines_.size() >= selection_.limit;
       is_truncated_ |= is_full;
       if (is_full && listed.key > lines_.rbegin()->first) continue;
@@ -92,12 +93,13 @@ void EntryListSource::next(http::BodyPieceHandler handler) {
 http::BodyPiece EntryListSource::take(const dht::TablePage& page) {
   http::BodyPiece piece;
   for (const dht::ListedEntry& listed : page.entries) {
+    if (!selection_.shows(listed.key)) continue;
+    selection_.limit -= std::min<std::uint64_t>(selection_.limit, 1);
     piece.bytes.push_back('{');
     append_entry_fields(piece.bytes, listed, selection_.with_values);
     piece.bytes.append("}\n");
   }
   selection_.from = page.next;
-  selection_.limit -= std::min<std::uint64_t>(selection_.limit, page.entries.size());
   piece.last = page.next == 0 || selection_.limit == 0;
   if (!piece.last) return piece;
   if (page.next == 0) {
@@ -137,6 +139,7 @@ void send_entry_listing(dht::Table& table, const ClusterAdmin& admin, const http
   selection.limit = static_cast<std::uint64_t>(reader.integer("limit", 1, kLargestLimit).value_or(kNoLimit));
   selection.from = static_cast<dht::TableCursor>(reader.integer("cursor", 0, kLargestCursor).value_or(0));
   selection.with_values = reader.flag("values");
+  selection.hides_reserved_keys = request.hides_reserved_keys();
   const bool is_sorted = reader.flag("sorted");
   reader.refuse_others();
   if (is_sorted && selection.from != 0) reader.refuse("A sorted list has no cursor. Leave 'cursor' or 'sorted' out.");

@@ -27,6 +27,11 @@ class EntryListSource final : public http::BodySource {
     dht::TableCursor from = 0;
     std::uint64_t limit = 0;  ///< the list ends after this many entries
     bool with_values = false;
+    bool hides_reserved_keys = false;
+
+    bool shows(std::string_view key) const noexcept {
+      return !hides_reserved_keys || !access::Database::is_reserved(key);
+    }
   };
 
   /// `table` and `admin` must outlive this object.

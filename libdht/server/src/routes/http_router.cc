@@ -6,11 +6,14 @@
 
 #include <dht/peer_protocol.h>
 
+#include "http/target.h"
+#include "routes/activity.h"
 #include "routes/batch.h"
 #include "routes/entry_listing.h"
 #include "routes/health.h"
 #include "routes/key_listing.h"
 #include "routes/long_answer.h"
+#include "routes/parameter_reader.h"
 #include "routes/snapshot.h"
 #include "routes/table_errors.h"
 #include "routes/ui.h"
@@ -67,6 +70,30 @@ void HttpRouter::handle(const http::Request& request, http::Responder responder)
   if (is_health_check) return answer_health_check(parts_.admin, parts_.state, route, request, std::move(responder));
   if (asks_for_methods) return send_methods(responder, route.methods);
   if (route.is_of_program) return parts_.program_routes->handle(route, request, std::move(responder));
+  if (!request.query.empty() && route.takes_database() && request.query.find("db=") != std::string_view::npos)
+    return serve_in_database(route, request, std::move(responder));
+  serve(route.operation, request, std::move(responder));
+}
+
+/// Takes the parameter `db` out of the query, so that the handlers need not know it.
+void HttpRouter::serve_in_database(const Route& route, http::Request request, http::Responder responder) {
+  // These paths have always ignored unknown parameters, and their callers may rely on that.
+  if (request.path.starts_with("/db/")) return serve(route.operation, request, std::move(responder));
+  ParameterReader reader(request.query);
+  const auto number = reader.integer("db", 0, access::Database::kCount - 1);
+  if (reader.failure()) return responder.fail(*reader.failure());
+  std::string others;
+  for (std::string_view rest = request.query; !rest.empty();) {
+    const std::string_view item = rest.substr(0, rest.find('&'));
+    if (http::take_query_item(rest).name != "db") others.append(others.empty() ? "" : "&").append(item);
+  }
+  request.query = others;
+  if (number) {
+    request.database = access::Database(static_cast<unsigned>(*number));
+    const bool may_write = route.methods.may_change(request.method) && request.account->has_role(access::Role::write);
+    if (*number != 0 && may_write) parts_.before_database_write();
+    request.account = &request.account->in(*request.database);
+  }
   serve(route.operation, request, std::move(responder));
 }
 
@@ -102,7 +129,6 @@ void HttpRouter::serve(HttpOperation operation, const http::Request& request, ht
     case HttpOperation::export_entries:
       return send_export(parts_.admin, parts_.limits, parts_.wall_clock, request, std::move(responder));
     case HttpOperation::snapshot:
-      parts_.audit.log_change("consistent export requested by " + request.client_name());
       return send_snapshot(parts_.admin, parts_.limits, parts_.wall_clock, request, std::move(responder));
     case HttpOperation::watch:
       return send_watch(parts_.admin, parts_.limits, request, std::move(responder));
@@ -110,6 +136,10 @@ void HttpRouter::serve(HttpOperation operation, const http::Request& request, ht
       return send_root(request, std::move(responder));
     case HttpOperation::metrics:
       return responder.send({200, http::ContentType::metrics, 0, {}, parts_.metrics_page()});
+    case HttpOperation::top:
+    case HttpOperation::slow:
+    case HttpOperation::clients:
+      return serve_activity(parts_.reporter, operation, request, std::move(responder));
     case HttpOperation::ui:
       return send_ui_file(request.path, std::move(responder));
     default:

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "access/audit_log.h"
+#include "activity/reporter.h"
 #include "admin/cluster_admin.h"
 #include "admin/service_state.h"
 #include "http/allowed_hosts.h"
@@ -30,10 +31,12 @@ struct RouterParts {
   const http::Limits& limits;
   const SharedServiceState& state;
   access::AuditLog& audit;
+  activity::Reporter& reporter;
   std::function<std::string()> metrics_page;
   http::AllowedHosts hosts{};
   WallClock wall_clock = [] { return std::chrono::system_clock::now(); };
   ProgramRoutes* program_routes = nullptr;
+  std::function<void()> before_database_write = [] {};  ///< for a database other than 0
 };
 
 class HttpRouter final : public http::RequestHandler {
@@ -47,6 +50,7 @@ class HttpRouter final : public http::RequestHandler {
  private:
   const Route& route_of(const http::Request& request) const;
   void deny(const Route& route, const http::Request& request, http::Responder& responder);
+  void serve_in_database(const Route& route, http::Request request, http::Responder responder);
   void serve(HttpOperation operation, const http::Request& request, http::Responder responder);
 
   const RouterParts parts_;

@@ -44,6 +44,9 @@ constexpr Route kRoutes[] = {
     {"/dht/recover", HttpOperation::recover, Role::operate, kPost},
     {"/dht/raise-protocol", HttpOperation::raise_protocol, Role::operate, kPost},
     {"/dht/set-copies", HttpOperation::set_copies, Role::operate, kPost},
+    {"/dht/top", HttpOperation::top, Role::operate, kGet},
+    {"/dht/slow", HttpOperation::slow, Role::operate, {.reads = kGet.reads, .changes = kPost.changes}},
+    {"/dht/clients", HttpOperation::clients, Role::operate, {.reads = kGet.reads, .changes = kPost.changes}},
     // The transport checks the cluster secret. Nodes send no real host name, and no browser can ask for this upgrade.
     {dht::kPeerPath, HttpOperation::peer, Role::nobody, {.reads = PathMethods::set_of(Method::get), .any_host = true}},
     {dht::wire::kClientPath,
@@ -85,6 +88,9 @@ constexpr metrics::OperationLabel kLabels[] = {{"other"},
                                                {"recover", kUntimed},
                                                {"raise_protocol", kUntimed},
                                                {"set_copies", kUntimed},
+                                               {"top", kUntimed},
+                                               {"slow", kUntimed},
+                                               {"clients", kUntimed},
                                                {"peer", kUntimed}};
 static_assert(std::size(kLabels) == static_cast<std::size_t>(HttpOperation::peer) + 1);
 

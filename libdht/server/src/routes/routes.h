@@ -44,6 +44,9 @@ enum class HttpOperation : std::uint8_t {
   recover,
   raise_protocol,
   set_copies,
+  top,
+  slow,
+  clients,
   peer
 };
 
@@ -65,6 +68,11 @@ struct Route {
   }
   /// False for the routes of operators and other members.
   bool is_for_clients() const noexcept { return operation <= HttpOperation::root; }
+  bool takes_database() const noexcept {
+    using enum HttpOperation;
+    return !is_of_program &&
+           (has_key() || operation == list || operation == batch || operation == watch || operation == where);
+  }
   access::Role role_for(http::Method method) const noexcept {
     return has_key() && methods.may_change(method) ? access::Role::write : role;
   }

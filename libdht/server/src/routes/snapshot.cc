@@ -22,19 +22,23 @@ constexpr std::chrono::milliseconds kSnapshotProgressInterval{2000};
 
 class SnapshotSource final : public http::BodySource {
  public:
-  SnapshotSource(access::Account& account, ClusterAdmin& admin, const WallClock& clock, const std::string& prefix)
+  SnapshotSource(access::Account& account, ClusterAdmin& admin, const WallClock& clock, const std::string& prefix,
+                 std::string audit_subject)
       : account_(account),
+        audit_subject_(std::move(audit_subject)),
         admin_(admin),
         clock_(clock),
         prefix_(prefix),
         reader_(account.table(), prefix, [&admin](dht::CutHandler handler) { admin.find_cut(std::move(handler)); }) {}
 
   void next(http::BodyPieceHandler handler) override {
-    reader_.next(
-        [this, handler = std::move(handler)](const dht::Status& status, dht::client::SnapshotPage page) mutable {
-          handler(status ? http::failed_piece(describe_watch_error(status, admin_))
-                         : take(std::move(page)));  // may destroy this object
-        });
+    reader_.next([this, handler = std::move(handler)](const dht::Status& status,
+                                                      dht::client::SnapshotPage page) mutable {
+      http::BodyPiece piece = status ? http::failed_piece(describe_watch_error(status, admin_)) : take(std::move(page));
+      if (piece.failure || piece.last)
+        account_.audit().log_result(audit_subject_, piece.failure ? piece.failure->code : "");
+      handler(std::move(piece));  // may destroy this object
+    });
   }
 
  private:
@@ -64,6 +68,7 @@ class SnapshotSource final : public http::BodySource {
   }
 
   access::Account& account_;
+  const std::string audit_subject_;
   const ClusterAdmin& admin_;
   const WallClock& clock_;
   const std::string prefix_;
@@ -78,8 +83,9 @@ void send_snapshot(ClusterAdmin& admin, const http::Limits& limits, const WallCl
   ParameterReader reader(request.query);
   const std::string prefix = read_exported_prefix(reader, limits, request);
   if (reader.failure()) return responder.fail(*reader.failure());
+  std::string subject = request.account->audit().log_request("consistent export", request.client_name());
   send_long_answer(std::move(responder), http::ContentType::json_lines,
-                   std::make_unique<SnapshotSource>(*request.account, admin, clock, prefix));
+                   std::make_unique<SnapshotSource>(*request.account, admin, clock, prefix, std::move(subject)));
 }
 
 }  // namespace dhtd

@@ -50,6 +50,7 @@ class WatchSource final : public http::BodySource {
         admin_(admin),
         is_event_stream_(accepts_event_stream(request)),
         may_raise_protocol_(request.method == http::Method::get && !is_cross_site(request)),
+        hides_reserved_keys_(request.hides_reserved_keys()),
         is_resumed_(!options.from.empty() || begins_with_reset),
         watch_(std::move(options), account_.table().time_source()),
         request_(account_.table()) {
@@ -79,6 +80,7 @@ class WatchSource final : public http::BodySource {
       return end_with(describe_watch_error(status, admin_));
     http::BodyPiece piece{.bytes = begin_piece()};
     for (dht::WatchEvent& event : std::exchange(events_, {})) {
+      if (hides_reserved_keys_ && access::Database::is_reserved(event.key)) continue;
       if (is_event_stream_) append_id(piece.bytes, event.kind == Kind::reset ? kListingId : event.token);
       append_event_json(piece.bytes.append(is_event_stream_ ? "data: " : ""), std::move(event),
                         watch_.options().with_values);
@@ -110,6 +112,7 @@ class WatchSource final : public http::BodySource {
   const ClusterAdmin& admin_;
   const bool is_event_stream_;
   const bool may_raise_protocol_;
+  const bool hides_reserved_keys_;
   const bool is_resumed_;
   const bool had_left_ = admin_.has_left();
   dht::client::WatchState watch_;

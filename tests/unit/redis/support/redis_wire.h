@@ -55,6 +55,7 @@ class RedisWire {
 
   listener::ProtocolSession& session() noexcept { return *host_->session; }
 
+  bool is_killed() const noexcept { return host_->listed.is_closed; }
   /// A turn is over when the session has asked for time so often.
   void limit_turns(int length) { host_->time_left = host_->turn_length = length; }
   /// The session gets the bytes when it wants input.
@@ -79,6 +80,7 @@ class RedisWire {
   void close() {
     session().on_closed();
     host_->memory().close();
+    host_->client().close();
     is_open_ = false;
   }
   /// Does what a worker does, until nothing is left to do.
@@ -102,7 +104,9 @@ class RedisWire {
  private:
   struct FakeHost final : listener::SessionHost {
     explicit FakeHost(SharedParts& shared)
-        : its_login(shared.control, {"10.0.0.7"}), its_memory(shared.memory, shared.audit) {}
+        : its_login(shared.control, {"10.0.0.7"}),
+          its_memory(shared.memory, shared.audit),
+          listed(shared, its_login, "redis") {}
 
     bool runs_here() const noexcept override { return true; }
     void post(dht::Function<void()> task) override {
@@ -112,11 +116,13 @@ class RedisWire {
     bool has_time() override { return time_left-- > 0; }
     bool admit_client() override { return true; }
     access::Login& login() noexcept override { return its_login; }
+    activity::Client& client() noexcept override { return *listed.client; }
     listener::MemoryShare& memory() noexcept override { return its_memory; }
     void log_refusal(std::string_view) override {}
 
     access::Login its_login;
     listener::MemoryShare its_memory;
+    testing::ListedClient listed;
     std::unique_ptr<listener::ProtocolSession> session;
     std::deque<dht::Function<void()>> tasks;
     bool takes_tasks = true;

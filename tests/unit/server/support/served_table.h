@@ -47,7 +47,7 @@ struct Served {
     ports.push_back(
         {std::move(bound), {[this] { return std::make_unique<http::HttpProtocol>(router, limits, requests); }}});
     listener =
-        std::make_unique<listener::Listener>(loops, std::move(ports), options, shared.control,
+        std::make_unique<listener::Listener>(loops, std::move(ports), options, shared.control, activity,
                                              [this](asio::ip::tcp::socket socket, std::string_view leftover, auto) {
                                                adopted.emplace_back(std::move(socket), leftover);
                                              });
@@ -68,6 +68,7 @@ struct Served {
     return true;
   }
 
+  activity::Activity activity{{.now = [] { return dht::Instant{}; }, .wall_ms = [] { return std::int64_t{0}; }}};
   asio::io_context loop;
   asio::io_context second_loop;
   std::unique_ptr<dhtd::listener::Listener> listener;  // outlives the table, which may still answer
@@ -78,7 +79,7 @@ struct Served {
   FakeAdmin admin;
   SharedParts shared;
   metrics::RequestMetrics requests{"http", http_operation_labels(), {.now = [] { return dht::Instant{}; }}};
-  HttpRouter router{{admin, limits, state, shared.audit, no_metrics, http::AllowedHosts("a")}};
+  HttpRouter router{{admin, limits, state, shared.audit, shared.reporter, no_metrics, http::AllowedHosts("a")}};
   std::vector<std::string> lines;
   std::vector<std::pair<asio::ip::tcp::socket, std::string>> adopted;
 };

@@ -33,7 +33,7 @@ struct ServerOver {
   TestTable table;
   FakeAdmin admin;
   SharedParts shared;
-  HttpRouter router{{admin, limits, state, shared.audit, no_metrics, http::AllowedHosts("a")}};
+  HttpRouter router{{admin, limits, state, shared.audit, shared.reporter, no_metrics, http::AllowedHosts("a")}};
   Wire wire{router, shared, limits};
 
   std::string exchange(std::string_view bytes) { return wire.exchange(bytes); }

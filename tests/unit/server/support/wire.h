@@ -24,9 +24,10 @@ class Wire {
        bool over_loopback = false)
       : limits_(limits),
         login_(shared.control, {over_loopback ? "127.0.0.1" : "10.0.0.7", over_loopback}),
+        listed_(shared, login_, "http"),
         memory_(shared.memory, shared.audit),
         meter_("http", http_operation_labels(), shared.meter_options()),
-        session_(limits_, login_, memory_, meter_),
+        session_(limits_, login_, *listed_.client, memory_, meter_),
         batch_(std::move(batch)),
         sink_(std::make_shared<Sink>(&session_)) {}
   ~Wire() { sink_->close(); }
@@ -98,6 +99,7 @@ class Wire {
     void when_unwanted(http::RequestTag tag, dht::Function<void()> action) override {
       session_->when_unwanted(tag, std::move(action));
     }
+    void on_handled(http::RequestTag tag, const http::Request& request) override { session_->on_handled(tag, request); }
 
    private:
     http::HttpSession* session_;  ///< null once the wire is gone
@@ -117,6 +119,7 @@ class Wire {
 
   http::Limits limits_;
   access::Login login_;
+  ListedClient listed_;
   listener::MemoryShare memory_;
   metrics::RequestMeter meter_;
   http::HttpSession session_;

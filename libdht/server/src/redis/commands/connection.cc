@@ -32,6 +32,7 @@ void authenticate(const CommandCall& call, std::string_view user, std::string_vi
     throw CommandError("WRONGPASS invalid username-password pair or user is disabled.");
   }
   call.host.login() = std::move(attempt);
+  call.host.client().use(call.host.login().account());
 }
 
 void auth(const CommandCall& call, ReplyWriter& out) {
@@ -45,12 +46,16 @@ void auth(const CommandCall& call, ReplyWriter& out) {
   out.ok();
 }
 
-void set_client_name(ClientState& client, std::string_view name) {
-  if (!std::ranges::all_of(name, [](char c) { return c >= '!' && c <= '~'; })) {
+bool is_one_word(std::string_view text) {
+  return std::ranges::all_of(text, [](char c) { return c >= '!' && c <= '~'; });
+}
+
+void set_client_name(const CommandCall& call, std::string_view name) {
+  if (!is_one_word(name)) {
     throw CommandError("ERR Client names cannot contain spaces, newlines or special characters.");
   }
   if (name.size() > kLongestClientName) throw CommandError("ERR Client names cannot be longer than 1024 bytes.");
-  client.name = name;
+  call.host.client().describe([name](activity::ConnectionFacts& facts) { facts.identity.name = name; });
 }
 
 void hello(const CommandCall& call, ReplyWriter& out) {
@@ -63,7 +68,7 @@ void hello(const CommandCall& call, ReplyWriter& out) {
       authenticate(call, call[i + 1], call[i + 2]);
       i += 2;
     } else if (is_word(call[i], "setname") && i + 1 < call.size()) {
-      set_client_name(client, call[++i]);
+      set_client_name(call, call[++i]);
     } else {
       throw CommandError("ERR Syntax error in HELLO option '" + std::string(excerpt_of(call[i])) + "'");
     }
@@ -91,6 +96,7 @@ void select_database(const CommandCall& call, ReplyWriter& out) {
   if (database != client.database && !client.watched.empty())
     client.watch_error = "ERR nothing was changed, because a SELECT came after WATCH. Send the SELECT first.";
   client.database = database;
+  call.host.client().describe([database](activity::ConnectionFacts& facts) { facts.database = database; });
   client.has_select_failed = false;
   out.ok();
 }
@@ -102,6 +108,10 @@ void quit(const CommandCall& call, ReplyWriter& out) {
 
 void reset(const CommandCall& call, ReplyWriter& out) {
   call.client = {.view = call.client.view, .id = call.client.id};
+  call.host.client().describe([](activity::ConnectionFacts& facts) {
+    facts.identity.name.clear();
+    facts.database = {};
+  });
   call.subscriber.clear();
   call.host.login().withdraw_token();
   out.status("RESET");
@@ -110,19 +120,24 @@ void reset(const CommandCall& call, ReplyWriter& out) {
 void client_id(const CommandCall& call, ReplyWriter& out) { out.integer(call.client.id); }
 
 void client_getname(const CommandCall& call, ReplyWriter& out) {
-  call.client.name.empty() ? out.null() : out.bulk(call.client.name);
+  const std::string name = call.host.client().facts().identity.name;
+  name.empty() ? out.null() : out.bulk(name);
 }
 
 void client_setname(const CommandCall& call, ReplyWriter& out) {
-  set_client_name(call.client, call[2]);
+  set_client_name(call, call[2]);
   out.ok();
 }
 
-/// Libraries tell their name and version when they connect. No command shows these texts, so they are not kept.
+/// Libraries tell their name and version when they connect. A text that CLIENT LIST cannot show is left out.
 void client_setinfo(const CommandCall& call, ReplyWriter& out) {
   if (!is_word(call[2], "lib-name") && !is_word(call[2], "lib-ver")) {
     throw CommandError("ERR Unrecognized option '" + std::string(excerpt_of(call[2])) + "'");
   }
+  call.host.client().describe([&call](activity::ConnectionFacts& facts) {
+    (is_word(call[2], "lib-name") ? facts.library : facts.library_version) =
+        is_one_word(call[3]) ? excerpt_of(call[3]) : "";
+  });
   out.ok();
 }
 

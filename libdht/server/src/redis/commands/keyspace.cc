@@ -128,14 +128,25 @@ class RandomKeyWalk final : public TableWalk {
 
 class FlushWalk : public TableWalk {
  public:
-  explicit FlushWalk(const CommandCall& call) : FlushWalk(call, call.context()) {}
+  explicit FlushWalk(const CommandCall& call)
+      : FlushWalk(call, {call.service, call.host, call.account.unaudited_table(call.database), call.database},
+                  "FLUSHDB of database " + std::to_string(call.database.number())) {}
 
  protected:
-  FlushWalk(const CommandCall& call, const JobContext& context) : TableWalk(call, context) {
+  FlushWalk(const CommandCall& call, const JobContext& context, std::string what)
+      : TableWalk(call, context), audit_(call.account.audit()), who_(call.client_name()), subject_(std::move(what)) {
     const bool has_mode = call.size() == 2 && (is_word(call[1], "sync") || is_word(call[1], "async"));
     if (call.size() > 1 && !has_mode) throw CommandError(kSyntaxError);
   }
 
+  void begin() override {
+    subject_ = audit_.log_request(subject_, who_);
+    read_page();
+  }
+  void on_finish(std::error_code error) override {
+    audit_.log_result(subject_, error ? error.message() : "",
+                      (error ? "deleted keys: at least " : "deleted keys: ") + std::to_string(deleted_));
+  }
   void take(dht::TablePage page) override {
     page_ = std::move(page);
     Translation erases{.reply = reply_existed_count};
@@ -144,6 +155,7 @@ class FlushWalk : public TableWalk {
     run_key_job(context_, std::move(erases), RespVersion::two,
                 [this, self = shared_from_this()](const JobResult& result) {
                   if (result.has_written) note_written();
+                  if (!result.error) deleted_ += page_.entries.size();
                   if (!result.error && page_.next != 0) return read_page();
                   reply().ok();
                   finish(result.error);
@@ -151,14 +163,18 @@ class FlushWalk : public TableWalk {
   }
 
  private:
+  const access::AuditLog& audit_;
+  const std::string who_;
+  std::string subject_;
   dht::TablePage page_;
+  std::uint64_t deleted_ = 0;
 };
 
 /// Reads the table once for all databases. So it must apply the token's prefix by itself.
 class FlushAllWalk final : public FlushWalk {
  public:
   explicit FlushAllWalk(const CommandCall& call)
-      : FlushWalk(call, {call.service, call.host, call.service.unchecked_table}), account_(call.account) {}
+      : FlushWalk(call, {call.service, call.host, call.service.unchecked_table}, "FLUSHALL"), account_(call.account) {}
 
  private:
   bool takes_reserved_keys() const noexcept override { return true; }

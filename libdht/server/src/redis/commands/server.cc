@@ -192,6 +192,9 @@ void config_get(const CommandCall& call, ReplyWriter& out) {
       {"maxmemory-policy", std::string(eviction_policy(*call.service.admin.map()))},
       {"proto-max-bulk-len", std::to_string(call.service.limits.max_value_bytes)},
       {"save", ""},
+      {"slowlog-log-slower-than",
+       std::to_string(call.host.client().activity().slow_threshold() / std::chrono::microseconds(1))},
+      {"slowlog-max-len", std::to_string(activity::Activity::kMostSlowRequests)},
       {"timeout", "0"},
   };
   std::vector<GlobPattern> patterns;
