@@ -1,6 +1,7 @@
 // All tests run in one process, because they share a browser.
 import { after, describe } from 'node:test';
 
+import { activityTests } from './activity_tests.mjs';
 import { browser } from './browser.mjs';
 import { clusterTests } from './cluster_tests.mjs';
 import { keyTests } from './key_tests.mjs';
@@ -12,6 +13,7 @@ describe('the page', () => {
   // The tests mostly wait for the page's next request, so two can share a processor.
   describe('cluster', { concurrency: 2 }, clusterTests);
   describe('keys', { concurrency: 2 }, keyTests);
+  describe('activity', { concurrency: 2 }, activityTests);
   describe('tokens', tokenTests);
   describe('watches', watchTests);
 });

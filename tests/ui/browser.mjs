@@ -38,7 +38,7 @@ export function shows(page, selector, expected) {
 }
 
 export async function listPrefix(page, prefix) {
-  await page.getByLabel('Prefix').fill(prefix);
+  await page.getByLabel('Prefix', { exact: true }).fill(prefix);
   await page.keyboard.press('Enter');
 }
 

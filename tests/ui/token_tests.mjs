@@ -8,7 +8,7 @@ import { listPrefix, screenshot, selectKey, shows, visit } from './browser.mjs';
 import { makeDirectory, startNode } from './nodes.mjs';
 
 async function signIn(page, token) {
-  await page.getByLabel('Token').fill(token);
+  await page.getByLabel('Token', { exact: true }).fill(token);
   await Promise.all([page.waitForEvent('load'), page.keyboard.press('Enter')]);
 }
 
@@ -39,6 +39,9 @@ export function tokenTests() {
       await shows(page, '[role=option]', 'shop/today');
       await selectKey(page, 'shop/today');
       await shows(page, '#entry-value', 'bread');
+      await page.getByRole('link', { name: 'Activity' }).click();
+      await shows(page, '#top-summary', /needs a token with the role operate/);
+      await page.goBack();
       await listPrefix(page, 'sal');
       await shows(page, '#key-count', 'The token does not allow this prefix.');
       assert.equal(page.url(), `${node.url}/ui/#key=shop%2Ftoday`);

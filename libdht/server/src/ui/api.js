@@ -36,12 +36,13 @@ async function request(path, { seconds = ANSWER_SECONDS, signal, headers, ...opt
 export const getStatus = async () => (await request('dht/status')).json();
 export const getMetrics = async () => (await request('metrics')).text();
 export const getPartitions = async () => (await request('dht/partitions', { seconds: WAIT_SECONDS })).json();
-export const locateKey = async (key, signal) =>
-  (await request(`dht/where?key=${percentEncode(key)}`, { signal })).json();
+export const getTop = async (order, signal) => (await request(`dht/top?sort=${order}`, { signal })).json();
+export const locateKey = async (db, key, signal) =>
+  (await request(`dht/where?db=${db}&key=${percentEncode(key)}`, { signal })).json();
 
 /** Returns {keys, next}. `next` is the cursor of the following page, or null. */
-export async function listKeys(prefix, cursor, signal) {
-  const path = `kv?prefix=${percentEncode(prefix)}&limit=${KEYS_PER_PAGE}&cursor=${cursor}`;
+export async function listKeys(db, prefix, cursor, signal) {
+  const path = `kv?db=${db}&prefix=${percentEncode(prefix)}&limit=${KEYS_PER_PAGE}&cursor=${cursor}`;
   const response = await request(path, { seconds: LISTING_SECONDS, signal });
   // If a listing fails half-way, the node breaks the connection, and the browser drops the line with the reason.
   const text = await response.text().catch(() => {
@@ -60,12 +61,12 @@ export const ABSENT = { version: '0' };
  * Returns ABSENT or {version, end, size, value}. `end` is on the clock of Date.now(), or null. `value` is only the
  * beginning of a large value. If an entry is `known`, the request may wait for a change.
  */
-export async function readEntry(key, known, signal) {
+export async function readEntry(db, key, known, signal) {
   const segment = percentEncode(key);
   try {
     // Browsers remove these two segments from a path, even if the dots are percent-encoded.
-    if (segment === '.' || segment === '..') return await readByBatch(segment, signal);
-    return await readByPath(segment, known, signal);
+    if (segment === '.' || segment === '..') return await readByBatch(db, segment, signal);
+    return await readByPath(db, segment, known, signal);
   } catch (error) {
     if (error.code === 'no_such_key') return ABSENT;
     throw error;
@@ -74,8 +75,8 @@ export async function readEntry(key, known, signal) {
 
 const endAfter = (ttl) => (ttl === null ? null : Date.now() + Number(ttl) * 1000);
 
-async function readByPath(segment, known, signal) {
-  const { status, headers, body } = await request(`kv/${segment}${known ? `?wait=${WAIT_SECONDS}` : ''}`, {
+async function readByPath(db, segment, known, signal) {
+  const { status, headers, body } = await request(`kv/${segment}?db=${db}${known ? `&wait=${WAIT_SECONDS}` : ''}`, {
     headers: known && { 'If-None-Match': `"${known.version}"` },
     seconds: WAIT_SECONDS + ANSWER_SECONDS,
     signal,
@@ -87,9 +88,9 @@ async function readByPath(segment, known, signal) {
   return { version: headers.get('ETag').match(/\d+/)[0], end, size, value };
 }
 
-async function readByBatch(key, signal) {
+async function readByBatch(db, key, signal) {
   const body = JSON.stringify({ op: 'get', key });
-  const line = await (await request('batch', { method: 'POST', body, signal })).json();
+  const line = await (await request(`batch?db=${db}`, { method: 'POST', body, signal })).json();
   if (line.error) throw new Refusal(line.status, line);
   const whole = bytesField(line, 'value');
   const value = whole.slice(0, MOST_VALUE_BYTES);

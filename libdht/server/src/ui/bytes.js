@@ -39,13 +39,12 @@ export function keyBytes(text) {
   return Uint8Array.from(parts.flatMap((part, index) => (index % 2 ? parseInt(part, 16) : [...utf8(part)])));
 }
 
-const LINK_START = '#key=';
-export const keyLink = (key) => LINK_START + percentEncode(key);
+export const keyLink = (db, key) => `#${db ? `db=${db}&` : ''}key=${percentEncode(key)}`;
 
-/** The inverse of keyLink. Null if the link names no key. */
+/** The inverse of keyLink: {db, key}. Null if the link names no key. */
 export function linkedKey(link) {
-  const encoded = link.startsWith(LINK_START) ? link.slice(LINK_START.length) : '';
-  return encoded ? keyBytes(encoded.replace(/%([0-9a-f]{2})/gi, '\\x$1')) : null;
+  const [, db = 0, encoded] = link.match(/^#(?:db=(1[0-5]|\d)&)?key=(.+)$/) ?? [];
+  return encoded ? { db: Number(db), key: keyBytes(encoded.replace(/%([0-9a-f]{2})/gi, '\\x$1')) } : null;
 }
 
 /** Returns {text, isBinary}. The text of a binary value is hexadecimal. */

@@ -1,8 +1,9 @@
 // EntryView: follows the entry of one key, and the members that have it.
 import { ABSENT, explain, locateKey, readEntry } from './api.js';
 import { keyLink, keyText, valueText } from './bytes.js';
+import { collectionTable, parseCollection } from './collections.js';
 import { byId, element, fill } from './dom.js';
-import { UNKNOWN, formatBytes, formatTimeLeft } from './format.js';
+import { UNKNOWN, counted, formatBytes, formatTimeLeft } from './format.js';
 import { formatJson } from './json_text.js';
 import { memberLabel } from './member_colours.js';
 import { repeat } from './repeat.js';
@@ -12,13 +13,15 @@ const clearFacts = (...names) => names.forEach((name) => showFact(name, UNKNOWN)
 const memberLabels = (names) => (names.length > 0 ? names.map(memberLabel) : ['none']);
 
 export class EntryView {
+  #db;
   #key;
   #entry = null;
   #running = new AbortController();
 
-  constructor(key) {
+  constructor(db, key) {
+    this.#db = db;
     this.#key = key;
-    fill(byId('entry-key'), element('a', { href: keyLink(key), title: 'Link to this key' }, keyText(key)));
+    fill(byId('entry-key'), element('a', { href: keyLink(db, key), title: 'Link to this key' }, keyText(key)));
     byId('entry-facts').hidden = false;
     clearFacts('partition', 'primary', 'backups');
     this.#showNoEntry('');
@@ -34,7 +37,7 @@ export class EntryView {
 
   async #read(signal) {
     try {
-      this.#entry = await readEntry(this.#key, this.#entry, signal);
+      this.#entry = await readEntry(this.#db, this.#key, this.#entry, signal);
       signal.throwIfAborted();
     } catch (error) {
       this.#entry = null;
@@ -47,7 +50,7 @@ export class EntryView {
 
   async #locate(signal) {
     try {
-      const { partition, primary, backups } = await locateKey(this.#key, signal);
+      const { partition, primary, backups } = await locateKey(this.#db, this.#key, signal);
       showFact('partition', partition);
       showFact('primary', memberLabel(primary));
       showFact('backups', ...memberLabels(backups));
@@ -60,21 +63,26 @@ export class EntryView {
     fill(byId('entry-notice'), reason);
     clearFacts('version', 'ttl', 'size');
     byId('entry-value').hidden = true;
+    byId('entry-elements').hidden = true;
   }
 
   #showEntry({ version, size, value }) {
     const isCut = value.length < size;
-    const { text, isBinary } = valueText(value, isCut);
-    const json = isCut ? null : formatJson(text);
+    const collection = parseCollection(value, size);
+    const { text, isBinary } = collection ? { text: '' } : valueText(value, isCut);
+    const json = isCut || collection ? null : formatJson(text);
     const notices = [];
     if (isBinary) notices.push('Binary value, shown in hexadecimal.');
     if (isCut) notices.push(`Only the first ${formatBytes(value.length)} are shown.`);
     fill(byId('entry-notice'), notices.join(' '));
     showFact('version', version);
-    showFact('size', formatBytes(size) + (json ? ', JSON' : ''));
+    const count = collection && !isCut ? ` of ${counted(collection.rows.length, collection.noun)}` : '';
+    showFact('size', formatBytes(size) + (json ? ', JSON' : '') + (collection ? `, ${collection.type}${count}` : ''));
     this.#showTimeLeft();
     fill(byId('entry-value'), json ?? text);
-    byId('entry-value').hidden = false;
+    fill(byId('entry-elements'), collection ? collectionTable(collection) : '');
+    byId('entry-value').hidden = Boolean(collection);
+    byId('entry-elements').hidden = !collection;
   }
 
   #showTimeLeft() {

@@ -10,10 +10,12 @@ const MOST_ENTRIES_TO_RELIST = 1000;
 const RELIST_MS = 3000;
 const MOST_SHOWN_CHARACTERS = 200;
 const FIRST_CURSOR = '0';
+const DATABASES = 16;
 
 export class KeyList {
   #box = byId('key-list');
   #onSelect;
+  #db = 0;
   #prefix = keyBytes('');
   #keys = [];
   #rows = []; // see foldKeys
@@ -27,6 +29,13 @@ export class KeyList {
     this.#onSelect = onSelect;
     byId('key-form').addEventListener('submit', (event) => {
       event.preventDefault();
+      this.#open(keyBytes(byId('prefix').value));
+    });
+    const numbers = Array.from({ length: DATABASES }, (_, number) => number);
+    fill(byId('database'), ...numbers.map((number) => element('option', { value: number }, `db ${number}`)));
+    byId('database').addEventListener('change', () => {
+      this.#db = Number(byId('database').value);
+      this.#selected = null;
       this.#open(keyBytes(byId('prefix').value));
     });
     byId('parent-folder').addEventListener('click', () => this.#open(parentOf(this.#prefix)));
@@ -65,10 +74,12 @@ export class KeyList {
   }
 
   /** Selects a key, and lists its folder. */
-  reveal(key) {
+  reveal(db, key) {
+    this.#db = db;
+    byId('database').value = db;
     this.#selected = { text: keyText(key), count: 0 };
     this.#open(parentOf(key));
-    this.#onSelect(key);
+    this.#onSelect(db, key);
   }
 
   #open(prefix) {
@@ -86,7 +97,7 @@ export class KeyList {
     const kept = cursor === FIRST_CURSOR ? [] : this.#keys;
     let mayRelist = cursor === FIRST_CURSOR; // A new listing would drop the further pages.
     try {
-      const { keys, next } = await listKeys(this.#prefix, cursor, signal);
+      const { keys, next } = await listKeys(this.#db, this.#prefix, cursor, signal);
       const count = counted(kept.length + keys.length, 'key');
       this.#show([...kept, ...keys], next, `${count}${next ? ' so far' : ''} · listed at ${formatClock()}`);
       this.#hasListed = true;
@@ -139,6 +150,6 @@ export class KeyList {
     this.#selected = row;
     this.#showRows();
     this.#box.children[index].scrollIntoView({ block: 'nearest' });
-    if (!row.count) this.#onSelect(row.key);
+    if (!row.count) this.#onSelect(this.#db, row.key);
   }
 }

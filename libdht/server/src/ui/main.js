@@ -1,4 +1,5 @@
 // Asks the node for its status every second, and passes the answers to the panels.
+import { showActivity } from './activity.js';
 import { Refusal, getMetrics, getPartitions, getStatus } from './api.js';
 import { keyLink, linkedKey } from './bytes.js';
 import { byId, fill } from './dom.js';
@@ -19,15 +20,22 @@ let lastAnswer = null;
 let shownMap = null;
 let entryView = null;
 
-const keyList = new KeyList((key) => {
+const keyList = new KeyList((db, key) => {
   entryView?.stop();
-  entryView = new EntryView(key);
-  history.replaceState(null, '', keyLink(key));
+  entryView = new EntryView(db, key);
+  history.replaceState(null, '', keyLink(db, key));
 });
 
 function followLink() {
-  const key = linkedKey(location.hash);
-  if (key && panels.isConnected) keyList.reveal(key);
+  if (!panels.isConnected) return;
+  const isActivity = location.hash === '#activity';
+  showActivity(isActivity);
+  panels.classList.toggle('behind', isActivity);
+  byId('views').hidden = false;
+  byId('to-cluster').setAttribute('aria-current', !isActivity);
+  byId('to-activity').setAttribute('aria-current', isActivity);
+  const linked = linkedKey(location.hash);
+  if (linked) keyList.reveal(linked.db, linked.key);
 }
 
 function showHealth({ tone, text, alert = '' }) {
@@ -55,7 +63,7 @@ async function update() {
   fill(byId('notice'), status.possible_loss ?? '');
   fill(byId('node'), 'This node: ', memberLabel(status.name));
   if (lastAnswer === null) followLink();
-  keyList.refresh(clusterTotal(status, 'entries'));
+  if (!panels.classList.contains('behind')) keyList.refresh(clusterTotal(status, 'entries'));
   lastAnswer = new Date();
   panels.hidden = false;
   panels.classList.remove('stale');
@@ -67,6 +75,9 @@ function showDenial(refusal) {
   keyList.stop();
   entryView?.stop();
   panels.remove();
+  showActivity(false);
+  byId('top-tables').remove();
+  byId('views').hidden = true;
   if (lastAnswer) history.replaceState(null, '', location.pathname);
   fill(byId('node'));
   fill(byId('notice'));

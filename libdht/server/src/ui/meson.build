@@ -1,10 +1,13 @@
 # The files of the page at /ui/ are compiled into the server as they are.
 server_ui_source = custom_target('ui_files',
   input: files(
+    'activity.css',
+    'activity.js',
     'api.js',
     'bytes.js',
     'chart.js',
     'cluster.css',
+    'collections.js',
     'dom.js',
     'entry_view.js',
     'format.js',

@@ -1,0 +1,65 @@
+// The view of who makes the load, and hashes, sets and databases in the key browser.
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+
+import { checkFitsScreen, checkFitsTelephone, screenshot, selectKey, shows, visit } from './browser.mjs';
+import { startCluster, startNode } from './nodes.mjs';
+
+async function put(node, path, body) {
+  assert((await fetch(`${node.url}/kv/${path}`, { method: 'PUT', body })).ok);
+}
+
+export function activityTests() {
+  it('shows the hot keys and clients of the whole cluster as text, and links to a key', async (test) => {
+    const [first, second, third] = await startCluster(test, ['a', 'b', 'c']);
+    const markup = '<img/src=x/onerror=alert(1)>';
+    const hot = `${encodeURIComponent(markup)}?db=2`;
+    await put(second, hot, 'x'.repeat(3072));
+    let count = 0;
+    const load = setInterval(() => {
+      for (const path of [hot, `user:${count++}`]) fetch(`${second.url}/kv/${path}`).then((got) => got.text(), () => {});
+    }, 100);
+    test.after(() => clearInterval(load));
+    await visit(first, async (page) => {
+      await page.getByRole('link', { name: 'Activity' }).click();
+      await shows(page, '#top-keys tr:first-child th', `${markup} db 2`);
+      await shows(page, '#top-prefixes th', /user:/);
+      await shows(page, '#top-values tr', `${markup} db 23 KiB`);
+      await shows(page, '#top-clients th', '127.0.0.1');
+      assert.equal(await page.locator('#activity img').count(), 0);
+      await screenshot(page, 'activity');
+      await checkFitsTelephone(page);
+      await page.locator('#top-keys a').first().click();
+      await shows(page, '#entry-value', 'x'.repeat(3072));
+      assert.equal(await page.getByLabel('Database').inputValue(), '2');
+      await third.kill();
+      await page.getByRole('link', { name: 'Activity' }).click();
+      await shows(page, '#top-summary', /on 2 members.*Without "c"/);
+    });
+  });
+
+  it('shows hashes and sets as tables, and one database at a time', async (test) => {
+    const node = await startNode(test);
+    await put(node, 'user?field=name', '<b>Anna</b>');
+    await put(node, 'user?field=note', 'x'.repeat(200));
+    await put(node, 'tags?db=3&member=a%0Ab');
+    await put(node, 'large?db=3&field=first', '1');
+    await put(node, 'large?db=3&field=second', 'x'.repeat(20_000));
+    await visit(node, async (page) => {
+      await shows(page, '[role=option]', 'user');
+      await selectKey(page, 'user');
+      await shows(page, '#entry-elements tr > *', `Field|Value|name|<b>Anna</b>|note|${'x'.repeat(200)}`);
+      await shows(page, '#entry-size', /hash of 2 fields$/);
+      await checkFitsScreen(page);
+      await screenshot(page, 'hash');
+      await page.getByLabel('Database').selectOption('3');
+      await shows(page, '[role=option]', 'large|tags');
+      await selectKey(page, 'large');
+      await shows(page, '#entry-elements tr > *', 'Field|Value|first|1');
+      await shows(page, '#entry-notice', 'Only the first 16 KiB are shown.');
+      await selectKey(page, 'tags');
+      await page.reload();
+      await shows(page, '#entry-elements tr > *', 'Member|a\\x0ab');
+    });
+  });
+}
