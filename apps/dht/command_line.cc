@@ -4,11 +4,13 @@
 #include <cstdlib>
 #include <sstream>
 #include <string>
+#include <utility>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
 #include <dht/cluster_map.h>
+#include <dht/redis_database.h>
 #include <dht/text.h>
 #include <dht/types.h>
 #include <dht/units.h>
@@ -28,7 +30,8 @@ constexpr const char* kDescription =
     "  dht put greeting hello --ttl 60\n"
     "  dht get greeting\n"
     "  dht --server node2:9876 status --wait healthy\n"
-    "  dht export backup.jsonl\n";
+    "  dht top\n"
+    "  dht backup /var/backups/dht --keep 7\n";
 
 constexpr const char* kFooter =
     "'dht COMMAND --help' lists the options of a command. Write -- before a key or value that begins with -.\n"
@@ -42,7 +45,9 @@ constexpr const char* kFooter =
     "  3  unavailable or timed out: the command may be retried\n"
     "  4  outcome unknown: the change may have been applied\n"
     "  5  refused: token, certificate, limit or conflict\n"
-    "  6  a file is damaged, or cannot be read or written";
+    "  6  a file is damaged, or cannot be read or written\n"
+    "  7  the backup is made, but has less than half the entries of\n"
+    "     an older one, so nothing was deleted";
 
 std::string check_not_empty(const std::string& text) { return text.empty() ? "it must not be empty" : ""; }
 
@@ -109,6 +114,7 @@ class ToolParser {
   void add_common_options();
   void add_entry_commands();
   void add_cluster_commands();
+  void add_activity_commands();
   void add_plan_commands();
   void add_file_commands();
   void add_if_version();
@@ -136,7 +142,18 @@ class ToolParser {
   CLI::Option* flag(const char* names, bool& value, const char* description) {
     return last_->add_flag(names, value, description);
   }
-  void key() { option("KEY", call_.key, "", "The key of the entry")->required()->check(check_not_empty); }
+  void key() {
+    option("KEY", call_.key, "", "The key of the entry")->required()->check(check_not_empty);
+    database();
+  }
+  void database(const char* description = "The database, as Redis clients select it: 0 to 15 (default: 0)") {
+    option("--db", call_.database, "N", description)
+        ->check(CLI::Range(0U, dht::RedisDatabase::kCount - 1).description(""));
+  }
+  void order(const char* description) {
+    option("--sort", call_.order, "requests|bytes|cpu", description)
+        ->transform(CLI::IsMember({"requests", "bytes", "cpu"}, CLI::ignore_case).description(""));
+  }
   void json(const char* description) { flag("--json", call_.json, description); }
 
   Invocation& call_;
@@ -155,6 +172,7 @@ ToolParser::ToolParser(Invocation& call) : call_(call) {
   add_common_options();
   add_entry_commands();
   add_cluster_commands();
+  add_activity_commands();
   add_plan_commands();
   add_file_commands();
 }
@@ -173,7 +191,8 @@ void ToolParser::add_common_options() {
   default_from("DHT_SERVER", server.address);
   default_from("DHT_TLS_AUTHORITY", server.tls_authority_file);
   option("-s,--server", server.address, "HOST:PORT",
-         "The node to ask; https://HOST:PORT for TLS\n(default: $DHT_SERVER, or localhost:9876)");
+         "The node to ask, or several nodes of one cluster, with commas between\nthem; https://HOST:PORT for TLS "
+         "(default: $DHT_SERVER, or localhost:9876)");
   option("--token-file", token_file_, "FILE", "Read the token from this file (default: the token in $DHT_TOKEN)");
   option("--tls-authority", server.tls_authority_file, "FILE",
          "Use TLS, and trust the CA in this PEM file\n(default: $DHT_TLS_AUTHORITY, or the system's trust store)");
@@ -194,9 +213,11 @@ void ToolParser::add_least_members() {
 }
 
 void ToolParser::add_entry_commands() {
-  command("get", run_get, "Print the value of an entry", "A newline follows the value only on a terminal.");
+  command("get", run_get, "Print the value of an entry",
+          "On a terminal a newline follows the value, and a hash or set is a table. A pipe gets the stored bytes.");
   key();
   json("Print key, version, TTL and value as JSON");
+  flag("--table", call_.as_table, "Print a hash or set as a table, also into a pipe")->excludes("--json");
 
   command("put", run_put, "Store a value");
   key();
@@ -219,6 +240,7 @@ void ToolParser::add_entry_commands() {
   command("ls", run_ls, "List keys, in no particular order unless you give --sort",
           "Control characters and backslashes are printed as \\xHH.");
   option("PREFIX", call_.prefix, "", "Only keys that begin with this text");
+  database("The database: 0 to 15 (default: 0; with --json all entries, with the\nkeys that they have in an export)");
   flag("--values", call_.with_values, "Print a tab and the value after each key");
   flag("--sort", call_.sorts, "Sort the keys by their bytes. Refused for more than 50,000 keys or 4 MiB");
   option("--limit", call_.limit, "N", "Stop after N entries");
@@ -234,6 +256,7 @@ void ToolParser::add_entry_commands() {
           "  reset           changes are lost, and all entries follow again");
   option("KEY", call_.key, "", "The key of the entry")->check(check_not_empty);
   option("--prefix", call_.watched_prefix, "TEXT", "Watch all keys that begin with this text")->excludes("KEY");
+  database();
   option("--from", call_.from, "TOKEN", "Resume an earlier watch, and do not print the present entries")
       ->check(check_not_empty)
       ->needs("--prefix");
@@ -297,6 +320,40 @@ void ToolParser::add_cluster_commands() {
   json("Print name, address and zone as JSON");
 }
 
+void ToolParser::add_activity_commands() {
+  command(
+      "top", run_top, "Show the hottest keys, the largest values and the busiest clients",
+      "Rates are those of the whole cluster in the last five seconds. Those of keys and prefixes are estimated from "
+      "samples. Needs the role operate. Ctrl-C ends the command.");
+  flag("--once", call_.once, "Print one report and exit; the default for a table in a pipe");
+  order("The order of tokens and clients (default: requests)");
+  option("--limit", call_.limit, "N", "Rows of each table, up to 100 (default: 10; fewer on a small terminal)");
+  json("Print each report as a line of JSON");
+
+  command("slow", run_slow, "Show the last slow requests of all members, and where the time went",
+          "Needs the role operate. The parts of the time, in milliseconds:\n"
+          "  QUEUE     waiting for its turn on the client's node\n"
+          "  FORWARD   the way to the key's primary and back\n"
+          "  BACKUP    waiting for the backups\n"
+          "  DISK      waiting for the primary's disk\n"
+          "  FAILOVER  no primary served the key\n"
+          "  WORK      computing a large answer");
+  option("--over", call_.over, "TIME", "Only requests that took at least this long, such as 100ms");
+  option("--limit", call_.limit, "N", "Show the last N requests, up to 1000 (default: 20)");
+  option("--set-threshold", call_.threshold, "TIME",
+         "From now on keep the requests that take longer, until a member restarts\n(at the start: 10ms)")
+      ->excludes("--over", "--limit");
+  json("Print the answer of /dht/slow");
+
+  command("clients", run_clients, "List the connections of all members, or close one", "Needs the role operate.");
+  option("--match", call_.match, "TEXT", "Only connections with this text in their address, token or name");
+  order("The order of the connections (default: requests)");
+  option("--limit", call_.limit, "N", "Show the first N connections, up to 1000 (default: 100)");
+  option("--kill", call_.connection, "ID", "Close this connection. Its client can connect again")
+      ->excludes("--match", "--sort", "--limit");
+  json("Print the answer of /dht/clients");
+}
+
 void ToolParser::add_plan_commands() {
   command("plan", nullptr, "Show what a join or leave would move; changes nothing");
   parent_ = last_->require_subcommand(1);
@@ -326,6 +383,18 @@ void ToolParser::add_file_commands() {
        "Write the entries as they are at one instant. Needs the role operate,\nand room for the entries in $TMPDIR");
   flag("--force", call_.force, "Also replace an export of another cluster");
 
+  command("backup", run_backup, "Add a dated export to a directory, and delete the oldest ones",
+          "The file has the entries of one instant, and is verified and synced. Needs the role operate. On protocol "
+          "version 2 it is a plain export. Only backups of the same cluster and prefix are deleted, and only after a "
+          "success. The command prints the name of the new file.");
+  option("DIR", call_.file, "", "The directory; it is created if it is missing")->required()->check(check_not_empty);
+  option("--keep", call_.keep, "N", "Keep this many backups, with the new one (default: all)")->check(up_to(1'000'000));
+  option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
+  option("--members", call_.least_members, "N", "Fail unless the cluster has at least N members, up or down")
+      ->check(up_to(100'000));
+  flag("--force", call_.force, "Also delete old backups if the new one has less than half their entries");
+  option("--metrics-file", call_.metrics_file, "FILE", "After a success, write its time for Prometheus' node exporter");
+
   command(
       "import", run_import, "Write the entries of a file into the cluster",
       "The file is an export, JSON lines with \"key\" and \"value\", a JSON object, CSV with the title row key,value,\n"
@@ -336,7 +405,11 @@ void ToolParser::add_file_commands() {
          "When to write an entry. absent: if the key has no entry. newer: also\nif the file's entry was written later "
          "than the cluster's\n(default: newer)")
       ->transform(CLI::IsMember({"newer", "absent", "always"}, CLI::ignore_case).description(""));
+  option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
+  database("Only the entries of this database (default: 0 with --prefix, else all)");
   flag("--check", call_.only_check, "Only check the file; needs no cluster");
+  flag("--dry-run", call_.is_dry_run, "Print the keys that would be created or overwritten, and change nothing")
+      ->excludes("--check");
   flag("--no-checksum", call_.no_checksum, "Also take an export that lacks its last line, or that was changed");
   flag("--restart-ttl", call_.restart_ttl,
        "Give each entry the TTL that it had left at the export\n"
@@ -345,12 +418,27 @@ void ToolParser::add_file_commands() {
 
 void ToolParser::finish_server_options() {
   ServerOptions& server = call_.server;
-  const std::string typed = CLI::detail::to_lower(server.address);
-  server.uses_tls =
-      typed.starts_with("https://") || (!typed.starts_with("http://") && !server.tls_authority_file.empty());
-  if (const std::string fault = check_address(server.address); !fault.empty())
-    throw CommandError(ExitCode::bad_usage, fault + ". Check --server and DHT_SERVER.");
-  server.address = to_string(*dht::parse_address(server.address));
+  const std::vector<std::string> addresses = CLI::detail::split(server.address, ',');
+  for (const std::string& address : addresses) {
+    if (const std::string fault = check_address(address); !fault.empty())
+      throw CommandError(ExitCode::bad_usage, fault + ". Check --server and DHT_SERVER.");
+    const std::string typed = CLI::detail::to_lower(CLI::detail::trim_copy(address));
+    const bool uses_tls =
+        typed.starts_with("https://") || (!typed.starts_with("http://") && !server.tls_authority_file.empty());
+    if (std::exchange(server.uses_tls, uses_tls) != uses_tls && !server.nodes.empty())
+      throw CommandError(ExitCode::bad_usage, "Only some nodes of --server would use TLS. Give all the same scheme.");
+    std::string node = to_string(*dht::parse_address(address));
+    if (std::ranges::count(server.nodes, node) == 0) server.nodes.push_back(std::move(node));
+  }
+  server.address = server.nodes.front();
+  if (server.nodes.size() == 1) server.nodes.clear();
+  const bool concerns_one_node = chosen_ == run_join || (chosen_ == run_leave && !call_.name) ||
+                                 (chosen_ == run_plan_leave && call_.names.empty()) ||
+                                 (chosen_ == run_plan_join && !call_.peer.empty());
+  if (concerns_one_node && !server.nodes.empty()) {
+    throw CommandError(ExitCode::bad_usage,
+                       "Nothing was changed: this command concerns the node at --server, so name only one.");
+  }
   call_.peer_has_https = CLI::detail::to_lower(call_.peer).starts_with("https://");
   if (!call_.peer.empty()) call_.peer = to_string(*dht::parse_address(call_.peer));
   server.token = read_token(token_file_);

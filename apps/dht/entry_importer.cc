@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <dht/export_format.h>
+#include <dht/redis_database.h>
 
 #include "cluster_status.h"
 #include "line_splitter.h"
@@ -21,13 +22,15 @@ void ImportCounts::add(const ImportCounts& other) {
   skipped += other.skipped;
   ended += other.ended;
   refused += other.refused;
+  created += other.created;
+  same += other.same;
   if (first_refusal.empty()) first_refusal = other.first_refusal;
 }
 
 ImportCounts EntryImporter::write(const std::vector<JsonLine>& entries) {
   std::vector<PendingEntry> pending;
   for (const JsonLine& entry : entries)
-    pending.push_back({&entry});
+    pending.push_back({&entry, call_.is_dry_run ? ImportStep::compare : ImportStep::put});
   Stopwatch without_progress;
   for (bool is_done = false; !is_done;) {
     retried_error_.reset();
@@ -70,10 +73,13 @@ void EntryImporter::send_batch(std::span<PendingEntry> pending, std::int64_t now
     if (answers < pending.size()) pending[answers].next = take_answer(pending[answers], line);
     ++answers;
   };
+  std::string target = "/batch";
+  add_database(target, call_);
   try {
-    client_.send({.method = "POST", .target = "/batch", .body = batch, .take_body = [&](std::string_view piece) {
-                    lines.feed(piece, take_line);
-                  }});
+    client_.send(
+        {.method = "POST", .target = std::move(target), .body = batch, .take_body = [&](std::string_view piece) {
+           lines.feed(piece, take_line);
+         }});
   } catch (const CommandError& error) {
     if (error.http_status() != 413 || answers > 0) throw;
     // The batch is larger than the node's --max-batch-bytes.
@@ -104,7 +110,9 @@ void EntryImporter::append_request(std::string& batch, const PendingEntry& pendi
 
 EntryImporter::ImportStep EntryImporter::take_answer(PendingEntry& pending, std::string_view line) {
   const JsonLine answer = parser_.parse(line).value_or(JsonLine{});
-  if (pending.next == ImportStep::read_version && (answer.status == 200 || answer.status == 404)) {
+  if (pending.next == ImportStep::compare && (answer.status == 200 || answer.status == 404)) {
+    compare(*pending.entry, answer);
+  } else if (pending.next == ImportStep::read_version && (answer.status == 200 || answer.status == 404)) {
     pending.present_version = answer.version;
     if (answer.version < pending.entry->version) return ImportStep::put;
     ++counts_.skipped;
@@ -123,6 +131,20 @@ EntryImporter::ImportStep EntryImporter::take_answer(PendingEntry& pending, std:
     return pending.next;
   }
   return ImportStep::done;
+}
+
+void EntryImporter::compare(const JsonLine& entry, const JsonLine& present) {
+  const bool exists = present.status == 200;
+  const bool is_newer = call_.rule == ImportRule::newer && present.version < entry.version;
+  if (exists && call_.rule != ImportRule::always && !is_newer) return void(++counts_.skipped);
+  ++counts_.written;
+  if (!exists) ++counts_.created;
+  if (exists && present.value == entry.value) return void(++counts_.same);
+  const dht::RedisDatabase database = call_.database ? dht::RedisDatabase() : dht::RedisDatabase::of(entry.key);
+  if (!call_.database && !database.has_prefix() && dht::RedisDatabase::is_reserved(entry.key)) return;
+  counts_.changes += fmt::format("{}\t{}{}\n", exists ? "overwrite" : "create",
+                                 database.has_prefix() ? fmt::format("[db {}] ", database.number()) : "",
+                                 printable(entry.key.substr(database.prefix_bytes())));
 }
 
 EntryImporter::ImportStep EntryImporter::refuse(const PendingEntry& pending, std::string_view reason) {

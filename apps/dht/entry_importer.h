@@ -27,6 +27,10 @@ struct ImportCounts {
   std::uint64_t ended = 0;
   std::uint64_t refused = 0;  ///< too large, or not allowed for the token
   std::string first_refusal;
+  // Only for --dry-run. These two are parts of `written`.
+  std::uint64_t created = 0;
+  std::uint64_t same = 0;  ///< the cluster's entry has this value already
+  std::string changes;     ///< a line for each key that would get another value
 
   std::uint64_t total() const noexcept { return written + skipped + ended + refused; }
   void add(const ImportCounts& other);
@@ -42,7 +46,7 @@ class EntryImporter {
   ImportCounts write(const std::vector<JsonLine>& entries);
 
  private:
-  enum class ImportStep : std::uint8_t { put, read_version, done };
+  enum class ImportStep : std::uint8_t { put, read_version, compare, done };
   struct PendingEntry {
     const JsonLine* entry;
     ImportStep next = ImportStep::put;
@@ -53,6 +57,7 @@ class EntryImporter {
   void send_batch(std::span<PendingEntry> pending, std::int64_t now_ms);
   void append_request(std::string& batch, const PendingEntry& pending, std::int64_t now_ms) const;
   ImportStep take_answer(PendingEntry& pending, std::string_view line);
+  void compare(const JsonLine& entry, const JsonLine& present);
   ImportStep refuse(const PendingEntry& pending, std::string_view reason);
   double seconds_left(const JsonLine& entry, std::int64_t now_ms) const;
 

@@ -9,6 +9,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -87,6 +88,19 @@ void File::sync() {
   if (::fsync(descriptor_) != 0) throw_errno("write", name_);
 }
 
+void File::drop_cache() { ::posix_fadvise(descriptor_, 0, 0, POSIX_FADV_DONTNEED); }
+
+bool File::lock(const std::function<void()>& before_waiting) {
+  if (::flock(descriptor_, LOCK_EX | LOCK_NB) == 0) return true;
+  if (errno != EWOULDBLOCK) return false;
+  before_waiting();
+  return ::flock(descriptor_, LOCK_EX) == 0;
+}
+
+void File::let_all_read() {
+  if (::fchmod(descriptor_, 0644) != 0) throw_errno("write", name_);
+}
+
 ReplacingFile::ReplacingFile(const std::string& path)
     : file_{create(path), path == "-" ? "the standard output" : path} {}
 
@@ -104,6 +118,13 @@ int ReplacingFile::create(const std::string& path) {
   final_path_ = exists ? std::filesystem::canonical(path) : std::filesystem::absolute(path);
   partial_path_ = final_path_ + ".partial-XXXXXX";
   return ::mkstemp(partial_path_.data());
+}
+
+void ReplacingFile::read_back(const std::function<void(std::string_view)>& take) {
+  file_.sync();
+  file_.drop_cache();
+  file_.rewind();
+  file_.read(take);
 }
 
 void ReplacingFile::commit() {

@@ -34,6 +34,12 @@ class File {
   std::string read_all(std::size_t max_bytes);
   void write(std::string_view bytes);
   void sync();
+  /// Makes the next read come from the disk. Call it after `sync`.
+  void drop_cache();
+  /// Waits for an exclusive lock, and calls `before_waiting` if another process has it. Returns false if the file
+  /// system has no locks.
+  bool lock(const std::function<void()>& before_waiting);
+  void let_all_read();
 
  private:
   int descriptor_;
@@ -48,6 +54,11 @@ class ReplacingFile {
   ~ReplacingFile();
 
   void write(std::string_view bytes) { file_.write(bytes); }
+  void let_all_read() {
+    if (!partial_path_.empty()) file_.let_all_read();
+  }
+  /// Syncs the file, and reads it back from the disk.
+  void read_back(const std::function<void(std::string_view)>& take);
   /// Gives the new file its name. The file and the name are then on disk.
   void commit();
 

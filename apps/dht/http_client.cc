@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <cctype>
 #include <exception>
+#include <map>
 #include <new>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -20,6 +22,7 @@ struct Transfer {
   CURL* curl;
   const NodeRequest& request;
   double max_silence_s;
+  bool& has_passed_on;
   NodeAnswer answer{};
   Stopwatch silence{};
   curl_off_t sent_bytes = 0;
@@ -31,6 +34,7 @@ std::size_t on_body(char* bytes, std::size_t, std::size_t size, void* state) {
   curl_easy_getinfo(transfer.curl, CURLINFO_RESPONSE_CODE, &transfer.answer.status);
   try {
     if (transfer.request.take_body && transfer.answer.status == 200) {
+      transfer.has_passed_on = true;
       transfer.request.take_body({bytes, size});
     } else if (transfer.answer.body.append(bytes, size).size() > dht::kMaxValueBytes) {
       throw CommandError(ExitCode::refused, "The answer is longer than the largest value. Check --server.");
@@ -60,7 +64,8 @@ std::string field_of(CURL* curl, const char* name) {
 }
 
 ExitCode exit_code_of(long status, std::string_view error) {
-  if (error == "no_such_key" || error == "precondition_failed") return ExitCode::negative_answer;
+  if (error == "no_such_key" || error == "no_such_client" || error == "precondition_failed")
+    return ExitCode::negative_answer;
   if (status == 400) return ExitCode::bad_usage;
   if (status == 503 || status == 408 || error == "unreachable") return ExitCode::unavailable;
   return status == 502 || status == 504 ? ExitCode::outcome_unknown : ExitCode::refused;
@@ -73,8 +78,72 @@ HttpClient::HttpClient(ServerOptions server) : server_(std::move(server)), curl_
 }
 
 NodeAnswer HttpClient::send(const NodeRequest& request) {
+  for (std::size_t attempt = 1;; ++attempt) {
+    if (!has_node_) choose_node();
+    bool has_passed_on = false;
+    try {
+      return send_once(request, has_passed_on, server_.timeout_s.value_or(kDefaultTimeoutS));
+    } catch (const CommandError& error) {
+      if (!error.is_temporary() || !give_up_node()) throw;
+      if (error.code() != ExitCode::unavailable || has_passed_on || attempt == server_.nodes.size()) throw;
+    }
+  }
+}
+
+bool HttpClient::give_up_node() {
+  if (server_.nodes.empty()) return false;
+  std::ranges::stable_partition(server_.nodes, [this](const std::string& node) { return node != server_.address; });
+  has_node_ = false;
+  return true;
+}
+
+std::string HttpClient::probe(const std::string& address) {
+  constexpr double kProbeTimeoutS = 2;
+  server_.address = address;
+  bool has_passed_on = false;
+  const Json where = parse_json(send_once({.target = "/dht/where?key=any"}, has_passed_on, kProbeTimeoutS).body);
+  if (!where.contains("cluster")) throw to_command_error(200, "");
+  return where.at("cluster");
+}
+
+void HttpClient::choose_node() {
+  std::map<std::string, std::vector<std::string>> nodes_of;
+  std::string without_cluster;
+  std::string failure;
+  for (const std::string& node : server_.nodes) {
+    try {
+      const std::string cluster = probe(node);
+      nodes_of[cluster].push_back(node);
+      if (cluster == cluster_ || (cluster_.empty() && 2 * nodes_of[cluster].size() > server_.nodes.size())) break;
+    } catch (const CommandError& error) {
+      if (!error.is_temporary()) throw;
+      if (error.http_status() != 0) without_cluster = node;
+      if (failure.empty()) failure = error.what();
+    }
+  }
+  if (cluster_.empty() && !nodes_of.empty()) {
+    const auto size_of = [](const auto& item) { return item.second.size(); };
+    const auto most = std::ranges::max_element(nodes_of, {}, size_of);
+    if (std::ranges::count(nodes_of, most->second.size(), size_of) > 1) {
+      throw CommandError(ExitCode::unavailable,
+                         fmt::format("Nothing was changed: the nodes of --server are in different clusters, {} and {} "
+                                     "for example. Name only members of one cluster.",
+                                     nodes_of.begin()->second.front(), nodes_of.rbegin()->second.front()));
+    }
+    cluster_ = most->first;
+  }
+  has_node_ = nodes_of.contains(cluster_);
+  if (!has_node_ && (without_cluster.empty() || !cluster_.empty())) {
+    throw CommandError(ExitCode::unavailable, "No node of --server answers as a member of the cluster." +
+                                                  (failure.empty() ? "" : " " + failure));
+  }
+  // A node without a cluster can at least tell why it has none.
+  server_.address = has_node_ ? nodes_of[cluster_].front() : without_cluster;
+}
+
+NodeAnswer HttpClient::send_once(const NodeRequest& request, bool& has_passed_on, double timeout_s) {
   CURL* const curl = curl_.get();
-  Transfer transfer{curl, request, std::max(server_.timeout_s.value_or(kDefaultTimeoutS), 1.0) + request.wait_s};
+  Transfer transfer{curl, request, std::max(timeout_s, 1.0) + request.wait_s, has_passed_on};
   const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> fields(
       curl_slist_append(nullptr, "Content-Type: application/octet-stream"), curl_slist_free_all);
   if (!server_.token.empty()) curl_slist_append(fields.get(), ("Authorization: Bearer " + server_.token).c_str());
@@ -177,6 +246,14 @@ std::string percent_encode(std::string_view bytes) {
     text += std::isalnum(byte) != 0 ? std::string(1, c) : fmt::format("%{:02X}", byte);
   }
   return text;
+}
+
+void add_parameter(std::string& target, std::string_view name, std::string_view value) {
+  target += fmt::format("{}{}={}", target.find('?') == std::string::npos ? '?' : '&', name, percent_encode(value));
+}
+
+void add_database(std::string& target, const Invocation& call) {
+  if (call.database) add_parameter(target, "db", std::to_string(*call.database));
 }
 
 }  // namespace dht_tool

@@ -1,4 +1,8 @@
-// HttpClient: sends requests to one node with libcurl, and keeps the connection. All errors are thrown as CommandError.
+// HttpClient: sends requests to a node with libcurl, and keeps the connection. All errors are thrown as CommandError.
+//
+// If the user has named several nodes, it uses those of the cluster to which most of them belong, because a node that
+// has left goes on answering from another table. After a failure it goes on at the next node. It repeats a request
+// there only if the request was certainly not applied, and no part of the answer was passed on.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -45,11 +49,19 @@ class HttpClient {
   /// Returns an answer with a status of 2xx or 304. Throws for other answers, with the node's message.
   NodeAnswer send(const NodeRequest& request);
   Json get_json(std::string target);
+  /// Makes the next request look for another node. Returns false if the user has named only one.
+  bool give_up_node();
 
  private:
+  void choose_node();
+  /// Returns the id of the cluster of a node that the user has named.
+  std::string probe(const std::string& address);
+  NodeAnswer send_once(const NodeRequest& request, bool& has_passed_on, double timeout_s);
   CommandError describe_failure(CURLcode code, const char* detail, const NodeRequest& request) const;
 
-  ServerOptions server_;
+  ServerOptions server_;  ///< `address` is the node in use, and the first of `nodes` is tried next
+  bool has_node_ = server_.nodes.empty();
+  std::string cluster_;
   std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl_;
 };
 
@@ -58,5 +70,8 @@ Json parse_json(std::string_view text);
 /// Turns an HTTP status and a node's error in JSON into an exception.
 CommandError to_command_error(long status, std::string_view json);
 std::string percent_encode(std::string_view bytes);
+void add_parameter(std::string& target, std::string_view name, std::string_view value);
+/// Adds --db, if the user has given it.
+void add_database(std::string& target, const Invocation& call);
 
 }  // namespace dht_tool

@@ -14,6 +14,7 @@ namespace dht_tool {
 
 struct ServerOptions {
   std::string address = "localhost:" + std::to_string(dht::kDefaultPort);  ///< HOST:PORT, without a scheme
+  std::vector<std::string> nodes{};  ///< if the user has named several; `address` is then the first
   bool uses_tls = false;
   std::string tls_authority_file;
   std::string token;
@@ -23,6 +24,14 @@ struct ServerOptions {
   ServerOptions at(const std::string& other_address) const {
     ServerOptions other = *this;
     other.address = other_address;
+    other.nodes.clear();
+    return other;
+  }
+  /// For a watch, which should not wait long for a silent node if there are others.
+  ServerOptions impatient() const {
+    constexpr double kPatienceS = 5;
+    ServerOptions other = *this;
+    if (!nodes.empty() && timeout_s.value_or(kPatienceS) >= kPatienceS) other.timeout_s = kPatienceS;
     return other;
   }
 };
@@ -36,9 +45,11 @@ struct Invocation {
   bool json = false;
   bool force = false;
 
+  std::optional<unsigned> database;
   std::string key;
   std::optional<std::string> value;
   std::string prefix;
+  bool as_table = false;
   bool with_values = false;
   bool sorts = false;
   std::optional<std::string> watched_prefix;
@@ -69,6 +80,16 @@ struct Invocation {
   bool only_check = false;
   bool restart_ttl = false;
   bool no_checksum = false;
+  bool is_dry_run = false;
+  std::uint32_t keep = 0;
+  std::string metrics_file;
+
+  bool once = false;
+  std::optional<std::string> order;
+  std::optional<std::string> over;  ///< in seconds, as is the next one
+  std::optional<std::string> threshold;
+  std::optional<std::string> match;
+  std::optional<std::string> connection;
 
   /// The options for requests to `peer`. They carry the token, so they use TLS if either address asks for it.
   ServerOptions at_peer() const {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -15,12 +16,15 @@ void print_line(std::string line) { write_standard_output(dht::escape_controls_a
 
 void print_notice(std::string_view line) { std::fputs((dht::escape_controls_as_json(line) + "\n").c_str(), stderr); }
 
-void print_table(std::string_view alignment, TableRows rows) {
+std::vector<std::string> format_table(std::string_view alignment, TableRows rows) {
+  constexpr std::size_t kWidestColumn = 80;
+  std::vector<std::string> lines;
   std::vector<std::size_t> widths(alignment.size());
   for (auto& row : rows) {
     for (std::size_t i = 0; i < widths.size(); ++i) {
       row.at(i) = dht::escape_controls_as_json(row.at(i));
-      widths[i] = std::max(widths[i], row[i].size());
+      // One long cell must not widen all rows.
+      widths[i] = std::max(widths[i], std::min(row[i].size(), kWidestColumn));
     }
   }
   for (const auto& row : rows) {
@@ -28,11 +32,27 @@ void print_table(std::string_view alignment, TableRows rows) {
     for (std::size_t i = 0; i < widths.size(); ++i)
       line +=
           alignment[i] == '<' ? fmt::format("{:<{}}  ", row[i], widths[i]) : fmt::format("{:>{}}  ", row[i], widths[i]);
-    print_line(line.erase(line.find_last_not_of(' ') + 1));
+    lines.push_back(line.erase(line.find_last_not_of(' ') + 1));
   }
+  return lines;
 }
 
-std::string printable(std::string_view bytes) { return dht::escape_controls(bytes, "\\"); }
+void print_table(std::string_view alignment, TableRows rows) {
+  std::ranges::for_each(format_table(alignment, std::move(rows)), print_line);
+}
+
+std::string shortened(std::string text, std::size_t most) {
+  std::size_t characters = 0;
+  std::size_t cut = 0;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if ((static_cast<unsigned char>(text[i]) & 0xC0U) == 0x80U) continue;
+    if (++characters + 2 == most) cut = i;
+    if (characters > most) return text.erase(cut).append("...");
+  }
+  return text;
+}
+
+std::string printable(std::string_view bytes) { return dht::escape_as_text(bytes, "\\"); }
 
 std::string format_bytes(std::uint64_t bytes) {
   if (bytes < 1024) return fmt::format("{} B", bytes);

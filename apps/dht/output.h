@@ -16,10 +16,14 @@ void print_notice(std::string_view line);
 
 using TableRows = std::vector<std::vector<std::string>>;
 /// `alignment` has `<` (left) or `>` (right) for each column.
+std::vector<std::string> format_table(std::string_view alignment, TableRows rows);
 void print_table(std::string_view alignment, TableRows rows);
 
-/// Replaces control characters and backslashes by `\xHH`, so that a key takes one line and cannot control a terminal.
+/// Replaces control characters, backslashes and bytes that are not UTF-8 by `\xHH`, so that a key takes one line and
+/// cannot control a terminal.
 std::string printable(std::string_view bytes);
+/// Cuts UTF-8 after `most` characters, and marks the cut.
+std::string shortened(std::string text, std::size_t most);
 /// Such as "512 B" or "1.5 MiB".
 std::string format_bytes(std::uint64_t bytes);
 /// Such as "1 entry" or "2 entries".

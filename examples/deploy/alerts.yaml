@@ -111,3 +111,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires within 14 days, or a changed file is unusable."
+
+      # The first metric comes from dht-backup.service through the node exporter, the others from kube-state-metrics.
+      - alert: DhtdBackupOld
+        expr: |
+          time() - (
+            dht_backup_timestamp_seconds
+            or kube_cronjob_status_last_successful_time{cronjob="dht-backup"}
+            or kube_cronjob_created{cronjob="dht-backup"}
+          ) > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup is {{ $value | humanizeDuration }} old. Read the log of dht-backup."
+
+      - alert: DhtdBackupShrunk
+        expr: dht_backup_shrunk == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup has less than half the entries of an older one. Check whether data was lost."

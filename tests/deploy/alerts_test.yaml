@@ -227,3 +227,21 @@ tests:
           - {labels: '{alertname="DhtdCredentialsAtRisk", instance="expired"}', value: 1}
           - {labels: '{alertname="DhtdCredentialsAtRisk", instance="13-days"}', value: 1}
           - {labels: '{alertname="DhtdCredentialsAtRisk", instance="bad-file"}', value: 1}
+
+  - name: DhtdBackupOld and DhtdBackupShrunk
+    interval: 5m
+    input_series:
+      - {series: 'dht_backup_timestamp_seconds{job="stopped"}', values: 0+0x330}
+      - {series: 'dht_backup_timestamp_seconds{job="daily"}', values: 0+0x288 86400+0x42}
+      - {series: 'dht_backup_shrunk{job="daily"}', values: 0+0x330}
+      - {series: 'dht_backup_shrunk{job="flushed"}', values: 0+0x288 1+0x42}
+      - {series: 'kube_cronjob_created{job="never-ran", cronjob="dht-backup"}', values: 0+0x330}
+      - {series: 'kube_cronjob_created{job="cron", cronjob="dht-backup"}', values: 0+0x330}
+      - {series: 'kube_cronjob_status_last_successful_time{job="cron", cronjob="dht-backup"}', values: 86400+0x330}
+    promql_expr_test:
+      - expr: group by (alertname, job) (max_over_time(ALERTS{alertstate="firing"}[2d]))
+        eval_time: 27h
+        exp_samples:
+          - {labels: '{alertname="DhtdBackupOld", job="stopped"}', value: 1}
+          - {labels: '{alertname="DhtdBackupOld", job="never-ran"}', value: 1}
+          - {labels: '{alertname="DhtdBackupShrunk", job="flushed"}', value: 1}

@@ -12,6 +12,8 @@ service_file = configure_file(input: '../../apps/dhtd/dhtd.service.in', output: 
 test('deploy_service', sh, args: ['-c', 'systemd-analyze verify --man=no "$0"', service_file], depends: dhtd_exe,
      kwargs: deploy_test)
 
+test('deploy_backup', system_python, args: ['-B', files('backup_recipes_test.py'), dhtd_exe, dht_exe], kwargs: deploy_test)
+
 foreach name : ['check_recipes', 'founding']
   test('deploy_' + name, sh, args: [only_isolated, system_python.full_path(), '-B', files(name + '.py'), dhtd_exe],
        kwargs: deploy_test)

@@ -5,7 +5,12 @@ endif
 
 tool_env = harness_env + {'DHT': dht_exe.full_path(), 'DHTD': dhtd_exe.full_path(),
                           'HAS_ROCKSDB': dht_rocksdb_dep.found() ? 'yes' : ''}
-foreach name : ['cluster', 'command_line', 'copies', 'entries', 'export', 'surroundings', 'symptoms', 'watch']
+slow_sync = shared_module('slow_sync', '../chaos/slow_sync.c', override_options: ['b_sanitize=none'])
+test('tool_incident', python, args: ['-B', files('incident_test.py')],
+     env: tool_env + {'SLOW_SYNC': slow_sync.full_path()}, depends: [dht_exe, dhtd_exe, slow_sync], suite: 'tool',
+     timeout: 300)
+foreach name : ['backup', 'cluster', 'command_line', 'copies', 'databases', 'entries', 'export', 'servers',
+                'surroundings', 'symptoms', 'watch']
   test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach

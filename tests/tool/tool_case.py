@@ -11,7 +11,7 @@ from harness.nodes import Servers
 
 DHT = os.environ["DHT"]
 DHTD = os.environ["DHTD"]
-NO, BAD_USAGE, UNAVAILABLE, OUTCOME_UNKNOWN, REFUSED, BAD_FILE = range(1, 7)
+NO, BAD_USAGE, UNAVAILABLE, OUTCOME_UNKNOWN, REFUSED, BAD_FILE, BACKUP_SHRANK = range(1, 8)
 NOWHERE = f"{HOST}:{free_port()}"
 # The lease must not end by accident on a busy machine.
 NODE_OPTIONS = ("--threads=1", "--partitions=64", "--lease=3000")

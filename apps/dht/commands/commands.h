@@ -39,6 +39,16 @@ void run_plan_leave(const Invocation& call);
 // export.cc
 void run_export(const Invocation& call);
 
+// backup.cc
+void run_backup(const Invocation& call);
+
+// top.cc
+void run_top(const Invocation& call);
+
+// activity.cc
+void run_slow(const Invocation& call);
+void run_clients(const Invocation& call);
+
 // import.cc
 void run_import(const Invocation& call);
 

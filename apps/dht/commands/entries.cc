@@ -8,6 +8,7 @@
 
 #include <dht/entry.h>
 #include <dht/export_format.h>
+#include <dht/redis_database.h>
 #include <dht/text.h>
 
 #include "cluster_status.h"
@@ -18,18 +19,16 @@
 #include "line_splitter.h"
 #include "output.h"
 #include "stopwatch.h"
+#include "value_text.h"
 
 namespace dht_tool {
 namespace {
 
 constexpr int kWatchSeconds = 20;
 
-void add_parameter(std::string& target, std::string_view name, std::string_view value) {
-  target += fmt::format("{}{}={}", target.find('?') == std::string::npos ? '?' : '&', name, percent_encode(value));
-}
-
 NodeRequest entry_request(const char* method, const Invocation& call) {
   NodeRequest request{.method = method, .target = "/kv/" + percent_encode(call.key)};
+  add_database(request.target, call);
   if (call.ttl) add_parameter(request.target, "ttl", *call.ttl);
   if (call.keep_ttl) add_parameter(request.target, "keep-ttl", "true");
   if (call.if_version) request.extra_header = fmt::format("If-Match: \"{}\"", *call.if_version);
@@ -94,7 +93,10 @@ NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std
       std::this_thread::sleep_for(kPollInterval);
       continue;
     }
-    if (answering_cluster != cluster) throw cluster_changed_error(call.server);
+    if (answering_cluster != cluster) {
+      if (client.give_up_node()) continue;
+      throw cluster_changed_error(call.server);
+    }
     if (answer.status != 304 && answer.version != known) return answer;
     has_failed = false;
   }
@@ -106,6 +108,7 @@ void run_get(const Invocation& call) {
   HttpClient client(call.server);
   const NodeAnswer answer = ask_for_entry(client, entry_request("GET", call));
   if (call.json) return print_line(entry_to_json(call.key, answer, /*with_value=*/true));
+  if ((call.as_table || ::isatty(STDOUT_FILENO) == 1) && print_as_table(answer.body)) return;
   write_standard_output(answer.body);
   if (::isatty(STDOUT_FILENO) == 1 && !answer.body.ends_with('\n')) print_line("");
 }
@@ -141,6 +144,7 @@ void run_ls(const Invocation& call) {
   LineSplitter lines;
   JsonLineParser parser;
   bool is_complete = false;
+  bool has_listed = false;
   request.take_body = [&](std::string_view piece) {
     std::string text;
     lines.feed(piece, [&](std::string_view line) {
@@ -152,30 +156,43 @@ void run_ls(const Invocation& call) {
         is_complete = true;
       } else if (call.json) {
         text += dht::escape_controls_as_json(line);
-      } else {
-        text += printable(entry.key) + (entry.value ? "\t" + printable(*entry.value) : "") + "\n";
+      } else if (call.database || !dht::RedisDatabase::is_reserved(entry.key)) {
+        text += printable(entry.key) + (entry.value ? "\t" + value_as_line(*entry.value) : "") + "\n";
       }
     });
+    has_listed = has_listed || !text.empty();
     write_standard_output(text);
   };
   HttpClient client(call.server);
   const std::string cluster = fetch_cluster_id(client);
-  client.send(request);
+  const std::string for_all_databases = request.target;
+  if (call.database || !call.json) add_parameter(request.target, "db", std::to_string(call.database.value_or(0)));
+  try {
+    client.send(request);
+  } catch (const CommandError& error) {
+    // Release 0.3.0 does not know the parameter `db`.
+    if (error.http_status() != 400 || call.database || call.json) throw;
+    request.target = for_all_databases;
+    client.send(request);
+  }
   if (fetch_cluster_id(client) != cluster) throw cluster_changed_error(call.server);
   if (!is_complete) throw CommandError(ExitCode::unavailable, "The list is cut off. Try again.");
+  if (!has_listed && !call.database && !call.json && !call.quiet && ::isatty(STDOUT_FILENO) == 1)
+    print_notice("Database 0 has no such key. --db N lists another database.");
 }
 
 void run_watch(const Invocation& call) {
   if (call.watched_prefix) return run_watch_prefix(call);
   if (call.key.empty()) throw CommandError(ExitCode::bad_usage, "KEY or --prefix is required. See 'dht watch --help'.");
-  HttpClient client(call.server);
+  HttpClient client(call.server.impatient());
   const std::string cluster = fetch_cluster_id(client);
   NodeAnswer last;
   for (std::uint64_t lines = 0; !call.count || lines < *call.count; ++lines) {
     last = wait_for_change(client, call, cluster, last.version);
     if (lines == 0 && last.version == "0" && call.key.ends_with('/') && !call.quiet)
       print_notice("No entry has exactly this key. To watch all keys that begin with it, use --prefix.");
-    print_line(call.json ? entry_to_json(call.key, last, /*with_value=*/last.version != "0") : printable(last.body));
+    print_line(call.json ? entry_to_json(call.key, last, /*with_value=*/last.version != "0")
+                         : value_as_line(last.body));
   }
 }
 

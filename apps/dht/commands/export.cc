@@ -3,30 +3,16 @@
 #include <fstream>
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include "cluster_status.h"
 #include "commands/commands.h"
-#include "file.h"
-#include "import/entry_file.h"
+#include "export_download.h"
 #include "import/export_checker.h"
 #include "output.h"
-#include "progress_bar.h"
-#include "snapshot_spool.h"
 #include "stopwatch.h"
 
 namespace dht_tool {
 namespace {
-
-/// Runs a check of the node's answer. A damaged answer counts as `unavailable`, not as `bad_file`.
-template <typename Check>
-void check_answer(Check check) {
-  try {
-    check();
-  } catch (const CommandError& error) {
-    throw CommandError(ExitCode::unavailable, error.what());
-  }
-}
 
 /// A node that has left its cluster is in another cluster, with few entries or none. So are nodes that have lost their
 /// data. Their export must not replace the backup that is needed just then.
@@ -45,40 +31,12 @@ void protect_old_export(const std::string& path, const ClusterStatus& status) {
                   path, status.name()));
 }
 
-void download_snapshot(HttpClient& client, const Invocation& call, std::function<void(std::string_view)> take) try {
-  client.send({.method = "POST",
-               .target = "/dht/snapshot?prefix=" + percent_encode(call.prefix),
-               .take_body = std::move(take)});
-} catch (const CommandError& error) {
-  // The request changes no entry.
-  if (error.code() == ExitCode::outcome_unknown) throw CommandError(ExitCode::unavailable, error.what());
-  throw;
-}
-
 /// Returns the number of members.
 std::size_t download(const Invocation& call, EntryFile& reader, ReplacingFile& file) {
   HttpClient client(call.server);
   const ClusterStatus status = ClusterStatus::fetch(client);
   if (!call.force) protect_old_export(call.file, status);
-  const std::uint64_t expected = call.prefix.empty() ? status.entries() : 0;
-  ProgressBar bar("Exporting", "entries", call.quiet || (call.file == "-" && ::isatty(STDOUT_FILENO) == 1));
-  const auto take = [&](std::string_view piece) {
-    check_answer([&] { reader.feed(piece); });
-    file.write(piece);
-    bar.show(reader.report().entries, expected);
-  };
-  if (call.is_consistent) {
-    SnapshotSpool spool;
-    download_snapshot(client, call, [&](std::string_view piece) {
-      spool.feed(piece);
-      bar.show(spool.listed(), expected);
-    });
-    spool.write_export(take);
-  } else {
-    client.send({.target = "/dht/export?prefix=" + percent_encode(call.prefix), .take_body = take});
-  }
-  check_answer([&] { reader.finish(); });
-  if (!reader.report().is_verified) throw CommandError(ExitCode::unavailable, "The answer is no complete export.");
+  download_export(client, call, status, reader, file);
   return status.members().size();
 }
 

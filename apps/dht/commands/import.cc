@@ -2,11 +2,14 @@
 #include <algorithm>
 #include <deque>
 #include <future>
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
+
+#include <dht/redis_database.h>
 
 #include "cluster_status.h"
 #include "commands/commands.h"
@@ -54,7 +57,9 @@ class ImportPipeline {
     batch_bytes_ = 0;
   }
   void wait_for_oldest() {
-    counts_.add(in_flight_.front().get());
+    const ImportCounts batch = in_flight_.front().get();
+    write_standard_output(batch.changes);
+    counts_.add(batch);
     in_flight_.pop_front();
   }
 
@@ -67,10 +72,24 @@ class ImportPipeline {
   ImportCounts counts_;
 };
 
+enum class Selected : std::uint8_t { yes, no, in_other_database };
+
+/// Applies --prefix and --db.
+Selected selection_of(const Invocation& call, std::string_view key) {
+  if (call.prefix.empty() && !call.database) return Selected::yes;
+  if (!call.database && key.starts_with(call.prefix)) return Selected::yes;
+  const dht::RedisDatabase database = dht::RedisDatabase::of(key);
+  key.remove_prefix(database.prefix_bytes());
+  if (!key.starts_with(call.prefix) || (!database.has_prefix() && dht::RedisDatabase::is_reserved(key)))
+    return Selected::no;
+  return database.number() == call.database ? Selected::yes : Selected::in_other_database;
+}
+
 /// What the first pass has found.
 struct CheckedFile {
   FileReport report;
   std::string summary;
+  std::uint64_t selected = 0;
 };
 
 /// The notices are printed even with --quiet, because the user may rely on a check that was not made.
@@ -83,8 +102,9 @@ void print_report(const std::string& name, const FileReport& report) {
 CheckedFile check_file(const Invocation& call, File& file, File* copy) {
   constexpr std::uint64_t kMiB = 1024 * 1024;
   const std::uint64_t size = file.size_if_rewindable();
+  std::map<Selected, std::uint64_t> counts;
   EntryFile reader(
-      file.name(), [](const JsonLine&) {}, !call.no_checksum);
+      file.name(), [&](const JsonLine& entry) { ++counts[selection_of(call, entry.key)]; }, !call.no_checksum);
   try {
     ProgressBar bar("Checking", "MiB", call.quiet);
     file.read([&](std::string_view piece) {
@@ -97,15 +117,27 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
     throw CommandError(error.code(), fmt::format("{} Nothing was imported.", error.what()));
   }
   print_report(file.name(), reader.report());
-  return {reader.report(), reader.summary()};
+  if (const std::uint64_t others = counts[Selected::in_other_database]; others > 0 && !call.prefix.empty())
+    print_notice(fmt::format("Left out {} with this prefix in other databases (see --db).",
+                             counted(others, "entry", "entries")));
+  if (counts[Selected::yes] == 0 && (call.database || !call.prefix.empty())) {
+    throw CommandError(
+        ExitCode::negative_answer,
+        fmt::format("Nothing was imported: none of the file's {} fits --prefix and --db.", reader.summary()));
+  }
+  return {reader.report(), reader.summary(), counts[Selected::yes]};
 }
 
 ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t entries) {
   HttpClient client(call.server);
-  ProgressBar bar("Importing", "entries", call.quiet);
+  ProgressBar bar("Importing", "entries", call.quiet || call.is_dry_run);
   ImportPipeline pipeline(call, fetch_cluster_id(client));
-  EntryFile reader(
-      file.name(), [&](JsonLine entry) { pipeline.add(std::move(entry)); }, !call.no_checksum);
+  const auto take = [&](JsonLine entry) {
+    if (selection_of(call, entry.key) != Selected::yes) return;
+    if (call.database) entry.key.erase(0, dht::RedisDatabase(*call.database).prefix_bytes());
+    pipeline.add(std::move(entry));
+  };
+  EntryFile reader(file.name(), take, !call.no_checksum);
   try {
     file.rewind();
     file.read([&](std::string_view piece) {
@@ -115,6 +147,7 @@ ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t ent
     reader.finish();
     pipeline.finish();
   } catch (const CommandError& error) {
+    if (call.is_dry_run) throw;
     throw CommandError(error.code(), fmt::format("The import is incomplete. Written entries stay, and the import can "
                                                  "be repeated. The last request has failed: {}",
                                                  error.what()));
@@ -123,7 +156,7 @@ ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t ent
 }
 
 void only_check(const Invocation& call, File& file) {
-  const auto [report, summary] = check_file(call, file, nullptr);
+  const auto [report, summary, selected] = check_file(call, file, nullptr);
   // Scripts check their backups in this way, and a lost line looks like a filter.
   if (report.is_filtered && !call.no_checksum) {
     throw CommandError(ExitCode::bad_file,
@@ -134,9 +167,13 @@ void only_check(const Invocation& call, File& file) {
                            report.is_verified ? "export is complete" : "file can be imported", summary));
 }
 
-void print_counts(const ImportCounts& counts, bool only_if_absent, double seconds) {
-  print_notice(fmt::format("Imported {} of {} in {:.1f} s.", counts.written,
-                           counted(counts.total(), "entry", "entries"), seconds));
+void print_counts(const ImportCounts& counts, bool is_dry_run, bool only_if_absent, double seconds) {
+  const std::string total = counted(counts.total(), "entry", "entries");
+  print_notice(is_dry_run
+                   ? fmt::format("Nothing was changed. Of {}, the import would create {}, overwrite {}, and write "
+                                 "{} again with the same value.",
+                                 total, counts.created, counts.written - counts.created - counts.same, counts.same)
+                   : fmt::format("Imported {} of {} in {:.1f} s.", counts.written, total, seconds));
   if (counts.skipped > 0) {
     print_notice(fmt::format("Left out {}: {} (--if always overwrites).", counts.skipped,
                              only_if_absent ? "the key exists" : "the cluster has the same or a later version"));
@@ -152,9 +189,10 @@ void run_import(const Invocation& call) {
   File file = File::open(call.file);
   if (call.only_check) return only_check(call, file);
   const std::unique_ptr<File> copy(file.size_if_rewindable() > 0 ? nullptr : new File(File::temporary()));
-  const FileReport report = check_file(call, file, copy.get()).report;
-  const ImportCounts counts = write_entries(call, copy ? *copy : file, report.entries);
-  if (!call.quiet) print_counts(counts, call.rule == ImportRule::absent || report.lacks_versions, time.seconds());
+  const auto [report, summary, selected] = check_file(call, file, copy.get());
+  const ImportCounts counts = write_entries(call, copy ? *copy : file, selected);
+  if (!call.quiet)
+    print_counts(counts, call.is_dry_run, call.rule == ImportRule::absent || report.lacks_versions, time.seconds());
   if (counts.refused == 0) return;
   throw CommandError(ExitCode::refused, fmt::format("The cluster has refused {}. The first is {}",
                                                     counted(counts.refused, "entry", "entries"), counts.first_refusal));

@@ -125,7 +125,9 @@ void run_status(const Invocation& call) {
 
 void run_where(const Invocation& call) {
   HttpClient client(call.server);
-  const Json partition = client.get_json("/dht/where?key=" + percent_encode(call.key));
+  std::string target = "/dht/where?key=" + percent_encode(call.key);
+  add_database(target, call);
+  const Json partition = client.get_json(std::move(target));
   if (call.json) return print_line(partition.dump());
   const ClusterStatus status = ClusterStatus::fetch(client);
   TableRows rows{{"ROLE", "MEMBER", "ADDRESS", "ZONE", "STATE"}};

@@ -1,4 +1,5 @@
-// The command `watch --prefix`. After a failure it resumes with its last token, so it survives a restart of its node.
+// The command `watch --prefix`. After a failure it resumes with its last token, so it survives a restart of its node,
+// and can go on at another one.
 #include <cstdint>
 #include <exception>
 #include <optional>
@@ -8,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include <dht/redis_database.h>
 #include <dht/text.h>
 
 #include "cluster_status.h"
@@ -18,13 +20,14 @@
 #include "line_splitter.h"
 #include "output.h"
 #include "stopwatch.h"
+#include "value_text.h"
 
 namespace dht_tool {
 namespace {
 
 class PrefixWatch {
  public:
-  explicit PrefixWatch(const Invocation& call) : call_(call), client_(call.server), from_(call.from) {}
+  explicit PrefixWatch(const Invocation& call) : call_(call), client_(call.server.impatient()), from_(call.from) {}
 
   void run() {
     for (;;) {
@@ -33,6 +36,7 @@ class PrefixWatch {
       } catch (const CountReached&) {
         return;
       } catch (const CommandError& error) {
+        if (since_event_ && !is_resuming_ && !call_.server.nodes.empty()) since_event_.emplace();
         // A first request that fails has probably gone to the wrong address.
         const double timeout_s = call_.server.timeout_s.value_or(kDefaultTimeoutS);
         if (!since_event_ || !error.is_temporary() || since_event_->seconds() >= timeout_s) throw;
@@ -58,10 +62,10 @@ class PrefixWatch {
       }
       write_standard_output(text);
     };
-    client_.send({.target = fmt::format("/watch?prefix={}&values&from={}", percent_encode(*call_.watched_prefix),
-                                        percent_encode(from_)),
-                  .wait_s = kSecondsBetweenEvents,
-                  .take_body = take_body});
+    std::string target =
+        fmt::format("/watch?prefix={}&values&from={}", percent_encode(*call_.watched_prefix), percent_encode(from_));
+    add_database(target, call_);
+    client_.send({.target = std::move(target), .wait_s = kSecondsBetweenEvents, .take_body = take_body});
     throw to_command_error(200, "");
   }
 
@@ -78,6 +82,7 @@ class PrefixWatch {
     // With this word in place of a token, the node sends a reset before it lists the entries again.
     if (event.event == "reset" || from_.empty()) from_ = "listing";
     if (!event.token.empty()) from_ = event.token;
+    if (!call_.json && !call_.database && dht::RedisDatabase::is_reserved(event.key)) return;
     const bool is_progress = event.event == "progress";
     if (call_.json) {
       text += dht::escape_controls_as_json(line);
@@ -91,7 +96,7 @@ class PrefixWatch {
     if (event.key.empty())
       return printable(event.event) + (event.token.empty() ? "" : "\t" + printable(event.token)) + "\n";
     return fmt::format("{}\t{}\t{}\n", printable(event.event), printable(event.key),
-                       printable(event.value.value_or(event.cause)));
+                       value_as_line(event.value.value_or(event.cause)));
   }
 
   static constexpr double kSecondsBetweenEvents = 5;

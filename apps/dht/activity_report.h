@@ -1,0 +1,26 @@
+// What `top`, `slow` and `clients` share: the request, and the texts of cells.
+//
+// Thread rule: plain functions.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "http_client.h"
+
+namespace dht_tool {
+
+/// Explains the answer of a node that is too old for reports.
+Json fetch_report(HttpClient& client, const NodeRequest& request);
+void add_if_given(std::string& target, std::string_view name, const std::optional<std::string>& value);
+/// Returns a sentence for each member that the report lacks.
+std::vector<std::string> missing_members(const Json& report);
+
+/// The field `name` of a row, or "-" if it is empty.
+std::string cell_of(const Json& row, const char* name);
+/// The key or prefix in the field `name`, with its database unless that is 0.
+std::string key_cell_of(const Json& row, const std::string& name);
+
+}  // namespace dht_tool

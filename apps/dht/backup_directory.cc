@@ -1,0 +1,126 @@
+#include "backup_directory.h"
+
+#include <algorithm>
+#include <chrono>
+#include <ctime>
+#include <fstream>
+#include <functional>
+#include <optional>
+#include <string_view>
+#include <system_error>
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+#include <fnmatch.h>
+
+#include "http_client.h"
+#include "output.h"
+#include "stopwatch.h"
+
+namespace dht_tool {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view kBackupPattern = "dht-backup-[0-9]???????T??????.???Z-????????????????.jsonl";
+
+bool has_name(const fs::path& file, std::string_view suffix) {
+  return ::fnmatch(std::string(kBackupPattern).append(suffix).c_str(), file.filename().c_str(), 0) == 0;
+}
+
+[[noreturn]] void throw_file_error(std::string_view verb, const fs::path& path, std::error_code error) {
+  throw CommandError(ExitCode::bad_file, fmt::format("Cannot {} {}: {}.", verb, path.string(), error.message()));
+}
+
+/// A new directory survives a power cut only if its parent is synced.
+fs::path created(const fs::path& directory) {
+  std::error_code error;
+  if (fs::is_directory(directory, error)) return directory;
+  const fs::path parent = fs::absolute(directory.has_filename() ? directory : directory.parent_path()).parent_path();
+  File synced = File::open(created(parent));
+  fs::create_directory(directory, error);
+  if (error) throw_file_error("create the directory", directory, error);
+  synced.sync();
+  return directory;
+}
+
+/// Reads only the first and the last line, because there may be many large backups.
+std::optional<BackupFile> read_ends(const fs::path& path) {
+  constexpr std::streamoff kHeaderBytes = 512 * 1024;
+  constexpr std::streamoff kTrailerBytes = 128;
+  std::ifstream in(path, std::ios::binary | std::ios::ate);
+  const std::streamoff size = std::max<std::streamoff>(in.tellg(), 0);
+  const auto read = [&in](std::streamoff from, std::streamoff bytes) {
+    std::string text(static_cast<std::size_t>(bytes), '\0');
+    in.seekg(from).read(text.data(), bytes);
+    return text;
+  };
+  const std::string begin = read(0, std::min(size, kHeaderBytes));
+  const std::string end = read(size - std::min(size, kTrailerBytes), std::min(size, kTrailerBytes));
+  const Json header = parse_json(begin.substr(0, begin.find('\n')));
+  const Json trailer = parse_json(end.substr(std::min(end.rfind("{\"count\":"), end.size())));
+  if (!header.contains("dht_export") || !header.contains("cluster") || !header.at("cluster").is_string() ||
+      !trailer.contains("count") || !trailer.at("count").is_number_unsigned())
+    return std::nullopt;
+  const std::string cluster = header.at("cluster");
+  if (!path.stem().string().ends_with('-' + cluster)) return std::nullopt;
+  return BackupFile{path, cluster, header.value("prefix", Json()).dump() + header.value("prefix64", Json()).dump(),
+                    trailer.at("count")};
+}
+
+}  // namespace
+
+BackupDirectory::BackupDirectory(const fs::path& path)
+    : path_(created(path)),
+      directory_(File::open(fs::absolute(path_))),
+      is_locked_(directory_.lock([] { print_notice("Waiting for another backup into this directory."); })) {}
+
+fs::path BackupDirectory::new_path(const std::string& cluster) const {
+  for (std::int64_t time_ms = wall_ms();; ++time_ms) {
+    const std::time_t time_s = time_ms / 1000;
+    fs::path path = path_ / fmt::format("dht-backup-{:%Y%m%dT%H%M%S}.{:03}Z-{}.jsonl", fmt::gmtime(time_s),
+                                        time_ms % 1000, cluster);
+    std::error_code ignored;
+    if (!has_name(path, "") || cluster.find('/') != std::string::npos) throw to_command_error(200, "");
+    if (!fs::exists(fs::symlink_status(path, ignored))) return path;
+  }
+}
+
+std::vector<fs::path> BackupDirectory::files() const {
+  std::vector<fs::path> paths;
+  std::error_code error;
+  for (const fs::directory_entry& entry : fs::directory_iterator(path_, error)) {
+    std::error_code is_gone;
+    if (fs::is_regular_file(entry.symlink_status(is_gone))) paths.push_back(entry.path());
+  }
+  if (error) throw_file_error("list", path_, error);
+  std::ranges::sort(paths, std::greater<>());
+  return paths;
+}
+
+std::vector<BackupFile> BackupDirectory::list() const {
+  std::vector<BackupFile> backups;
+  for (const fs::path& path : files()) {
+    if (!has_name(path, "")) continue;
+    if (std::optional<BackupFile> backup = read_ends(path)) {
+      backups.push_back(*std::move(backup));
+    } else {
+      print_notice(fmt::format("{} is damaged or cannot be read. It stays, and does not count.", path.string()));
+    }
+  }
+  return backups;
+}
+
+void BackupDirectory::remove(const fs::path& file) {
+  std::error_code error;
+  fs::remove(file, error);
+  if (error) throw_file_error("delete", file, error);
+}
+
+void BackupDirectory::remove_partial_files() {
+  for (const fs::path& path : files()) {
+    if (is_locked_ && has_name(path, ".partial-??????")) remove(path);
+  }
+}
+
+}  // namespace dht_tool

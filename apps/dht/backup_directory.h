@@ -1,0 +1,44 @@
+// BackupDirectory: names and finds the files of `dht backup`. A file counts only if it has such a name, is no link, and
+// begins and ends as an export of the cluster in its name. Only one process at a time has this object for a directory.
+//
+// Thread rule: use an object from one thread at a time. Errors are thrown as CommandError.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "file.h"
+
+namespace dht_tool {
+
+struct BackupFile {
+  std::filesystem::path path{};
+  std::string cluster{};
+  std::string prefix{};  ///< the field of the header, as JSON
+  std::uint64_t entries = 0;
+};
+
+class BackupDirectory {
+ public:
+  /// Creates the directory if it is missing, and waits for a backup that is running.
+  explicit BackupDirectory(const std::filesystem::path& path);
+
+  /// Such as DIR/dht-backup-20300131T120000.000Z-CLUSTER.jsonl. No file has this name yet.
+  std::filesystem::path new_path(const std::string& cluster) const;
+  /// The newest comes first. Prints a notice for each file that has the name of a backup, but is none.
+  std::vector<BackupFile> list() const;
+  void remove(const std::filesystem::path& file);
+  /// Removes what killed runs have left behind.
+  void remove_partial_files();
+
+ private:
+  std::vector<std::filesystem::path> files() const;
+
+  const std::filesystem::path path_;
+  File directory_;
+  const bool is_locked_;
+};
+
+}  // namespace dht_tool

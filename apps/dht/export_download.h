@@ -1,0 +1,16 @@
+// Fetches an export from a node, checks it on the way, and writes it into a file. Errors are thrown as CommandError.
+//
+// Thread rule: a plain function.
+#pragma once
+
+#include "cluster_status.h"
+#include "file.h"
+#include "import/entry_file.h"
+
+namespace dht_tool {
+
+/// Follows `prefix`, `is_consistent` and `quiet` of `call`. Does not commit the file.
+void download_export(HttpClient& client, const Invocation& call, const ClusterStatus& status, EntryFile& reader,
+                     ReplacingFile& file);
+
+}  // namespace dht_tool

@@ -1,0 +1,16 @@
+// Shows values to people. A hash or set appears with its fields or members, and not as its stored bytes.
+//
+// Thread rule: plain functions.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace dht_tool {
+
+/// Such as `(hash) name=Anna, visits=3`. A string is as in `printable`.
+std::string value_as_line(std::string_view value);
+/// Returns false, and prints nothing, if the value is a string.
+bool print_as_table(std::string_view value);
+
+}  // namespace dht_tool

@@ -1,0 +1,61 @@
+# A daily backup of the cluster of kubernetes.yaml. CI cannot run it, because it has no Kubernetes.
+#
+#   BACKUP=$(dhtd make-token $CREDENTIALS/tokens backup operate)     # then repeat "create secret" of kubernetes.yaml
+#   kubectl create secret generic dht-backup --from-literal=token=$BACKUP --from-file=$CREDENTIALS/authority.pem
+#   kubectl apply -f examples/deploy/kubernetes-backup.yaml
+#   kubectl create job dht-backup-now --from=cronjob/dht-backup
+#
+# The alert DhtdBackupOld needs kube-state-metrics.
+
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: dht-backup
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests:
+      # Room for nine backups: seven old ones, the new one, and its temporary file.
+      storage: 100Gi
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: dht-backup
+spec:
+  schedule: "0 3 * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      # The command retries by itself. After exit code 7 a further attempt would only add another small backup.
+      backoffLimit: 0
+      template:
+        spec:
+          restartPolicy: Never
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 10001
+            runAsGroup: 10001
+            fsGroup: 10001
+            seccompProfile: {type: RuntimeDefault}
+          containers:
+            - name: backup
+              image: dhtd
+              imagePullPolicy: IfNotPresent
+              command: [dht, --token-file=/etc/dhtd/token, backup, /backup, --keep=7, --members=3]
+              env:
+                - {name: DHT_SERVER, value: "dhtd-clients:9876"}
+                - {name: DHT_TLS_AUTHORITY, value: /etc/dhtd/authority.pem}
+                - {name: TMPDIR, value: /backup}
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: {drop: [ALL]}
+              volumeMounts:
+                - {name: backup, mountPath: /backup}
+                - {name: credentials, mountPath: /etc/dhtd, readOnly: true}
+          volumes:
+            - name: backup
+              persistentVolumeClaim: {claimName: dht-backup}
+            - name: credentials
+              secret: {secretName: dht-backup, defaultMode: 0440}
