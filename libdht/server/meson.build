@@ -82,7 +82,6 @@ server_http_sources = files(
   'src/http/response.cc',
   'src/http/session.cc',
   'src/http/target.cc',
-  'src/routes/activity.cc',
   'src/routes/batch.cc',
   'src/routes/batch_answer.cc',
   'src/routes/batch_line.cc',
@@ -194,7 +193,8 @@ server_parts = [static_library('server_command_line',
   'src/config/option_values.cc',
   include_directories: server_include, cpp_args: version_args, dependencies: server_includes_of,
   override_options: rarely_run + in_units)]
-server_parts += static_library('server_reports', 'src/activity/cluster_report.cc', 'src/activity/node_report.cc',
+server_parts += static_library('server_reports',
+  'src/activity/cluster_report.cc', 'src/activity/node_report.cc', 'src/routes/activity.cc',
   include_directories: server_include, dependencies: server_includes_of, override_options: rarely_run + in_units)
 foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources + server_common_sources,
                          'runtime': server_runtime_sources}

@@ -107,7 +107,7 @@ TEST_CASE("a query ends in time, and says why a member has not answered") {
       for (const dht::base::MemberAnswer& answer : answers)
         *summary += answer.body + answer.failure + ';';
     });
-    REQUIRE(cluster.run_until([&] { return summary.has_value(); }, dht::node::MemberQueries::kPatience + 1ms));
+    REQUIRE(cluster.run_until([&] { return summary.has_value(); }, dht::base::kMemberPatience + 1ms));
     return *summary;
   };
   CHECK(ask() == "q0;q1;q2;q3;has no server;");

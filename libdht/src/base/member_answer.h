@@ -3,12 +3,16 @@
 // Thread rule: plain values.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <vector>
 
 #include <dht/function.h>
 
 namespace dht::base {
+
+/// A member that has not answered within this time is left out.
+inline constexpr std::chrono::seconds kMemberPatience{2};
 
 struct MemberAnswer {
   std::string member{};   ///< its name

@@ -35,7 +35,8 @@ void MemberQueries::ask(ClusterMapPtr map, std::string question, std::optional<s
   strand_.post([this, map = std::move(map), question = std::move(question), only = std::move(only),
                 handler = std::move(handler)]() mutable {
     const std::uint64_t id = ++last_id_;
-    Query& query = open_[id] = {{}, std::move(handler), strand_.call_later(kPatience, [this, id] { end(id); })};
+    Query& query =
+        open_[id] = {{}, std::move(handler), strand_.call_later(base::kMemberPatience, [this, id] { end(id); })};
     for (const NodeRecord& node : map->nodes) {
       if (only && node.name != *only) continue;
       query.asked.push_back({.peer = {node.address, map->cluster, node.id}, .answer = {.member = node.name}});

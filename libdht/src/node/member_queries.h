@@ -5,7 +5,6 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -29,9 +28,6 @@ class MemberQueries {
   /// May be called from any thread, as long as the node exists. The answer must not be empty.
   using Reply = Function<void(std::string answer)>;
   using Answerer = std::function<void(std::string question, Reply)>;
-
-  /// A member that has not answered within this time is left out.
-  static constexpr std::chrono::seconds kPatience{2};
 
   MemberQueries(NodeId self, Scheduler& strand, Transport& transport) noexcept
       : self_(self), strand_(strand), transport_(transport) {}

@@ -28,7 +28,8 @@ dht::OperationId AuditedTable::do_write(const dht::WriteRequest& request, const 
   return TableDecorator::do_write(request, options,
                                   [&audit = audit_, subject = std::move(subject), handler = std::move(handler)](
                                       std::error_code error, dht::WriteResult result) mutable {
-                                    audit.log_result(subject, error ? error.message() : "");
+                                    if (error != dht::Errc::access_denied)
+                                      audit.log_result(subject, error ? error.message() : "");
                                     handler(error, result);
                                   });
 }
@@ -47,8 +48,10 @@ dht::OperationId AuditedTable::do_transact(std::span<const dht::TransactionStep>
       steps, options,
       [&audit = audit_, subjects = std::move(subjects), handler = std::move(handler)](
           std::error_code error, dht::TransactionResult result) mutable {
-        for (const auto& [step, subject] : subjects)
+        for (const auto& [step, subject] : subjects) {
+          if (error == dht::Errc::access_denied) break;
           audit.log_result(subject, error ? error.message() : result.steps[step].is_done ? "" : "it was skipped");
+        }
         handler(error, std::move(result));
       });
 }

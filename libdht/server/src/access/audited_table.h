@@ -1,4 +1,5 @@
 // AuditedTable: logs the writes and deletes of one account below the prefixes of --audit-prefix, with their results.
+// A refused one has only the line of any refusal, so that a client without the right cannot flood the log.
 //
 // Thread rule: as for any dht::Table.
 #pragma once

@@ -49,7 +49,10 @@ class Reporter {
   }
 
   void answer(const std::string& question, dht::Function<void(std::string)> reply) {
-    scheduler_.post([this, question = decode_question(question), reply = std::move(reply)]() mutable {
+    const dht::Instant unwanted_at = scheduler_.now() + dht::base::kMemberPatience;
+    scheduler_.post([this, question = decode_question(question), unwanted_at, reply = std::move(reply)]() mutable {
+      // Otherwise a node that has fallen behind would stay behind, and its other tasks on this scheduler would wait.
+      if (scheduler_.now() >= unwanted_at) return;
       reply(question ? report_of_node(*question, activity_, large_values_) : "{}");
     });
   }
