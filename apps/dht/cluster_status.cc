@@ -118,6 +118,11 @@ CommandError cluster_changed_error(const ServerOptions& server) {
 ClusterStatus wait_for_status(const Invocation& call,
                               const std::function<std::string(const ClusterStatus&)>& obstacle) {
   HttpClient client(call.server);
+  return wait_for_status(client, call, obstacle);
+}
+
+ClusterStatus wait_for_status(HttpClient& client, const Invocation& call,
+                              const std::function<std::string(const ClusterStatus&)>& obstacle) {
   const Stopwatch waited;
   Stopwatch since_notice;
   std::string last_notice;
@@ -127,6 +132,7 @@ ClusterStatus wait_for_status(const Invocation& call,
       ClusterStatus status = ClusterStatus::fetch(client);
       reason = obstacle(status);
       if (reason.empty()) return status;
+      if (!status.has_majority()) client.give_up_node();
     } catch (const CommandError& error) {
       if (!error.is_temporary()) throw;
       reason = error.what();

@@ -66,6 +66,11 @@ std::string check_seconds(const std::string& text) {
   return fmt::format("'{}' is not a number of seconds", text);
 }
 
+std::string check_time(const std::string& text) {
+  return text == "0" || dht::parse_duration(text, {}) ? ""
+                                                      : fmt::format("'{}' is no time with a unit, such as 50ms", text);
+}
+
 CLI::Validator up_to(int most) { return CLI::Range(1, most).description(""); }
 
 /// Turns a count or a time, as people type it, into a plain decimal number. Leaves any other text to the checks.
@@ -338,10 +343,11 @@ void ToolParser::add_activity_commands() {
           "  DISK      waiting for the primary's disk\n"
           "  FAILOVER  no primary served the key\n"
           "  WORK      computing a large answer");
-  option("--over", call_.over, "TIME", "Only requests that took at least this long, such as 100ms");
+  option("--over", call_.over, "TIME", "Only requests that took at least this long, such as 100ms")->check(check_time);
   option("--limit", call_.limit, "N", "Show the last N requests, up to 1000 (default: 20)");
   option("--set-threshold", call_.threshold, "TIME",
          "From now on keep the requests that take longer, until a member restarts\n(at the start: 10ms)")
+      ->check(check_time)
       ->excludes("--over", "--limit");
   json("Print the answer of /dht/slow");
 
@@ -378,7 +384,7 @@ void ToolParser::add_file_commands() {
   command("export", run_export, "Write all entries to a file",
           "Without --consistent each entry is read at its own moment. Only a complete export replaces the file.");
   option("FILE", call_.file, "", "The file, or - for the standard output")->required()->check(check_not_empty);
-  option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
+  option("--prefix", call_.prefix, "TEXT", "Only keys of database 0 that begin with this text");
   flag("--consistent", call_.is_consistent,
        "Write the entries as they are at one instant. Needs the role operate,\nand room for the entries in $TMPDIR");
   flag("--force", call_.force, "Also replace an export of another cluster");
@@ -389,8 +395,8 @@ void ToolParser::add_file_commands() {
           "success. The command prints the name of the new file.");
   option("DIR", call_.file, "", "The directory; it is created if it is missing")->required()->check(check_not_empty);
   option("--keep", call_.keep, "N", "Keep this many backups, with the new one (default: all)")->check(up_to(1'000'000));
-  option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
-  option("--members", call_.least_members, "N", "Fail unless the cluster has at least N members, up or down")
+  option("--prefix", call_.prefix, "TEXT", "Only keys of database 0 that begin with this text");
+  option("--members", call_.least_members, "N", "Wait up to --timeout for at least N members, up or down")
       ->check(up_to(100'000));
   flag("--force", call_.force, "Also delete old backups if the new one has less than half their entries");
   option("--metrics-file", call_.metrics_file, "FILE", "After a success, write its time for Prometheus' node exporter");
@@ -452,6 +458,8 @@ std::string ToolParser::explain(const CLI::ParseError& error) const {
     path += " " + command->get_name();
   }
   const std::vector<std::string> unknown = app_.remaining(/*recurse=*/true);
+  if (!unknown.empty() && unknown.front().starts_with("--") && command->get_option_no_throw(unknown.front()) != nullptr)
+    return fmt::format("Write '{}' after '{}'.", unknown.front(), path);
   return fmt::format("{}. See '{} --help'.",
                      unknown.empty() || unknown.front() == "--"
                          ? error.what()

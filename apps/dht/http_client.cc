@@ -5,6 +5,7 @@
 #include <exception>
 #include <map>
 #include <new>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -109,18 +110,20 @@ std::string HttpClient::probe(const std::string& address) {
 void HttpClient::choose_node() {
   std::map<std::string, std::vector<std::string>> nodes_of;
   std::string without_cluster;
-  std::string failure;
+  std::string failures;
+  std::optional<CommandError> refusal;
   for (const std::string& node : server_.nodes) {
     try {
       const std::string cluster = probe(node);
       nodes_of[cluster].push_back(node);
       if (cluster == cluster_ || (cluster_.empty() && 2 * nodes_of[cluster].size() > server_.nodes.size())) break;
     } catch (const CommandError& error) {
-      if (!error.is_temporary()) throw;
-      if (error.http_status() != 0) without_cluster = node;
-      if (failure.empty()) failure = error.what();
+      if (!error.is_temporary()) refusal = refusal.value_or(error);
+      if (error.is_temporary() && error.http_status() != 0) without_cluster = node;
+      failures.append(" ").append(error.what());
     }
   }
+  if (refusal && (cluster_.empty() ? nodes_of.empty() : !nodes_of.contains(cluster_))) throw CommandError(*refusal);
   if (cluster_.empty() && !nodes_of.empty()) {
     const auto size_of = [](const auto& item) { return item.second.size(); };
     const auto most = std::ranges::max_element(nodes_of, {}, size_of);
@@ -133,10 +136,8 @@ void HttpClient::choose_node() {
     cluster_ = most->first;
   }
   has_node_ = nodes_of.contains(cluster_);
-  if (!has_node_ && (without_cluster.empty() || !cluster_.empty())) {
-    throw CommandError(ExitCode::unavailable, "No node of --server answers as a member of the cluster." +
-                                                  (failure.empty() ? "" : " " + failure));
-  }
+  if (!has_node_ && (without_cluster.empty() || !cluster_.empty()))
+    throw CommandError(ExitCode::unavailable, "No node of --server answers as a member of the cluster." + failures);
   // A node without a cluster can at least tell why it has none.
   server_.address = has_node_ ? nodes_of[cluster_].front() : without_cluster;
 }
@@ -236,6 +237,7 @@ CommandError to_command_error(long status, std::string_view json) {
   }
   std::string message = failure.at("message");
   if (status == 401) message += " dht takes the token from DHT_TOKEN or --token-file.";
+  if (failure.value("error", "") == "tls_required") message += " dht also uses TLS with --tls-authority.";
   return {exit_code_of(status, failure.value("error", "")), message, status};
 }
 

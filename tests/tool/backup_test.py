@@ -53,6 +53,16 @@ class BackupTest(ToolTest):
         self.assertIn('dht_backup_shrunk{backup="cluster"} 1\n', metrics.read_text(encoding="utf-8"))
         self.assertEqual({self.backup(node, "--keep=1", "--force")}, self.files())
 
+    def test_the_backups_after_a_loss_do_not_push_out_the_one_before_it(self):
+        node = self.node()
+        self.fill(node, 10)
+        before = self.backup(node)
+        with Connection(node.port) as redis:
+            redis.call("FLUSHALL")
+        self.backup(node, "--keep=2", code=BACKUP_SHRANK)
+        self.fill(node, 6)
+        self.assertEqual({before, self.backup(node, "--keep=2")}, self.files())
+
     def test_a_backup_of_one_instant_while_a_member_is_down(self):
         a, b, c = self.cluster(3)
         self.fill(a, 500)

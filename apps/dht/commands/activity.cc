@@ -2,11 +2,13 @@
 #include <algorithm>
 #include <cstdint>
 #include <ctime>
+#include <set>
 #include <string>
 #include <utility>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "activity_report.h"
 #include "commands/commands.h"
@@ -37,11 +39,13 @@ void print_slow_requests(const Json& requests) {
   print_table("<<>>>>>>><<<<<", std::move(rows));
 }
 
-double highest_threshold_ms(const Json& report) {
-  double highest_ms = 0;
-  for (const Json& member : report.at("members"))
-    highest_ms = std::max(highest_ms, member.value("threshold_ms", 0.0));
-  return highest_ms;
+/// Such as "10 ms", or "10 ms or 50 ms" if the members differ.
+std::string thresholds_of(const Json& report) {
+  std::set<double> all_ms;
+  for (const Json& member : report.at("members")) {
+    if (member.contains("threshold_ms")) all_ms.insert(member.value("threshold_ms", 0.0));
+  }
+  return fmt::format("{} ms", fmt::join(all_ms, " ms or "));
 }
 
 void print_connections(const Json& report) {
@@ -70,8 +74,8 @@ void run_slow(const Invocation& call) {
   if (call.json) return print_line(report.dump());
   if (!call.threshold && !report.at("requests").empty()) return print_slow_requests(report.at("requests"));
   if (call.quiet) return;
-  print_notice(fmt::format("{}The members keep the requests that take longer than {} ms.",
-                           call.threshold ? "" : "No such request. ", highest_threshold_ms(report)));
+  print_notice(fmt::format("{}The members keep the requests that take longer than {}.",
+                           call.threshold ? "" : "No such request. ", thresholds_of(report)));
 }
 
 void run_clients(const Invocation& call) {

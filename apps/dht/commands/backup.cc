@@ -1,6 +1,7 @@
 // The command `backup`.
 #include <algorithm>
 #include <filesystem>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -32,11 +33,11 @@ std::string why_no_backup(const ClusterStatus& status, std::size_t least_members
                      least_members);
 }
 
-NewBackup write_backup(Invocation call, const ClusterStatus& status, const BackupDirectory& directory) {
+NewBackup write_backup(HttpClient& client, Invocation call, const ClusterStatus& status,
+                       const BackupDirectory& directory) {
   const std::string cluster = status.json().at("cluster");
   // A consistent export would raise the protocol, which ends the option of a downgrade.
   call.is_consistent = status.json().value("protocol", 2) >= 3;
-  HttpClient client(call.server);
   if (fetch_cluster_id(client) != cluster) throw cluster_changed_error(call.server);
   const std::filesystem::path path = directory.new_path(cluster);
   ReplacingFile file(path);
@@ -54,13 +55,14 @@ NewBackup write_backup(Invocation call, const ClusterStatus& status, const Backu
 
 NewBackup make_backup(Invocation call, const BackupDirectory& directory) {
   call.server.timeout_s = call.server.timeout_s.value_or(kDefaultTimeoutS);
+  HttpClient client(call.server);
   for (unsigned attempt = 1;; ++attempt) {
     bool has_begun = false;
     try {
-      const ClusterStatus status =
-          wait_for_status(call, [&call](const ClusterStatus& now) { return why_no_backup(now, call.least_members); });
+      const ClusterStatus status = wait_for_status(
+          client, call, [&call](const ClusterStatus& now) { return why_no_backup(now, call.least_members); });
       has_begun = true;
-      return write_backup(call, status, directory);
+      return write_backup(client, call, status, directory);
     } catch (const CommandError& error) {
       if (!error.is_temporary() || !has_begun || attempt == kBackupAttempts)
         throw CommandError(error.code(), fmt::format("{} No backup was made, and none was deleted.", error.what()));
@@ -85,6 +87,17 @@ void write_metrics(const Invocation& call, const BackupFile& backup, bool has_sh
   file.commit();
 }
 
+/// A backup from between a loss and its restore must not push out the ones from before the loss.
+void move_dips_to_the_end(std::vector<BackupFile>& older, const BackupFile& newest) {
+  std::set<std::filesystem::path> dips;
+  std::uint64_t most_before = 0;
+  for (auto one = older.rbegin(); one != older.rend(); ++one) {
+    if (2 * one->entries < std::min(most_before, newest.entries)) dips.insert(one->path);
+    most_before = std::max(most_before, one->entries);
+  }
+  std::ranges::stable_partition(older, [&dips](const BackupFile& one) { return !dips.contains(one.path); });
+}
+
 /// Returns the sentence for exit code 7, or an empty text.
 std::string rotate(const Invocation& call, BackupDirectory& directory, const std::filesystem::path& new_path) {
   std::vector<BackupFile> older = directory.list();
@@ -107,6 +120,7 @@ std::string rotate(const Invocation& call, BackupDirectory& directory, const std
         counted(backup.entries, "entry", "entries"), largest->path.string(), largest->entries);
   }
   directory.remove_partial_files();
+  move_dips_to_the_end(older, backup);
   for (; call.keep != 0 && older.size() >= call.keep; older.pop_back()) {
     directory.remove(older.back().path);
     if (!call.quiet) print_notice(fmt::format("Deleted {}.", older.back().path.string()));

@@ -24,7 +24,8 @@
 namespace dht_tool {
 namespace {
 
-constexpr int kWatchSeconds = 20;
+/// Short, because only the end of a wait shows that the node is still there.
+constexpr int kWatchSeconds = 5;
 
 NodeRequest entry_request(const char* method, const Invocation& call) {
   NodeRequest request{.method = method, .target = "/kv/" + percent_encode(call.key)};

@@ -363,7 +363,8 @@ void CommandLineParser::add_log() {
       "Log each write and delete of a key with one of these prefixes, with key,\n"
       "token, address and result. Separated by commas; give all nodes the same")
       ->delimiter(',')
-      ->multi_option_policy(CLI::MultiOptionPolicy::Join);
+      ->multi_option_policy(CLI::MultiOptionPolicy::Join)
+      ->check(check_audit_prefix);
   add("--log-level", log_level_, "LEVEL", "Lowest level on stderr: debug, info, warning, error (default: info)")
       ->check(CLI::IsMember({"debug", "info", "warning", "error"}).description(""));
   add("--log-format", log_format_, "FORMAT", "Format of the log: text or json (default: text)")

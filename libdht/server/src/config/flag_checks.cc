@@ -97,6 +97,12 @@ std::string check_time(const std::string& text) {
   return parse_time(text) ? "" : fmt::format("'{}' is not a time such as 500us, 100ms or 2s", text);
 }
 
+std::string check_audit_prefix(const std::string& text) {
+  if (text.ends_with('*')) return fmt::format("'{}' is a pattern. Give the prefix without the *", text);
+  const bool has_blank = text.starts_with(' ') || text.ends_with(' ');
+  return has_blank ? fmt::format("'{}' would match only keys with this blank. Leave it out", text) : "";
+}
+
 std::string check_file_name(const std::string& text) { return text.empty() ? "the name of the file is empty" : ""; }
 
 }  // namespace dhtd

@@ -21,6 +21,7 @@ std::string check_move_rate(const std::string& text);
 std::string check_seconds(const std::string& text);
 std::string check_time(const std::string& text);
 std::string check_file_name(const std::string& text);
+std::string check_audit_prefix(const std::string& text);
 
 /// Parses a time with its unit, such as "100ms".
 std::optional<std::chrono::microseconds> parse_time(const std::string& text);

@@ -53,9 +53,10 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
             "The key or the value is over its limit (options --max-key-bytes and --max-value-bytes); nothing was "
             "changed. A whole hash or set is one value."};
   if (error == dht::Errc::not_an_integer) {
-    return {409, "not_an_integer",
-            "Nothing was changed: the value is not a decimal integer of 64 bits, so nothing can be added to it. For a "
-            "hash, name the field. Otherwise put an integer first, or use another key."};
+    return {
+        409, "not_an_integer",
+        "Nothing was changed: the value is not a decimal integer of 64 bits, so nothing can be added to it. For a "
+        "field of a hash, add ?field=NAME to the HTTP request. Otherwise put an integer first, or use another key."};
   }
   if (error == dht::Errc::wrong_type) {
     return {409, "wrong_type",

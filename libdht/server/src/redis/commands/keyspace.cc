@@ -137,6 +137,7 @@ class FlushWalk : public TableWalk {
       : TableWalk(call, context), audit_(call.account.audit()), who_(call.client_name()), subject_(std::move(what)) {
     const bool has_mode = call.size() == 2 && (is_word(call[1], "sync") || is_word(call[1], "async"));
     if (call.size() > 1 && !has_mode) throw CommandError(kSyntaxError);
+    if (const std::string& prefix = call.account.token().prefix; !prefix.empty()) subject_ += " below " + prefix;
   }
 
   void begin() override {
