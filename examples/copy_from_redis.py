@@ -50,17 +50,19 @@ def stored_bytes(item):
 
 class Copier:
 
-    def __init__(self, source, target, max_value_bytes, keeps_existing):
+    def __init__(self, source, target, max_value_bytes, keeps_existing, drops_field_ttls=False):
         self._source = source
         self._target = target
         self._max_value_bytes = max_value_bytes
         self._keeps_existing = keeps_existing
+        self._checks_field_ttls = not drops_field_ttls
         self.done = collections.Counter(copied=0)
         self.left_out = collections.Counter()
 
     def run(self):
         with errors_of("dhtd"):
             self._target.ping()
+        self._name_other_databases()
         cursor = 0
         while True:
             with errors_of("Redis"):
@@ -73,6 +75,29 @@ class Copier:
                     self._copy_collection(key, kind)
             if cursor == 0:
                 return
+
+    def _name_other_databases(self):
+        own = f"db{database_of(self._source) or 0}"
+        # A provider may forbid INFO.
+        with errors_of("Redis"), contextlib.suppress(redis.ResponseError):
+            for name, counts in self._source.info("keyspace").items():
+                if name != own and re.fullmatch("db[0-9]+", name):
+                    print(f"Not copied: database {name[2:]}, with {counts['keys']} keys. For them, run the copy again "
+                          f"with /{name[2:]} at the end of both URLs.", file=sys.stderr)
+
+    def _has_field_ttls(self, key, names):
+        for first in range(0, len(names) if self._checks_field_ttls else 0, KEYS_PER_SCAN):
+            part = names[first:first + KEYS_PER_SCAN]
+            try:
+                times_left = self._source.execute_command("HPTTL", key, "FIELDS", len(part), *part)
+            except redis.ResponseError as error:
+                if "unknown command" not in str(error).lower():
+                    raise
+                self._checks_field_ttls = False  # before Redis 7.4 fields have no TTLs
+                return False
+            if any(left_ms != PTTL_NO_END for left_ms in times_left):
+                return True
+        return False
 
     def _ask_source(self, command, keys):
         pipeline = self._source.pipeline(transaction=False)
@@ -154,11 +179,14 @@ class Copier:
     def _copy_collection(self, key, kind):
         with errors_of("Redis"):
             items = self._read_collection(key, kind)
+            has_field_ttls = items and kind == b"hash" and self._has_field_ttls(key, items[::2])
             left_ms = self._source.pttl(key)
         if items is None:
             self._leave_out(key, "value over --max-value-bytes")
         elif not items or (left_ms <= 0 and left_ms != PTTL_NO_END):
             self.done["ended meanwhile"] += 1
+        elif has_field_ttls:
+            self._leave_out(key, "fields with a TTL, which dhtd lacks (--drop-field-ttls makes them permanent)")
         else:
             with errors_of("dhtd"):
                 self.done[self._write_collection(key, kind, items, left_ms)] += 1
@@ -192,6 +220,11 @@ class Copier:
             print(f"{count} left out: {reason}")
 
 
+def database_of(client):
+    """None if the URL names none."""
+    return client.connection_pool.connection_kwargs.get("db")
+
+
 def connect(url, password_variable):
     """Raises ValueError if the URL is wrong."""
     parts = urllib.parse.urlparse(url)
@@ -211,6 +244,8 @@ def main():
     parser.add_argument("source", help="URL of the Redis, with the number of the database")
     parser.add_argument("target", help="URL of --port of any dhtd node, with the number of the database")
     parser.add_argument("--keep-existing", action="store_true", help="do not overwrite entries that dhtd has")
+    parser.add_argument("--drop-field-ttls", action="store_true",
+                        help="also copy hashes whose fields have TTLs; these fields then do not expire")
     parser.add_argument("--max-value-bytes", type=int, default=1024 * 1024, metavar="BYTES",
                         help="leave larger values out; as the option of dhtd (default: %(default)s)")
     options = parser.parse_args()
@@ -218,7 +253,10 @@ def main():
         source, target = connect(options.source, "SOURCE_PASSWORD"), connect(options.target, "DHT_TOKEN")
     except ValueError as error:
         parser.error(str(error))
-    copier = Copier(source, target, options.max_value_bytes, options.keep_existing)
+    if database_of(source) and database_of(target) is None:
+        parser.error(f"nothing was copied: the target names no database. End its URL with /{database_of(source)} for the "
+                     "same database, or with /0 to add the keys to database 0")
+    copier = Copier(source, target, options.max_value_bytes, options.keep_existing, options.drop_field_ttls)
     try:
         copier.run()
     except (CopyError, KeyboardInterrupt) as error:

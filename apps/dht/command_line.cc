@@ -19,6 +19,7 @@
 #include "command_error.h"
 #include "file.h"
 #include "man_flag.h"
+#include "token.h"
 
 namespace dht_tool {
 namespace {
@@ -79,28 +80,6 @@ std::string normalize(std::string_view value_name, std::string text) {
   const auto time = value_name == "SECONDS" ? dht::parse_duration(text, {}) : std::nullopt;
   if (time) return fmt::format("{}.{:06}", time->count() / 1'000'000, time->count() % 1'000'000);
   return count ? std::to_string(*count) : text;
-}
-
-std::string read_token_file(const std::string& path) try {
-  return dht::decode_text(File::open(path).read_all(4096));
-} catch (const std::invalid_argument& error) {
-  throw CommandError(ExitCode::bad_file, fmt::format("Cannot use {}: {}.", path, error.what()));
-}
-
-std::string read_token(const std::string& file) {
-  const char* const variable = std::getenv("DHT_TOKEN");
-  std::istringstream lines(!file.empty() ? read_token_file(file) : variable != nullptr ? variable : "");
-  std::string token;
-  for (std::string line; std::getline(lines >> std::ws, line);) {
-    // A token may begin with #, but then has no blank.
-    const bool is_comment = line.starts_with("# ");
-    if (!is_comment) token += " " + line.substr(0, std::min(line.find(" #"), line.find("\t#")));
-  }
-  CLI::detail::trim(token);
-  if (std::ranges::all_of(token, [](char c) { return c > ' ' && c < 0x7f; })) return token;
-  throw CommandError(ExitCode::bad_usage,
-                     "The token must be one word, as dhtd make-token printed it. Do not pass dhtd's --tokens file: it "
-                     "has only hashes.");
 }
 
 /// CLI11 takes ++ for the end of a command, and drops it. It takes -hello for -h and more options, and -sum for
@@ -166,7 +145,7 @@ class ToolParser {
   CLI::App* parent_ = &app_;
   CLI::App* last_ = &app_;
   CommandFunction chosen_ = nullptr;
-  std::string token_file_;
+  std::string format_;
   std::string rule_ = "newer";
 };
 
@@ -198,7 +177,7 @@ void ToolParser::add_common_options() {
   option("-s,--server", server.address, "HOST:PORT",
          "The node to ask, or several nodes of one cluster, with commas between\nthem; https://HOST:PORT for TLS "
          "(default: $DHT_SERVER, or localhost:9876)");
-  option("--token-file", token_file_, "FILE", "Read the token from this file (default: the token in $DHT_TOKEN)");
+  option("--token-file", server.token_file, "FILE", "Read the token from this file (default: the token in $DHT_TOKEN)");
   option("--tls-authority", server.tls_authority_file, "FILE",
          "Use TLS, and trust the CA in this PEM file\n(default: $DHT_TLS_AUTHORITY, or the system's trust store)");
   option("--timeout", server.timeout_s, "SECONDS",
@@ -411,6 +390,11 @@ void ToolParser::add_file_commands() {
          "When to write an entry. absent: if the key has no entry. newer: also\nif the file's entry was written later "
          "than the cluster's\n(default: newer)")
       ->transform(CLI::IsMember({"newer", "absent", "always"}, CLI::ignore_case).description(""));
+  option("--format", format_, "entries|object|etcd|consul",
+         "How to read JSON. entries: objects with a plain key and value, also inside\nanother object. etcd: the same, "
+         "both in "
+         "base64. consul: the value in base64.\nobject: each name of one object is a key (default: as the file looks)")
+      ->transform(CLI::IsMember({"entries", "object", "etcd", "consul"}, CLI::ignore_case).description(""));
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
   database("Only the entries of this database (default: 0 with --prefix, else all)");
   flag("--check", call_.only_check, "Only check the file; needs no cluster");
@@ -447,7 +431,7 @@ void ToolParser::finish_server_options() {
   }
   call_.peer_has_https = CLI::detail::to_lower(call_.peer).starts_with("https://");
   if (!call_.peer.empty()) call_.peer = to_string(*dht::parse_address(call_.peer));
-  server.token = read_token(token_file_);
+  server.token = read_token(server.token_file);
 }
 
 std::string ToolParser::explain(const CLI::ParseError& error) const {
@@ -486,6 +470,11 @@ CommandFunction ToolParser::parse(int argc, const char* const* argv) {
   }
   finish_server_options();
   call_.rule = rule_ == "newer" ? ImportRule::newer : rule_ == "absent" ? ImportRule::absent : ImportRule::always;
+  call_.reading = format_ == "entries"  ? JsonReading::entries
+                  : format_ == "object" ? JsonReading::object
+                  : format_ == "etcd"   ? JsonReading::etcd
+                  : format_ == "consul" ? JsonReading::consul
+                                        : JsonReading::by_look;
   return chosen_;
 }
 

@@ -101,7 +101,8 @@ void EntryImporter::append_request(std::string& batch, const PendingEntry& pendi
   dht::append_bytes_field(batch, "key", entry.key);
   if (pending.next == ImportStep::put) {
     dht::append_bytes_field(batch.append(","), "value", *entry.value);
-    if (entry.ttl_s) fmt::format_to(std::back_inserter(batch), R"(,"ttl":{})", seconds_left(entry, now_ms));
+    if (entry.ttl_s)
+      fmt::format_to(std::back_inserter(batch), R"(,"ttl":{})", std::max(seconds_left(entry, now_ms), 0.001));
     if (call_.rule != ImportRule::always)
       fmt::format_to(std::back_inserter(batch), R"(,"if_version":"{}")", pending.present_version);
   }

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <cctype>
+#include <chrono>
 #include <exception>
+#include <filesystem>
 #include <map>
 #include <new>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -14,6 +17,7 @@
 #include <dht/entry.h>
 
 #include "stopwatch.h"
+#include "token.h"
 
 namespace dht_tool {
 namespace {
@@ -79,9 +83,37 @@ HttpClient::HttpClient(ServerOptions server) : server_(std::move(server)), curl_
 }
 
 NodeAnswer HttpClient::send(const NodeRequest& request) {
+  // When a token is replaced, the files of the node and of this command do not change at the same moment.
+  constexpr double kTokenPatienceS = 5;
+  for (std::optional<Stopwatch> refused;;) {
+    bool has_passed_on = false;
+    try {
+      NodeAnswer answer = send_to_any_node(request, has_passed_on);
+      was_admitted_ = true;
+      return answer;
+    } catch (const CommandError& error) {
+      was_admitted_ = was_admitted_ || has_passed_on;
+      if (error.http_status() != 401 || has_passed_on || server_.token_file.empty()) throw;
+      if (!refused) refused.emplace();
+      const bool is_new = reload_token();
+      if (refused->seconds() >= kTokenPatienceS || (!is_new && !was_admitted_)) throw;
+      if (!is_new) std::this_thread::sleep_for(std::chrono::milliseconds(250));
+    }
+  }
+}
+
+bool HttpClient::reload_token() try {
+  std::error_code unknown;
+  if (!std::filesystem::is_regular_file(server_.token_file, unknown) || server_.token_file == "-") return false;
+  const std::string token = read_token(server_.token_file);
+  return !token.empty() && std::exchange(server_.token, token) != token;
+} catch (const CommandError&) {
+  return false;  // the file may be half written
+}
+
+NodeAnswer HttpClient::send_to_any_node(const NodeRequest& request, bool& has_passed_on) {
   for (std::size_t attempt = 1;; ++attempt) {
     if (!has_node_) choose_node();
-    bool has_passed_on = false;
     try {
       return send_once(request, has_passed_on, server_.timeout_s.value_or(kDefaultTimeoutS));
     } catch (const CommandError& error) {

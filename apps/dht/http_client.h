@@ -53,6 +53,9 @@ class HttpClient {
   bool give_up_node();
 
  private:
+  NodeAnswer send_to_any_node(const NodeRequest& request, bool& has_passed_on);
+  /// Reads --token-file again. Returns true if the token has changed.
+  bool reload_token();
   void choose_node();
   /// Returns the id of the cluster of a node that the user has named.
   std::string probe(const std::string& address);
@@ -61,6 +64,7 @@ class HttpClient {
 
   ServerOptions server_;  ///< `address` is the node in use, and the first of `nodes` is tried next
   bool has_node_ = server_.nodes.empty();
+  bool was_admitted_ = false;
   std::string cluster_;
   std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl_;
 };

@@ -10,6 +10,8 @@
 
 #include <dht/defaults.h>
 
+#include "import/json_reading.h"
+
 namespace dht_tool {
 
 struct ServerOptions {
@@ -18,6 +20,7 @@ struct ServerOptions {
   bool uses_tls = false;
   std::string tls_authority_file;
   std::string token;
+  std::string token_file;  ///< empty if the token is from the environment
   std::optional<double> timeout_s;
 
   /// The same options for another node.
@@ -76,6 +79,7 @@ struct Invocation {
 
   std::string file;
   ImportRule rule = ImportRule::newer;
+  JsonReading reading = JsonReading::by_look;
   bool is_consistent = false;
   bool only_check = false;
   bool restart_ttl = false;

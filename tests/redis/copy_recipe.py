@@ -4,6 +4,8 @@
 """
 import os
 import pathlib
+import runpy
+import shutil
 import subprocess
 import sys
 import time
@@ -90,8 +92,46 @@ def check_hashes_and_sets(source, target, ports):
 
 def check_other_database(_, target, ports):
     redis.Redis(HOST, ports[0], db=3).set("key", "three")
+    copy(*ports, code=0, says=["0 copied", "Not copied: database 3, with 1 keys"])
+    copy(f"{ports[0]}/3", ports[1], code=2, says=["/3 for the same database, or with /0"])
     copy(f"{ports[0]}/3", f"{ports[1]}/3", code=0, says=["1 copied"])
     require(redis.Redis(HOST, ports[1], db=3).get("key") == b"three" and not target.keys(), "not in database 3")
+
+
+def check_field_ttls(source, target, ports):
+    """Debian's Redis is older than the TTLs of fields, so a subclass answers HPTTL as Redis 7.4 does."""
+    class NewerRedis(redis.Redis):
+        def execute_command(self, *words, **options):
+            if words[0] == "HPTTL":
+                return [HOUR_MS if name == b"code" else -1 for name in words[4:]]
+            return super().execute_command(*words, **options)
+
+    source.hset("login", mapping={"name": "anna", "code": "1234"})
+    source.hset("user", "name", "anna")
+    copier = runpy.run_path(str(RECIPE))["Copier"]
+    for drops, keys in ((False, {b"user"}), (True, {b"user", b"login"})):
+        copier(NewerRedis(HOST, ports[0]), target, MIB, False, drops).run()
+        require(set(target.keys()) == keys, f"the copy has the keys {target.keys()}")
+
+
+def check_aof_advice(dhtd, servers, target, port):
+    """Does what dht import advises for each file of an AOF."""
+    origin, duplicate = servers.directory / "origin", servers.directory / "duplicate"
+    origin.mkdir()
+    writer = redis.Redis(HOST, servers.start_redis("--dir", origin, "--appendonly", "yes", "--appendfsync", "always").port)
+    writer.mset({"counter": 100, "other": 1})
+    writer.bgrewriteaof()
+    servers.wait_for("the AOF has a new base", lambda: len(list(origin.glob("*/*.aof.2.*"))) == len(list(origin.glob("*/*.aof.?.*"))) == 2)
+    writer.incr("counter")
+    shutil.copytree(origin, duplicate)
+    for path in duplicate.glob("*/*"):
+        run = subprocess.run([pathlib.Path(dhtd).parents[1] / "dht/dht", "import", "--check", path], check=False,
+                             capture_output=True, text=True)
+        require("--appendonly yes" in run.stderr and RECIPE.name in run.stderr, f"{path.name}: {run.stderr}")
+    loaded = servers.start_redis("--dir", duplicate, "--appendonly", "yes")
+    servers.wait_for("Redis has loaded the AOF", lambda: not redis.Redis(HOST, loaded.port).info()["loading"])
+    copy(loaded.port, port, code=0, says=["2 copied"])
+    require(target.get("counter") == b"101", "the counter is wrong")
 
 
 def check_errors(source, _, ports):
@@ -108,10 +148,11 @@ def main(dhtd):
         ports = servers.start_redis().port, servers.start_cluster(2, "--partitions=16")[0].port
         source, target = (redis.Redis(HOST, port) for port in ports)
         for check in (check_strings_and_ends, check_released_recipes, check_repetition, check_left_out_keys,
-                      check_hashes_and_sets, check_other_database, check_errors):
+                      check_hashes_and_sets, check_other_database, check_field_ttls, check_errors):
             source.flushall()
             target.flushall()
             check(source, target, ports)
+        check_aof_advice(dhtd, servers, target, ports[1])
 
 
 if __name__ == "__main__":

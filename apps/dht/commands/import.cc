@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include <dht/entry.h>
 #include <dht/redis_database.h>
 
 #include "cluster_status.h"
@@ -104,7 +105,8 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
   const std::uint64_t size = file.size_if_rewindable();
   std::map<Selected, std::uint64_t> counts;
   EntryFile reader(
-      file.name(), [&](const JsonLine& entry) { ++counts[selection_of(call, entry.key)]; }, !call.no_checksum);
+      file.name(), [&](const JsonLine& entry) { ++counts[selection_of(call, entry.key)]; }, !call.no_checksum,
+      call.reading);
   try {
     ProgressBar bar("Checking", "MiB", call.quiet);
     file.read([&](std::string_view piece) {
@@ -137,7 +139,7 @@ ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t ent
     if (call.database) entry.key.erase(0, dht::RedisDatabase(*call.database).prefix_bytes());
     pipeline.add(std::move(entry));
   };
-  EntryFile reader(file.name(), take, !call.no_checksum);
+  EntryFile reader(file.name(), take, !call.no_checksum, call.reading);
   try {
     file.rewind();
     file.read([&](std::string_view piece) {
@@ -161,6 +163,15 @@ void only_check(const Invocation& call, File& file) {
   if (report.is_filtered && !call.no_checksum) {
     throw CommandError(ExitCode::bad_file,
                        "The export is not complete. Nothing was imported, but an import would take its entries.");
+  }
+  if (report.longest_key_bytes > dht::kMaxKeyBytes || report.largest_value_bytes > dht::kMaxValueBytes) {
+    throw CommandError(ExitCode::refused,
+                       "No cluster takes a key over 64 KiB or a value over 64 MiB, and the file has one. Nothing was "
+                       "imported, but an import would take the other entries.");
+  }
+  if (report.largest_value_bytes > dht::kDefaultMaxValueBytes && !(call.quiet && report.is_verified)) {
+    print_notice(fmt::format("Warning: the largest value needs nodes with --max-value-bytes {} or more.",
+                             report.largest_value_bytes));
   }
   if (call.quiet) return;
   print_notice(fmt::format("The {}: {}. Nothing was imported.",

@@ -39,7 +39,9 @@ class PrefixWatch {
         if (since_event_ && !is_resuming_ && !call_.server.nodes.empty()) since_event_.emplace();
         // A first request that fails has probably gone to the wrong address.
         const double timeout_s = call_.server.timeout_s.value_or(kDefaultTimeoutS);
-        if (!since_event_ || !error.is_temporary() || since_event_->seconds() >= timeout_s) throw;
+        const bool may_have_new_token = error.http_status() == 401 && !is_resuming_ && !call_.server.token_file.empty();
+        if (!since_event_ || !(error.is_temporary() || may_have_new_token) || since_event_->seconds() >= timeout_s)
+          throw;
         if (!std::exchange(is_resuming_, true) && !call_.quiet)
           print_notice("The watch was interrupted. It resumes, and may repeat the changes of the last seconds.");
       }

@@ -1,13 +1,11 @@
 // Reads CSV (RFC 4180) with commas, semicolons or tabs. A title row must name the columns: otherwise a title would be
 // taken for an entry, or the first entry for a title.
 #include <algorithm>
-#include <chrono>
 #include <optional>
 #include <vector>
 
 #include <dht/entry.h>
 #include <dht/text.h>
-#include <dht/units.h>
 
 #include "import/entry_format.h"
 #include "output.h"
@@ -65,6 +63,7 @@ class CsvSplitter {
       state_ = State::after_field;
     } else if (!trims_ || !is_blank || !field_.empty()) {
       field_.push_back(c);
+      if (row_.empty() && field_ == kByteOrderMark) field_.clear();  // of a second file
     }
   }
   void end_field() {
@@ -91,11 +90,15 @@ class CsvSplitter {
   std::uint64_t row_line_ = 1;
 };
 
+std::string plain_title(std::string_view field) {
+  constexpr std::size_t kLongestTitle = 256;
+  std::string title(field.substr(0, kLongestTitle));
+  std::erase(title, '"');  // the splitter keeps quotes that follow a blank
+  return plain_name(title);
+}
+
 std::optional<std::size_t> find_column(const CsvRow& titles, std::string_view name) {
-  const auto is_named = [name](std::string title) {
-    std::erase(title, '"');  // the splitter keeps quotes that follow a blank
-    return plain_name(title) == name;
-  };
+  const auto is_named = [name](const std::string& title) { return plain_title(title) == name; };
   const auto found = std::ranges::find_if(titles, is_named);
   if (found == titles.end()) return std::nullopt;
   if (std::any_of(found + 1, titles.end(), is_named)) refuse_file("it has two columns '{}'", name);
@@ -121,7 +124,11 @@ class CsvFormat final : public EntryFormat {
     if (std::ranges::all_of(row, [](const std::string& field) { return plain_name(field).empty(); })) return;
     if (titles_.empty()) return take_before_entries(std::move(row));
     const std::uint64_t line = rows_.line();
-    if (row == titles_) return void(sink_.report.notices.insert("A repeated title row is not imported."));
+    if (std::ranges::equal(row, titles_, {}, plain_title, plain_title))
+      return void(sink_.report.notices.insert("A repeated title row is not imported."));
+    const auto has = [&row](std::string_view title) { return std::ranges::count(row, title, plain_title) > 0; };
+    if (has("key") && has("value"))
+      refuse_file("line {} is the title row of a file with other columns. Import one file at a time", line);
     if (row.size() != titles_.size()) {
       refuse_file("line {} has {}, but the title row has {}{}", line, counted(row.size(), "field", "fields"),
                   titles_.size(), row.size() > titles_.size() ? ". Put a field with the separator in quotes" : "");
@@ -137,12 +144,10 @@ class CsvFormat final : public EntryFormat {
     }
     JsonLine entry{.key = std::move(row[key_]), .value = std::move(row[value_])};
     if (ttl_ && !plain_name(row[*ttl_]).empty()) {
-      const auto ttl = dht::parse_duration(row[*ttl_], std::chrono::seconds(1));
-      if (!ttl) refuse_file("the ttl in line {} is no time such as 60, 1.5 or 2h", line);
       // Where semicolons separate the fields, a point may separate thousands.
       if (separator_ == ';' && row[*ttl_].size() > 4 && row[*ttl_].rfind('.') == row[*ttl_].size() - 4)
         refuse_file("the point in the ttl of line {} may separate thousands. Write whole seconds, or 1500ms", line);
-      entry.ttl_s = std::chrono::duration<double>(*ttl).count();
+      entry.ttl_s = parse_ttl(row[*ttl_], line);
     }
     sink_.add(std::move(entry), line);
   }

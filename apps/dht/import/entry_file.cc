@@ -20,18 +20,25 @@ struct ForeignFormat {
   std::string_view signature;
   std::string_view advice;
 };
+/// The files of an AOF belong together, and have commands that dhtd lacks.
+constexpr std::string_view kRedisAdvice =
+    "it is an RDB or AOF file of Redis. Start a redis-server on a copy of Redis' whole directory, with --appendonly "
+    "yes "
+    "if that has an AOF. Then copy the keys with copy_from_redis.py (see redis.md)";
 constexpr ForeignFormat kForeignFormats[] = {
     {0, "\x1f\x8b", "it is compressed with gzip. Unpack it: gunzip -c FILE | dht import -"},
     {0, "\x28\xb5\x2f\xfd", "it is compressed with zstd. Unpack it: zstd -dc FILE | dht import -"},
     {1, "7zXZ\0"sv, "it is compressed with xz. Unpack it: xz -dc FILE | dht import -"},
-    {0, "BZh91AY&SY", "it is compressed with bzip2. Unpack it: bzip2 -dc FILE | dht import -"},
+    {4, "1AY&SY", "it is compressed with bzip2. Unpack it: bzip2 -dc FILE | dht import -"},
     {0, "PK\3\4", "it is a ZIP archive or a spreadsheet. Unpack it, or save the sheet as CSV in UTF-8"},
     {257, "ustar", "it is a tar archive. Unpack it"},
-    {0, "REDIS0",
-     "it is an RDB file of Redis. Load it into a redis-server, and copy the keys from there (see redis.md)"},
-    {0, "VALKEY0", "it is an RDB file of Valkey. Load it into a server, and copy the keys from there (see redis.md)"},
-    {0, "*2\r\n$6\r\n", "it is an AOF file of Redis. Send it to a node: redis-cli -p PORT --pipe <FILE"},
-    {16, "\xed\xda\x0c\xed", "it is a snapshot of etcd. Restore it, and import: etcdctl get --prefix '' -w json"},
+    {0, "REDIS0", kRedisAdvice},
+    {0, "VALKEY0", kRedisAdvice},
+    {0, "*2\r\n$6\r\n", kRedisAdvice},
+    {0, "#TS:", kRedisAdvice},
+    {0, "file appendonly", kRedisAdvice},
+    {16, "\xed\xda\x0c\xed",
+     "it is a snapshot of etcd. Restore it, and run: etcdctl get --prefix '' -w json | dht import -"},
 };
 
 /// Names the file in the faults that `read` finds.
@@ -64,12 +71,13 @@ void EntryFile::take_text(std::string_view text, bool is_last) {
   if (first == std::string_view::npos && beginning.size() < kBeginningBytes) refuse_file("it is empty");
   const bool is_json = first == std::string_view::npos || beginning[first] == '{' || beginning[first] == '[';
   // Text may have a signature by chance, but no zero byte.
-  const bool is_binary = beginning.find('\0') != std::string_view::npos;
+  const bool is_binary = beginning.find('\0') != std::string_view::npos || beginning.starts_with("BZh");
   for (const auto& [offset, signature, advice] : kForeignFormats) {
     if ((offset == 0 || is_binary) && offset < beginning.size() && beginning.substr(offset).starts_with(signature))
       refuse_file("{}", advice);
   }
-  format_ = is_json ? make_json_format(sink_, needs_checksum_) : make_csv_format(sink_, beginning);
+  if (!is_json && reading_ != JsonReading::by_look) refuse_file("it is no JSON. Leave --format out");
+  format_ = is_json ? make_json_format(sink_, needs_checksum_, reading_) : make_csv_format(sink_, beginning);
   format_->feed(std::exchange(beginning_, {}));
 }
 

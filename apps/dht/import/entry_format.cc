@@ -2,19 +2,47 @@
 
 #include <algorithm>
 #include <cctype>
+#include <chrono>
+#include <limits>
 
+#include <dht/entry.h>
 #include <dht/export_format.h>
+#include <dht/units.h>
 
 #include "output.h"
 
 namespace dht_tool {
+namespace {
+
+void check_ttl(double ttl_s, std::uint64_t line, FileReport& report) {
+  constexpr double kLikeADateS = 1e9;
+  if (ttl_s <= 0)
+    refuse_file("line {} has a ttl that is not above 0. Leave it out for an entry that does not expire", line);
+  if (ttl_s > std::chrono::duration<double>(dht::Ttl::kLongest).count())
+    refuse_file("line {} has a ttl of more than 100 years. If it is a date, write the seconds that are left", line);
+  if (ttl_s >= kLikeADateS)
+    report.notices.insert("Warning: a ttl looks like a date, but is read as the seconds that are left: over 30 years.");
+}
+
+}  // namespace
+
+std::optional<double> parse_ttl(std::string_view text, std::uint64_t line) {
+  const std::string plain = plain_name(text);
+  if (plain == "-1" || plain == "-1.0") return std::nullopt;
+  if (plain.starts_with('-')) return 0;
+  if (const auto ttl = dht::parse_duration(text, std::chrono::seconds(1)))
+    return std::chrono::duration<double>(*ttl).count();
+  if (dht::parse_count(text)) return std::numeric_limits<double>::max();
+  refuse_file("the ttl in line {} is no time such as 60, 1.5 or 2h", line);
+}
 
 void EntrySink::add(JsonLine entry, std::uint64_t line) {
   if (entry.key.empty()) refuse_file("line {} has an empty key", line);
   const auto shown_key = [&entry] { return printable(entry.key.substr(0, 100)); };
   if (!entry.value) refuse_file("line {} has no value for the key '{}', or null", line, shown_key());
-  if (entry.ttl_s && !entry.end_ms && entry.version == 0 && *entry.ttl_s <= 0)
-    refuse_file("line {} has a ttl that is not above 0. Leave it out for an entry that does not expire", line);
+  if (entry.ttl_s && !entry.end_ms && entry.version == 0) check_ttl(*entry.ttl_s, line, report);
+  report.longest_key_bytes = std::max(report.longest_key_bytes, entry.key.size());
+  report.largest_value_bytes = std::max(report.largest_value_bytes, entry.value->size());
   if (entry.version == 0) {
     report.lacks_versions = true;
     // Batches run side by side, so chance would decide which of two values stays.

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <stdexcept>
 #include <string>
@@ -15,9 +16,12 @@
 
 #include <fmt/format.h>
 
+#include "import/json_reading.h"
 #include "json_line.h"
 
 namespace dht_tool {
+
+inline constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 
 struct FileReport {
   std::string format{};  ///< such as "CSV"
@@ -25,6 +29,8 @@ struct FileReport {
   bool is_verified = false;  ///< the file is an export with the right checksum
   bool is_filtered = false;  ///< the file is an export with fewer entries than its last line counts
   bool lacks_versions = false;
+  std::size_t longest_key_bytes = 0;
+  std::size_t largest_value_bytes = 0;
   std::string prefix{};             ///< of an export, in quotes
   std::set<std::string> notices{};  ///< sentences about what was left out
 };
@@ -56,7 +62,7 @@ class EntryFormat {
 };
 
 /// For exports, lines of JSON, arrays, objects, and the output of consul and etcdctl.
-std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum);
+std::unique_ptr<EntryFormat> make_json_format(EntrySink& sink, bool needs_checksum, JsonReading reading);
 /// `beginning` must have the title row.
 std::unique_ptr<EntryFormat> make_csv_format(EntrySink& sink, std::string_view beginning);
 
@@ -64,6 +70,9 @@ template <typename... Values>
 [[noreturn]] void refuse_file(fmt::format_string<Values...> reason, Values&&... values) {
   throw std::invalid_argument(fmt::format(reason, std::forward<Values>(values)...));
 }
+
+/// Returns seconds, or nullopt for -1, which Redis tells for a key that does not expire. `line` is for messages.
+std::optional<double> parse_ttl(std::string_view text, std::uint64_t line);
 
 /// Returns the name of a field or column in lower case, without blanks at its ends.
 std::string plain_name(std::string_view name);

@@ -31,7 +31,8 @@ void JsonSplitter::take_between_objects(char c) {
     has_array_ = is_array_open_ = true;
   } else if (c == ']' && is_array_open_) {
     is_array_open_ = false;
-  } else if (c != ' ' && c != '\t' && c != '\r' && (c != ',' || !is_array_open_)) {
+  } else if (kByteOrderMark.find(c) == std::string_view::npos && c != ' ' && c != '\t' && c != '\r' &&
+             (c != ',' || !is_array_open_)) {
     refuse_file("line {} is damaged: a JSON object or the end of the file must follow", line_);
   }
 }
@@ -59,6 +60,20 @@ std::size_t JsonSplitter::scan_object(std::string_view text) {
     }
   }
   return std::string_view::npos;
+}
+
+std::string with_short_numbers(std::string_view json) {
+  std::string text;
+  bool is_in_string = false;
+  std::size_t digits = 0;
+  for (std::size_t at = 0; at < json.size(); ++at) {
+    const char c = json[at];
+    digits = !is_in_string && c >= '0' && c <= '9' ? digits + 1 : 0;
+    if (digits <= 2) text += c;
+    if (c == '"') is_in_string = !is_in_string;
+    if (c == '\\' && is_in_string && at + 1 < json.size()) text += json[++at];
+  }
+  return text;
 }
 
 std::vector<std::string_view> literal_values_of(std::string_view object) {

@@ -40,6 +40,9 @@ class JsonSplitter {
   std::uint64_t object_line_ = 0;
 };
 
+/// Keeps two digits of each run of digits in a number. JSON has no limit for numbers, but a parser has.
+std::string with_short_numbers(std::string_view json);
+
 /// Returns the text of each value of a valid JSON object, exactly as it is written. A parser would turn 1.10 into 1.1.
 std::vector<std::string_view> literal_values_of(std::string_view object);
 

@@ -22,10 +22,11 @@ struct Outcome {
   std::string error;
 };
 
-Outcome read(std::string_view bytes, std::size_t piece_bytes = 7, bool needs_checksum = true) {
+Outcome read(std::string_view bytes, std::size_t piece_bytes = 7, bool needs_checksum = true,
+             JsonReading reading = JsonReading::by_look) {
   Outcome outcome;
   EntryFile file(
-      "the file", [&](const JsonLine& entry) { outcome.entries[entry.key] = *entry.value; }, needs_checksum);
+      "the file", [&](const JsonLine& entry) { outcome.entries[entry.key] = *entry.value; }, needs_checksum, reading);
   try {
     for (std::size_t at = 0; at < bytes.size(); at += piece_bytes)
       file.feed(bytes.substr(at, piece_bytes));
@@ -101,6 +102,12 @@ TEST_CASE("a file that could be misread is refused with the cause") {
       {"key,value\na,\xe4\n", "not UTF-8"},
       {"key,value\na,1\na,2\n", "line 3 has the key 'a' a second time"},
       {"key,value,ttl\na,1,0\n", "not above 0"},
+      {"key,value,ttl\na,1,-2\n", "Leave it out"},
+      {"key,value,ttl\na,1,1798500000000\n", "100 years"},
+      {R"({"key":"a","value":"1","ttl":17985000000000000})", "100 years"},
+      {"key,value\na,1\nValue,Key\n2,b\n", "one file at a time"},
+      {R"({"key":"a","value":0123})", "cannot be parsed"},
+      {"*2\r\n$6\r\nSELECT", "copy_from_redis.py"},
       {"key;value;ttl\na;1;3.600\n", "thousands"},
       {R"({"key":"a","flags":0,"value":"YWJj"})", "Consul"},
       {R"([{"key":"a","flags":["x"],"value":"true"}])", "Consul"},
@@ -115,6 +122,57 @@ TEST_CASE("a file that could be misread is refused with the cause") {
   };
   for (const auto& file : files)
     CHECK_MESSAGE(read(file.first).error.find(file.second) != std::string::npos, read(file.first).error, file.second);
+}
+
+TEST_CASE("joined and unusual files are read as they are meant") {
+  const std::pair<std::string, Entries> files[] = {
+      {"\ufeffkey,value\na,1\n\ufeff\"Key\",\"Value\"\nb,2\n", {{"a", "1"}, {"b", "2"}}},
+      {"\ufeff{\"key\":\"a\",\"value\":1}\n\ufeff{\"key\":\"b\",\"value\":2}", {{"a", "1"}, {"b", "2"}}},
+      {R"({"error":"Oops","message":"Text"})", {{"error", "Oops"}, {"message", "Text"}}},
+      {R"({"a":"1","error":"none","message":"ok"})", {{"a", "1"}, {"error", "none"}, {"message", "ok"}}},
+      {R"({"\"123":18446744073709551616,"b":[1e999]})", {{"\"123", "18446744073709551616"}, {"b", "[1e999]"}}},
+      {"key,value,ttl\na,1,-1\n", {{"a", "1"}}},
+      {R"({"key":"a","value":"1","ttl":-1})", {{"a", "1"}}},
+  };
+  for (const auto& file : files)
+    CHECK_MESSAGE((read(file.first).entries == file.second), file.first, read(file.first).error);
+}
+
+TEST_CASE("a file with two readings is refused or warned of, and the named --format chooses") {
+  struct Doubt {
+    std::string file;
+    bool is_refused;
+    std::string flag;
+    JsonReading reading;
+    Entries meant;
+  };
+  const Doubt doubts[] = {
+      {R"([{"key":"YQ==","mod_revision":2}])", true, "etcd", JsonReading::etcd, {{"a", ""}}},
+      {R"({"key":"app/port","mod_revision":2,"value":"8080"})",
+       true,
+       "entries",
+       JsonReading::entries,
+       {{"app/port", "8080"}}},
+      {R"({"key":"YQ==","mod_revision":2,"value":"AQ=="})", true, "etcd", JsonReading::etcd, {{"a", "\1"}}},
+      {R"({"key":"a","flags":0,"value":"YWJj"})", true, "consul", JsonReading::consul, {{"a", "abc"}}},
+      {R"({"key":"a","b":"c"})", true, "object", JsonReading::object, {{"key", "a"}, {"b", "c"}}},
+      {R"({"error":"no","message":"b"})", true, "object", JsonReading::object, {{"error", "no"}, {"message", "b"}}},
+      {R"([{"key":"a","flags":0,"value":"8080"}])", false, "entries", JsonReading::entries, {{"a", "8080"}}},
+      {R"({"n":1,"items":[{"key":"a","value":1.0}]})", false, "entries", JsonReading::entries, {{"a", "1.0"}}},
+      {R"({"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ=="}]})", false, "etcd", JsonReading::etcd, {{"a", "1"}}},
+      {R"({"key":"YQ==","value":"MQ=="})", false, "etcd", JsonReading::etcd, {{"a", "1"}}},
+  };
+  const auto said = [](const Outcome& outcome) { return fmt::format("{}", fmt::join(outcome.report.notices, "")); };
+  for (const Doubt& doubt : doubts) {
+    CAPTURE(doubt.file);
+    const Outcome guessed = read(doubt.file);
+    CHECK(guessed.error.empty() != doubt.is_refused);
+    CHECK((doubt.is_refused ? guessed.error : said(guessed)).find("--format " + doubt.flag) != std::string::npos);
+    const Outcome chosen = read(doubt.file, 7, true, doubt.reading);
+    CHECK(chosen.error == "");
+    CHECK((chosen.entries == doubt.meant));
+    CHECK(said(chosen).find("Warning") == std::string::npos);
+  }
 }
 
 TEST_CASE("a value that has the signature of an archive is read") {

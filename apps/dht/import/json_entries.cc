@@ -1,0 +1,150 @@
+#include "import/json_entries.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include <dht/export_format.h>
+#include <dht/text.h>
+#include <dht/units.h>
+
+#include "import/json_splitter.h"
+
+namespace dht_tool {
+namespace {
+
+/// Plain words that are valid base64 by chance hardly ever decode to text.
+bool is_text(std::string_view bytes) {
+  const auto is_control = [](unsigned char c) { return c < ' ' && c != '\t' && c != '\r' && c != '\n'; };
+  return dht::is_utf8(bytes) && std::ranges::none_of(bytes, is_control);
+}
+
+}  // namespace
+
+std::optional<simdjson::dom::element> find_field(JsonObject object, std::string_view name) {
+  for (const auto [key, value] : object) {
+    if (key.size() == name.size() && plain_name(key) == name) return value;
+  }
+  return std::nullopt;
+}
+
+bool is_entry(JsonObject object) { return find_field(object, "key") || find_field(object, "key64"); }
+
+std::optional<std::string> text_of(simdjson::dom::element value, std::string_view literal) {
+  if (value.is_null()) return std::nullopt;
+  return std::string(value.is_string() ? value.get_string().value_unsafe() : literal);
+}
+
+JsonReading reading_by_look(JsonObject entry) {
+  if (find_field(entry, "mod_revision")) return JsonReading::etcd;
+  return find_field(entry, "flags") ? JsonReading::consul : JsonReading::entries;
+}
+
+std::string_view name_of(JsonReading reading) noexcept {
+  return reading == JsonReading::etcd ? "etcd" : reading == JsonReading::consul ? "consul" : "entries";
+}
+
+void JsonEntries::begin(JsonObject first, Place place) {
+  place_ = place;
+  if (is_guessed_) reading_ = place == Place::output_of_etcdctl ? JsonReading::etcd : reading_by_look(first);
+  sink_.report.format = reading_ == JsonReading::etcd     ? "the entries of etcd"
+                        : reading_ == JsonReading::consul ? "an export of Consul"
+                        : place == Place::line            ? "JSON lines"
+                                                          : "a JSON array";
+  if (!is_guessed_ || reading_ != JsonReading::consul) return;
+  if (const auto flags = find_field(first, "flags"); place == Place::array && flags && flags->is_uint64()) return;
+  refuse_file(
+      "line {} has 'flags', so its value may be Consul's base64, or plain. Choose --format consul or --format entries",
+      line_);
+}
+
+void JsonEntries::take(JsonObject object, std::string_view text, Place place, std::uint64_t line) {
+  line_ = line;
+  if (!place_) begin(object, place);
+  const std::vector<std::string_view> literals = literal_values_of(text);
+  JsonLine entry;
+  std::size_t index = 0;
+  for (const auto [name, value] : object)
+    take_field(plain_name(name), text_of(value, literals.at(index++)), entry);
+  const bool has_value = entry.value || find_field(object, "value");
+  has_values_ = has_values_ || has_value;
+  if (reading_ != JsonReading::entries && !entry.value) entry.value.emplace();  // both leave an empty value out
+  if (!entry.value && !has_value) {
+    refuse_file(
+        "line {} has a field 'key', but no value. A listing needs ?values. If each name of the object is a key, add "
+        "--format object",
+        line);
+  }
+  if (entry.end_ms && !entry.ttl_s) refuse_file("line {} has end_ms, but no ttl. Keep both, or remove both", line);
+  sink_.add(std::move(entry), line);
+}
+
+void JsonEntries::finish() {
+  if (!place_ || !is_guessed_) return;
+  if (reading_ != JsonReading::entries && !has_values_) {
+    refuse_file(
+        "it has no values: they were left out, as by etcdctl's --keys-only, or all are empty. Export them too, or add "
+        "--format {} for empty ones",
+        name_of(reading_));
+  }
+  if (reading_ == JsonReading::entries && is_all_base64_ && has_padding_)
+    sink_.report.notices.insert(
+        "Warning: keys and values look like base64, but are read as they are. --format etcd decodes them.");
+}
+
+void JsonEntries::take_field(const std::string& name, std::optional<std::string> text, JsonLine& entry) {
+  constexpr std::uint64_t kLeastVersion = std::uint64_t{1} << 56;  // a smaller number is no version of dhtd
+  if (!text || (name == "op" && text == "put") || (name == "flags" && text == "0")) return;
+  if (name == "op" || name == "if_version" || name == "if_absent")
+    refuse_file("line {} is a request, and not an entry. Send such lines to POST /batch", line_);
+  if (name == "key" || name == "key64") {
+    if (!entry.key.empty()) refuse_file("line {} has two keys", line_);
+    entry.key = bytes_of(name, *std::move(text));
+  } else if (name == "value" || name == "value64") {
+    if (entry.value) refuse_file("line {} has two values", line_);
+    entry.value = bytes_of(name, *std::move(text));
+  } else if (name == "ttl") {
+    entry.ttl_s = parse_ttl(*text, line_);
+  } else if (name == "end_ms") {
+    const auto time = dht::parse_duration(*text, std::chrono::milliseconds(1));
+    if (!time) refuse_file("'end_ms' in line {} is no number of milliseconds", line_);
+    entry.end_ms = std::chrono::duration<double, std::milli>(*time).count();
+  } else if (const auto version = name == "version" ? dht::parse_count(*text) : std::nullopt;
+             version >= kLeastVersion) {
+    entry.version = version.value_or(0);
+  } else if (reading_ == JsonReading::etcd && name == "lease") {
+    sink_.report.notices.insert("Leases are not imported, so their entries do not expire.");
+  } else if (place_ != Place::output_of_etcdctl) {
+    sink_.ignore(name);
+  }
+}
+
+std::string JsonEntries::bytes_of(std::string_view name, std::string text) {
+  const bool is_by_reading = reading_ == JsonReading::etcd || (reading_ == JsonReading::consul && name == "value");
+  if (!is_by_reading && !name.ends_with("64")) {
+    if (is_all_base64_) is_all_base64_ = is_text(dht::decode_base64(text).value_or("\1"));
+    has_padding_ = has_padding_ || text.ends_with('=');
+    return text;
+  }
+  is_all_base64_ = false;
+  std::optional<std::string> bytes = dht::decode_base64(text);
+  if (!bytes) {
+    refuse_file("line {} has a key or value that should be base64, but is not{}", line_,
+                is_by_reading ? ". If all keys and values are decoded already, use --format entries" : "");
+  }
+  if (is_by_reading && is_guessed_ && !is_text(*bytes)) note_doubt();
+  return *std::move(bytes);
+}
+
+/// The manual documents what consul and etcdctl write, so these files keep their reading.
+void JsonEntries::note_doubt() {
+  const std::string choice = fmt::format(
+      "binary data in base64, or text that is decoded already, as by jq. --format {} decodes it, and --format entries "
+      "takes all keys and values as they are",
+      name_of(reading_));
+  if (reading_ == JsonReading::etcd && place_ != Place::output_of_etcdctl) refuse_file("line {} has {}", line_, choice);
+  sink_.report.notices.insert(fmt::format("Warning: a key or value is decoded, though it may be either {}.", choice));
+}
+
+}  // namespace dht_tool

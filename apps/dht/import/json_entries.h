@@ -1,0 +1,54 @@
+// JsonEntries: reads objects with a key and a value that are not from an export. Unless the user has chosen a reading,
+// the first object decides whether they are in base64.
+//
+// Thread rule: use an object from one thread at a time. Faults are thrown as in EntryFormat.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "import/entry_format.h"
+
+namespace dht_tool {
+
+using JsonObject = simdjson::dom::object;
+
+/// Returns the field with this name in any letter case.
+std::optional<simdjson::dom::element> find_field(JsonObject object, std::string_view name);
+bool is_entry(JsonObject object);
+/// A value that is no string is stored as it is written.
+std::optional<std::string> text_of(simdjson::dom::element value, std::string_view literal);
+JsonReading reading_by_look(JsonObject entry);
+/// As --format takes it.
+std::string_view name_of(JsonReading reading) noexcept;
+
+class JsonEntries {
+ public:
+  enum class Place : std::uint8_t { line, array, output_of_etcdctl };
+
+  JsonEntries(EntrySink& sink, JsonReading chosen) noexcept
+      : sink_(sink), is_guessed_(chosen == JsonReading::by_look), reading_(chosen) {}
+
+  /// `text` is the object as it is written, and `line` is for messages.
+  void take(JsonObject object, std::string_view text, Place place, std::uint64_t line);
+  void finish();
+
+ private:
+  void begin(JsonObject first, Place place);
+  void take_field(const std::string& name, std::optional<std::string> text, JsonLine& entry);
+  std::string bytes_of(std::string_view name, std::string text);
+  void note_doubt();
+
+  EntrySink& sink_;
+  const bool is_guessed_;
+  JsonReading reading_;
+  std::optional<Place> place_;
+  std::uint64_t line_ = 0;
+  bool has_values_ = false;
+  bool is_all_base64_ = true;  ///< of the plain keys and values
+  bool has_padding_ = false;
+};
+
+}  // namespace dht_tool
