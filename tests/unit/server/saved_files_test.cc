@@ -64,6 +64,27 @@ TEST_CASE_FIXTURE(Home, "a file of options means the same however it is saved") 
   }
 }
 
+TEST_CASE_FIXTURE(Home, "invisible characters around a name or value are no part of it") {
+  for (const std::string blank : {"\u00a0", "\u202f ", " \u200b", "\ufeff"}) {
+    const std::string file = "#\n" + blank + "# note\n" + blank + "zone" + blank + "=" + blank + "a" + blank + "# b\n";
+    REQUIRE(read(file).options);
+    CHECK(read(file).options->zone == "a");
+    CHECK(warns(file, "no-break space"));
+    CHECK(read("data-dir =" + blank + "\"/x y\"" + blank).options->data_dir == "/x y");
+  }
+  CHECK(read("zone =\u00a0a").options->former_zone == "\u00a0a");
+  const std::string misread = (directory.path() / "data\u00a0").string();
+  save("data\u00a0/file", "");
+  CHECK(read("data-dir = " + misread).options->data_dir == misread);
+  CHECK(warns("data-dir = \u201c/x\u201d", "curly quotes"));
+}
+
+TEST_CASE_FIXTURE(Home, "an audit prefix that would match nothing is refused") {
+  CHECK((read("audit-prefix = a:,b:").options->audit_prefixes == std::vector<std::string>{"a:", "b:"}));
+  CHECK(read("audit-prefix = a:*").err.find("without the *") != std::string::npos);
+  CHECK(read("audit-prefix = a:, b:").err.find("blank") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(Home, "a doubtful value keeps working, with a warning") {
   const std::string misread = (directory.path() / "data # ssd").string();
   save("data # ssd/file", "");

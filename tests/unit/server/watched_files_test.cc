@@ -37,5 +37,30 @@ TEST_CASE("a watched file is applied once it has stopped changing, unless it is 
   CHECK_FALSE(files.is_refused());
 }
 
+TEST_CASE("a file of zero bytes is applied only after the delay") {
+  const dht::testing::TempDirectory directory;
+  const std::string path = directory.path() / "file";
+  std::string applied;
+  int warnings = 0;
+  std::ofstream(path) << "first";
+  WatchedFiles files(
+      "words", {path}, [&](const std::vector<std::string>& texts) { return applied += texts.front() + ';'; },
+      [&](dht::LogLevel level, std::string_view) { warnings += level == dht::LogLevel::warning ? 1 : 0; });
+  files.delay_empty_file(std::chrono::seconds(5), std::chrono::milliseconds(500));
+  const auto poll = [&](const char* text, int times) {
+    std::ofstream(path) << text;
+    while (times-- > 0)
+      files.poll();
+  };
+  poll("", 10);
+  poll("second", 2);
+  poll("", 10);
+  CHECK(applied == "first;second;");
+  poll("", 1);
+  CHECK(applied == "first;second;;");
+  poll("", 20);
+  CHECK(warnings == 2);
+}
+
 }  // namespace
 }  // namespace dhtd

@@ -17,6 +17,7 @@ CredentialFiles::CredentialFiles(const dht::ServerOptions& options, const dht::L
     if (!paths.empty()) files_.emplace_back(what, std::move(paths), std::bind_front(apply, this), log);
   };
   watch("tokens", {options.tokens_file}, &CredentialFiles::apply_tokens);
+  if (!files_.empty()) files_.back().delay_empty_file(std::chrono::seconds(5), kPollInterval);
   watch("cluster secret", {options.cluster_secret_file}, &CredentialFiles::apply_secrets);
   if (options.tls != dht::TlsMode::off) {
     watch("certificate", {options.tls_certificate_file, options.tls_key_file, options.tls_authority_file},

@@ -52,9 +52,22 @@ std::vector<std::string> WatchedFiles::read_all() const {
   return texts;
 }
 
+bool WatchedFiles::waits_for_contents(const std::vector<std::string>& texts) {
+  empty_polls_ = texts.front().empty() && texts != applied_ ? empty_polls_ + 1 : 0;
+  if (empty_polls_ == 0 || (empty_polls_ - 1) * poll_interval_ >= empty_delay_) return false;
+  if (empty_polls_ == 1) {
+    log_(dht::LogLevel::warning,
+         fmt::format(
+             "{} is empty. The former contents stay in use for {} s; fill the file until then, or all are revoked",
+             paths_.front(), empty_delay_.count()));
+  }
+  return true;
+}
+
 void WatchedFiles::poll() try {
   const std::vector<std::string> texts = read_all();
-  if (std::exchange(last_read_, texts) != texts) return;
+  const bool is_waiting = waits_for_contents(texts);
+  if (std::exchange(last_read_, texts) != texts || is_waiting) return;
   if (texts != applied_) {
     const std::string changes = apply_(texts);
     applied_ = texts;

@@ -4,6 +4,8 @@
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
+#include <chrono>
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <vector>
@@ -24,6 +26,12 @@ class WatchedFiles {
   /// Reads and applies the files. Throws std::runtime_error if this fails. `what` names the contents: "tokens".
   WatchedFiles(std::string what, std::vector<std::string> paths, Apply apply, dht::LogSink log);
 
+  /// A first file of zero bytes is applied only after `time`, because a script may be about to fill it.
+  void delay_empty_file(std::chrono::seconds time, std::chrono::milliseconds poll_interval) noexcept {
+    empty_delay_ = time;
+    poll_interval_ = poll_interval;
+  }
+
   /// Call this regularly. Applies changed contents once two calls in a row have read the same, because a file may be
   /// half written. Refused contents are logged once, and tried at each call: a certificate may become valid.
   void poll();
@@ -32,6 +40,7 @@ class WatchedFiles {
 
  private:
   std::vector<std::string> read_all() const;
+  bool waits_for_contents(const std::vector<std::string>& texts);
 
   const std::vector<std::string> paths_;
   const std::string name_;
@@ -40,6 +49,9 @@ class WatchedFiles {
   std::vector<std::string> applied_;
   std::vector<std::string> last_read_;
   std::string refusal_;
+  std::chrono::seconds empty_delay_{0};
+  std::chrono::milliseconds poll_interval_{0};
+  std::int64_t empty_polls_ = 0;
 };
 
 }  // namespace dhtd

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <sstream>
 #include <stdexcept>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -12,6 +13,33 @@
 
 namespace dhtd {
 namespace {
+
+/// What text from a web page or a word processor has in place of a space, and the byte order mark of a joined file.
+constexpr std::string_view kOddBlanks[] = {"\u00a0", "\u2002", "\u2003", "\u2007", "\u2009",
+                                           "\u200b", "\u202f", "\u2060", "\u3000", "\ufeff"};
+
+std::string_view without_blanks(std::string_view text) noexcept {
+  for (std::size_t before = 0; std::exchange(before, text.size()) != text.size() || text != http::trim(text);) {
+    text = http::trim(text);
+    for (const std::string_view blank : kOddBlanks) {
+      if (text.starts_with(blank)) text.remove_prefix(blank.size());
+      if (text.ends_with(blank)) text.remove_suffix(blank.size());
+    }
+  }
+  return text;
+}
+
+/// Makes spaces of the odd blanks around the sign of a comment.
+std::string with_plain_comment(std::string_view value) {
+  std::string text(value);
+  for (const std::string_view blank : kOddBlanks) {
+    for (const char sign : {'#', ';'}) {
+      if (const auto at = text.find(std::string(blank) + sign); at != std::string::npos)
+        text.replace(at, blank.size(), " ");
+    }
+  }
+  return text;
+}
 
 bool begins_with_quote(std::string_view text) noexcept { return text.starts_with('"') || text.starts_with('\''); }
 
@@ -34,7 +62,9 @@ ConfigLine to_config_line(int number, std::string_view name, std::string_view re
   ConfigLine line{.number = number, .name = http::to_lower(name), .rest_of_line = without_quotes(rest)};
   std::ranges::replace(line.name, '_', '-');
   const std::size_t comment = find_comment(rest);
-  line.value = without_quotes(http::trim(rest.substr(0, comment)));
+  line.with_odd_blanks = without_quotes(http::trim(rest.substr(0, comment)));
+  const std::string plain = begins_with_quote(rest) ? std::string(rest) : with_plain_comment(without_blanks(rest));
+  line.value = without_quotes(without_blanks(std::string_view(plain).substr(0, find_comment(plain))));
   line.has_doubtful_comment =
       !begins_with_quote(rest) && comment + 1 < rest.size() && rest[comment + 1] != ' ' && rest[comment + 1] != '\t';
   return line;
@@ -48,11 +78,13 @@ std::vector<ConfigLine> parse_config_file(std::string_view file) {
   std::string whole_line;
   for (int number = 1; std::getline(text, whole_line); ++number) {
     const std::string_view line = http::trim(whole_line);
-    if (line.empty() || line.front() == '#' || line.front() == ';') continue;
+    const std::string_view visible = without_blanks(line);
+    if (visible.empty() || visible.front() == '#' || visible.front() == ';') continue;
     const std::size_t equals = line.find('=');
     if (equals == std::string_view::npos || line.find('\0') != std::string_view::npos)
       throw std::invalid_argument(fmt::format("line {}: the line is not of the form name = value", number));
-    lines.push_back(to_config_line(number, http::trim(line.substr(0, equals)), http::trim(line.substr(equals + 1))));
+    lines.push_back(
+        to_config_line(number, without_blanks(line.substr(0, equals)), http::trim(line.substr(equals + 1))));
   }
   return lines;
 }

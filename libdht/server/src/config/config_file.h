@@ -20,6 +20,8 @@ struct ConfigLine {
   std::string rest_of_line{};
   /// True if no blank follows the comment's sign, as in `name = node #1`. The comment may then be a part of the value.
   bool has_doubtful_comment = false;
+  /// The value as release 0.3.0 read it, which knew only spaces and tabs as blanks.
+  std::string with_odd_blanks{};
 };
 
 /// Takes the bytes of the file, in any encoding that dht::decode_text knows. Throws std::invalid_argument.

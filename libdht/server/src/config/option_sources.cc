@@ -108,8 +108,17 @@ std::string value_name_of(const CLI::Option& option) {
 /// Decides whether the comment of a line is a part of its value after all, so that a running node keeps its data.
 std::string value_in(const ConfigLine& line, std::string_view value_name, const std::string& place,
                      OptionValues& values) {
+  if (line.value.starts_with("\u201c") || line.value.starts_with("\u201e") || line.value.starts_with("\u2018"))
+    values.warn(fmt::format("{}: the curly quotes are a part of {}. Use \" instead", place, line.name));
   if (line.value == line.rest_of_line) return line.value;
   std::error_code unreadable;
+  if (line.value != line.with_odd_blanks) {
+    const bool keeps = is_path(value_name) && std::filesystem::exists(line.with_odd_blanks, unreadable);
+    values.warn(fmt::format("{}: {} has a no-break space or another invisible character, which is {}", place, line.name,
+                            keeps ? "kept, because this path exists. To end this warning, put the value in quotes"
+                                  : "ignored, unlike in earlier releases. To end this warning, type the line anew"));
+    return keeps ? line.with_odd_blanks : line.value;
+  }
   const bool is_existing_path = is_path(value_name) && std::filesystem::exists(line.rest_of_line, unreadable);
   const bool is_name = value_name == "NAME";
   const bool is_whole = is_existing_path || (is_name && (line.has_doubtful_comment || line.value.empty()));
@@ -168,7 +177,10 @@ std::string take_config_file(CLI::App& options, const std::string& path, OptionS
     }
     if (!option->empty()) continue;
     const std::string value = value_in(line, value_name_of(*option), place, values);
-    if (line.name == "zone") former_zone = value == line.rest_of_line ? "" : line.rest_of_line;
+    if (line.name == "zone")
+      former_zone = value == line.rest_of_line      ? ""
+                    : value != line.with_odd_blanks ? line.with_odd_blanks
+                                                    : line.rest_of_line;
     auto& [whole_value, source] = chosen[option->get_name()];
     const bool adds_up = !source.empty() && value_name_of(*option) == "LIST";
     if (!source.empty() && !adds_up && whole_value != value)
