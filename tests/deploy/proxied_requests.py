@@ -1,4 +1,5 @@
-"""Sends every documented request through examples/deploy/haproxy.cfg, and Redis commands through haproxy-redis.cfg.
+"""Sends every documented request through examples/deploy/haproxy.cfg and through nginx with its defaults, and Redis
+commands through haproxy-redis.cfg.
 
 Usage: proxied_requests.py DHTD
 """
@@ -23,30 +24,44 @@ from support import RECIPES, ROOT, Credentials, Login, get
 # These paths are for one certain node, or change the cluster for good, so the proxy refuses them.
 DENIED = ("/dht/join", "/dht/leave", "/dht/forget", "/dht/recover", "/dht/safe-to-stop", "/dht/peer",
           "/dht/raise-protocol", "/dht/set-copies")
+QUERIES = {("get", "/dht/where"): "?key=k", ("head", "/dht/where"): "?key=k", ("post", "/dht/slow"): "?threshold=1",
+           ("post", "/dht/clients"): "?close=a/999999"}
 SERVER_TIMEOUT_S = 10
+NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {{}}
+http {{
+  access_log off; client_body_temp_path nginx-body; proxy_temp_path nginx-proxy;
+  fastcgi_temp_path nginx-other; uwsgi_temp_path nginx-other; scgi_temp_path nginx-other;
+  server {{
+    listen 127.0.0.1:{port} ssl; ssl_certificate certificate.pem; ssl_certificate_key key.pem;
+    location / {{ proxy_pass https://127.0.0.1:{node_port}; }}
+  }}
+}}"""
 
 
-def check_documented_paths(port, login):
+def check_documented_paths(port, login, denies=True):
     paths = json.loads((ROOT / "libdht/doc/openapi.json").read_text(encoding="utf-8"))["paths"]
     paths.pop("/watch", None)  # its answer has no end; see check_long_watch
     for path, methods in paths.items():
+        if path in DENIED and not denies:
+            continue
         for method in sorted({"get", "head", "put", "post", "delete"} & set(methods)):
             get("localhost", port, "/kv/k", "PUT", "1", login)
-            target = path.replace("{key}", "k").replace("{file}", "main.js") + ("?key=k" if "where" in path else "")
+            target = path.replace("{key}", "k").replace("{file}", "main.js") + QUERIES.get((method, path), "")
             body = '{"op":"get","key":"k"}' if method in ("put", "post") else None
             status, answer = get("localhost", port, target, method.upper(), body, login)
             expected = (403,) if path in DENIED else (200, 201, 204, 302, 426)
+            expected = (404,) if "close=" in target else expected
             require(status in expected, f"{method} {target} gets {status}: {answer}")
     waiting = Login(login.context, login.headers | {"If-None-Match": '"0"'})
     status, answer = get("localhost", port, "/kv/absent?wait=2", login=waiting)
     require(status == 304, f"a wait longer than the proxy's usual timeout gets {status}: {answer}")
 
 
-def check_long_watch(port, login):
+def check_long_watch(port, login, prefix):
     """A watch without changes outlasts the server timeout of the recipe."""
     connection = http.client.HTTPSConnection("localhost", port, timeout=PATIENCE, context=login.context)
     with contextlib.closing(connection):
-        connection.request("GET", "/watch?prefix=quiet/&values", headers=login.headers)
+        connection.request("GET", f"/watch?prefix={prefix}&values", headers=login.headers)
         response = connection.getresponse()
         require(response.status == 200, f"a watch gets {response.status}")
         events = map(json.loads, response)
@@ -55,7 +70,7 @@ def check_long_watch(port, login):
         while time.monotonic() - begin <= SERVER_TIMEOUT_S:
             event = next(events, {})
             require(event.get("event") == "progress", f"a quiet watch gets {event}")
-        get("localhost", port, "/kv/quiet/k", "PUT", "late", login)
+        get("localhost", port, f"/kv/{prefix}k", "PUT", "late", login)
         event = next((event for event in events if event["event"] != "progress"), {})
         require(event.get("value") == "late", f"a long watch gets {event}")
 
@@ -65,7 +80,7 @@ def check_tool(dht, port, credentials):
                                              "DHT_TLS_AUTHORITY": str(credentials.directory / "authority.pem"),
                                              "DHT_TOKEN": credentials.environment["APP"]}
     export = credentials.directory / "export"
-    for command, says in (("put tool value", ""), ("get tool", "value"), ("add sum 2", "2"), ("ls to", "tool"),
+    for command, says in (("del sum", ""), ("put tool value", ""), ("get tool", "value"), ("add sum 2", "2"), ("ls to", "tool"),
                           ("watch tool --count 1", "value"), ("where tool", "primary"), ("status", "3 members"),
                           (f"export {export}", ""), ("del tool", ""), (f"import {export}", ""), ("get tool", "value"),
                           ("plan join", "would move"), ("watch --prefix too --count 1", "put\ttool\tvalue\n")):
@@ -120,15 +135,21 @@ def run(dhtd, directory, stack):
         node.wait_until("safe to stop", "/dht/safe-to-stop")
     start(["haproxy", "-db", "-f", config], "haproxy.log")
     start(["haproxy", "-db", "-f", hasty_config], "haproxy-hasty.log")
+    nginx_port, nginx_config = free_port(), credentials.directory / "nginx.conf"
+    nginx_config.write_text(NGINX.format(port=nginx_port, node_port=nodes[0].port), encoding="utf-8")
+    start(["nginx", "-e", "stderr", "-p", credentials.directory, "-c", nginx_config], "nginx.log")
     login = credentials.login("ADMIN")
-    wait_for("HAProxy answers",
-             lambda: all(get("localhost", each, "/readyz", login=login)[0] == 200 for each in (port, hasty_port)))
-    with concurrent.futures.ThreadPoolExecutor(1) as executor:
-        long_watch = executor.submit(check_long_watch, port, login)
+    wait_for("the proxies answer", lambda: all(get("localhost", each, "/readyz", login=login)[0] == 200
+                                               for each in (port, hasty_port, nginx_port)))
+    with concurrent.futures.ThreadPoolExecutor(2) as executor:
+        long_watches = [executor.submit(check_long_watch, each, login, f"quiet/{each}/") for each in (port, nginx_port)]
         check_documented_paths(hasty_port, login)
-        check_tool(pathlib.Path(dhtd).parents[1] / "dht/dht", port, credentials)
+        check_documented_paths(nginx_port, login, denies=False)
+        for each in (port, nginx_port):
+            check_tool(pathlib.Path(dhtd).parents[1] / "dht/dht", each, credentials)
         check_redis_balancer(dhtd, nodes, credentials, start)
-        long_watch.result()
+        for watch in long_watches:
+            watch.result()
 
 
 if __name__ == "__main__":

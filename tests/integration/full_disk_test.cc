@@ -108,6 +108,25 @@ TEST_CASE("while another program fills the disk, puts are refused and deletes wo
   CHECK(difference(node, entries) == "");
 }
 
+TEST_CASE("renewals on a full disk end before they take the reserve for deletes") {
+  const SmallDisk disk;
+  if (!disk.is_there()) return;
+  TestNode node(disk.node());
+  const std::string holder(1000, 'h');
+  const auto renew = [&] { return node.http().put(db("lock") + "?ttl=3600", holder).status; };
+  REQUIRE(renew() == 200);
+  REQUIRE(eventually([&] { return std::filesystem::exists(disk.data() / "reserve.15"); }));
+  disk.fill();
+  REQUIRE(await_put(node, 507));
+  int renewals = 0;
+  while (renewals < 10'000 && renew() == 200)
+    ++renewals;
+  CHECK(renewals == 12 * 1024 * 1024 / 8 / (256 + 3 * 4 + 1000));
+  CHECK(renew() == 507);
+  node.erase("lock");
+  CHECK(node.get("lock").empty());
+}
+
 TEST_CASE("a node that has filled its disk takes puts again after deletes") {
   const SmallDisk disk;
   if (!disk.is_there()) return;

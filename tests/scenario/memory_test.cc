@@ -1,5 +1,6 @@
 // The memory limit of a node: what is refused at the limit, and what goes on nevertheless.
 
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -153,6 +154,77 @@ TEST_CASE("requests that wait for a failover are limited by their total size: th
     REQUIRE(world.cluster.run_until([&] { return !world.cluster.node(primary).is_ready(); }, 10s));
     const auto ends = put_at_once(world, (leader + 2) % 3, world.cluster.node(primary).id());
     CHECK(ends.at(Errc::overloaded) >= 150);
+  }
+}
+
+TEST_CASE("with full memory a write passes if it does not grow its entry") {
+  World world(3, limited(kLimit, 2));
+  Cluster& cluster = world.cluster;
+  const std::string holder(kValueBytes, 'h');
+  cluster.table(0).put("lock", holder, {.ttl = 1h});
+  fill_up(cluster, 0);
+  REQUIRE(put(cluster, 0, "{lock}new", holder) == Errc::out_of_memory);
+  for (std::size_t node = 0; node < 3; ++node) {
+    dht::Table& table = cluster.table(node);
+    table.put("lock", holder, {.precondition = dht::Precondition::equals(holder), .ttl = 2h});
+    table.transact({dht::TransactionStep::put("lock", holder, {}, 3h)});
+    CHECK(table.get("lock")->ttl > 2h);
+    CHECK(put(cluster, node, "lock", holder + 'x') == Errc::out_of_memory);
+    std::error_code error;
+    table.put("lock", holder, {.precondition = dht::Precondition::absent()}, error);
+    CHECK(error == Errc::precondition_failed);
+  }
+  CHECK(scenario::read(cluster, 1, "lock") == holder);
+}
+
+TEST_CASE("with a full disk at the primary or a backup only small renewals pass, and a flood takes no lock away") {
+  struct FullDisk final : dht::Storage {
+    std::unique_ptr<dht::PartitionStorage> open(const dht::StoredPartitionId& id,
+                                                const dht::PartitionOptions& options) override {
+      return below->open(id, options);
+    }
+    std::uint64_t memory_bytes() const noexcept override { return 0; }
+    bool is_durable() const noexcept override { return true; }
+    bool is_full() const noexcept override { return full; }
+    std::uint64_t reserve_bytes() const noexcept override { return 400'000; }
+
+    dht::NodeStorage below;
+    bool full = false;
+  };
+  std::array<FullDisk, 2> disks;
+  Cluster cluster{{.nodes = 2, .durable = true, .on_new_process = [&](const NewProcess& process) {
+                     disks.at(process.node).below = std::exchange(process.parts.storage, &disks.at(process.node));
+                     return std::shared_ptr<void>();
+                   }}};
+  const std::string lock = new_key_at(cluster, 0);
+  const std::string large = '{' + lock + "}large";
+  const auto renew = [&](const std::string& key, const std::string& value) {
+    std::error_code error;
+    cluster.table(1).put(key, value, {.ttl = 20s}, error);
+    return error;
+  };
+  for (FullDisk& disk : disks) {
+    REQUIRE_FALSE(renew(lock, "anna"));
+    REQUIRE_FALSE(renew(large, std::string(2000, 'x')));
+    disk.full = true;
+    cluster.run_for(2s);
+    CHECK(renew(large, std::string(2000, 'x')) == Errc::out_of_memory);
+    std::error_code error;
+    cluster.table(1).transact(std::array{dht::TransactionStep::expire(large, 1h)}, {}, error);
+    CHECK(error == Errc::out_of_memory);
+    CHECK(put(cluster, 1, lock, "anna") == Errc::out_of_memory);
+    CHECK(renew(lock, "annabel") == Errc::out_of_memory);
+    int passed = 0;
+    while (passed < 1000 && !renew(lock, "anna"))
+      ++passed;
+    CHECK(passed == 25'000 / (256 + 3 * lock.size() + 4));
+    for (int round = 0; round < 5; ++round) {
+      cluster.run_for(11s);
+      CHECK_FALSE(renew(lock, "anna"));
+    }
+    CHECK(cluster.table(1).erase(lock).existed);
+    disk.full = false;
+    cluster.run_for(2s);
   }
 }
 

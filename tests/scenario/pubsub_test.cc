@@ -360,5 +360,49 @@ TEST_CASE("under random faults no acknowledged message is missing, repeated or o
   }
 }
 
+TEST_CASE("a node that stops publishes, counts and forwards until its process ends") {
+  for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+    CAPTURE(seed);
+    const bool is_durable = seed % 2 == 0;
+    const std::size_t stopping = seed % 3;
+    const std::size_t other = (stopping + 1) % 3;
+    Cluster cluster{
+        {.seed = seed, .node = {.partitions = 64, .forward_after_last_leave = true}, .durable = is_durable}};
+    dht::Table& client = cluster.add_client();
+    Audit audit;
+    audit.listen(cluster.table(other));
+    Subscription own = subscribe(cluster.table(stopping));
+    const auto publish = [&] {
+      audit.publish(cluster.table(stopping), stopping);
+      audit.publish(client, kClient);
+      cluster.run_for(3ms);
+    };
+    const auto stop = is_durable ? cluster.step_aside(stopping) : cluster.leave_for_good(stopping);
+    while (!stop.is_done())
+      publish();
+    // A new member, which the stopping node can know only from later maps, must get its messages, too.
+    const std::size_t joiner = cluster.add_node();
+    const auto joined = cluster.join(joiner, other);
+    while (!joined.is_done())
+      publish();
+    audit.listen(cluster.table(joiner));
+    for (int i = 0; i < 100; ++i)
+      publish();
+
+    CHECK(end_of(own) == Errc::stopped);
+    Subscription late = subscribe(cluster.table(stopping));
+    CHECK(end_of(late) == Errc::stopped);
+    dht::pubsub::SubscriberCounts counts;
+    cluster.node(stopping).broker()->count({.names = {"news"}}, 1s,
+                                           [&](std::error_code, auto found) { counts = found; });
+    cluster.table(stopping).put("key", "value");
+    CHECK(read(cluster, other, "key") == "value");
+    cluster.run_for(500ms);
+    CHECK(counts["news"] >= 1);
+    CHECK(audit.failed() == 0);
+    audit.check();
+  }
+}
+
 }  // namespace
 }  // namespace scenario::pubsub

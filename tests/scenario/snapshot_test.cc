@@ -46,8 +46,9 @@ class RingWriter {
 
 /// Returns the numbers of a snapshot of the ring.
 std::map<std::string, int> snapshot_of_ring(Cluster& cluster, std::size_t node) {
-  dht::client::SnapshotReader reader{cluster.table(node), "ring/",
-                                     [&](dht::CutHandler handler) { cluster.node(node).find_cut(std::move(handler)); }};
+  dht::client::SnapshotReader reader{cluster.table(node), {.prefix = "ring/"}, [&](dht::CutHandler handler) {
+                                       cluster.node(node).find_cut(std::move(handler));
+                                     }};
   std::map<std::string, int> numbers;
   for (bool is_last = false; !is_last;) {
     std::optional<dht::Status> outcome;

@@ -75,7 +75,8 @@ struct NodeUsage {
   std::uint64_t memory_limit_bytes = 0;  ///< `NodeOptions::max_memory_bytes`
   /// The node's version of libdht: major * 1,000,000 + minor * 1000 + patch. Zero if the node or the leader runs 0.2.0.
   std::uint64_t release = 0;
-  std::uint64_t free_disk_bytes = 0;  ///< see `Storage::free_disk_bytes`
+  std::uint64_t free_disk_bytes = 0;   ///< see `Storage::free_disk_bytes`
+  std::uint64_t expiring_entries = 0;  ///< with an expiry, in the partitions of which the node is the primary
 
   bool operator==(const NodeUsage&) const = default;
 };
@@ -239,6 +240,7 @@ struct MembershipView {
   std::string possible_loss{};
   std::uint32_t write_pressure = 0;               ///< the highest `Storage::write_pressure` of a member
   std::uint16_t common_protocol = kBaseProtocol;  ///< what all running members speak; zero if not known yet
+  std::uint64_t expiring_elsewhere = 0;           ///< those of `entries_elsewhere` that have an expiry
 };
 
 /// What a membership has when its node is made.

@@ -148,6 +148,10 @@ struct NodeOptions {
   /// Up to 16 prefixes whose keys this node indexes in memory. A listing or watch under one of them then reads no other
   /// entries. For prefixes with few keys beside many others; the results are the same without it.
   std::vector<std::string> index_prefixes{};
+  /// True: after `leave_for_good` the node does not become a cluster of one, unless it was the last member or has
+  /// durable storage. It sends its operations and messages to its former cluster, so that the program can finish its
+  /// work.
+  bool forward_after_last_leave = false;
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the
@@ -239,6 +243,8 @@ struct NodeStatus {
   std::uint32_t no_durable_copy = 0;
   /// The number of `unserved` partitions that have a living primary, but fewer living copies than the minimum.
   std::uint32_t below_minimum = 0;
+  std::uint64_t expiring_entries = 0;    ///< those of `statistics` that have an expiry
+  std::uint64_t expiring_elsewhere = 0;  ///< those of `entries_elsewhere` that have an expiry
 };
 
 class Node final : public Table {
@@ -271,8 +277,8 @@ class Node final : public Table {
   void leave_for_good(StatusHandler handler);
   /// Prepares the end of a process that will be restarted with the same data directory. The node hands over the
   /// leadership and every partition that another member can take over, but it stays a member. After success the node
-  /// serves nothing, and the process should end. May be called again. Errors: conflict (a join or leave is under way),
-  /// not_applied (there is no leader), stopped.
+  /// only forwards operations and messages, and the process should end. May be called again. Errors: conflict (a join
+  /// or leave is under way), not_applied (there is no leader), stopped.
   void step_aside(StatusHandler handler);
   /// Removes members that are down. Use this only if an operator accepts the loss of their data. `names` is one name,
   /// or several names with commas. If only these members held a partition, it continues with the newest copy that

@@ -183,6 +183,8 @@ class PartitionStorage {
   static constexpr unsigned kMostPassesWithoutUse = 4;
   /// No entry ends before this cluster time. `kNeverExpires` if certainly no entry ends. The call must be cheap.
   virtual std::uint64_t next_expiry_ms() const noexcept = 0;
+  /// About how many entries have an expiry, for statistics; zero if that is not known. The call must be cheap.
+  virtual std::uint64_t expiring_entries() const { return 0; }
   static constexpr std::uint64_t kNeverExpires = ~std::uint64_t{0};
   /// Removes all entries and the state.
   virtual std::optional<StorageWriteResult> drop(StorageWriteHandler later) = 0;
@@ -277,6 +279,8 @@ class Storage {
   /// About how many more bytes of entries fit on the disk; zero if that is not known. Each heartbeat makes this call,
   /// so it must not wait for a disk.
   virtual std::uint64_t free_disk_bytes() const noexcept { return 0; }
+  /// How many bytes the storage can still write while it `is_full`. Renewals of locks may take a quarter of them.
+  virtual std::uint64_t reserve_bytes() const noexcept { return std::uint64_t{4} << 20U; }
 };
 
 /// Makes a storage that keeps everything in memory. Every call completes inline. If memory runs out, a call changes

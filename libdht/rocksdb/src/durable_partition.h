@@ -47,6 +47,7 @@ struct SharedStorageParts {
   ThreadPool& writer;
   ThreadPool& readers;
   ThreadPool& scanners;  ///< apart from `readers`, so that a client's read never queues behind the scans of copies
+  ThreadPool& counter;   ///< apart from `scanners`, because clients wait for those
 };
 
 class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
@@ -70,6 +71,8 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later);
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most, StorageScanHandler later);
   std::uint64_t next_expiry_ms() const noexcept { return expiry_.next_ms(); }
+  /// The first call begins to count the entries from before the opening.
+  std::uint64_t expiring_entries();
   StorageStatistics statistics() const;
   std::string state() const;
   void expect(PartitionStorage::ExpectedKey& expected, unsigned step) const noexcept { cache_.expect(expected, step); }
@@ -104,6 +107,7 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
     PendingHandlers::Number call = 0;
   };
   using Outcome = WriteOutcome;
+  enum class ExpiringCount : unsigned char { due, running, done };
 
   bool failed() const noexcept { return engine_.database.failure().failed(); }
   std::error_code failure() const noexcept { return engine_.database.failure().code(); }
@@ -121,6 +125,7 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   std::optional<StorageScanResult> scan_on_thread(Scan scan, StorageScanHandler later);
   StorageScanResult scan_now(ScanCursor from, std::size_t max_bytes);
   StorageScanResult scan_expired_now(std::uint64_t up_to_ms, std::size_t most);
+  void count_expiring();
   bool is_synced(SyncPurpose purpose) const noexcept;
   void submit_sync(PendingHandlers::Number call, OpenBatch::Number batch);
 
@@ -153,6 +158,8 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   mutable std::mutex mutex_;
   StoredPartitionState record_;  ///< changed by the owner if `queue_` is empty, otherwise by the writer's thread
   ExpiryBound expiry_;
+  std::int64_t expiring_ = 0;  ///< until the count is done, only the change since the opening
+  ExpiringCount count_ = record_.statistics.entries == 0 ? ExpiringCount::done : ExpiringCount::due;
   std::optional<KnownEntry> known_;         ///< the key that was looked up or changed last
   std::atomic<std::uint64_t> changes_ = 0;  ///< how often the entries were changed
   OpenBatch::Place last_write_;

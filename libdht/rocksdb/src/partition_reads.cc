@@ -182,6 +182,42 @@ StorageScanResult DurablePartition::scan_now(ScanCursor from, std::size_t max_by
   return {{}, std::move(chunk)};
 }
 
+std::uint64_t DurablePartition::expiring_entries() {
+  const std::lock_guard lock(mutex_);
+  if (count_ == ExpiringCount::due) {
+    engine_.counter.submit([core = shared_from_this()] { core->count_expiring(); });
+    count_ = ExpiringCount::running;
+  }
+  return std::min(static_cast<std::uint64_t>(std::max<std::int64_t>(expiring_, 0)), record_.statistics.entries);
+}
+
+/// A write between the lock and the scan counts twice. So a count is repeated if the partition has changed that fast.
+void DurablePartition::count_expiring() try {
+  constexpr int kAttempts = 3;
+  std::unique_lock lock(mutex_);
+  for (int attempt = 1; !closed_ && count_ == ExpiringCount::running; ++attempt) {
+    const std::int64_t before = expiring_;
+    const OpenBatch::Number batch = last_write_.batch;
+    lock.unlock();
+    std::int64_t counted = 0;
+    bool is_exact = true;
+    const auto take = [&](std::string_view, std::string_view) {
+      if (counted++ > 0 || attempt == kAttempts) return true;
+      const std::lock_guard first(mutex_);
+      return is_exact = expiring_ == before;
+    };
+    if (!await_written(batch, engine_.counter) ||
+        !engine_.database.scan(expiries_from(name_, 0), expiries_from(name_, ExpiryBound::kNever), take))
+      return;
+    lock.lock();
+    if (!is_exact || count_ != ExpiringCount::running) continue;
+    expiring_ += counted - before;
+    count_ = ExpiringCount::done;
+  }
+} catch (const std::bad_alloc&) {
+  // Only a statistic stays too low.
+}
+
 StorageScanResult DurablePartition::scan_expired_now(std::uint64_t up_to_ms, std::size_t most) {
   if (failed()) return {failure(), {}};
   std::unique_lock lock(mutex_);

@@ -146,7 +146,10 @@ void DurablePartition::write(const WriteBatchBuilder& maker, std::size_t changes
   engine_.reclaimer.note_write(record_.statistics, maker.statistics());
   record_ = {maker.statistics(), std::move(new_state)};
   if (known) known_ = std::move(known);
-  expiry_.note_write(maker.earliest_expiry_ms());
+  for (const StorageChange& change : maker.changes()) {
+    if (change.kind == StorageChange::Kind::put && change.expires_at_ms != 0) expiry_.note_write(change.expires_at_ms);
+  }
+  expiring_ += maker.added_expiring();
   changes_.fetch_add(1, std::memory_order_release);
 }
 
@@ -163,6 +166,8 @@ void DurablePartition::write_drop() {
   record_ = {};
   known_.reset();
   expiry_.note_drop();
+  expiring_ = 0;
+  count_ = ExpiringCount::done;
   changes_.fetch_add(1, std::memory_order_release);
 }
 

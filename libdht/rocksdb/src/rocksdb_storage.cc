@@ -52,6 +52,7 @@ class RocksdbStorage::Partition final : public PartitionStorage {
     return core_->scan_expired(up_to_ms, most, std::move(later));
   }
   std::uint64_t next_expiry_ms() const noexcept override { return core_->next_expiry_ms(); }
+  std::uint64_t expiring_entries() const override { return core_->expiring_entries(); }
   std::optional<StorageWriteResult> drop(StorageWriteHandler later) override { return core_->drop(std::move(later)); }
   StorageStatistics statistics() const override { return core_->statistics(); }
   void expect(ExpectedKey& expected, unsigned step) const noexcept override { core_->expect(expected, step); }
@@ -77,8 +78,9 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       writer_(1),
       readers_(std::max(1U, options.read_threads)),
       scanners_(std::max(std::clamp(options.read_threads, 1U, 2U), options.read_threads / 4)),
+      counter_(1),
       watcher_(1),
-      engine_{database_, batches_, entry_caches_, reclaimer_, syncer_, writer_, readers_, scanners_} {
+      engine_{database_, batches_, entry_caches_, reclaimer_, syncer_, writer_, readers_, scanners_, counter_} {
   for (const auto& [name, record] : closed_)
     stored_.push_back(name);
   divide_cache();

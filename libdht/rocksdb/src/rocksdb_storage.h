@@ -39,6 +39,9 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   bool is_durable() const noexcept override { return true; }
   std::vector<StoredPartitionId> stored() const override { return stored_; }
   bool is_full() const noexcept override { return database_.reserve().is_full(); }
+  std::uint64_t reserve_bytes() const noexcept override {
+    return database_.reserve().bytes() != 0 ? database_.reserve().bytes() : Storage::reserve_bytes();
+  }
   std::uint64_t cache_bytes() const noexcept override { return cache_bytes_; }
   std::uint32_t write_pressure() const noexcept override { return write_pressure_; }
   void on_failure(Function<void(std::string)> handler) override;
@@ -77,6 +80,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   ThreadPool writer_;
   ThreadPool readers_;
   ThreadPool scanners_;
+  ThreadPool counter_;
   ThreadPool watcher_;
   const SharedStorageParts engine_;
 

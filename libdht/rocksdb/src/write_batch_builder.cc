@@ -25,11 +25,12 @@ bool WriteBatchBuilder::look_up(const base::ScanOrder& order, Find find) {
     }
     if (target.before) {
       --statistics_.entries;
+      if (target.before->expires_at_ms != 0) --added_expiring_;
       statistics_.bytes -= change.key.size() + target.before->value_bytes;
     }
     const std::optional<ReplacedEntry> after = entry_after(change);
     if (after) statistics_ += {1, change.key.size() + after->value_bytes};
-    if (after && after->expires_at_ms != 0) earliest_expiry_ms_ = std::min(earliest_expiry_ms_, after->expires_at_ms);
+    if (after && after->expires_at_ms != 0) ++added_expiring_;
     if (&change != &changes_.back()) changed[change.key] = after;
   }
   return true;

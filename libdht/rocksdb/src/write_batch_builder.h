@@ -53,8 +53,9 @@ class WriteBatchBuilder {
   const StorageStatistics& statistics() const noexcept { return statistics_; }
   /// The last key that is changed, with its new entry.
   std::optional<KnownEntry> known_after() const;
-  /// The earliest end among the stored entries; `kNeverExpires` if none of them ends.
-  std::uint64_t earliest_expiry_ms() const noexcept { return earliest_expiry_ms_; }
+  std::span<const StorageChange> changes() const noexcept { return changes_; }
+  /// By how much the changes raise the number of entries with an expiry.
+  std::int64_t added_expiring() const noexcept { return added_expiring_; }
 
  private:
   struct Target {
@@ -66,7 +67,7 @@ class WriteBatchBuilder {
   StorageStatistics statistics_;
   const std::span<const StorageChange> changes_;
   std::vector<Target> targets_;  ///< one for each change
-  std::uint64_t earliest_expiry_ms_ = PartitionStorage::kNeverExpires;
+  std::int64_t added_expiring_ = 0;
 };
 
 }  // namespace dht::rocks

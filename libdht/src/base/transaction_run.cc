@@ -184,7 +184,7 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
     bool is_change = true;
     switch (step.action) {
       case Action::put:
-        entry = StoredEntry{.value = Value(step.value), .expires_at_ms = next_end_ms};
+        entry = StoredEntry{.value = Value(step.value), .expires_at_ms = expiry_of_put(step, next_end_ms)};
         break;
       case Action::erase:
         entry.reset();
@@ -216,6 +216,13 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   result.ttl = ttl_at(now_ms, entry->expires_at_ms);
   if (returns == Returns::value_after) result.value = entry->value;
   return {};
+}
+
+std::uint64_t TransactionRun::expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept {
+  const auto next = static_cast<std::size_t>(&step - steps_.data()) + 1;
+  if (step.amount != kExpiryOfNextKey || next == steps_.size()) return by_ttl_ms;
+  const std::optional<StoredEntry>& source = state_of_step(next).entry;
+  return source ? source->expires_at_ms : by_ttl_ms;
 }
 
 /// Lets one editor do the following edits of the key, too, up to a step that needs the value itself. The further edits

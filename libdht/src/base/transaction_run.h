@@ -48,6 +48,10 @@ inline bool needs_protocol_3(const TransactionStep& step) noexcept {
   return step.action == TransactionStep::Action::edit || step.returns == TransactionStep::Returns::string_before;
 }
 
+/// As the `amount` of a put: the entry gets the expiry of the next step's key, if that key exists. Earlier releases
+/// ignore the amount of a put, and apply `ttl`, so this needs no new protocol version.
+inline constexpr std::int64_t kExpiryOfNextKey = INT64_MIN + 1;
+
 /// Zero means that the key is absent.
 inline Precondition has_version(Version version) noexcept {
   return version == 0 ? Precondition::absent() : Precondition::matches(version);
@@ -133,6 +137,7 @@ class TransactionRun {
   KeyState& state_of_step(std::size_t i) noexcept { return keys()[key_of_step(i)]; }
   std::error_code run_step(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms,
                            Function<Version()>& next_version);
+  std::uint64_t expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept;
   bool edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
   void open_editor(std::size_t first_step);
   static void close_editor(KeyState& state);

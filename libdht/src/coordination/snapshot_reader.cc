@@ -16,8 +16,8 @@ constexpr unsigned kMostCutAttempts = 40;
 
 }  // namespace
 
-SnapshotReader::SnapshotReader(Table& table, std::string prefix, FindCut find_cut)
-    : table_(table), find_cut_(std::move(find_cut)), watch_({.prefix = std::move(prefix)}, table.time_source()) {}
+SnapshotReader::SnapshotReader(Table& table, WatchOptions options, FindCut find_cut)
+    : table_(table), find_cut_(std::move(find_cut)), watch_(std::move(options), table.time_source()) {}
 
 void SnapshotReader::next(PageHandler handler) {
   cut_.empty() && pause_ && pause_->is_spent() ? try_cut(std::move(handler)) : read(std::move(handler));

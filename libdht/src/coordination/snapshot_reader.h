@@ -26,7 +26,7 @@ class SnapshotReader {
   using FindCut = Function<void(CutHandler)>;
   using PageHandler = Function<void(Status, SnapshotPage)>;
 
-  SnapshotReader(Table& table, std::string prefix, FindCut find_cut);
+  SnapshotReader(Table& table, WatchOptions options, FindCut find_cut);
 
   /// After an error or the last page the reader is of no further use. The handler may destroy it.
   void next(PageHandler handler);

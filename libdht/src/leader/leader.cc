@@ -117,6 +117,7 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   answer.conditions = conditions_.changes_since(call.conditions_version);
   answer.eviction_ppm = members_.evicting_backups(call.node.id, *map_);
   answer.entries_elsewhere = members_.entries_besides(call.node.id);
+  answer.expiring_elsewhere = members_.expiring_besides(call.node.id);
   effects.replies.push_back({ticket, std::move(answer)});
   advance(now, effects);
 }

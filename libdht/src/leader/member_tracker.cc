@@ -72,10 +72,11 @@ void MemberTracker::count_entries(const ClusterMap& map) {
   }
   for (PartitionId p = 0; !failed_over.empty() && p < map.partitions.size(); ++p)
     failed_over.erase(map.partitions[p].primary);
-  entries_ = 0;
+  entries_ = expiring_ = 0;
   for (auto& [node, member] : records_) {
     if (failed_over.contains(node)) member.report.statistics = {};
     entries_ += member.report.statistics.entries;
+    expiring_ += expiring_in(member.report);
   }
 }
 
@@ -84,6 +85,7 @@ bool MemberTracker::take_report(TrackedMember& member, NodeReport report, Revisi
   const bool has_news = has_settled || !member.reported_at || member.report.partitions != report.partitions ||
                         member.report.old_copies != report.old_copies || (report.is_full && !member.report.is_full);
   entries_ += report.statistics.entries - member.report.statistics.entries;
+  expiring_ += expiring_in(report) - expiring_in(member.report);
   member.report = std::move(report);
   member.reported_at = revision;
   return has_news;

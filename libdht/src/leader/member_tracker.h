@@ -4,6 +4,7 @@
 // Thread rule: none of its own; use one object from one thread at a time.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -92,6 +93,7 @@ class MemberTracker {
   bool take_report(TrackedMember& member, NodeReport report, Revision revision);
   /// The number of entries of all members except `node`.
   std::uint64_t entries_besides(NodeId node) const { return entries_ - of(node).report.statistics.entries; }
+  std::uint64_t expiring_besides(NodeId node) const { return expiring_ - expiring_in(of(node).report); }
   /// The `eviction_ppm` of the members that must evict and are backups of `primary`. `map` is the last adopted map.
   wire::NodeNumbers evicting_backups(NodeId primary, const ClusterMap& map);
 
@@ -106,12 +108,16 @@ class MemberTracker {
   std::map<PartitionId, std::vector<SealedBackup>> sealed_backups(const ClusterMap& map) const;
 
  private:
+  static std::uint64_t expiring_in(const NodeReport& report) noexcept {
+    return std::min(report.usage.expiring_entries, report.statistics.entries);
+  }
   void count_entries(const ClusterMap& map);
   void follow(const NodeRecord* before, const NodeRecord& node, Revision revision);
 
   NodeId self_;
   std::map<NodeId, TrackedMember> records_;
-  std::uint64_t entries_ = 0;  ///< the number of entries, summed over all reports
+  std::uint64_t entries_ = 0;   ///< the number of entries, summed over all reports
+  std::uint64_t expiring_ = 0;  ///< those of them with an expiry
   /// By primary: the backups of its partitions. Made when it is first needed after a new map.
   std::map<NodeId, std::set<NodeId>> backups_of_;
 };

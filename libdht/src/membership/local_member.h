@@ -55,6 +55,7 @@ struct MemberOptions {
   std::optional<std::chrono::milliseconds> default_lease{};
   bool keeps_protocol = false;  ///< see NodeOptions::keep_protocol
   bool refuses_after_leave = false;
+  bool forwards_after_last_leave = false;
   /// The node's strand, if it is not that of the membership.
   Scheduler* data_strand = nullptr;
   std::vector<Scheduler*> watched_loops{};   ///< see LoopWatchdog

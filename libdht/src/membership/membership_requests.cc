@@ -164,6 +164,7 @@ void ClusterMembership::begin_leave(Request request) {
     leaves_for_good_ = true;
     search_.stop();
     leader_.close_for_good();
+    if (member_.options().forwards_after_last_leave) leave_.forgo_own_cluster();
   }
   if (!join_handlers_.empty()) {
     return request.handler({Errc::conflict, "this node is joining a cluster; wait until that is done, then leave"});

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -81,4 +82,5 @@ class MemberQueries {
 struct dht::detail::Inspection {
   node::MemberQueries queries;
   base::LargeValues large_values{};
+  std::atomic<std::chrono::milliseconds> lease{};  ///< of the cluster; cheaper to read than the map
 };

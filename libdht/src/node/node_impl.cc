@@ -133,6 +133,7 @@ Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
 
 Node::Impl::SessionPtr Node::Impl::replace_session(SessionPtr next) {
   memory_.set_when_full(next->map()->settings.when_full);
+  inspection_.lease = std::chrono::milliseconds(next->map()->settings.lease_ms);
   return session_.exchange(std::move(next));
 }
 
@@ -169,9 +170,13 @@ void Node::Impl::join(std::string_view peers, JoinGoal goal, StatusHandler handl
 
 void Node::Impl::leave(StatusHandler handler) { membership_->leave(std::move(handler)); }
 
-void Node::Impl::leave_for_good(StatusHandler handler) { membership_->leave_for_good(std::move(handler)); }
+void Node::Impl::leave_for_good(StatusHandler handler) {
+  broker_->expect_stop();
+  membership_->leave_for_good(std::move(handler));
+}
 
 void Node::Impl::step_aside(StatusHandler handler) {
+  broker_->expect_stop();
   strand_.post([this] { current()->retained().expect_stop(true); });
   membership_->step_aside([this, handler = std::move(handler)](Status status) mutable {
     if (status && status.code != Errc::stopped) strand_.post([this] { current()->retained().expect_stop(false); });

@@ -133,6 +133,8 @@ void Node::Impl::run_housekeeping() {
   housekeeping_sleeps_ = true;
   const bool is_busy = operations_.size() > 0 || joining_ || former_ || session->has_put_off() || broker_->needs_run();
   if (is_busy) housekeeping_sleeps_ = false;
+  // The leader tells a new map at once only to members.
+  if (is_busy && broker_->has_departed()) membership_->report_within(node::kHouseInterval);
   const Duration pause = std::min(wake_at - strand_.now(), is_busy ? node::kHouseInterval : Duration::max());
   housekeeping_due_ = now + std::min<Duration>(pause, kLongestTime);
   house_timer_ = strand_.call_later(pause, [this] { run_housekeeping(); });
@@ -167,7 +169,7 @@ void Node::Impl::on_view(const MembershipView& view) {
   const std::uint64_t pace = node::write_bytes_per_s(std::max(view.write_pressure, parts_.storage->write_pressure()));
   admission_.pace_writes(pace);
   copies_.set_pace(pace);
-  memory_.set_view(view);
+  memory_.set_view(view, map()->nodes.size());
   if (!memory_.parts_of_members().empty()) wake_eviction();
 }
 

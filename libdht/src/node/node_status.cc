@@ -78,6 +78,8 @@ NodeStatus Node::Impl::status() const {
   }
   status.statistics = session->table().statistics();
   status.entries_elsewhere = view.entries_elsewhere;
+  status.expiring_entries = session->table().expiring_entries();
+  status.expiring_elsewhere = view.expiring_elsewhere;
 
   const auto lives = [](const MemberStatus& member) { return member.lease && member.state != NodeState::down; };
   const auto can_hold = static_cast<std::size_t>(

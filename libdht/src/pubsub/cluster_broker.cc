@@ -51,6 +51,7 @@ void ClusterBroker::subscribe(const std::shared_ptr<Inbox>& inbox, std::span<con
   if (!error) error = subscribers_.add(inbox, topics);
   if (error || knows_positions_) return effects.call(std::move(handler), error);
   unconfirmed_.push_back({deadline_after(deadline), std::move(handler)});
+  if (has_departed_) return end_subscriptions_if_departed(effects);
   if (!position_census_)
     position_census_.emplace(CensusFrame{position_census_id_ = ++last_census_id_}, SubscriberCounts(),
                              parts_.scheduler.now());
@@ -67,6 +68,7 @@ void ClusterBroker::unsubscribe(const Inbox& inbox, std::span<const Topic> topic
 void ClusterBroker::count(TopicQuery query, std::chrono::milliseconds deadline, CountHandler handler) {
   Effects effects;
   const std::lock_guard lock(mutex_);
+  if (query.only_own) return effects.call(std::move(handler), std::error_code(), subscribers_.count(query));
   std::error_code error = begin_use(effects);
   if (!error && censuses_.size() == kMostCensuses) error = Errc::overloaded;
   if (error) return effects.call(std::move(handler), error, SubscriberCounts());
@@ -84,9 +86,18 @@ void ClusterBroker::count(TopicQuery query, std::chrono::milliseconds deadline, 
 std::error_code ClusterBroker::refusal() const {
   if (is_stopped_) return Errc::stopped;
   if (!map_) return Errc::no_cluster;
-  const bool takes_part =
-      cluster::is_member(map_->find(parts_.self)) && !excluded_.contains(parts_.self) && !is_isolated_;
-  return takes_part ? std::error_code() : Errc::not_applied;
+  const bool is_heard = has_departed_ || cluster::is_member(map_->find(parts_.self));
+  return is_heard && !excluded_.contains(parts_.self) && !is_isolated_ ? std::error_code() : Errc::not_applied;
+}
+
+/// A new subscription is confirmed and ended, because clients renew an ended one, but not one that was refused.
+void ClusterBroker::end_subscriptions_if_departed(Effects& effects) {
+  if (!has_departed_) return;
+  position_census_.reset();
+  knows_positions_ = false;
+  subscribers_.close_all(Errc::stopped, effects);
+  for (Unconfirmed& waiting : std::exchange(unconfirmed_, {}))
+    effects.call(std::move(waiting.handler), std::error_code());
 }
 
 std::error_code ClusterBroker::begin_use(Effects& effects) {
@@ -118,6 +129,8 @@ void ClusterBroker::set_view(ClusterMapPtr map, const std::set<NodeId>& excluded
   std::erase_if(excluded_, [&](const auto& item) { return !excluded.contains(item.first); });
   for (const NodeId node : excluded)
     excluded_.try_emplace(node, parts_.scheduler.now());
+  has_departed_ = expects_stop_ && map_ && !cluster::is_member(map_->find(parts_.self));
+  end_subscriptions_if_departed(effects);
   if (refusal()) end_all(Errc::not_applied, "this node is marked down, excluded or removed", effects);
   if (is_used_) update_members(effects);
   if (map_ && received_.size() > map_->nodes.size() + kMostFormerMembers)
@@ -160,6 +173,16 @@ void ClusterBroker::add_unresponsive_peers(Instant now, std::set<NodeId>& peers)
   if (position_census_) position_census_->add_members_silent_since(since, members_, peers);
   for (const auto& [id, open] : censuses_)
     open.census.add_members_silent_since(since, members_, peers);
+}
+
+void ClusterBroker::expect_stop() {
+  const std::lock_guard lock(mutex_);
+  expects_stop_ = true;
+}
+
+bool ClusterBroker::has_departed() const {
+  const std::lock_guard lock(mutex_);
+  return has_departed_;
 }
 
 void ClusterBroker::stop() {
@@ -283,7 +306,9 @@ bool ClusterBroker::answer_census(const LinkInfo& from, std::string_view payload
   const auto is_asker = [&from](const Peer& member) {
     return member.node == from.node && member.cluster == from.cluster;
   };
-  if (!begin_use(effects) && std::ranges::any_of(members_, is_asker))
+  // Only a question without topics is about the position, which holds only for an asker that gets the later messages.
+  const bool is_count = census->query.wants_all || !census->query.names.empty();
+  if (!begin_use(effects) && ((is_count && from.cluster == map_->cluster) || std::ranges::any_of(members_, is_asker)))
     reply = {census->id, CensusReplyFrame::Status::complete, outbox_.position(), subscribers_.count(census->query)};
   std::string bytes = encode(reply);
   if (bytes.size() > kMostCensusBytes) bytes = encode(CensusReplyFrame{reply.id, CensusReplyFrame::Status::too_large});

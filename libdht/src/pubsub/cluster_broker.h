@@ -53,6 +53,10 @@ class ClusterBroker final : public Broker {
   bool needs_run() const;
   /// See `MembershipCallbacks::unresponsive_peers`. A link between members without partitions has no other traffic.
   void add_unresponsive_peers(Instant now, std::set<NodeId>& peers) const;
+  /// From now on the node still publishes and counts when it is marked down or removed.
+  void expect_stop();
+  /// True if the node is marked down or removed, as `expect_stop` has announced.
+  bool has_departed() const;
   void stop();
 
   /// True for the frames that the next two methods take.
@@ -75,6 +79,7 @@ class ClusterBroker final : public Broker {
   using Exclusions = std::map<NodeId, Instant>;  ///< since when this node knows of each
 
   std::error_code refusal() const;
+  void end_subscriptions_if_departed(Effects& effects);
   bool knows_its_exclusion(NodeId member) const;
   std::error_code begin_use(Effects& effects);
   Instant deadline_after(std::chrono::milliseconds time) const;
@@ -94,6 +99,8 @@ class ClusterBroker final : public Broker {
   Instant lease_held_at_{};
   std::optional<Instant> lease_lost_at_;
   bool is_isolated_ = false;
+  bool expects_stop_ = false;
+  bool has_departed_ = false;
   bool is_stopped_ = false;
   bool is_used_ = false;       ///< until then a new map costs nothing
   std::vector<Peer> members_;  ///< the others that get messages

@@ -51,6 +51,7 @@ struct TopicQuery {
   TopicKind kind = TopicKind::channel;
   bool wants_all = false;  ///< of this kind, and not only `names`
   std::vector<std::string> names{};
+  bool only_own = false;  ///< asks no other member
 
   bool operator==(const TopicQuery&) const = default;
 };

@@ -45,6 +45,7 @@ class Replica final : public CopyOwner {
   std::optional<ReplicaPosition> usable_at() const noexcept { return copy_.usable_at(); }
   ReplicaPosition position() const noexcept { return copy_.history.position(); }
   StorageStatistics statistics() const { return copy_.storage.statistics(); }
+  std::uint64_t expiring_entries() const { return copy_.storage.expiring_entries(); }
   /// See `StorageCalls::fill_index`.
   bool fill_index(std::size_t max_bytes) { return copy_.storage.fill_index(max_bytes); }
   Journal& journal() noexcept { return copy_.journal; }

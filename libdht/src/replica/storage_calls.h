@@ -103,6 +103,7 @@ class StorageCalls {
   bool is_durable() const noexcept { return storage_->is_durable(); }
   std::string state() const { return storage_->state(); }
   std::uint64_t next_expiry_ms() const noexcept { return storage_->next_expiry_ms(); }
+  std::uint64_t expiring_entries() const { return storage_->expiring_entries(); }
 
   /// Returns the storage. `is_idle()` must be true, and this object must not be used afterwards.
   std::unique_ptr<PartitionStorage> release() {

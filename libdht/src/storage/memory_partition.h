@@ -39,6 +39,7 @@ class MemoryPartition : public PartitionStorage {
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                 StorageScanHandler later) override;
   std::uint64_t next_expiry_ms() const noexcept override { return expiring_.first_ms(); }
+  std::uint64_t expiring_entries() const override { return expiring_.size(); }
   std::optional<StorageWriteResult> drop(StorageWriteHandler later) override;
   StorageStatistics statistics() const override { return statistics_; }
   void expect(ExpectedKey& expected, unsigned step) const noexcept override { index_.expect(expected, step); }

@@ -81,6 +81,7 @@ enum : std::uint32_t {
   sync_median_ms,
   write_pressure,
   common_protocol,
+  expiring_elsewhere,
 };
 }
 namespace hand_over_tag {
@@ -240,6 +241,9 @@ bool read(TaggedReader r, Answer& answer) {
       case answer_tag::member_claims:
         if (!unpack(r.bytes(), answer.member_claims)) r.fail();
         break;
+      case answer_tag::expiring_elsewhere:
+        answer.expiring_elsewhere = r.u64();
+        break;
       case answer_tag::entries_elsewhere:
         answer.entries_elsewhere = r.u64();
         break;
@@ -388,6 +392,7 @@ std::string encode(const Answer& answer) {
     w.put_message(answer_tag::symptom, write(symptom));
   if (answer.sync_median_ms != 0) w.put_u64(answer_tag::sync_median_ms, capped_ms(answer.sync_median_ms));
   if (answer.common_protocol != 0) w.put_u64(answer_tag::common_protocol, answer.common_protocol);
+  if (answer.expiring_elsewhere != 0) w.put_u64(answer_tag::expiring_elsewhere, answer.expiring_elsewhere);
   if (answer.write_pressure != 0) w.put_u64(answer_tag::write_pressure, answer.write_pressure);
   return std::move(w).take();
 }

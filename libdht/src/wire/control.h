@@ -142,10 +142,11 @@ struct Answer {
   /// For `heartbeat`: true if the leader grants a lease only to the process whose claim it has stored. Only then does
   /// a grant count for a heartbeat of a durable node that had no claim.
   bool checks_process = false;
-  std::vector<Symptom> symptoms{};    ///< for `heartbeat`: of all members
-  std::uint64_t sync_median_ms = 0;   ///< for `heartbeat`: the median of the members' `NodeReport::sync_recent_ms`
-  std::uint32_t write_pressure = 0;   ///< for `heartbeat`: see MembershipView
-  std::uint16_t common_protocol = 0;  ///< the same; zero means no news
+  std::vector<Symptom> symptoms{};       ///< for `heartbeat`: of all members
+  std::uint64_t sync_median_ms = 0;      ///< for `heartbeat`: the median of the members' `NodeReport::sync_recent_ms`
+  std::uint32_t write_pressure = 0;      ///< for `heartbeat`: see MembershipView
+  std::uint16_t common_protocol = 0;     ///< the same; zero means no news
+  std::uint64_t expiring_elsewhere = 0;  ///< those of `entries_elsewhere` that have an expiry
 };
 
 std::string encode(const Call& call);

@@ -58,7 +58,15 @@ namespace member_tag {
 enum : std::uint32_t { node = 1, statistics, usage };
 }
 namespace usage_tag {
-enum : std::uint32_t { operations_per_s = 1, memory_bytes, uptime_ms, memory_limit_bytes, release, free_disk_bytes };
+enum : std::uint32_t {
+  operations_per_s = 1,
+  memory_bytes,
+  uptime_ms,
+  memory_limit_bytes,
+  release,
+  free_disk_bytes,
+  expiring_entries
+};
 }
 namespace cluster_statistics_tag {
 enum : std::uint32_t { member = 1, operation };
@@ -253,6 +261,7 @@ TaggedWriter write(const NodeUsage& usage) {
   if (usage.memory_limit_bytes != 0) w.put_u64(usage_tag::memory_limit_bytes, usage.memory_limit_bytes);
   if (usage.release != 0) w.put_u64(usage_tag::release, usage.release);
   if (usage.free_disk_bytes != 0) w.put_u64(usage_tag::free_disk_bytes, usage.free_disk_bytes);
+  if (usage.expiring_entries != 0) w.put_u64(usage_tag::expiring_entries, usage.expiring_entries);
   return w;
 }
 
@@ -264,6 +273,7 @@ bool read(TaggedReader r, NodeUsage& usage) {
     if (r.tag() == usage_tag::memory_limit_bytes) usage.memory_limit_bytes = r.u64();
     if (r.tag() == usage_tag::release) usage.release = r.u64();
     if (r.tag() == usage_tag::free_disk_bytes) usage.free_disk_bytes = r.u64();
+    if (r.tag() == usage_tag::expiring_entries) usage.expiring_entries = r.u64();
   }
   return r.ok();
 }

@@ -50,13 +50,20 @@ TEST_CASE_FIXTURE(BatchInFlight, "after an unknown outcome no command of a batch
   CHECK(table.gets.empty());
 }
 
+TEST_CASE_FIXTURE(BatchInFlight, "all commands of a batch fail at its deadline, and do not wait again") {
+  const std::string replies = answer(dht::Errc::not_applied);
+  CHECK(replies == repeated(replies.substr(0, replies.find('\n') + 1), 3));
+  CHECK(replies.starts_with("-TRYAGAIN"));
+  CHECK(table.transactions.size() == 1);
+}
+
 TEST_CASE_FIXTURE(BatchInFlight, "a later command on the slot waits for the whole batch") {
   wire.ask("GET {a}2");
-  answer(dht::Errc::not_applied);
-  answer(dht::Errc::not_applied);
-  answer(dht::Errc::not_applied);
+  answer(dht::Errc::overloaded);
+  answer(dht::Errc::overloaded);
+  answer(dht::Errc::overloaded);
   CHECK(table.gets.empty());
-  answer(dht::Errc::not_applied);
+  answer(dht::Errc::overloaded);
   CHECK(table.gets.size() == 1);
 }
 

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <random>
+#include <set>
 
 #include <doctest/doctest.h>
 
@@ -108,6 +110,31 @@ TEST_CASE("while entries keep expiring a search looks a second ahead, and afterw
     bound.end_search(range.to_ms, false);
   }
   CHECK(searches < 10);
+}
+
+TEST_CASE("searches find every expiry, and pass the markers of a much used lock only a few times") {
+  ExpiryBound bound(false);
+  std::multiset<std::uint64_t> markers;
+  for (std::uint64_t expiry_ms = 30'000; expiry_ms < 60'000; ++expiry_ms)
+    bound.note_write(*markers.insert(expiry_ms));
+  std::mt19937_64 random(1);
+  std::multiset<std::uint64_t> live;
+  std::ptrdiff_t passed = 0;
+  for (std::uint64_t now_ms = 0; now_ms < 70'000; now_ms += 50) {
+    const auto write = [&] { bound.note_write(*live.insert(now_ms + 1 + random() % 300)); };
+    if (random() % 4 == 0) write();
+    while (bound.next_ms() <= now_ms) {
+      const auto [from_ms, to_ms] = bound.begin_search(now_ms);
+      const auto first = live.lower_bound(from_ms);
+      const std::uint64_t first_ms = first == live.end() ? to_ms : std::min(*first, to_ms);
+      passed += std::distance(markers.lower_bound(from_ms), markers.lower_bound(to_ms));
+      if (random() % 8 == 0) write();  // the search misses it
+      bound.end_search(first_ms, first_ms <= now_ms);
+      if (first_ms <= now_ms) live.erase(first_ms);
+    }
+    REQUIRE((live.empty() || *live.begin() >= bound.next_ms()));
+  }
+  CHECK(passed < 4 * std::ssize(markers));
 }
 
 }  // namespace

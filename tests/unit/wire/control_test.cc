@@ -45,11 +45,11 @@ bool same(const Answer& a, const Answer& b) {
          a.try_later == b.try_later && a.message == b.message && a.drop_copies == b.drop_copies &&
          same_pointee(a.map, b.map) && a.map_update == b.map_update && a.known_digest == b.known_digest &&
          a.conditions == b.conditions && a.eviction_ppm == b.eviction_ppm && a.member_claims == b.member_claims &&
-         a.entries_elsewhere == b.entries_elsewhere && same_pointee(a.statistics, b.statistics) && a.grant == b.grant &&
-         a.who == b.who && a.boot == b.boot && a.remembered == b.remembered && a.claims == b.claims &&
-         a.recovers == b.recovers && a.holds_lease == b.holds_lease && a.reopened == b.reopened &&
-         a.begun_empty == b.begun_empty && a.reply.has_value() == b.reply.has_value() &&
-         (!a.reply || same(*a.reply, *b.reply));
+         a.entries_elsewhere == b.entries_elsewhere && a.expiring_elsewhere == b.expiring_elsewhere &&
+         same_pointee(a.statistics, b.statistics) && a.grant == b.grant && a.who == b.who && a.boot == b.boot &&
+         a.remembered == b.remembered && a.claims == b.claims && a.recovers == b.recovers &&
+         a.holds_lease == b.holds_lease && a.reopened == b.reopened && a.begun_empty == b.begun_empty &&
+         a.reply.has_value() == b.reply.has_value() && (!a.reply || same(*a.reply, *b.reply));
 }
 
 bool is_for_voter(CallKind kind) {
@@ -104,6 +104,7 @@ class Maker {
     if (coin()) answer.known_digest = number();
     if (coin()) answer.conditions = {number(), number(), {{NodeId{number()}, MemberCondition::full}}};
     answer.entries_elsewhere = number();
+    answer.expiring_elsewhere = number();
     ClusterStatistics statistics;
     for (std::size_t n = random_() % 4; n > 0; --n) {
       statistics.members.push_back(

@@ -6,6 +6,8 @@
 // inside the call.
 #pragma once
 
+#include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -41,6 +43,13 @@ class ClusterAdmin {
   virtual bool has_cluster() const { return true; }
   virtual bool has_left() const { return false; }
   virtual std::vector<std::string> peers() const = 0;
+  /// Not in dht::Node: the lease of the cluster. Every request makes this call.
+  virtual std::chrono::milliseconds lease() const noexcept { return {}; }
+
+  /// How long a request may wait: `usual`, or longer if a failover, which takes up to two leases, needs that.
+  std::chrono::milliseconds deadline(std::chrono::milliseconds usual = dht::ReadOptions().deadline) const noexcept {
+    return std::max(usual, 2 * lease() + std::chrono::milliseconds(1000));
+  }
 };
 
 }  // namespace dhtd

@@ -3,6 +3,7 @@
 // Thread rule: as in ClusterAdmin.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -49,9 +50,16 @@ class NodeClusterAdmin final : public ClusterAdmin {
   bool has_cluster() const override { return node_.has_cluster(); }
   bool has_left() const override { return node_.has_left(); }
   std::vector<std::string> peers() const override { return node_.peers(); }
+  std::chrono::milliseconds lease() const noexcept override {
+    return lease_ != nullptr ? lease_->load(std::memory_order_relaxed)
+                             : std::chrono::milliseconds(map()->settings.lease_ms);
+  }
+  /// Saves a look at the map for each request. `lease` must outlive this object.
+  void read_lease_from(const std::atomic<std::chrono::milliseconds>& lease) noexcept { lease_ = &lease; }
 
  private:
   dht::Node& node_;
+  const std::atomic<std::chrono::milliseconds>* lease_ = nullptr;
   std::string why_no_join_;
   std::function<void(std::string_view)> before_join_;
   mutable StatusCache status_cache_;

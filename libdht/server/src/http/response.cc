@@ -80,8 +80,7 @@ std::string_view type_lines(ContentType type) noexcept {
     case ContentType::metrics:
       return "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n";
     case ContentType::event_stream:
-      // Without the second field nginx would collect the events.
-      return "Content-Type: text/event-stream\r\nX-Accel-Buffering: no\r\n";
+      return "Content-Type: text/event-stream\r\n";
     case ContentType::json_lines:
       return "Content-Type: application/x-ndjson\r\nX-Content-Type-Options: nosniff\r\n";
   }
@@ -149,6 +148,7 @@ unsigned status_in(std::string_view answer) noexcept {
 void append_stream_head(std::string& out, ContentType type, RequestTag tag, std::string_view date_line) {
   out.append(status_line(200));
   out.append(date_line).append(type_lines(type)).append(kNoCache);
+  out.append("X-Accel-Buffering: no\r\n");  // otherwise nginx keeps the lines until its buffer is full
   out.append(connection_line(tag));
   if (!tag.http_1_0) out.append("Transfer-Encoding: chunked\r\n");
   out.append("\r\n");

@@ -170,9 +170,11 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                                                      .request_memory = request_memory_,
                                                                      .control_scheduler = &membership_scheduler_,
                                                                      .watched_loops = std::move(other_loops)});
-  admin_ = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound), [this](std::string_view peers) {
+  auto admin = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound), [this](std::string_view peers) {
     warn_of_https(options_, "the request to join", peers);
   });
+  admin->read_lease_from(node_->inspection().lease);
+  admin_ = std::move(admin);
   table_ = std::make_unique<ClosableTable>(*node_, *admin_, state_);
   program_table_ =
       std::make_unique<ClosableTable>(*node_, *admin_, state_, std::bind_front(&dht::Node::has_left, node_.get()));
@@ -262,16 +264,16 @@ std::vector<asio::io_context*> Service::loops() {
 /// The first port is the node's own. The port of cluster clients, if there is one, is the last.
 std::vector<listener::ListenerPort> Service::open_ports() {
   const auto make_http = [this] { return std::make_unique<http::HttpProtocol>(*router_, limits_, http_requests_); };
-  const auto make_redis = [this](redis::View view) {
-    return [this, view] { return std::make_unique<redis::RedisProtocol>(*redis_, view); };
+  const auto make_redis = [this](redis::View view, std::uint16_t port) {
+    return [this, view, port] { return std::make_unique<redis::RedisProtocol>(*redis_, view, port); };
   };
   const auto make_native = [this] {
     return std::make_unique<native::NativeProtocol>(native::NativeParts{*admin_, state_, limits_}, native_requests_);
   };
   std::vector<listener::ListenerPort> ports;
-  ports.push_back({bind(options_.port), {make_http, make_redis(redis::View::one_redis), make_native}});
+  ports.push_back({bind(options_.port), {make_http, make_redis(redis::View::one_redis, options_.port), make_native}});
   const auto add = [&](std::uint16_t& port, redis::View view, std::string_view clients) {
-    ports.push_back({bind(port), {make_redis(view)}});
+    ports.push_back({bind(port), {make_redis(view, port)}});
     log_(dht::LogLevel::info, fmt::format("port {} is open for {}", port, clients));
   };
   if (options_.redis_port) add(*options_.redis_port, redis::View::one_redis, "Redis clients");
@@ -402,6 +404,7 @@ dht::NodeOptions Service::node_options() {
   node.replicas = options_.replicas;
   node.min_copies = options_.min_copies;
   node.refuse_after_leave = options_.refuse_after_leave;
+  node.forward_after_last_leave = true;
   node.when_full = options_.when_full;
   node.lease = options_.lease;
   node.adopts_cluster_lease = options_.adopts_cluster_lease;

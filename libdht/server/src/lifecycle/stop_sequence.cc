@@ -19,12 +19,9 @@ constexpr std::chrono::milliseconds kWatchInterval{250};
 /// Time to answer requests that other members sent before they knew that this node stops. Without an answer, these
 /// members would not know the outcome of the requests.
 constexpr std::chrono::milliseconds kAnsweringMembers{50};
-/// The node refuses requests for this long before it closes the connections of its clients.
+/// The last member refuses requests for this long before it closes the connections of its clients.
 constexpr std::chrono::milliseconds kRefusing{200};
 constexpr std::chrono::milliseconds kLongestDrain{1000};
-/// A node with a data directory waits at most this long for its last answers: a request may have to wait for a
-/// failover.
-constexpr std::chrono::milliseconds kLongestRequest{5000};
 constexpr std::chrono::milliseconds kDrainPoll{10};
 constexpr std::chrono::seconds kLongestStall{60};
 constexpr std::chrono::seconds kProgressInterval{1};
@@ -37,6 +34,11 @@ bool has_successor(const ClusterAdmin& admin) {
   return std::ranges::any_of(status.members, [&](const dht::MemberStatus& member) {
     return member.id != status.id && member.state == dht::NodeState::active && member.lease;
   });
+}
+
+bool knows_other_members(const ClusterAdmin& admin) {
+  const dht::ClusterMapPtr map = admin.map();
+  return map && std::ranges::any_of(map->nodes, [&](const dht::NodeRecord& node) { return node.id != admin.id(); });
 }
 
 }  // namespace
@@ -63,7 +65,7 @@ void StopSequence::begin() {
 }
 
 dht::Status StopSequence::cut_short(std::string_view reason) const {
-  if (parts_.state.load(std::memory_order_acquire) == ServiceState::left) {
+  if (has_left_) {
     parts_.log(dht::LogLevel::info, fmt::format("{}: ending at once; this node has left its cluster already", reason));
     return {};
   }
@@ -95,13 +97,13 @@ void StopSequence::on_left(const dht::Status& status) {
   }
   limit_.reset();
   watch_.reset();
-  if (parts_.comes_back) {
-    next_ = parts_.scheduler.call_later(kAnsweringMembers, [this] { end_connections(); });
-    return;
+  if (!parts_.comes_back) {
+    has_left_ = true;
+    forwards_ = knows_other_members(parts_.admin);
+    if (!forwards_) parts_.state.store(ServiceState::left, std::memory_order_release);
+    parts_.log(dht::LogLevel::info, "left the cluster");
   }
-  parts_.state.store(ServiceState::left, std::memory_order_release);
-  parts_.log(dht::LogLevel::info, "left the cluster");
-  next_ = parts_.scheduler.call_later(kAnsweringMembers, [this] { refuse_clients(); });
+  next_ = parts_.scheduler.call_later(kAnsweringMembers, [this] { forwards_ ? end_connections() : refuse_clients(); });
 }
 
 /// Ends the attempt to hand over after `kAlone` without a member that can take over. `alone` is the time so far.
@@ -132,7 +134,7 @@ void StopSequence::refuse_clients() {
 
 void StopSequence::end_connections() {
   parts_.finish_connections();
-  give_up_draining_ = parts_.scheduler.now() + (parts_.comes_back ? kLongestRequest : kLongestDrain);
+  give_up_draining_ = parts_.scheduler.now() + (forwards_ ? parts_.admin.deadline() : kLongestDrain);
   drain();
 }
 

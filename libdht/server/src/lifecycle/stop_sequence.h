@@ -1,15 +1,16 @@
 // StopSequence: ends a server cleanly, as dhtd does after SIGTERM. First `/readyz` fails and the node leaves
-// its cluster. Then the node refuses requests, and the server ends. If the hand-over makes no
-// progress for a minute, or exceeds a given time-out, it ends with an error that says what lacks a copy.
+// its cluster. Then the server closes its connections, and ends. Until then it sends requests on to other members, so
+// no request fails. If the hand-over makes no progress for a minute, or exceeds a given time-out, it ends with an error
+// that says what lacks a copy.
 //
 // A node with a data directory stays a member, because it will be started again. It hands over only partitions of which
-// other members have a copy. Until its connections are closed, it sends requests on to other members, so no request
-// fails. If no other member can take over, the server ends without a hand-over.
+// other members have a copy. If no other member can take over, the server ends without a hand-over.
 //
 // Thread rule: used on the scheduler; `cut_short` from any thread. The object must outlive the handlers given to
 // `admin` and the tasks given to the scheduler.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -70,7 +71,9 @@ class StopSequence {
   bool begun_ = false;
   bool has_given_up_ = false;  ///< true if no other member could take over
   bool ended_ = false;
-  dht::Status last_;  ///< why the last attempt to leave or hand over failed
+  std::atomic<bool> has_left_ = false;
+  bool forwards_ = parts_.comes_back;  ///< true if other members answer the last requests
+  dht::Status last_;                   ///< why the last attempt to leave or hand over failed
   dht::Instant give_up_draining_;
   std::unique_ptr<dht::Scheduler::Timer> limit_;
   std::unique_ptr<dht::Scheduler::Timer> watch_;

@@ -19,7 +19,7 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
       const Step& first = translation.steps.front();
       std::string counter(first.action == Step::Action::add ? first.key : "");
       call.table().transact(
-          translation.steps, {kDeadline},
+          translation.steps, {call.service.deadline()},
           [&table = call.table(), counter = std::move(counter), replier = std::move(replier),
            reply = std::move(translation.reply)](std::error_code error, const dht::TransactionResult& result) mutable {
             if (error == dht::Errc::not_an_integer) {
@@ -133,6 +133,7 @@ Translation checked_translation(const CommandCall& call) {
 }
 
 void find_addition_error(dht::Table& table, std::string_view key, dht::Function<void(std::error_code)> handler) {
+  constexpr std::chrono::seconds kDeadline{1};  // only the text of the error depends on it
   table.get(key, {kDeadline},
             [handler = std::move(handler)](std::error_code /*error*/, const std::optional<dht::Entry>& entry) mutable {
               handler(entry && dht::base::Collection::in(entry->value.view()) ? dht::Errc::wrong_type

@@ -96,6 +96,7 @@ struct QueuedCommands {
 /// What a connection remembers between its commands.
 struct ClientState {
   View view = View::one_redis;
+  std::uint16_t port = 0;
   std::uint64_t id = 0;
   std::uint64_t commands = 0;  ///< gives each command another random seed
   RespVersion version = RespVersion::two;

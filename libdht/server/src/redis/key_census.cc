@@ -20,10 +20,13 @@ void KeyCensus::begin() {
 }
 
 void KeyCensus::take(dht::TablePage page) {
-  if (!reads_keys_) counts_.front() += page.count;
+  if (!reads_keys_) counts_.front().keys += page.count;
   for (const dht::ListedEntry& listed : page.entries) {
     const access::Database database = access::Database::of(listed.key);
-    if (database.has_prefix() || !access::Database::is_reserved(listed.key)) ++counts_.at(database.number());
+    if (!database.has_prefix() && access::Database::is_reserved(listed.key)) continue;
+    Count& count = counts_.at(database.number());
+    ++count.keys;
+    if (listed.entry.ttl) ++count.expiring;
   }
   if (page.next != 0) return read_page();
   report(counts_);

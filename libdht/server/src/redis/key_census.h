@@ -13,7 +13,11 @@ namespace dhtd::redis {
 
 class KeyCensus : public TableWalk {
  public:
-  using Counts = std::array<std::uint64_t, access::Database::kCount>;
+  struct Count {
+    std::uint64_t keys = 0;
+    std::uint64_t expiring = 0;  ///< zero if the keys were not read
+  };
+  using Counts = std::array<Count, access::Database::kCount>;
 
  protected:
   /// Counts in the table of `context`. If that is the table of a prefix, all its keys count as those of database 0.

@@ -71,7 +71,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
 
  private:
   void begin_transactions() {
-    const dht::Instant give_up_at = context_.service.now() + kDeadline;
+    const dht::Instant give_up_at = context_.service.now() + context_.service.deadline();
     while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepWindow &&
            arrived_bytes_ < kResultWindowBytes) {
       steps_under_way_ += transactions_[next_].size();
@@ -85,7 +85,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
       self->take(transaction, give_up_at, error, std::move(result));
     });
     context_.table.transact(
-        transaction.steps(), {kDeadline},
+        transaction.steps(), {context_.service.deadline()},
         [this, take_later = std::move(take_later)](std::error_code error, dht::TransactionResult result) mutable {
           arrived_bytes_ += value_bytes_in(result);
           take_later(error, std::move(result));

@@ -78,7 +78,7 @@ RedisSession::RedisSession(RedisProtocol& protocol, RedisService& service, View 
       commands_(all_commands()),
       reader_(service.limits.max_batch_bytes),
       replies_(host, service.admin, service.limits, protocol.meter()),
-      client_{.view = view, .id = observed_.id()} {
+      client_{.view = view, .port = protocol.port(), .id = observed_.id()} {
   ++service.connections;
 }
 

@@ -34,7 +34,11 @@ class RedisSession;
 class RedisProtocol final : public listener::Protocol {
  public:
   /// `service` must outlive this object and its sessions.
-  RedisProtocol(RedisService& service, View view) : Protocol(service.requests), service_(service), view_(view) {}
+  RedisProtocol(RedisService& service, View view, std::uint16_t port = 0)
+      : Protocol(service.requests), service_(service), view_(view), port_(port) {}
+
+  /// Where the clients have connected.
+  std::uint16_t port() const noexcept { return port_; }
 
   bool recognizes(char first_byte) const noexcept override { return first_byte == '*'; }
   std::unique_ptr<listener::ProtocolSession> open(listener::SessionHost& host) override;
@@ -50,6 +54,7 @@ class RedisProtocol final : public listener::Protocol {
 
   RedisService& service_;
   const View view_;
+  const std::uint16_t port_;
   std::vector<RedisSession*> batch_;
   std::vector<std::string_view> keys_;
 };

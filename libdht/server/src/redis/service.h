@@ -27,9 +27,6 @@ namespace dhtd::redis {
 /// Clients choose their features by this version. The tests compare dhtd's replies with this Redis.
 inline constexpr std::string_view kRedisVersion = "7.0.15";
 
-/// How long an operation may wait for a primary. Some clients send a command again if they have no reply after 5 s.
-inline constexpr std::chrono::milliseconds kDeadline{4000};
-
 /// The facts about the process that INFO and CONFIG GET tell.
 struct ProcessFacts {
   std::string version{};
@@ -63,6 +60,9 @@ struct RedisParts {
 
 struct RedisService : RedisParts {
   explicit RedisService(const RedisParts& parts) : RedisParts(parts) {}
+
+  /// How long an operation may wait for a primary. Some clients send a command again if they have no reply after 5 s.
+  std::chrono::milliseconds deadline() const noexcept { return admin.deadline(std::chrono::seconds(4)); }
 
   const dht::Instant started = now();
   SlotMapCache cluster{admin, cluster_port};

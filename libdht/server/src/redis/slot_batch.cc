@@ -31,8 +31,9 @@ bool may_be_batched(const CommandCall& call) {
 /// A batch in flight. It goes on if the client disconnects.
 class SentBatch : public std::enable_shared_from_this<SentBatch> {
  public:
-  SentBatch(dht::Table& table, std::span<const Step> steps, std::vector<SlotBatch::Member> members)
-      : table_(table), steps_(steps), members_(std::move(members)) {}
+  SentBatch(dht::Table& table, std::span<const Step> steps, std::vector<SlotBatch::Member> members,
+            std::chrono::milliseconds deadline)
+      : table_(table), deadline_(deadline), steps_(steps), members_(std::move(members)) {}
 
   /// Sends the next `count` commands as one transaction.
   void send(std::size_t count) {
@@ -42,13 +43,15 @@ class SentBatch : public std::enable_shared_from_this<SentBatch> {
     auto take_result = [self = shared_from_this(), count](std::error_code error, const dht::TransactionResult& result) {
       self->take(count, error, result.steps);
     };
-    table_.transact(std::span(steps_.get()).subspan(next_step_, steps), {kDeadline},
+    table_.transact(std::span(steps_.get()).subspan(next_step_, steps), {deadline_},
                     listener::on_thread_of(members_[next_].replier.host(), std::move(take_result)));
   }
 
  private:
   void take(std::size_t count, std::error_code error, StepResults results) {
-    if (error && error != dht::Errc::outcome_unknown && count > 1) return send(1);
+    // These errors come at the deadline, and would be the same for each command.
+    const bool has_waited = error == dht::Errc::outcome_unknown || error == dht::Errc::not_applied;
+    if (error && !has_waited && count > 1) return send(1);
     error == dht::Errc::not_an_integer ? explain_addition() : answer(count, error, results);
   }
 
@@ -75,6 +78,7 @@ class SentBatch : public std::enable_shared_from_this<SentBatch> {
   }
 
   dht::Table& table_;
+  const std::chrono::milliseconds deadline_;
   const dht::OwnedSteps steps_;
   std::vector<SlotBatch::Member> members_;
   std::size_t next_ = 0;  ///< index of the first command without a reply
@@ -99,6 +103,7 @@ std::optional<Translation> SlotBatch::translate(const CommandCall& call, SlotUse
 
 void SlotBatch::add(const CommandCall& call, SlotUse slots, Translation translation, Replier replier) {
   table_ = &call.table();
+  if (empty()) deadline_ = call.service.deadline();
   slots_ = slots;
   bytes_ += bytes_of(call.arguments);
   steps_.insert(steps_.end(), translation.steps.begin(), translation.steps.end());
@@ -111,7 +116,7 @@ void SlotBatch::add(const CommandCall& call, SlotUse slots, Translation translat
 
 void SlotBatch::send() {
   const std::size_t count = members_.size();
-  const auto sent = std::make_shared<SentBatch>(*table_, steps_, std::move(members_));
+  const auto sent = std::make_shared<SentBatch>(*table_, steps_, std::move(members_), deadline_);
   *this = {};
   sent->send(count);
 }

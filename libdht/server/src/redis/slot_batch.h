@@ -7,6 +7,7 @@
 // Thread rule: used from the connection's thread.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <optional>
 #include <vector>
@@ -35,6 +36,7 @@ class SlotBatch {
 
  private:
   dht::Table* table_ = nullptr;
+  std::chrono::milliseconds deadline_{};
   SlotUse slots_;
   std::vector<Step> steps_;
   std::size_t bytes_ = 0;

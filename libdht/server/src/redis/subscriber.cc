@@ -5,7 +5,6 @@
 #include <dht/subscription.h>
 
 #include "redis/error_texts.h"
-#include "redis/service.h"
 
 namespace dhtd::redis {
 namespace {
@@ -45,7 +44,8 @@ void write_message(const dht::pubsub::Delivery& delivery, ReplyQueue& replies, R
 }  // namespace
 
 void Subscriber::subscribe(std::string_view command, TopicKind kind, Arguments names,
-                           std::shared_ptr<dht::pubsub::Broker> broker, Replier replier) {
+                           std::shared_ptr<dht::pubsub::Broker> broker, std::chrono::milliseconds deadline,
+                           Replier replier) {
   if (!inbox_) {
     doubtful_messages_ = 0;
     broker_ = broker;
@@ -55,6 +55,7 @@ void Subscriber::subscribe(std::string_view command, TopicKind kind, Arguments n
   }
   PendingReply& pending = pending_.emplace(PendingReply{std::move(replier), command, topics_in(kind, names)});
   pending.broker = std::move(broker);
+  pending.deadline = deadline;
   pending.earlier_messages = inbox_->size();
   add_slice();
 }
@@ -71,9 +72,10 @@ void Subscriber::add_slice() {
     }
     write_confirmation(topic.kind, topic.name);
   }
-  pending_->broker->subscribe(inbox_, added, kDeadline, [this, host = host_.shared_from_this()](std::error_code error) {
-    host->post([this, error] { confirm_slice(error); });
-  });
+  pending_->broker->subscribe(inbox_, added, pending_->deadline,
+                              [this, host = host_.shared_from_this()](std::error_code error) {
+                                host->post([this, error] { confirm_slice(error); });
+                              });
 }
 
 void Subscriber::confirm_slice(std::error_code error) {

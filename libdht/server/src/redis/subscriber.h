@@ -7,6 +7,7 @@
 // Thread rule: used from the connection's thread.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -36,7 +37,7 @@ class Subscriber {
 
   /// `command` is the first word of each confirmation, and must outlive this object.
   void subscribe(std::string_view command, TopicKind kind, Arguments names, std::shared_ptr<dht::pubsub::Broker> broker,
-                 Replier replier);
+                 std::chrono::milliseconds deadline, Replier replier);
   /// No names mean all topics of this kind.
   void unsubscribe(std::string_view command, TopicKind kind, Arguments names, Replier replier);
   /// Ends all subscriptions, and drops their messages.
@@ -58,6 +59,7 @@ class Subscriber {
     std::deque<Topic> due{};                        ///< the topics that the command has not dealt with
     std::deque<Topic> added{};                      ///< to take back after an error
     std::shared_ptr<dht::pubsub::Broker> broker{};  ///< that of the present token, which may not be the first one
+    std::chrono::milliseconds deadline{};
     std::error_code error{};
     std::string bytes{};
     std::size_t earlier_messages = 0;

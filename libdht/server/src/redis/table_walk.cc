@@ -4,7 +4,7 @@ namespace dhtd::redis {
 
 void TableWalk::read_page() {
   dht::ListOptions wanted = options();
-  wanted.deadline = kDeadline;
+  wanted.deadline = context_.service.deadline();
   wanted.with_values = takes_values();
   wanted.only_own = view_ == View::cluster;
   context_.table.list(

@@ -77,6 +77,13 @@ void UnsupportedLog::note_script(std::string_view sha1) {
            "dhtd has no Lua; redis.md lists the libraries whose scripts work.");
 }
 
+void UnsupportedLog::note_subscription(std::string_view topic) {
+  if (!topic.starts_with("__keyspace") && !topic.starts_with("__keyevent") && !topic.starts_with("__key*")) return;
+  // The rest of the name may be a key.
+  log_once(logged_commands_, fmt::format("a subscription to {}...", topic.substr(0, topic[5] == '*' ? 6 : 10)),
+           "dhtd sends no keyspace notifications, so it gets no message. Use a watch: see watches.md.");
+}
+
 void UnsupportedLog::log_once(std::set<std::string>& logged, const std::string& subject, std::string_view advice) {
   {
     const std::lock_guard lock(mutex_);

@@ -27,6 +27,8 @@ class UnsupportedLog {
   /// `name` comes from the client. A subcommand is named like "client|list".
   void note_command(std::string_view name);
   void note_script(std::string_view sha1);
+  /// Logs only a channel or pattern of keyspace notifications.
+  void note_subscription(std::string_view topic);
   std::uint64_t commands() const noexcept { return commands_; }
   std::uint64_t scripts() const noexcept { return scripts_; }
 

@@ -75,20 +75,21 @@ void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, const http::
   std::vector<dht::TransactionStep> steps;
   for (const BatchLine& line : batch->lines)
     steps.push_back(line.step());
-  table.transact(
-      steps, {}, [&admin, batch = std::move(batch)](std::error_code error, const dht::TransactionResult& result) {
-        if (error) {
-          const auto slot = dht::hash_slot(batch->lines.front().key);
-          const http::HttpFailure failure =
-              error == dht::Errc::too_large ? transaction_too_large() : describe_table_error(error, admin, slot);
-          if (result.failed_step) return batch->fail(failure, *result.failed_step);
-          return send_failure(batch->responder, failure);
-        }
-        std::string answer;
-        for (std::size_t i = 0; i < result.steps.size(); ++i)
-          append_batch_answer(answer, batch->lines[i].action, result.steps[i]);
-        batch->responder.send({200, http::ContentType::json_lines, 0, {}, answer});
-      });
+  table.transact(steps, {admin.deadline()},
+                 [&admin, batch = std::move(batch)](std::error_code error, const dht::TransactionResult& result) {
+                   if (error) {
+                     const auto slot = dht::hash_slot(batch->lines.front().key);
+                     const http::HttpFailure failure = error == dht::Errc::too_large
+                                                           ? transaction_too_large()
+                                                           : describe_table_error(error, admin, slot);
+                     if (result.failed_step) return batch->fail(failure, *result.failed_step);
+                     return send_failure(batch->responder, failure);
+                   }
+                   std::string answer;
+                   for (std::size_t i = 0; i < result.steps.size(); ++i)
+                     append_batch_answer(answer, batch->lines[i].action, result.steps[i]);
+                   batch->responder.send({200, http::ContentType::json_lines, 0, {}, answer});
+                 });
 }
 
 }  // namespace

@@ -43,7 +43,7 @@ constexpr LineFieldForm kLineFields[] = {
     {"op", kOp, false, "get, put, delete or add"},
     {"key", kKey, false, "a string"},
     {"value", kValue, false, "a string"},
-    {"ttl", kTtl, false, "a number of seconds above 0"},
+    {"ttl", kTtl, false, "a number of seconds above 0, and at most 100 years"},
     {"add", kAdd, false, "an integer of 64 bits"},
     {"if_version", kIfVersion, false, "a version in quotes, as an answer gave it"},
     {"if_absent", kIfAbsent, false, "true or false"},

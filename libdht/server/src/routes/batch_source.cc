@@ -128,17 +128,18 @@ void BatchSource::begin(BatchItem& item, bool is_first) {
   };
   switch (line.action) {
     case TransactionStep::Action::read:
-      table_.get(line.key, [this, end_with, is_first](std::error_code error, std::optional<dht::Entry> entry) {
-        if (!window_.keep(entry ? entry->value.size() : 0, is_first)) return end_one();
-        if (!entry) return end_with(error, {});
-        end_with(error, {.version = entry->version, .ttl = entry->ttl, .value = std::move(entry->value)});
-      });
+      table_.get(line.key, {admin_.deadline()},
+                 [this, end_with, is_first](std::error_code error, std::optional<dht::Entry> entry) {
+                   if (!window_.keep(entry ? entry->value.size() : 0, is_first)) return end_one();
+                   if (!entry) return end_with(error, {});
+                   end_with(error, {.version = entry->version, .ttl = entry->ttl, .value = std::move(entry->value)});
+                 });
       return;
     case TransactionStep::Action::put:
     case TransactionStep::Action::erase: {
       const bool is_put = line.action == TransactionStep::Action::put;
       table_.write({is_put ? dht::WriteRequest::Kind::put : dht::WriteRequest::Kind::erase, line.key, line.value},
-                   {.precondition = line.condition, .ttl = line.ttl},
+                   {.deadline = admin_.deadline(), .precondition = line.condition, .ttl = line.ttl},
                    [end_with](std::error_code error, dht::WriteResult result) {
                      end_with(error, {.existed = result.existed, .version = result.version});
                    });
@@ -146,9 +147,10 @@ void BatchSource::begin(BatchItem& item, bool is_first) {
     }
     default: {
       const TransactionStep step = line.step();
-      table_.transact({&step, 1}, {}, [end_with](std::error_code error, const dht::TransactionResult& result) {
-        end_with(error, error ? dht::StepResult{} : result.steps.front());
-      });
+      table_.transact({&step, 1}, {admin_.deadline()},
+                      [end_with](std::error_code error, const dht::TransactionResult& result) {
+                        end_with(error, error ? dht::StepResult{} : result.steps.front());
+                      });
     }
   }
 }
@@ -180,21 +182,22 @@ void BatchSource::begin_combined(std::span<BatchItem* const> puts) {
     steps.emplace_back(item->line.step()).skips = true;
   }
   ++missing_;
-  table_.transact(steps, {}, [this, puts](std::error_code error, const dht::TransactionResult& result) {
-    // The lines keep their empty answers, so the next call of `next` runs each line alone.
-    if (should_retry_lines_alone(error)) return end_one();
-    std::string failure;
-    append_batch_answer(
-        failure, describe_table_error(error ? error : dht::Errc::precondition_failed, admin_, puts.front()->slot));
-    for (std::size_t i = 0; i < puts.size(); ++i) {
-      if (error || !result.steps[i].is_done) {
-        puts[i]->answer = failure;
-      } else {
-        append_batch_answer(puts[i]->answer, TransactionStep::Action::put, result.steps[i]);
-      }
-    }
-    end_one();
-  });
+  table_.transact(
+      steps, {admin_.deadline()}, [this, puts](std::error_code error, const dht::TransactionResult& result) {
+        // The lines keep their empty answers, so the next call of `next` runs each line alone.
+        if (should_retry_lines_alone(error)) return end_one();
+        std::string failure;
+        append_batch_answer(
+            failure, describe_table_error(error ? error : dht::Errc::precondition_failed, admin_, puts.front()->slot));
+        for (std::size_t i = 0; i < puts.size(); ++i) {
+          if (error || !result.steps[i].is_done) {
+            puts[i]->answer = failure;
+          } else {
+            append_batch_answer(puts[i]->answer, TransactionStep::Action::put, result.steps[i]);
+          }
+        }
+        end_one();
+      });
 }
 
 /// Notes that one request of the group has its answer. The last one gives all answers to the handler.

@@ -113,16 +113,18 @@ void EntryHandler::handle(const http::Request& request, Responder responder) {
 void EntryHandler::get(std::string_view key, const http::Request& request, AnswerContext context, Responder responder) {
   dht::Table& table = request.account->table();
   if (!request.field(Field::if_none_match) && !request.field(Field::if_match)) {
-    table.get(key, [this, context, responder = std::move(responder)](std::error_code error,
-                                                                     std::optional<dht::Entry> entry) mutable {
-      send_entry(responder, error, entry, context);
-    });
+    table.get(key, {admin_.deadline()},
+              [this, context, responder = std::move(responder)](std::error_code error,
+                                                                std::optional<dht::Entry> entry) mutable {
+                send_entry(responder, error, entry, context);
+              });
     return;
   }
-  table.get(key, [this, context, responder = std::move(responder), conditions = EntityConditions(request)](
-                     std::error_code error, std::optional<dht::Entry> entry) mutable {
-    send_entry_if(conditions, responder, error, entry, context);
-  });
+  table.get(key, {admin_.deadline()},
+            [this, context, responder = std::move(responder), conditions = EntityConditions(request)](
+                std::error_code error, std::optional<dht::Entry> entry) mutable {
+              send_entry_if(conditions, responder, error, entry, context);
+            });
 }
 
 void EntryHandler::wait(std::string_view key, std::chrono::milliseconds time, const http::Request& request,
@@ -153,7 +155,7 @@ void EntryHandler::wait(std::string_view key, std::chrono::milliseconds time, co
 void EntryHandler::read_then_write(dht::Table& table, const dht::TransactionStep& step, EntityConditions conditions,
                                    AnswerContext context, Responder responder) {
   const dht::TransactionStep read_version{.key = step.key};
-  table.transact({&read_version, 1}, {},
+  table.transact({&read_version, 1}, {admin_.deadline()},
                  [this, &table, context, kept = dht::TransactionStep(step), key = std::string(step.key),
                   value = std::string(step.value), conditions = std::move(conditions),
                   responder = std::move(responder)](std::error_code error, const dht::TransactionResult& read) mutable {
@@ -173,7 +175,7 @@ void EntryHandler::write(dht::Table& table, const dht::TransactionStep& step, An
   const bool is_put = step.action == dht::TransactionStep::Action::put;
   table.write(
       {is_put ? dht::WriteRequest::Kind::put : dht::WriteRequest::Kind::erase, step.key, step.value},
-      {.precondition = step.condition, .ttl = step.ttl},
+      {.deadline = admin_.deadline(), .precondition = step.condition, .ttl = step.ttl},
       [this, context, responder = std::move(responder)](std::error_code error, dht::WriteResult result) mutable {
         if (error) return send_error(responder, error, context);
         const bool is_erase = result.version == 0;
@@ -185,7 +187,7 @@ void EntryHandler::write(dht::Table& table, const dht::TransactionStep& step, An
 void EntryHandler::add(dht::Table& table, const dht::TransactionStep& step, AnswerContext context,
                        Responder responder) {
   table.transact(
-      {&step, 1}, {},
+      {&step, 1}, {admin_.deadline()},
       [this, context, responder = std::move(responder)](std::error_code error, dht::TransactionResult result) mutable {
         if (error) return send_error(responder, error, context);
         dht::StepResult& added = result.steps.front();

@@ -29,7 +29,8 @@ class SortedListSource final : public http::BodySource {
       : table_(table), admin_(admin), selection_(std::move(selection)) {}
 
   void next(http::BodyPieceHandler handler) override {
-    table_.list(selection_.from, {.prefix = selection_.prefix, .with_values = selection_.with_values},
+    table_.list(selection_.from,
+                {.prefix = selection_.prefix, .with_values = selection_.with_values, .deadline = admin_.deadline()},
                 [this, handler = std::move(handler)](std::error_code error, const dht::TablePage& page) mutable {
                   if (error) return handler({.failure = describe_table_error(error, admin_)});
                   if (!take(page)) return handler({.failure = too_large()});
@@ -80,10 +81,11 @@ class SortedListSource final : public http::BodySource {
 }  // namespace
 
 void EntryListSource::next(http::BodyPieceHandler handler) {
-  const dht::ListOptions options{
+  dht::ListOptions options{
       .prefix = selection_.prefix,
       .with_values = selection_.with_values,
       .page_entries = static_cast<std::uint32_t>(std::min<std::uint64_t>(selection_.limit, UINT32_MAX))};
+  options.deadline = admin_.deadline();
   table_.list(selection_.from, options,
               [this, handler = std::move(handler)](std::error_code error, const dht::TablePage& page) mutable {
                 handler(error ? end_with(error) : take(page));  // may destroy this object

@@ -42,11 +42,12 @@ class ExportSource final : public http::BodySource {
     missing_ = width;
     for (std::size_t i = 0; i < width; ++i) {
       Segment& segment = segments_[i];
-      table_.list(segment.from, {.prefix = prefix_, .segment = segment.number, .segments = kExportSegments},
-                  [this, &segment, shared](std::error_code error, const dht::TablePage& page) {
-                    take(segment, error, page);
-                    if (--missing_ == 0) (*shared)(make_piece());  // may destroy this object
-                  });
+      dht::ListOptions options{.prefix = prefix_, .segment = segment.number, .segments = kExportSegments};
+      options.deadline = admin_.deadline();
+      table_.list(segment.from, options, [this, &segment, shared](std::error_code error, const dht::TablePage& page) {
+        take(segment, error, page);
+        if (--missing_ == 0) (*shared)(make_piece());  // may destroy this object
+      });
     }
   }
 

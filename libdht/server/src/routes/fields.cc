@@ -116,8 +116,9 @@ void serve_elements(std::string_view key, const ClusterAdmin& admin, const http:
   dht::Table& table = request.account->table();
   if (is_read) {
     table.get(
-        key, [&admin, wanted = std::move(wanted), conditions = std::move(conditions), responder = std::move(responder)](
-                 std::error_code error, const std::optional<dht::Entry>& entry) mutable {
+        key, {admin.deadline()},
+        [&admin, wanted = std::move(wanted), conditions = std::move(conditions), responder = std::move(responder)](
+            std::error_code error, const std::optional<dht::Entry>& entry) mutable {
           if (!error && !entry) return responder.fail(no_such_key());
           if (!error) error = send_elements(wanted, conditions, *entry, responder);
           if (error) send_failure(responder, describe_table_error(error, admin));
@@ -127,7 +128,7 @@ void serve_elements(std::string_view key, const ClusterAdmin& admin, const http:
   const dht::Edit edit = edit_for(wanted, request);
   dht::TransactionStep step = edit.on(key, wanted.ttl);
   step.condition = conditions.as_precondition().value_or(dht::Precondition());
-  table.transact({&step, 1}, {},
+  table.transact({&step, 1}, {admin.deadline()},
                  [&admin, method = request.method, is_sum = wanted.add.has_value(), responder = std::move(responder)](
                      std::error_code error, const dht::TransactionResult& result) mutable {
                    if (error) return send_failure(responder, describe_table_error(error, admin));

@@ -9,7 +9,7 @@ namespace dhtd {
 
 void KeyListSource::next(http::BodyPieceHandler handler) {
   account_.table().list(
-      cursor_, {.with_values = false, .only_own = true},
+      cursor_, {.with_values = false, .only_own = true, .deadline = admin_.deadline()},
       [this, handler = std::move(handler)](std::error_code error, const dht::TablePage& page) mutable {
         if (error) return handler({.failure = describe_table_error(error, admin_)});
         for (const dht::ListedEntry& listed : page.entries) {

@@ -29,7 +29,8 @@ class SnapshotSource final : public http::BodySource {
         admin_(admin),
         clock_(clock),
         prefix_(prefix),
-        reader_(account.table(), prefix, [&admin](dht::CutHandler handler) { admin.find_cut(std::move(handler)); }) {}
+        reader_(account.table(), {.prefix = prefix, .deadline = admin.deadline()},
+                [&admin](dht::CutHandler handler) { admin.find_cut(std::move(handler)); }) {}
 
   void next(http::BodyPieceHandler handler) override {
     reader_.next([this, handler = std::move(handler)](const dht::Status& status,

@@ -127,6 +127,7 @@ void send_watch(const ClusterAdmin& admin, const http::Limits& limits, const htt
                 http::Responder responder) {
   ParameterReader reader(request.query);
   dht::WatchOptions options{.prefix = read_prefix(reader, limits)};
+  options.deadline = admin.deadline();
   options.with_values = reader.flag("values");
   options.from = reader.text("from").value_or("");
   reader.refuse_others();

@@ -270,6 +270,7 @@ void Heartbeats::update_view(const wire::Answer& answer) {
     member.is_full = condition == wire::MemberCondition::full;
   }
   MembershipView view{.entries_elsewhere = answer.entries_elsewhere, .write_pressure = answer.write_pressure};
+  view.expiring_elsewhere = answer.expiring_elsewhere;
   answers_without_protocol_ = answer.common_protocol != 0 ? 0 : answers_without_protocol_ + 1;
   if (answer.common_protocol != 0) common_protocol_ = answer.common_protocol;
   if (answers_without_protocol_ > kMostAnswersWithoutProtocol) common_protocol_ = kBaseProtocol;

@@ -40,9 +40,7 @@ void LeaveProcedure::step() {
   if (leader_.is_proposing() && leader_.holds_lease())
     return member_.later(member_.jittered(kLookAgain), [this] { step(); });
   if (is_alone(*member_.map(), member_.id())) return end({});
-  if (member_.map()->find(member_.id()) == nullptr) {  // the cluster has removed this node
-    return stand_alone(parts_, [this](Status status) { end(std::move(status)); });
-  }
+  if (member_.map()->find(member_.id()) == nullptr) return on_removed();
   if (!leader_.is_leading()) return ask_to_go();
   leader_.hand_over([this](Status status) {
     if (status.code == Errc::conflict) return wait_for_successor(std::move(status));
@@ -84,7 +82,15 @@ void LeaveProcedure::on_answer(const wire::Answer& answer) {
     if (leader_.is_leading()) return step();  // another node has made this node the leader
     return end({*answer.error, fmt::format("this node is still a member, and nothing is lost: {}", answer.message)});
   }
-  stand_alone(parts_, [this](Status status) { end(std::move(status)); });
+  on_removed();
+}
+
+void LeaveProcedure::on_removed() {
+  // A data directory must not keep the copies of a cluster that the node has left.
+  if (founds_cluster_ || member_.store().is_durable())
+    return stand_alone(parts_, [this](Status status) { end(std::move(status)); });
+  parts_.heartbeats.give_lease_back();
+  std::exchange(done_, nullptr)({});
 }
 
 /// Gives back the lease, so that no other node has to wait until it ends. If the call fails, the others wait that long.

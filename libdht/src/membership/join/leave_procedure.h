@@ -20,6 +20,8 @@ class LeaveProcedure {
   /// Prepares this node for a restart. The node stays a member and keeps its data. Calls `done` when other members have
   /// taken over the partitions that they have copies of, and the node has given back its lease.
   void start_stepping_aside(StatusHandler done);
+  /// From now on a leave founds no cluster of one. The node keeps following the map of its former cluster.
+  void forgo_own_cluster() noexcept { founds_cluster_ = false; }
 
  private:
   void begin(StatusHandler done);
@@ -27,6 +29,7 @@ class LeaveProcedure {
   void wait_for_successor(Status status);
   void ask_to_go();
   void on_answer(const wire::Answer& answer);
+  void on_removed();
   void say_goodbye();
   void end(Status status);
 
@@ -34,6 +37,7 @@ class LeaveProcedure {
   LocalMember& member_;
   LeaderDriver& leader_;
   bool comes_back_ = false;
+  bool founds_cluster_ = true;
   StatusHandler done_;
   Instant last_progress_{};
   Revision last_revision_ = 0;

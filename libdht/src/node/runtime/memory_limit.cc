@@ -64,7 +64,7 @@ bool MemoryLimit::is_one_full(std::span<const NodeId> nodes) const {
   });
 }
 
-void MemoryLimit::set_view(const MembershipView& view) {
+void MemoryLimit::set_view(const MembershipView& view, std::size_t members) {
   std::vector<NodeId> full;
   std::vector<MemberPart> evicting;
   for (const MemberView& member : view.members) {
@@ -73,6 +73,9 @@ void MemoryLimit::set_view(const MembershipView& view) {
   }
   if (evicting.empty() && part_to_free() == 0) backlog_bytes_ = 0;
   const bool has_full = !full.empty();
+  // Each member may send its renewals to the same full disk. The reserves of all members are taken to be alike.
+  renewals_.set_size(storage_.reserve_bytes() / 4 / std::max<std::size_t>(members, 1));
+  if (!has_full && !storage_.is_full()) renewals_.refill();
   std::lock_guard lock(mutex_);
   evicting_members_ = std::move(evicting);
   full_members_ = std::move(full);

@@ -26,6 +26,8 @@
 #include <dht/storage.h>
 #include <dht/types.h>
 
+#include "replica/primary/shortage.h"
+
 namespace dht::node {
 
 class MemoryLimit {
@@ -56,8 +58,11 @@ class MemoryLimit {
   bool fits_here(std::uint64_t added_bytes) noexcept;
   bool has_full_members() const noexcept { return has_full_members_.load(std::memory_order_relaxed); }
   bool is_one_full(std::span<const NodeId> nodes) const;
+  bool is_disk_full() const noexcept { return storage_.is_full(); }
+  replica::RenewalBudget& renewals() noexcept { return renewals_; }
 
-  void set_view(const MembershipView& view);
+  /// `members` is the size of the cluster.
+  void set_view(const MembershipView& view, std::size_t members = 1);
 
   // Eviction. In a cluster that does not evict, nothing must be freed.
 
@@ -126,6 +131,7 @@ class MemoryLimit {
   std::atomic<WhenFull> when_full_ = WhenFull::refuse;
   std::atomic<bool> is_evicting_ = false;
   std::atomic<std::int64_t> backlog_bytes_ = 0;
+  replica::RenewalBudget renewals_;
   bool told_evicting_ = false;
   bool told_full_ = false;
   bool told_full_disk_ = false;

@@ -184,7 +184,8 @@ cluster::MemberOptions member_options(const NodeOptions& options, NodeId id, con
           .founding = past && past->founding ? *past->founding : agreement::FoundingVoterState{},
           .default_lease = options.lease,
           .keeps_protocol = options.keep_protocol,
-          .refuses_after_leave = options.refuse_after_leave};
+          .refuses_after_leave = options.refuse_after_leave,
+          .forwards_after_last_leave = options.forward_after_last_leave};
 }
 
 }  // namespace dht::node

@@ -104,6 +104,14 @@ StorageStatistics PartitionTable::statistics() const {
   return sum;
 }
 
+std::uint64_t PartitionTable::expiring_entries() const {
+  std::uint64_t sum = 0;
+  for_each_slot([&sum](PartitionId, const PartitionSlot& slot) {
+    if (slot.has_role(replica::Role::primary)) sum += slot.replica->expiring_entries();
+  });
+  return sum;
+}
+
 std::unique_ptr<PartitionStorage> PartitionTable::open_storage(PartitionId partition) const {
   const ClusterMapPtr map = this->map();
   return parts_.storage.open({id_, partition}, {.scan_seed = map->settings.scan_seed,

@@ -180,6 +180,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   bool serves_all() const;
   /// Returns the statistics of all partitions whose primary is this node.
   StorageStatistics statistics() const;
+  std::uint64_t expiring_entries() const;
   replica::OperationTime operation_time(Instant now) const { return {parts_.scheduler.wall_ms(), cluster_time(now)}; }
   /// `revision` is that of the slot whose lock the caller holds.
   replica::JournalTime journal_time(Revision revision, Instant now) const {

@@ -91,7 +91,10 @@ std::optional<replica::WriteOutcome> Primary::write(const WriteRequest& request,
   ++slot_.operations;
   const bool is_put = request.kind == WriteRequest::Kind::put;
   const std::uint64_t added_bytes = is_put ? MemoryLimit::bytes_of_entry(request.key, request.value) : 0;
-  if (parts_.memory.may_refuse() && !has_room(added_bytes)) return replica::WriteOutcome{Errc::out_of_memory, {}};
+  if (parts_.memory.may_refuse() && !has_room(added_bytes)) {
+    write_in_shortage(request, options, std::move(handler), shortage_for(added_bytes, true));
+    return std::nullopt;
+  }
   return measure_growth(added_bytes, [&] {
     return role_.keys().write(request, options, table_.operation_time(now_), handler, effects_);
   });
@@ -103,11 +106,42 @@ std::optional<replica::TransactionOutcome> Primary::transact(std::span<const Tra
   // The node that began the transaction may be of an older release, or may have joined another cluster since.
   if (!table_.share_partition(steps)) return replica::TransactionOutcome{.error = Errc::different_slots};
   const std::uint64_t added_bytes = bytes_added_by(steps);
-  if (parts_.memory.may_refuse() && !has_room(added_bytes))
-    return replica::TransactionOutcome{.error = Errc::out_of_memory};
-  return measure_growth(added_bytes, [&] {
-    return role_.transactions().transact(steps, table_.operation_time(now_), handler, effects_);
+  const auto sets_expiry = [](const TransactionStep& step) { return step.action == TransactionStep::Action::expire; };
+  const replica::Shortage shortage = parts_.memory.may_refuse()
+                                         ? shortage_for(added_bytes, std::ranges::any_of(steps, sets_expiry))
+                                         : replica::Shortage();
+  return measure_growth(shortage.exists ? 0 : added_bytes, [&] {
+    return role_.transactions().transact(steps, table_.operation_time(now_), handler, effects_, shortage);
   });
+}
+
+/// Only a transaction reads the entry that the put replaces.
+void Primary::write_in_shortage(const WriteRequest& request, const WriteOptions& options, WriteHandler handler,
+                                replica::Shortage shortage) {
+  const TransactionStep step = TransactionStep::put(request.key, request.value, options.precondition, options.ttl);
+  TransactionHandler then = [handler = std::move(handler)](std::error_code error,
+                                                           const TransactionResult& result) mutable {
+    if (error) return handler(error, {});
+    handler({}, {.version = result.steps.front().version, .existed = result.steps.front().existed});
+  };
+  shortage.exists = true;
+  effects_.answer(then,
+                  role_.transactions().transact({&step, 1}, table_.operation_time(now_), then, effects_, shortage));
+}
+
+replica::Shortage Primary::shortage_for(std::uint64_t added_bytes, bool rewrites) const {
+  const bool fits = has_room(added_bytes);
+  if (fits && !rewrites) return {};
+  MemoryLimit& memory = parts_.memory;
+  bool is_disk_full = memory.is_disk_full();
+  if (memory.has_full_members()) {
+    const ClusterMapPtr map = table_.map();
+    for (const NodeId backup : map->partitions[slot_.replica->partition()].backups) {
+      const NodeRecord* const node = map->find(backup);
+      is_disk_full = is_disk_full || (node != nullptr && node->is_durable && memory.is_one_full({&backup, 1}));
+    }
+  }
+  return {.exists = !fits || is_disk_full, .disk = is_disk_full ? &memory.renewals() : nullptr};
 }
 
 bool Primary::has_room(std::uint64_t added_bytes) const {

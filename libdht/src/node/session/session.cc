@@ -173,7 +173,10 @@ NodeReport ClusterSession::report() {
         report.partitions.push_back({.partition = partition, .epoch = record.epoch, .lost_backups = {parts_.self}});
       return;
     }
-    if (slot.replica->role() == replica::Role::primary) report.statistics += slot.replica->statistics();
+    if (slot.replica->role() == replica::Role::primary) {
+      report.statistics += slot.replica->statistics();
+      report.usage.expiring_entries += slot.replica->expiring_entries();
+    }
     if (retained_.is_old_copy(slot, *map, partition))
       report.old_copies.push_back({partition, *slot.replica->usable_at()});
     PartitionReport state = slot.replica->report();

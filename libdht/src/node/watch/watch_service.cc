@@ -146,7 +146,9 @@ void WatchService::advance(Call& call) {
     case PageReader::Need::changes:
       const Instant now = parts_.strand.now();
       if (now < call.wait_until) return wait(call, *prefix, call.wait_until);
-      const bool is_silent = now - call.page.confirmed_at().value_or(now) > kLongestSilence;
+      const std::chrono::milliseconds lease(session->map()->settings.lease_ms);
+      const bool is_silent =
+          now - call.page.confirmed_at().value_or(now) > std::max<Duration>(kLongestSilence, 4 * lease);
       return finish(call, is_silent ? unanswered() : Status{});
   }
 }

@@ -8,12 +8,40 @@
 #include "base/assert.h"
 
 namespace dht::replica {
+namespace {
+
+/// One for each key; nullopt if it has no entry.
+using ReplacedEntries = std::vector<std::optional<Shortage::Replaced>>;
+
+ReplacedEntries entries_before(const TransactionJob& job) {
+  ReplacedEntries entries;
+  for (const base::TransactionRun::KeyState& state : job.run.keys()) {
+    entries.push_back(state.entry
+                          ? std::optional(Shortage::Replaced{state.entry->value.size(), state.entry->expires_at_ms})
+                          : std::nullopt);
+  }
+  return entries;
+}
+
+bool fits_shortage(const TransactionJob& job, const ReplacedEntries& before) {
+  if (job.run.has_read_too_much()) return false;
+  for (std::size_t i = 0; i < before.size(); ++i) {
+    const base::TransactionRun::KeyState& state = job.run.keys()[i];
+    const std::optional<Shortage::Replaced>& replaced = before[i];
+    if (!state.is_changed || !state.entry) continue;
+    if (!replaced || !job.shortage.admits(put_of(state.key, *state.entry), *replaced, upper_bound_ms(job.time.cluster)))
+      return false;
+  }
+  return true;
+}
+
+}  // namespace
 
 std::optional<TransactionOutcome> Transactions::transact(std::span<const TransactionStep> steps,
                                                          const OperationTime& time, TransactionHandler& handler,
-                                                         ReplicaActions& effects) {
+                                                         ReplicaActions& effects, Shortage shortage) {
   DHT_ASSERT(sequencer_.status().is_serving());
-  TransactionJob job(steps, time);
+  TransactionJob job(steps, time, shortage);
   if (sequencer_.turns().is_free(job.scope())) return read_entries(job, handler, effects);
   job.run.own_bytes();
   const std::string scope(job.scope());
@@ -28,7 +56,7 @@ std::optional<TransactionOutcome> Transactions::transact(std::span<const Transac
 
 void Transactions::run_in_turn(std::span<const TransactionStep> steps, const OperationTime& time,
                                TransactionHandler handler, ReplicaActions& effects) {
-  TransactionJob job(steps, time);
+  TransactionJob job(steps, time, {});
   effects.answer(handler, read_entries(job, handler, effects));
 }
 
@@ -87,8 +115,11 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
     for (const base::TransactionRun::KeyState& state : job.run.keys())
       copy_.options.note_value(state.key, state.entry ? state.entry->value.size() : 0);
   }
+  const ReplacedEntries before = job.shortage.exists ? entries_before(job) : ReplacedEntries();
   const std::error_code error = job.run.run(upper_bound_ms(job.time.cluster), copy_.options.max_value_bytes,
                                             [&] { return copy_.clock.next(job.time.wall_ms); });
+  if (job.shortage.exists && (!error || job.run.has_read_too_much()) && !fits_shortage(job, before))
+    return TransactionOutcome{.error = Errc::out_of_memory};
   TransactionOutcome outcome{error, std::move(job.run.result())};
   const std::span<const StorageChange> changes = error ? std::span<const StorageChange>() : job.run.changes();
   std::size_t changed_bytes = 0;

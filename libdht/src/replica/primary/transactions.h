@@ -15,14 +15,21 @@
 
 #include "base/transaction_run.h"
 #include "replica/primary/expiry.h"
+#include "replica/primary/shortage.h"
 
 namespace dht::replica {
 
 struct TransactionJob {
-  TransactionJob(std::span<const TransactionStep> steps, const OperationTime& at) : run(steps), time(at) {}
+  TransactionJob(std::span<const TransactionStep> steps, const OperationTime& at, Shortage lack)
+      : run(steps), time(at), shortage(lack) {
+    if (!shortage.exists) return;
+    for (base::TransactionRun::KeyState& state : run.keys())
+      state.needs_value = true;  // for its size
+  }
 
   base::TransactionRun run;
   OperationTime time;
+  Shortage shortage;
   std::size_t next = 0;  ///< index of the key whose entry is read next
 
   /// What the transaction occupies in the queue. A transaction on several keys needs the whole partition: otherwise two
@@ -40,7 +47,8 @@ class Transactions {
   /// Answers like the calls of KeyOperations. All keys of `steps`, of which there is at least one, must be in this
   /// partition.
   std::optional<TransactionOutcome> transact(std::span<const TransactionStep> steps, const OperationTime& time,
-                                             TransactionHandler& handler, ReplicaActions& effects);
+                                             TransactionHandler& handler, ReplicaActions& effects,
+                                             Shortage shortage = {});
   /// For an operation that already has the turn of the keys. Answers through `effects`.
   void run_in_turn(std::span<const TransactionStep> steps, const OperationTime& time, TransactionHandler handler,
                    ReplicaActions& effects);

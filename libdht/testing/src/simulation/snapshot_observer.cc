@@ -20,7 +20,7 @@ void SnapshotObserver::begin() {
   if (!is_usable()) return start();
   view_ = {};
   reader_ = std::make_shared<client::SnapshotReader>(
-      world_.cluster().table(place_), std::string(kWatchedPrefix), [this](CutHandler handler) {
+      world_.cluster().table(place_), WatchOptions{.prefix = std::string(kWatchedPrefix)}, [this](CutHandler handler) {
         is_usable() ? world_.cluster().node(place_).find_cut(std::move(handler)) : handler(Errc::stopped, {});
       });
   read();

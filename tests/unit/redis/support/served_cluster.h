@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 #include <string>
 
 #include <dht/testing/cluster.h>
@@ -14,7 +15,7 @@
 namespace dhtd::testing {
 
 struct ServedCluster {
-  ServedCluster() {
+  explicit ServedCluster(std::optional<std::chrono::milliseconds> its_lease = {}) : lease(its_lease) {
     service.now = [this] { return cluster.timeline().now(); };
   }
 
@@ -37,8 +38,10 @@ struct ServedCluster {
       stem += 'x';
     return stem;
   }
+  const std::optional<std::chrono::milliseconds> lease;
   dht::testing::Cluster cluster{
-      {.node = {.partitions = 16}, .on_new_process = [](const dht::testing::NewProcess& process) {
+      {.node = {.partitions = 16}, .on_new_process = [this](const dht::testing::NewProcess& process) {
+         process.options.lease = lease;
          process.options.metadata = redis::metadata_for({.port = static_cast<std::uint16_t>(7000 + process.node)});
          return nullptr;
        }}};

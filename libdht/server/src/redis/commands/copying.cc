@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/transaction_run.h"
 #include "redis/command_table.h"
 
 namespace dhtd::redis {
@@ -19,18 +20,19 @@ Translation read_both(const CommandCall& call, std::function<Translation(StepRes
   return {.steps = {Step::read(call[1]), read_without_value(call[2])}, .decide = std::move(decide)};
 }
 
-/// Stores the value and the TTL of `source`.
-Translation put_copy(std::string_view key, const dht::StepResult& source, ReplyFunction reply) {
+/// Stores the value and the expiry of `source`, and then does `on_source` with its key. The TTL that was read would be
+/// too long by a round trip, so only a primary of an earlier release uses it.
+Translation put_copy(std::string_view key, const dht::StepResult& source, const Step& on_source, ReplyFunction reply) {
   Translation translation = replace_value(key, std::string(value_of(source)), std::move(reply));
   translation.steps.front().ttl =
       source.ttl ? dht::Ttl(std::clamp(*source.ttl, std::chrono::milliseconds(1), dht::Ttl::kLongest)) : dht::Ttl();
+  translation.steps.front().amount = dht::base::kExpiryOfNextKey;
+  translation.steps.push_back(on_source);
   return translation;
 }
 
 Translation move_entry(std::string_view from, std::string_view to, const dht::StepResult& source, ReplyFunction reply) {
-  Translation translation = put_copy(to, source, std::move(reply));
-  translation.steps.push_back(Step::erase(from));
-  return translation;
+  return put_copy(to, source, Step::erase(from), std::move(reply));
 }
 
 Translation rename_key(const CommandCall& call) {
@@ -62,9 +64,9 @@ Translation copy_key(const CommandCall& call) {
   if (target != call.database)
     throw CommandError("ERR dhtd copies only within one database, so nothing was changed. Use GET, SELECT and SET.");
   if (call[1] == call[2]) throw CommandError("ERR source and destination objects are the same");
-  return read_both(call, [to = call[2], replaces](StepResults read) {
+  return read_both(call, [from = call[1], to = call[2], replaces](StepResults read) {
     if (!read[0].existed || (read[1].existed && !replaces)) return integer_reply(0);
-    return put_copy(to, read[0], integer_reply(1).reply);
+    return put_copy(to, read[0], read_without_value(from), integer_reply(1).reply);
   });
 }
 

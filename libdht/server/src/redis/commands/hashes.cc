@@ -22,7 +22,7 @@ Translation hget(const CommandCall& call) {
 
 bool run_hget(const CommandCall& call, Replier& replier) {
   check_entry(call.service.limits, call.key());
-  call.table().get(call.key(), {kDeadline},
+  call.table().get(call.key(), {call.service.deadline()},
                    [name = std::string(call[2]), replier = std::move(replier)](
                        std::error_code error, const std::optional<dht::Entry>& entry) mutable {
                      const auto hash =

@@ -98,7 +98,7 @@ class CountWalk final : public KeyCensus {
   explicit CountWalk(const CommandCall& call) : KeyCensus(call, call.context()) {}
 
  private:
-  void report(const Counts& counts) override { reply().integer(counts.front()); }
+  void report(const Counts& counts) override { reply().integer(counts.front().keys); }
 };
 
 /// Each RANDOMKEY takes the next key of a listing, whose order is that of a hash.

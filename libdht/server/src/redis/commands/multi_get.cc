@@ -31,7 +31,7 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
     missing_ = 1;
     for (std::size_t i = 0; i < group_.size() && !window_.is_full(); ++i) {
       ++missing_;
-      context_.table.get(left[i], {kDeadline},
+      context_.table.get(left[i], {context_.service.deadline()},
                          [self = shared_from_this(), i](std::error_code error, std::optional<dht::Entry> entry) {
                            if (self->window_.keep(entry ? entry->value.size() : 0, i == 0))
                              self->group_[i] = KeyRead{error, std::move(entry)};
@@ -104,7 +104,7 @@ bool run_mget(const CommandCall& call, Replier& replier) {
     std::make_shared<MultiGetReply>(call.context(), std::move(keys), std::move(replier), expected_bytes)->read_group();
     return true;
   }
-  call.table().transact(mget(call).steps, {kDeadline},
+  call.table().transact(mget(call).steps, {call.service.deadline()},
                         [context = call.context(), keys = std::move(keys), replier = std::move(replier)](
                             std::error_code error, const dht::TransactionResult& result) mutable {
                           if (!error) return replier.send([&](ReplyWriter& out) { reply_values(out, result.steps); });

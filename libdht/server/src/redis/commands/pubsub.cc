@@ -28,10 +28,13 @@ bool subscribe(const CommandCall& call, Replier& replier) {
   refuse_inside_multi(call);
   const Arguments names = call.arguments.subspan(1);
   std::size_t bytes = call.subscriber.held_bytes();
-  for (const std::string_view name : names)
+  for (const std::string_view name : names) {
     bytes += Topic{kKind, std::string(name)}.memory_bytes();
+    call.service.unsupported.note_subscription(name);
+  }
   if (!call.host.memory().try_keep(bytes)) throw CommandError(error_text(dht::Errc::overloaded));
-  call.subscriber.subscribe(call.command.name, kKind, names, call.account.broker(), std::move(replier));
+  call.subscriber.subscribe(call.command.name, kKind, names, call.account.broker(), call.service.deadline(),
+                            std::move(replier));
   return true;
 }
 
@@ -49,7 +52,7 @@ SlotUse follows_writes(const CommandCall& /*call*/) { return SlotUse::after_all(
 template <TopicKind kKind>
 void publish(const CommandCall& call, ReplyHandler handler) {
   call.account.broker()->publish(
-      {kKind, std::string(call[1]), std::string(call[2])}, kDeadline,
+      {kKind, std::string(call[1]), std::string(call[2])}, call.service.deadline(),
       [handler = std::move(handler)](std::error_code error, std::uint64_t receivers) mutable {
         std::string reply;
         ReplyWriter out(reply, RespVersion::two);
@@ -60,11 +63,12 @@ void publish(const CommandCall& call, ReplyHandler handler) {
 
 // Counting.
 
-/// Calls `write` with a ReplyWriter and the counts of the whole cluster.
+/// Calls `write` with a ReplyWriter and the counts. A cluster client asks every node, and adds the answers up.
 template <typename Write>
 void count_subscribers(const CommandCall& call, dht::pubsub::TopicQuery query, ReplyHandler handler, Write write) {
+  query.only_own = call.client.view == View::cluster || (!query.wants_all && query.names.empty());
   call.account.broker()->count(
-      std::move(query), kDeadline,
+      std::move(query), call.service.deadline(),
       [write = std::move(write), handler = std::move(handler)](std::error_code error, SubscriberCounts counts) mutable {
         if (error) return handler(error_reply(message_error_text(error)));
         std::string reply;

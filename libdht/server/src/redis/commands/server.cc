@@ -47,8 +47,9 @@ class InfoText {
 };
 
 /// Other members' counts are from their last heartbeats. So INFO answers at once, even without a majority.
-std::uint64_t entries_in(const dht::NodeStatus& status, View view) noexcept {
-  return status.statistics.entries + (view == View::one_redis ? status.entries_elsewhere : 0);
+KeyCensus::Count entries_in(const dht::NodeStatus& status, View view) noexcept {
+  if (view == View::cluster) return {status.statistics.entries, status.expiring_entries};
+  return {status.statistics.entries + status.entries_elsewhere, status.expiring_entries + status.expiring_elsewhere};
 }
 
 /// Only GET counts as a hit or a miss.
@@ -82,12 +83,12 @@ void add_command_counts(InfoText& info, const metrics::RequestMetrics& requests)
   }
 }
 
-/// Clients need all three fields, but `expires` and `avg_ttl` are always 0.
+/// Clients need all three fields, but `avg_ttl` is always 0.
 void add_keyspace(InfoText& info, const KeyCensus::Counts& counts) {
   info.section("Keyspace");
   for (std::size_t number = 0; number < counts.size(); ++number) {
-    if (counts[number] != 0)
-      info.field(fmt::format("db{}", number), fmt::format("keys={},expires=0,avg_ttl=0", counts[number]));
+    const auto [keys, expiring] = counts[number];
+    if (keys != 0) info.field(fmt::format("db{}", number), fmt::format("keys={},expires={},avg_ttl=0", keys, expiring));
   }
 }
 
@@ -105,7 +106,7 @@ void info(const CommandCall& call, ReplyWriter& out) {
   info.field("arch_bits", sizeof(void*) * 8);
   info.field("process_id", process.process_id);
   info.field("run_id", redis_id_of(status.id));
-  info.field("tcp_port", status.address.port);
+  info.field("tcp_port", call.client.port);
   info.field("uptime_in_seconds", uptime / std::chrono::seconds(1));
   info.field("uptime_in_days", uptime / std::chrono::days(1));
   info.section("Clients");

@@ -62,7 +62,7 @@ Translation get(const CommandCall& call) {
 bool run_get(const CommandCall& call, Replier& replier) {
   check_entry(call.service.limits, call.key());
   call.table().get(
-      call.key(), {kDeadline},
+      call.key(), {call.service.deadline()},
       [replier = std::move(replier)](std::error_code error, const std::optional<dht::Entry>& entry) mutable {
         if (error) return replier.send_error(error);
         replier.send([&](ReplyWriter& out) {
@@ -123,7 +123,7 @@ Translation set(const CommandCall& call) {
 bool run_plain_set(const CommandCall& call, Replier& replier) {
   if (call.size() != 3) return false;
   check_entry(call.service.limits, call.key(), call[2]);
-  call.table().put(call.key(), call[2], {kDeadline},
+  call.table().put(call.key(), call[2], {call.service.deadline()},
                    [replier = std::move(replier)](std::error_code error, dht::WriteResult) mutable {
                      if (error) return replier.send_error(error);
                      replier.send([](ReplyWriter& out) { out.ok(); });

@@ -263,7 +263,7 @@ bool watch(const CommandCall& call, Replier& replier) {
     steps.push_back(read_without_value(key));
   }
   call.table().transact(
-      steps, {kDeadline},
+      steps, {call.service.deadline()},
       listener::on_thread_of(call.host, [&client, keys = std::move(keys), replier = std::move(replier)](
                                             std::error_code error, const dht::TransactionResult& result) mutable {
         if (error) client.watch_error = error_text(error, replier.admin());

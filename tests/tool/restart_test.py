@@ -1,0 +1,112 @@
+"""What clients see while nodes restart, or while their files are rewritten."""
+import concurrent.futures
+import contextlib
+import http.client
+import os
+import subprocess
+import threading
+import unittest
+
+from harness import HOST, PATIENCE
+from harness.resp import Connection, Error
+from tool_case import DHTD, NODE_OPTIONS, REFUSED, ToolTest
+
+DISK = bool(os.environ.get("HAS_ROCKSDB"))
+
+
+def repeat_command(port, command, has_begun):
+    """Returns the errors among the replies, when the node has closed the connection."""
+    errors = []
+    with Connection(port) as connection, contextlib.suppress(ConnectionError, EOFError):
+        while True:
+            reply = connection.call(*command)
+            errors += [reply] if isinstance(reply, Error) else []
+            has_begun.set()
+    return errors
+
+
+def repeat_request(port, target, has_begun):
+    """Returns the failures among the answers, when the node has announced the end of the connection."""
+    failures = []
+    with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=PATIENCE)) as connection:
+        while True:
+            connection.request("POST" if "add" in target else "GET", target)
+            response = connection.getresponse()
+            body = response.read()
+            failures += [body] if response.status != 200 else []
+            has_begun.set()
+            if response.will_close:
+                return failures
+
+
+class RestartTest(ToolTest):
+
+    def check_stop(self, options_of):
+        first = self.node(*options_of(0))
+        nodes = [first, *(self.node(*options_of(number), join=first) for number in (1, 2))]
+        self.servers.wait_until_safe(nodes)
+        commands = [("PUBLISH", "news", "hello"), ("PUBSUB", "NUMSUB", "news"), ("INCR", "sum"), ("INFO",)]
+        clients = [*((repeat_command, command) for command in commands),
+                   *((repeat_request, target) for target in ("/kv/count?add=1", "/dht/status", "/metrics"))]
+        with concurrent.futures.ThreadPoolExecutor(len(clients)) as executor:
+            running = []
+            for repeat, what in clients:
+                has_begun = threading.Event()
+                running.append(executor.submit(repeat, first.port, what, has_begun))
+                self.assertTrue(has_begun.wait(PATIENCE))
+            first.stop()
+            self.assertEqual([client.result() for client in running], [[]] * len(clients))
+
+    def test_no_request_fails_at_a_stopping_node_in_memory(self):
+        self.check_stop(lambda _: [])
+
+    @unittest.skipUnless(DISK, "needs RocksDB")
+    def test_no_request_fails_at_a_stopping_node_on_disk(self):
+        self.check_stop(lambda number: [f"--data-dir={self.directory}/{number}"])
+
+    @unittest.skipUnless(DISK, "needs RocksDB")
+    def test_info_names_its_port_and_counts_the_ttls_after_a_restart(self):
+        options = (*NODE_OPTIONS, f"--data-dir={self.directory}/data")
+        node = self.node(options[-1])
+        with Connection(node.port) as redis:
+            for number in range(30):
+                redis.call("SET", number, "v", *(("EX", 3600) if number % 3 else ()))
+        node.kill()
+        again = self.servers.launch_node(node.name, node.port, *options)
+        self.servers.wait_for("the node is back", again.is_ready)
+        for port in (again.port, again.redis_port, again.cluster_port):
+            with Connection(port) as redis:
+                self.assertIn(b"tcp_port:%d\r\n" % port, redis.call("INFO"))
+        with Connection(again.port) as redis:
+            redis.call("PERSIST", 1)
+            self.servers.wait_for("the TTLs are counted", lambda: b"keys=30,expires=19," in redis.call("INFO"))
+
+    def test_watches_go_on_with_the_new_token_of_their_file(self):
+        tokens, own = self.directory / "tokens", self.directory / "own"
+
+        def replace_token():
+            fresh = self.directory / "fresh"
+            own.write_bytes(subprocess.check_output([DHTD, "make-token", fresh, "app", "write"], stderr=subprocess.PIPE))
+            fresh.replace(tokens)
+
+        replace_token()
+        node = self.node(f"--tokens={tokens}")
+        option = f"--token-file={own}"
+        self.dht(node, option, "put", "a/key", "old")
+        of_key, of_prefix = (self.begin(node, option, "watch", what) for what in ("a/key", "--prefix=a/"))
+        self.assertEqual(of_key.stdout.readline(), b"old\n")
+        self.assertEqual(of_prefix.stdout.readline(), b"put\ta/key\told\n")
+        tokens.write_bytes(b"")
+        self.servers.wait_for("the node has seen the empty file", lambda: "is empty" in node.log())
+        self.dht(node, option, "get", "a/key")
+        replace_token()
+        self.servers.wait_for("the node has the new token", lambda: "now using the changed tokens" in node.log())
+        self.dht(node, option, "put", "a/key", "new")
+        self.assertEqual(of_key.stdout.readline(), b"new\n")
+        self.assertIn(b"put\ta/key\tnew\n", iter(of_prefix.stdout.readline, b""))
+        tokens.write_text("# nobody\n", encoding="utf-8")
+        self.end(of_prefix, code=REFUSED)
+
+
+if __name__ == "__main__":
+    unittest.main()
