@@ -44,10 +44,21 @@ def is_in(block, example):
     return re.search(".*".join(parts), example, re.DOTALL) is not None
 
 
+def wrong_ratios(text):
+    """The rows of tables with a last column "ratio" that is not the quotient of the two columns before it."""
+    for rows in re.findall(r"\| ratio \|\n.*\n((?:\|.*\n)+)", text):
+        for row in rows.splitlines():
+            ours, theirs, ratio = (float(cell.replace(",", "")) for cell in row.split("|")[-4:-1])
+            if abs(ours / theirs - ratio) > max(0.005, ratio / 100):
+                yield row
+
+
 def faults_of(page, examples, most_lines):
     text = page.read_text(encoding="utf-8")
     if text.count("\n") > most_lines:
         yield f"it has more than {most_lines} lines"
+    for row in wrong_ratios(text):
+        yield f"this ratio contradicts its columns: {row}"
     for file, anchor in links_of(page):
         if not file.exists():
             yield f"it links to {file}, which does not exist"

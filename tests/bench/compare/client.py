@@ -25,7 +25,8 @@ def part_client(bench: Any) -> None:
         pairs = [(costs_us("client", nodes.port), costs_us("hiredis", nodes.redis_port)) for _ in range(bench.pairs)]
         for side, name in enumerate(("the servers", "the client")):
             what = f"CPU of {name} for a GET"
-            bench.figure(f"{what}, dht::Client", statistics.median(ours[side] for ours, _ in pairs), "us")
-            bench.figure(f"{what}, hiredis", statistics.median(theirs[side] for _, theirs in pairs), "us")
-            bench.ratio(what, "hiredis", statistics.median(ours[side] / theirs[side] for ours, theirs in pairs))
+            ours, theirs = (statistics.median(pair[client][side] for pair in pairs) for client in (0, 1))
+            bench.figure(f"{what}, dht::Client", ours, "us")
+            bench.figure(f"{what}, hiredis", theirs, "us")
+            bench.ratio(what, "hiredis", ours / theirs)
         bench.figure("from construction to the first answer", run("first", 101, nodes.port) / 1000, "ms")

@@ -104,7 +104,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("build")
     parser.add_argument("--brief", action="store_true", help="only show that everything runs")
-    parser.add_argument("--pairs", type=int, metavar="N", help="of runs, ours and theirs, that a ratio is the median of")
+    parser.add_argument("--pairs", type=int, metavar="N", help="of runs, ours and theirs, that a figure is the median of")
     parser.add_argument("--plot", metavar="FILE.svg")
     parser.add_argument("--dhtd", metavar="FILE", help="measure this program instead of the dhtd in BUILD")
     parser.add_argument("--redis-server", metavar="FILE", default="redis-server", help="such as valkey-server")

@@ -93,8 +93,7 @@ def read_ok(answers):
 
 
 def interleaved(ours, theirs, pairs):
-    """Runs both functions by turns. Returns the median of each and of the ratio.
-    The ratio stays right even if the speed of the machine changes."""
+    """Runs both functions by turns. Returns the median of each, and their ratio."""
     both = [(ours(), theirs()) for _ in range(pairs)]
-    return (statistics.median(one for one, _ in both), statistics.median(other for _, other in both),
-            statistics.median(one / other for one, other in both))
+    our_median, their_median = map(statistics.median, zip(*both))
+    return our_median, their_median, our_median / their_median

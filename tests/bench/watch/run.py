@@ -37,7 +37,7 @@ def main() -> None:
                                      usage=argparse.SUPPRESS)
     parser.add_argument("dhtd", type=Path, metavar="DHTD")
     parser.add_argument("parts", nargs="*", metavar="PART")
-    parser.add_argument("--baseline", type=Path, metavar="DHTD", help="a dhtd without watches, built the same way")
+    parser.add_argument("--baseline", type=Path, metavar="DHTD", help="the dhtd of another commit, built the same way")
     parser.add_argument("--dht", type=Path, help="default: beside DHTD, or in its build directory")
     parser.add_argument("--quick", action="store_true", help="short runs, which only show that the parts work")
     options = parser.parse_intermixed_args()
