@@ -47,6 +47,7 @@ struct ThreeRoles {
     const dht::base::Delays delays = delays_of(node, writes);
     for (std::size_t i = 0; i < delays.parts.size(); ++i) {
       CAPTURE(std::string(dht::base::kDelayCauseNames[i]));
+      CAPTURE(delays.parts[i].count());
       CHECK((static_cast<DelayCause>(i) == cause ? delays.parts[i] >= least : delays.parts[i] < least / 4));
       CHECK(delays.parts[i] >= 0s);
     }
@@ -70,6 +71,7 @@ TEST_CASE_FIXTURE(ThreeRoles, "a client's node learns where the time of an opera
       check_cause(node, true, DelayCause::backup, 79ms);
   }
   SUBCASE("the way to the primary") {
+    cluster.table(other).get("key");  // only an open connection is slowed
     cluster.network().slow_one_way(cluster.address(other), cluster.address(primary), 80ms);
     check_cause(other, true, DelayCause::forwarding, 79ms);
   }

@@ -127,7 +127,9 @@ TEST_CASE("searches find every expiry, and pass the markers of a much used lock 
       const auto [from_ms, to_ms] = bound.begin_search(now_ms);
       const auto first = live.lower_bound(from_ms);
       const std::uint64_t first_ms = first == live.end() ? to_ms : std::min(*first, to_ms);
-      passed += std::distance(markers.lower_bound(from_ms), markers.lower_bound(to_ms));
+      const auto later = live.upper_bound(now_ms);  // the scan ends there
+      const std::uint64_t end_ms = later == live.end() ? to_ms : std::clamp(*later, from_ms, to_ms);
+      passed += std::distance(markers.lower_bound(from_ms), markers.lower_bound(end_ms));
       if (random() % 8 == 0) write();  // the search misses it
       bound.end_search(first_ms, first_ms <= now_ms);
       if (first_ms <= now_ms) live.erase(first_ms);

@@ -31,7 +31,7 @@ TEST_CASE("a request is counted by its result, and timed from its first step to 
   static_assert(dht::DurationHistogram::kBoundsUs[4] == 1000);
   CHECK(meter.durations().count_in(4) == 1);
   CHECK(meter.durations().sum_us() == 201'000);
-  CHECK(server.shared.log == "slow request: http put took 200.000 ms\n");
+  CHECK(server.shared.log == "slow request: http put took 200.000 ms (queue 200.000) for a client at 10.0.0.7\n");
 }
 
 }  // namespace

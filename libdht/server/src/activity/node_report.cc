@@ -72,13 +72,15 @@ bool is_visible(const ShownKey& key, const Question& question) {
 struct Heat {
   double operations_per_s = 0;
   double writes_per_s = 0;
-  unsigned evidence = 0;
+  unsigned samples = 0;
+  bool is_exact = true;  ///< each sample stands only for itself
   std::map<const Sender*, double> senders;
 
   void add(const KeySample& sample, double per_s) {
     operations_per_s += per_s;
     writes_per_s += sample.writes ? per_s : 0;
-    evidence += sample.weight == 1 ? kLeastEvidence : 1;
+    ++samples;
+    is_exact = is_exact && sample.weight == 1;
     senders[sample.sender.get()] += per_s;
   }
 };
@@ -91,8 +93,8 @@ void append_heat(std::string& out, std::string_view list, std::string_view name,
     const Heat& heat = item.second;
     append_key_id(row, key, item.first.second);
     append_key(row, name, key);
-    row += fmt::format(R"(,"_evidence":{},"operations_per_s":{:.3f},"writes_per_s":{:.3f})", heat.evidence,
-                       heat.operations_per_s, heat.writes_per_s);
+    row += fmt::format(R"(,"_evidence":{},"operations_per_s":{:.3f},"writes_per_s":{:.3f})",
+                       heat.is_exact ? kLeastEvidence : heat.samples, heat.operations_per_s, heat.writes_per_s);
     std::map<Identity, double> senders;  // each worker has a Sender of its own
     for (const auto& [sender, per_s] : heat.senders)
       senders[sender->identity] += per_s;

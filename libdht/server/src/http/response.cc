@@ -148,7 +148,8 @@ unsigned status_in(std::string_view answer) noexcept {
 void append_stream_head(std::string& out, ContentType type, RequestTag tag, std::string_view date_line) {
   out.append(status_line(200));
   out.append(date_line).append(type_lines(type)).append(kNoCache);
-  out.append("X-Accel-Buffering: no\r\n");  // otherwise nginx keeps the lines until its buffer is full
+  // Otherwise nginx keeps events until its buffer is full.
+  if (type == ContentType::json_lines || type == ContentType::event_stream) out.append("X-Accel-Buffering: no\r\n");
   out.append(connection_line(tag));
   if (!tag.http_1_0) out.append("Transfer-Encoding: chunked\r\n");
   out.append("\r\n");
