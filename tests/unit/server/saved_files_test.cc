@@ -76,7 +76,6 @@ TEST_CASE_FIXTURE(Home, "invisible characters around a name or value are no part
   const std::string misread = (directory.path() / "data\u00a0").string();
   save("data\u00a0/file", "");
   CHECK(read("data-dir = " + misread).options->data_dir == misread);
-  CHECK(warns("zone = \u201ca\u201d", "curly quotes"));
 }
 
 TEST_CASE_FIXTURE(Home, "an audit prefix that would match nothing is refused") {

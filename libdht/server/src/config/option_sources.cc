@@ -108,9 +108,6 @@ std::string value_name_of(const CLI::Option& option) {
 /// Decides whether the comment of a line is a part of its value after all, so that a running node keeps its data.
 std::string value_in(const ConfigLine& line, std::string_view value_name, const std::string& place,
                      OptionValues& values) {
-  const auto begins_with = [&line](std::string_view quote) { return line.value.starts_with(quote); };
-  if (value_name == "NAME" && (begins_with("\u201c") || begins_with("\u201e") || begins_with("\u2018")))
-    values.warn(fmt::format("{}: the curly quotes are a part of {}. Use \" instead", place, line.name));
   if (line.value == line.rest_of_line) return line.value;
   std::error_code unreadable;
   if (line.value != line.with_odd_blanks) {
