@@ -23,6 +23,7 @@ except ImportError:
     sys.exit("The library redis-py is missing. Install it: apt-get install python3-redis")
 
 MAX_KEY_BYTES = 64 * 1024
+DATABASE_PREFIX_BYTES = 16
 KEYS_PER_SCAN = 1000
 BYTES_PER_BATCH = 4 * 1024 * 1024
 TIMEOUT_SECONDS = 30
@@ -83,7 +84,7 @@ class Copier:
             for name, counts in self._source.info("keyspace").items():
                 if name != own and re.fullmatch("db[0-9]+", name):
                     print(f"Not copied: database {name[2:]}, with {counts['keys']} keys. For them, run the copy again "
-                          f"with /{name[2:]} at the end of both URLs.", file=sys.stderr)
+                          f"with /{name[2:]} at the end of the source, and one of /0 to /15 at the end of the target.", file=sys.stderr)
 
     def _has_field_ttls(self, key, names):
         for first in range(0, len(names) if self._checks_field_ttls else 0, KEYS_PER_SCAN):
@@ -117,7 +118,7 @@ class Copier:
                 self.done["ended meanwhile"] += 1
             elif kind != b"string" and kind not in COLLECTION_COMMANDS:
                 self._leave_out(key, f"type {kind.decode()}")
-            elif not 0 < len(key) <= MAX_KEY_BYTES:
+            elif not 0 < len(key) <= MAX_KEY_BYTES - (DATABASE_PREFIX_BYTES if database_of(self._target) else 0):
                 self._leave_out(key, "key empty or over 64 KiB")
             else:
                 by_type[kind].append(key)

@@ -91,6 +91,8 @@ struct CheckedFile {
   FileReport report;
   std::string summary;
   std::uint64_t selected = 0;
+  std::size_t longest_key_bytes = 0;  ///< of the selected entries, as is the next one
+  std::size_t largest_value_bytes = 0;
 };
 
 /// The notices are printed even with --quiet, because the user may rely on a check that was not made.
@@ -104,9 +106,15 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
   constexpr std::uint64_t kMiB = 1024 * 1024;
   const std::uint64_t size = file.size_if_rewindable();
   std::map<Selected, std::uint64_t> counts;
-  EntryFile reader(
-      file.name(), [&](const JsonLine& entry) { ++counts[selection_of(call, entry.key)]; }, !call.no_checksum,
-      call.reading);
+  CheckedFile checked;
+  const auto take = [&](const JsonLine& entry) {
+    const Selected selected = selection_of(call, entry.key);
+    ++counts[selected];
+    if (selected != Selected::yes || !entry.value) return;
+    checked.longest_key_bytes = std::max(checked.longest_key_bytes, entry.key.size());
+    checked.largest_value_bytes = std::max(checked.largest_value_bytes, entry.value->size());
+  };
+  EntryFile reader(file.name(), take, !call.no_checksum, call.reading);
   try {
     ProgressBar bar("Checking", "MiB", call.quiet);
     file.read([&](std::string_view piece) {
@@ -127,7 +135,10 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
         ExitCode::negative_answer,
         fmt::format("Nothing was imported: none of the file's {} fits --prefix and --db.", reader.summary()));
   }
-  return {reader.report(), reader.summary(), counts[Selected::yes]};
+  checked.report = reader.report();
+  checked.summary = reader.summary();
+  checked.selected = counts[Selected::yes];
+  return checked;
 }
 
 ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t entries) {
@@ -158,20 +169,20 @@ ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t ent
 }
 
 void only_check(const Invocation& call, File& file) {
-  const auto [report, summary, selected] = check_file(call, file, nullptr);
+  const auto [report, summary, selected, longest_key_bytes, largest_value_bytes] = check_file(call, file, nullptr);
   // Scripts check their backups in this way, and a lost line looks like a filter.
   if (report.is_filtered && !call.no_checksum) {
     throw CommandError(ExitCode::bad_file,
                        "The export is not complete. Nothing was imported, but an import would take its entries.");
   }
-  if (report.longest_key_bytes > dht::kMaxKeyBytes || report.largest_value_bytes > dht::kMaxValueBytes) {
+  if (longest_key_bytes > dht::kMaxKeyBytes || largest_value_bytes > dht::kMaxValueBytes) {
     throw CommandError(ExitCode::refused,
                        "No cluster takes a key over 64 KiB or a value over 64 MiB, and the file has one. Nothing was "
                        "imported, but an import would take the other entries.");
   }
-  if (report.largest_value_bytes > dht::kDefaultMaxValueBytes && !(call.quiet && report.is_verified)) {
-    print_notice(fmt::format("Warning: the largest value needs nodes with --max-value-bytes {} or more.",
-                             report.largest_value_bytes));
+  if (largest_value_bytes > dht::kDefaultMaxValueBytes && !(call.quiet && report.is_verified)) {
+    print_notice(
+        fmt::format("Warning: the largest value needs nodes with --max-value-bytes {} or more.", largest_value_bytes));
   }
   if (call.quiet) return;
   print_notice(fmt::format("The {}: {}. Nothing was imported.",
@@ -200,10 +211,11 @@ void run_import(const Invocation& call) {
   File file = File::open(call.file);
   if (call.only_check) return only_check(call, file);
   const std::unique_ptr<File> copy(file.size_if_rewindable() > 0 ? nullptr : new File(File::temporary()));
-  const auto [report, summary, selected] = check_file(call, file, copy.get());
-  const ImportCounts counts = write_entries(call, copy ? *copy : file, selected);
+  const CheckedFile checked = check_file(call, file, copy.get());
+  const ImportCounts counts = write_entries(call, copy ? *copy : file, checked.selected);
   if (!call.quiet)
-    print_counts(counts, call.is_dry_run, call.rule == ImportRule::absent || report.lacks_versions, time.seconds());
+    print_counts(counts, call.is_dry_run, call.rule == ImportRule::absent || checked.report.lacks_versions,
+                 time.seconds());
   if (counts.refused == 0) return;
   throw CommandError(ExitCode::refused, fmt::format("The cluster has refused {}. The first is {}",
                                                     counted(counts.refused, "entry", "entries"), counts.first_refusal));

@@ -142,6 +142,8 @@ class CsvFormat final : public EntryFormat {
         refuse_file("line {} has a field in a column without a title. Give the column one, or remove it", line);
       sink_.ignore(titles_[column].empty() ? "the first column" : titles_[column]);
     }
+    if (row.front().starts_with("# "))
+      sink_.report.notices.insert("Warning: a line begins with #, and is read as an entry. CSV has no comments.");
     JsonLine entry{.key = std::move(row[key_]), .value = std::move(row[value_])};
     if (ttl_ && !plain_name(row[*ttl_]).empty()) {
       // Where semicolons separate the fields, a point may separate thousands.

@@ -24,7 +24,8 @@ struct ForeignFormat {
 constexpr std::string_view kRedisAdvice =
     "it is an RDB or AOF file of Redis. Start a redis-server on a copy of Redis' whole directory, with --appendonly "
     "yes "
-    "if that has an AOF. Then copy the keys with copy_from_redis.py (see redis.md)";
+    "if that has an AOF. It loads an RDB file only as dump.rdb. Then copy the keys with copy_from_redis.py (see "
+    "redis.md)";
 constexpr ForeignFormat kForeignFormats[] = {
     {0, "\x1f\x8b", "it is compressed with gzip. Unpack it: gunzip -c FILE | dht import -"},
     {0, "\x28\xb5\x2f\xfd", "it is compressed with zstd. Unpack it: zstd -dc FILE | dht import -"},
@@ -60,6 +61,7 @@ void EntryFile::finish() {
   with_name(name_, [this] {
     take_text(decoder_.finish(), /*is_last=*/true);
     format_->finish();
+    sink_.finish();
   });
 }
 

@@ -7,6 +7,7 @@
 
 #include <dht/entry.h>
 #include <dht/export_format.h>
+#include <dht/text.h>
 #include <dht/units.h>
 
 #include "output.h"
@@ -41,14 +42,14 @@ void EntrySink::add(JsonLine entry, std::uint64_t line) {
   const auto shown_key = [&entry] { return printable(entry.key.substr(0, 100)); };
   if (!entry.value) refuse_file("line {} has no value for the key '{}', or null", line, shown_key());
   if (entry.ttl_s && !entry.end_ms && entry.version == 0) check_ttl(*entry.ttl_s, line, report);
-  report.longest_key_bytes = std::max(report.longest_key_bytes, entry.key.size());
-  report.largest_value_bytes = std::max(report.largest_value_bytes, entry.value->size());
   if (entry.version == 0) {
     report.lacks_versions = true;
     // Batches run side by side, so chance would decide which of two values stays.
     if (!key_hashes_.emplace(std::hash<std::string>{}(entry.key), dht::extend_export_checksum(0, entry.key)).second)
       refuse_file("line {} has the key '{}' a second time. Keep only one of its values", line, shown_key());
   }
+  are_values_base64_ = are_values_base64_ && entry.version == 0 && is_base64_of_text(*entry.value);
+  has_padding_ = has_padding_ || entry.value->ends_with('=');
   ++report.entries;
   if (handler_) handler_(std::move(entry));
 }
@@ -57,6 +58,19 @@ void EntrySink::ignore(std::string_view name) {
   constexpr std::size_t kMostNotices = 10;
   if (report.notices.size() < kMostNotices)
     report.notices.insert(fmt::format("'{}' is not imported.", printable(name.substr(0, 100))));
+}
+
+void EntrySink::finish() {
+  if (!are_values_base64_ || !has_padding_) return;
+  report.notices.insert(
+      "Warning: all values look like base64, and are stored so. Import the files of etcd and Consul unedited. In JSON "
+      "with 'key' and 'value', --format consul decodes the values, and --format etcd also the keys.");
+}
+
+bool is_base64_of_text(std::string_view text) {
+  const auto is_control = [](unsigned char c) { return c < ' ' && c != '\t' && c != '\r' && c != '\n'; };
+  const std::optional<std::string> bytes = dht::decode_base64(text);
+  return bytes && dht::is_utf8(*bytes) && std::ranges::none_of(*bytes, is_control);
 }
 
 std::string plain_name(std::string_view name) {

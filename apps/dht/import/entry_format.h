@@ -29,8 +29,6 @@ struct FileReport {
   bool is_verified = false;  ///< the file is an export with the right checksum
   bool is_filtered = false;  ///< the file is an export with fewer entries than its last line counts
   bool lacks_versions = false;
-  std::size_t longest_key_bytes = 0;
-  std::size_t largest_value_bytes = 0;
   std::string prefix{};             ///< of an export, in quotes
   std::set<std::string> notices{};  ///< sentences about what was left out
 };
@@ -46,11 +44,14 @@ class EntrySink {
   void add(JsonLine entry, std::uint64_t line);
   /// Tells the user that a field or column of this name is not imported.
   void ignore(std::string_view name);
+  void finish();
 
   FileReport report;
 
  private:
   Handler handler_;
+  bool are_values_base64_ = true;
+  bool has_padding_ = false;
   std::set<std::pair<std::size_t, std::uint32_t>> key_hashes_;  ///< of the entries without a version
 };
 
@@ -73,6 +74,9 @@ template <typename... Values>
 
 /// Returns seconds, or nullopt for -1, which Redis tells for a key that does not expire. `line` is for messages.
 std::optional<double> parse_ttl(std::string_view text, std::uint64_t line);
+
+/// Plain words that are valid base64 by chance hardly ever decode to text.
+bool is_base64_of_text(std::string_view text);
 
 /// Returns the name of a field or column in lower case, without blanks at its ends.
 std::string plain_name(std::string_view name);

@@ -1,26 +1,15 @@
 #include "import/json_entries.h"
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 #include <vector>
 
 #include <dht/export_format.h>
-#include <dht/text.h>
 #include <dht/units.h>
 
 #include "import/json_splitter.h"
 
 namespace dht_tool {
-namespace {
-
-/// Plain words that are valid base64 by chance hardly ever decode to text.
-bool is_text(std::string_view bytes) {
-  const auto is_control = [](unsigned char c) { return c < ' ' && c != '\t' && c != '\r' && c != '\n'; };
-  return dht::is_utf8(bytes) && std::ranges::none_of(bytes, is_control);
-}
-
-}  // namespace
 
 std::optional<simdjson::dom::element> find_field(JsonObject object, std::string_view name) {
   for (const auto [key, value] : object) {
@@ -47,6 +36,7 @@ std::string_view name_of(JsonReading reading) noexcept {
 
 void JsonEntries::begin(JsonObject first, Place place) {
   place_ = place;
+  is_of_etcd_ = reading_by_look(first) == JsonReading::etcd;
   if (is_guessed_) reading_ = place == Place::output_of_etcdctl ? JsonReading::etcd : reading_by_look(first);
   sink_.report.format = reading_ == JsonReading::etcd     ? "the entries of etcd"
                         : reading_ == JsonReading::consul ? "an export of Consul"
@@ -68,29 +58,30 @@ void JsonEntries::take(JsonObject object, std::string_view text, Place place, st
   for (const auto [name, value] : object)
     take_field(plain_name(name), text_of(value, literals.at(index++)), entry);
   const bool has_value = entry.value || find_field(object, "value");
-  has_values_ = has_values_ || has_value;
-  if (reading_ != JsonReading::entries && !entry.value) entry.value.emplace();  // both leave an empty value out
+  has_values_ = has_values_ || entry.value.has_value();
+  if ((is_of_etcd_ || reading_ != JsonReading::entries) && !entry.value)
+    entry.value.emplace();  // both leave an empty value out
   if (!entry.value && !has_value) {
-    refuse_file(
-        "line {} has a field 'key', but no value. A listing needs ?values. If each name of the object is a key, add "
-        "--format object",
-        line);
+    refuse_file("line {} has a field 'key', but no value. A listing needs ?values{}", line,
+                place == Place::line ? ". If each name of the object is a key, add --format object" : "");
   }
   if (entry.end_ms && !entry.ttl_s) refuse_file("line {} has end_ms, but no ttl. Keep both, or remove both", line);
   sink_.add(std::move(entry), line);
 }
 
 void JsonEntries::finish() {
-  if (!place_ || !is_guessed_) return;
-  if (reading_ != JsonReading::entries && !has_values_) {
+  if (is_of_etcd_ && reading_ == JsonReading::entries && are_keys_base64_) {
+    sink_.report.notices.insert(
+        "Warning: the keys look like etcd's base64, but are read as they are. Decode them like the values, or decode "
+        "neither and use --format etcd.");
+  }
+  if (place_ && (is_of_etcd_ || reading_ != JsonReading::entries) &&
+      (is_guessed_ || reading_ == JsonReading::entries) && !has_values_) {
     refuse_file(
         "it has no values: they were left out, as by etcdctl's --keys-only, or all are empty. Export them too, or add "
         "--format {} for empty ones",
-        name_of(reading_));
+        name_of(is_of_etcd_ ? JsonReading::etcd : reading_));
   }
-  if (reading_ == JsonReading::entries && is_all_base64_ && has_padding_)
-    sink_.report.notices.insert(
-        "Warning: keys and values look like base64, but are read as they are. --format etcd decodes them.");
 }
 
 void JsonEntries::take_field(const std::string& name, std::optional<std::string> text, JsonLine& entry) {
@@ -123,17 +114,15 @@ void JsonEntries::take_field(const std::string& name, std::optional<std::string>
 std::string JsonEntries::bytes_of(std::string_view name, std::string text) {
   const bool is_by_reading = reading_ == JsonReading::etcd || (reading_ == JsonReading::consul && name == "value");
   if (!is_by_reading && !name.ends_with("64")) {
-    if (is_all_base64_) is_all_base64_ = is_text(dht::decode_base64(text).value_or("\1"));
-    has_padding_ = has_padding_ || text.ends_with('=');
+    if (name == "key" && are_keys_base64_) are_keys_base64_ = is_base64_of_text(text);
     return text;
   }
-  is_all_base64_ = false;
   std::optional<std::string> bytes = dht::decode_base64(text);
   if (!bytes) {
     refuse_file("line {} has a key or value that should be base64, but is not{}", line_,
                 is_by_reading ? ". If all keys and values are decoded already, use --format entries" : "");
   }
-  if (is_by_reading && is_guessed_ && !is_text(*bytes)) note_doubt();
+  if (is_by_reading && is_guessed_ && !is_base64_of_text(text)) note_doubt();
   return *std::move(bytes);
 }
 

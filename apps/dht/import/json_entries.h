@@ -47,8 +47,8 @@ class JsonEntries {
   std::optional<Place> place_;
   std::uint64_t line_ = 0;
   bool has_values_ = false;
-  bool is_all_base64_ = true;  ///< of the plain keys and values
-  bool has_padding_ = false;
+  bool are_keys_base64_ = true;
+  bool is_of_etcd_ = false;
 };
 
 }  // namespace dht_tool

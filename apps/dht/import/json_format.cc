@@ -47,7 +47,10 @@ class JsonFormat final : public EntryFormat {
   void take(std::string_view text) {
     if (export_ && export_->has_ended()) refuse_file("more bytes follow the checksum. Import one export at a time");
     if (has_ended_)
-      refuse_file("line {} follows an object with many entries. Import one such object at a time", line());
+      refuse_file(
+          "line {} follows an object with many entries. Import one such object at a time, or merge them: jq -s add "
+          "FILE",
+          line());
     if (export_ && !sink_.wants_entries() && text.starts_with(R"({"key)")) {
       ++sink_.report.entries;
       return export_->add_text(text);

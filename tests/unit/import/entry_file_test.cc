@@ -108,6 +108,7 @@ TEST_CASE("a file that could be misread is refused with the cause") {
       {"key,value\na,1\nValue,Key\n2,b\n", "one file at a time"},
       {R"({"key":"a","value":0123})", "cannot be parsed"},
       {"*2\r\n$6\r\nSELECT", "copy_from_redis.py"},
+      {R"({"key":"YQ==","mod_revision":2,"value":null})", "no values"},
       {"key;value;ttl\na;1;3.600\n", "thousands"},
       {R"({"key":"a","flags":0,"value":"YWJj"})", "Consul"},
       {R"([{"key":"a","flags":["x"],"value":"true"}])", "Consul"},
@@ -160,6 +161,12 @@ TEST_CASE("a file with two readings is refused or warned of, and the named --for
       {R"([{"key":"a","flags":0,"value":"8080"}])", false, "entries", JsonReading::entries, {{"a", "8080"}}},
       {R"({"n":1,"items":[{"key":"a","value":1.0}]})", false, "entries", JsonReading::entries, {{"a", "1.0"}}},
       {R"({"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ=="}]})", false, "etcd", JsonReading::etcd, {{"a", "1"}}},
+      {R"([{"key":"a","value":"MQ=="}])", false, "consul", JsonReading::consul, {{"a", "1"}}},
+      {R"([{"key":"/a","mod_revision":2},{"key":"/b","value":"1"}])",
+       true,
+       "entries",
+       JsonReading::entries,
+       {{"/a", ""}, {"/b", "1"}}},
       {R"({"key":"YQ==","value":"MQ=="})", false, "etcd", JsonReading::etcd, {{"a", "1"}}},
   };
   const auto said = [](const Outcome& outcome) { return fmt::format("{}", fmt::join(outcome.report.notices, "")); };
