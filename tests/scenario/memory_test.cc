@@ -214,12 +214,18 @@ TEST_CASE("with a full disk at the primary or a backup only small renewals pass,
     CHECK(error == Errc::out_of_memory);
     CHECK(put(cluster, 1, lock, "anna") == Errc::out_of_memory);
     CHECK(renew(lock, "annabel") == Errc::out_of_memory);
+    for (int refused = 0; refused < 300; ++refused) {  // these take nothing from the budget
+      cluster.table(1).put(lock, "anna", {.ttl = dht::Ttl::keep()}, error);
+      CHECK(error == Errc::out_of_memory);
+      const std::array steps{dht::TransactionStep::expire(lock, 1h), dht::TransactionStep::expire(large, 1h)};
+      cluster.table(1).transact(steps, {}, error);
+    }
     int passed = 0;
     while (passed < 1000 && !renew(lock, "anna"))
       ++passed;
     CHECK(passed == 25'000 / (256 + 3 * lock.size() + 4));
     for (int round = 0; round < 5; ++round) {
-      cluster.run_for(11s);
+      cluster.run_for(4s);
       CHECK_FALSE(renew(lock, "anna"));
     }
     CHECK(cluster.table(1).erase(lock).existed);

@@ -389,6 +389,8 @@ TEST_CASE("a node that stops publishes, counts and forwards until its process en
     for (int i = 0; i < 100; ++i)
       publish();
 
+    cluster.run_for(10s);  // it has no lease, and needs none
+    publish();
     CHECK(end_of(own) == Errc::stopped);
     Subscription late = subscribe(cluster.table(stopping));
     CHECK(end_of(late) == Errc::stopped);
@@ -398,10 +400,33 @@ TEST_CASE("a node that stops publishes, counts and forwards until its process en
     cluster.table(stopping).put("key", "value");
     CHECK(read(cluster, other, "key") == "value");
     cluster.run_for(500ms);
-    CHECK(counts["news"] >= 1);
+    CHECK(counts["news"] == 2);
+    CHECK(audit.ended() == 0);
     CHECK(audit.failed() == 0);
     audit.check();
   }
+}
+
+TEST_CASE("pub/sub waits for a restarted node that is still marked down") {
+  Cluster cluster{{.durable = true}};
+  Audit audit;
+  audit.listen(cluster.table(0));
+  cluster.step_aside(1);
+  cluster.run_for(3s);
+  cluster.crash(1);
+  cluster.restart(1);
+  REQUIRE_FALSE(cluster.node(1).is_ready());
+  for (int i = 0; i < 3; ++i)
+    audit.publish(cluster.table(1), 1);
+  Subscription own = subscribe(cluster.table(1));
+  audit.publish(cluster.table(2), 2);
+  cluster.run_for(1s);
+  std::string last;
+  while (const auto message = own.try_next())
+    last = std::max(last, message->payload);
+  CHECK(last == "3");
+  CHECK(audit.failed() == 0);
+  audit.check();
 }
 
 }  // namespace

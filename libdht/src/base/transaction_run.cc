@@ -209,6 +209,8 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
       entry->copy_of = {};
     }
     state.is_changed |= is_change;
+    state.has_new_ttl |=
+        step.ttl.kind() == Ttl::Kind::after && (step.action == Action::put || step.action == Action::expire);
   }
   if (result.error && !step.skips) return result.error;
   if (!entry) return {};

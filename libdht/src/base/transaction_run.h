@@ -98,6 +98,7 @@ class TransactionRun {
     Version version_before = 0;          ///< the version of the entry that the caller has read
     bool needs_value = false;            ///< false: `entry` may lack its value
     bool is_changed = false;
+    bool has_new_ttl = false;  ///< a put or an expire step has set it
     /// While this is set, it has the entry's value. It covers the edits of this key up to step `last_edit`.
     std::unique_ptr<CollectionEditor> editor{};
     std::size_t last_edit = 0;

@@ -27,7 +27,7 @@ void SnapshotReader::next(PageHandler handler) {
 void SnapshotReader::try_cut(PageHandler handler) {
   find_cut_([this, handler = std::move(handler)](std::error_code error, std::vector<ChangeStamp> cut) mutable {
     if (error && error != Errc::not_applied) return handler({error, {}}, {});
-    if (error && ++attempts_ == kMostCutAttempts) {
+    if (error && ++attempts_ >= kMostCutAttempts && attempts_ * kPauseBetweenCuts >= watch_.options().deadline) {
       return handler(
           {error, fmt::format("The members could not be stopped at one instant, in {} attempts. All partitions "
                               "must be served, and all members must answer within 45 ms. Try again later.",

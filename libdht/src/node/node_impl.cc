@@ -171,15 +171,18 @@ void Node::Impl::join(std::string_view peers, JoinGoal goal, StatusHandler handl
 void Node::Impl::leave(StatusHandler handler) { membership_->leave(std::move(handler)); }
 
 void Node::Impl::leave_for_good(StatusHandler handler) {
-  broker_->expect_stop();
+  broker_->expect_stop(true);
   membership_->leave_for_good(std::move(handler));
 }
 
 void Node::Impl::step_aside(StatusHandler handler) {
-  broker_->expect_stop();
+  broker_->expect_stop(true);
   strand_.post([this] { current()->retained().expect_stop(true); });
   membership_->step_aside([this, handler = std::move(handler)](Status status) mutable {
-    if (status && status.code != Errc::stopped) strand_.post([this] { current()->retained().expect_stop(false); });
+    if (status && status.code != Errc::stopped) {
+      broker_->expect_stop(false);
+      strand_.post([this] { current()->retained().expect_stop(false); });
+    }
     if (!status) has_stepped_aside_ = true;
     handler(std::move(status));
   });

@@ -34,20 +34,21 @@ void ClusterBroker::publish(Message message, std::chrono::milliseconds deadline,
   auto shared = std::make_shared<const Message>(std::move(message));
   Effects effects;
   const std::lock_guard lock(mutex_);
-  std::error_code error = begin_use(effects);
+  std::error_code error = is_starting() ? std::error_code() : begin_use(effects);
   if (!error && is_too_large(*shared, parts_.max_payload_bytes)) error = Errc::too_large;
   RequestMemory::Reservation memory = error ? RequestMemory::Reservation() : parts_.memory.take(shared->memory_bytes());
   if (!memory) return effects.call(std::move(handler), error ? error : Errc::overloaded, std::uint64_t{0});
   ++parts_.metrics.published_messages;
-  outbox_.add({std::move(shared), deadline_after(deadline), std::move(handler), std::move(memory)}, effects);
-  if (!members_.empty()) parts_.wake();
+  Outbox::Publication publication{std::move(shared), deadline_after(deadline), std::move(handler), std::move(memory)};
+  is_used_ ? outbox_.add(std::move(publication), effects) : deferred_.push_back(std::move(publication));
+  if (!members_.empty() || !is_used_) parts_.wake();
 }
 
 void ClusterBroker::subscribe(const std::shared_ptr<Inbox>& inbox, std::span<const Topic> topics,
                               std::chrono::milliseconds deadline, ConfirmHandler handler) {
   Effects effects;
   const std::lock_guard lock(mutex_);
-  std::error_code error = begin_use(effects);
+  std::error_code error = is_starting() ? std::error_code() : begin_use(effects);
   if (!error) error = subscribers_.add(inbox, topics);
   if (error || knows_positions_) return effects.call(std::move(handler), error);
   unconfirmed_.push_back({deadline_after(deadline), std::move(handler)});
@@ -56,7 +57,7 @@ void ClusterBroker::subscribe(const std::shared_ptr<Inbox>& inbox, std::span<con
     position_census_.emplace(CensusFrame{position_census_id_ = ++last_census_id_}, SubscriberCounts(),
                              parts_.scheduler.now());
   position_census_->ask(members_, parts_.transport);
-  end_censuses(effects);
+  if (is_used_) end_censuses(effects);
   parts_.wake();
 }
 
@@ -69,7 +70,7 @@ void ClusterBroker::count(TopicQuery query, std::chrono::milliseconds deadline, 
   Effects effects;
   const std::lock_guard lock(mutex_);
   if (query.only_own) return effects.call(std::move(handler), std::error_code(), subscribers_.count(query));
-  std::error_code error = begin_use(effects);
+  std::error_code error = is_starting() ? std::error_code() : begin_use(effects);
   if (!error && censuses_.size() == kMostCensuses) error = Errc::overloaded;
   if (error) return effects.call(std::move(handler), error, SubscriberCounts());
   SubscriberCounts own = subscribers_.count(query);
@@ -78,7 +79,7 @@ void ClusterBroker::count(TopicQuery query, std::chrono::milliseconds deadline, 
     return effects.call(std::move(handler), make_error_code(Errc::too_large), SubscriberCounts());
   census.ask(members_, parts_.transport);
   censuses_.emplace(last_census_id_, OpenCensus{std::move(census), deadline_after(deadline), std::move(handler)});
-  end_censuses(effects);
+  if (is_used_) end_censuses(effects);
   parts_.wake();
 }
 
@@ -88,6 +89,28 @@ std::error_code ClusterBroker::refusal() const {
   if (!map_) return Errc::no_cluster;
   const bool is_heard = has_departed_ || cluster::is_member(map_->find(parts_.self));
   return is_heard && !excluded_.contains(parts_.self) && !is_isolated_ ? std::error_code() : Errc::not_applied;
+}
+
+bool ClusterBroker::is_starting() const {
+  return !has_started_ && refusal() == Errc::not_applied && !excluded_.contains(parts_.self) && !is_isolated_;
+}
+
+void ClusterBroker::end_start(Effects& effects) {
+  has_started_ = true;
+  if (deferred_.empty() && unconfirmed_.empty() && censuses_.empty()) return;
+  static_cast<void>(begin_use(effects));
+  for (Outbox::Publication& publication : std::exchange(deferred_, {}))
+    outbox_.add(std::move(publication), effects);
+}
+
+/// If one call has waited in vain, this is no quick restart, and all calls are refused.
+void ClusterBroker::end_start_if_overdue(Instant now, Effects& effects) {
+  const auto is_overdue = [now](const auto& call) { return call.deadline <= now; };
+  if (std::ranges::none_of(deferred_, is_overdue) && std::ranges::none_of(unconfirmed_, is_overdue) &&
+      std::ranges::none_of(censuses_, is_overdue, &decltype(censuses_)::value_type::second))
+    return;
+  has_started_ = true;
+  end_all(Errc::not_applied, "this node is marked down", effects);
 }
 
 /// A new subscription is confirmed and ended, because clients renew an ended one, but not one that was refused.
@@ -131,7 +154,8 @@ void ClusterBroker::set_view(ClusterMapPtr map, const std::set<NodeId>& excluded
     excluded_.try_emplace(node, parts_.scheduler.now());
   has_departed_ = expects_stop_ && map_ && !cluster::is_member(map_->find(parts_.self));
   end_subscriptions_if_departed(effects);
-  if (refusal()) end_all(Errc::not_applied, "this node is marked down, excluded or removed", effects);
+  if (refusal() && !is_starting()) end_all(Errc::not_applied, "this node is marked down, excluded or removed", effects);
+  if (!refusal() && !has_started_) end_start(effects);
   if (is_used_) update_members(effects);
   if (map_ && received_.size() > map_->nodes.size() + kMostFormerMembers)
     std::erase_if(received_, [this](const auto& item) { return map_->find(item.first) == nullptr; });
@@ -144,10 +168,10 @@ void ClusterBroker::run(bool holds_lease) {
   const Instant now = parts_.scheduler.now();
   if (holds_lease) lease_held_at_ = now;
   lease_lost_at_ = holds_lease ? std::nullopt : std::optional(lease_lost_at_.value_or(now));
-  is_isolated_ =
-      now - lease_lost_at_.value_or(now) > kLeasesUntilIsolated * std::chrono::milliseconds(map_->settings.lease_ms);
+  is_isolated_ = !has_departed_ && now - lease_lost_at_.value_or(now) >
+                                       kLeasesUntilIsolated * std::chrono::milliseconds(map_->settings.lease_ms);
   if (is_isolated_) end_all(Errc::not_applied, "this node has no contact with a majority of the voters", effects);
-  if (!is_used_) return;
+  if (!is_used_) return end_start_if_overdue(now, effects);
   outbox_.run(now, effects);
   for (Unconfirmed& waiting : unconfirmed_) {
     if (waiting.deadline <= now) effects.call(std::move(waiting.handler), make_error_code(Errc::not_applied));
@@ -162,7 +186,7 @@ void ClusterBroker::run(bool holds_lease) {
 
 bool ClusterBroker::needs_run() const {
   const std::lock_guard lock(mutex_);
-  return !unconfirmed_.empty() || !censuses_.empty() || outbox_.needs_run();
+  return !deferred_.empty() || !unconfirmed_.empty() || !censuses_.empty() || outbox_.needs_run();
 }
 
 void ClusterBroker::add_unresponsive_peers(Instant now, std::set<NodeId>& peers) const {
@@ -175,9 +199,9 @@ void ClusterBroker::add_unresponsive_peers(Instant now, std::set<NodeId>& peers)
     open.census.add_members_silent_since(since, members_, peers);
 }
 
-void ClusterBroker::expect_stop() {
+void ClusterBroker::expect_stop(bool is_expected) {
   const std::lock_guard lock(mutex_);
-  expects_stop_ = true;
+  expects_stop_ = is_expected;
 }
 
 bool ClusterBroker::has_departed() const {
@@ -233,6 +257,8 @@ void ClusterBroker::end_all(std::error_code error, std::string_view cause, Effec
   is_used_ = false;
   members_.clear();
   outbox_.fail_all(error, effects);
+  for (Outbox::Publication& publication : std::exchange(deferred_, {}))
+    effects.call(std::move(publication.handler), error, std::uint64_t{0});
   for (Unconfirmed& waiting : std::exchange(unconfirmed_, {}))
     effects.call(std::move(waiting.handler), error);
   for (auto& [id, open] : std::exchange(censuses_, {}))
@@ -279,7 +305,11 @@ bool ClusterBroker::receive(const LinkInfo& from, std::string_view payload, Effe
   if (map_ && from.cluster == map_->cluster) {
     ack.map_revision = map_->revision;
     StreamPosition& last = received_[from.node];
-    if (last.stream != frame->position.stream) last = {frame->position.stream, 0};
+    if (last.stream != frame->position.stream) {
+      // The first census does not ask a node that has departed. What it has settled without this node is older.
+      const bool is_unasked = last.stream == 0 && !cluster::is_member(map_->find(from.node));
+      last = {frame->position.stream, is_unasked ? frame->settled : 0};
+    }
     const std::uint64_t number = frame->position.number;
     if (knows_positions_ && frame->settled > last.number) {
       const NodeRecord* const sender = map_->find(from.node);

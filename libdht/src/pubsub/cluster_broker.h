@@ -54,7 +54,7 @@ class ClusterBroker final : public Broker {
   /// See `MembershipCallbacks::unresponsive_peers`. A link between members without partitions has no other traffic.
   void add_unresponsive_peers(Instant now, std::set<NodeId>& peers) const;
   /// From now on the node still publishes and counts when it is marked down or removed.
-  void expect_stop();
+  void expect_stop(bool is_expected);
   /// True if the node is marked down or removed, as `expect_stop` has announced.
   bool has_departed() const;
   void stop();
@@ -79,6 +79,10 @@ class ClusterBroker final : public Broker {
   using Exclusions = std::map<NodeId, Instant>;  ///< since when this node knows of each
 
   std::error_code refusal() const;
+  /// True while a restarted node waits to be marked up. Calls then wait, as operations on keys do.
+  bool is_starting() const;
+  void end_start(Effects& effects);
+  void end_start_if_overdue(Instant now, Effects& effects);
   void end_subscriptions_if_departed(Effects& effects);
   bool knows_its_exclusion(NodeId member) const;
   std::error_code begin_use(Effects& effects);
@@ -99,6 +103,7 @@ class ClusterBroker final : public Broker {
   Instant lease_held_at_{};
   std::optional<Instant> lease_lost_at_;
   bool is_isolated_ = false;
+  bool has_started_ = false;
   bool expects_stop_ = false;
   bool has_departed_ = false;
   bool is_stopped_ = false;
@@ -107,6 +112,7 @@ class ClusterBroker final : public Broker {
 
   SubscriberTable subscribers_;
   Outbox outbox_{parts_.transport, subscribers_};
+  std::vector<Outbox::Publication> deferred_;  ///< while `is_starting`
   std::map<NodeId, StreamPosition> received_;
   /// True once `received_` has a position of every member, so that a later gap shows.
   bool knows_positions_ = false;

@@ -70,6 +70,7 @@ TEST_CASE_FIXTURE(Home, "invisible characters around a name or value are no part
     REQUIRE(read(file).options);
     CHECK(read(file).options->zone == "a");
     CHECK(warns(file, "no-break space"));
+    CHECK(read("data-dir = '/x'" + blank + "# ssd").options->data_dir == "/x");
     CHECK(read("data-dir =" + blank + "\"/x y\"" + blank).options->data_dir == "/x y");
   }
   CHECK(read("zone =\u00a0a").options->former_zone == "\u00a0a");
@@ -81,7 +82,8 @@ TEST_CASE_FIXTURE(Home, "invisible characters around a name or value are no part
 TEST_CASE_FIXTURE(Home, "an audit prefix that would match nothing is refused") {
   CHECK((read("audit-prefix = a:,b:").options->audit_prefixes == std::vector<std::string>{"a:", "b:"}));
   CHECK(read("audit-prefix = a:*").err.find("without the *") != std::string::npos);
-  CHECK(read("audit-prefix = a:, b:").err.find("blank") != std::string::npos);
+  for (const std::string list : {"a:, b:", "a:,\u00a0b:", "\u201ca:\u201d", R"("a:","b:")"})
+    CHECK(read("audit-prefix = " + list).err.find("blank or quote") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(Home, "a doubtful value keeps working, with a warning") {

@@ -32,9 +32,10 @@ std::string_view without_blanks(std::string_view text) noexcept {
 /// Makes spaces of the odd blanks around the sign of a comment.
 std::string with_plain_comment(std::string_view value) {
   std::string text(value);
+  const std::size_t quoted_bytes = value.starts_with('"') || value.starts_with('\'') ? value.find(value.front(), 1) : 0;
   for (const std::string_view blank : kOddBlanks) {
     for (const char sign : {'#', ';'}) {
-      if (const auto at = text.find(std::string(blank) + sign); at != std::string::npos)
+      if (const auto at = text.find(std::string(blank) + sign, quoted_bytes); at != std::string::npos)
         text.replace(at, blank.size(), " ");
     }
   }
@@ -63,7 +64,7 @@ ConfigLine to_config_line(int number, std::string_view name, std::string_view re
   std::ranges::replace(line.name, '_', '-');
   const std::size_t comment = find_comment(rest);
   line.with_odd_blanks = without_quotes(http::trim(rest.substr(0, comment)));
-  const std::string plain = begins_with_quote(rest) ? std::string(rest) : with_plain_comment(without_blanks(rest));
+  const std::string plain = with_plain_comment(without_blanks(rest));
   line.value = without_quotes(without_blanks(std::string_view(plain).substr(0, find_comment(plain))));
   line.has_doubtful_comment =
       !begins_with_quote(rest) && comment + 1 < rest.size() && rest[comment + 1] != ' ' && rest[comment + 1] != '\t';

@@ -99,8 +99,11 @@ std::string check_time(const std::string& text) {
 
 std::string check_audit_prefix(const std::string& text) {
   if (text.ends_with('*')) return fmt::format("'{}' is a pattern. Give the prefix without the *", text);
-  const bool has_blank = text.starts_with(' ') || text.ends_with(' ');
-  return has_blank ? fmt::format("'{}' would match only keys with this blank. Leave it out", text) : "";
+  for (const std::string_view pasted : {" ", "\u00a0", "\u202f", "\"", "'", "\u201c", "\u201d", "\u2018", "\u2019"}) {
+    if (text.starts_with(pasted) || text.ends_with(pasted))
+      return fmt::format("'{}' would match only keys with this blank or quote. Leave it out", text);
+  }
+  return "";
 }
 
 std::string check_file_name(const std::string& text) { return text.empty() ? "the name of the file is empty" : ""; }

@@ -110,7 +110,7 @@ void StopSequence::on_left(const dht::Status& status) {
 /// Without this limit, the last member to stop would wait until the time-out.
 void StopSequence::watch(std::chrono::milliseconds alone) {
   if (has_successor(parts_.admin)) alone = {};
-  if (alone < kAlone) {
+  if (alone < parts_.admin.deadline(kAlone)) {
     watch_ = parts_.scheduler.call_later(kWatchInterval, [this, alone] { watch(alone + kWatchInterval); });
     return;
   }

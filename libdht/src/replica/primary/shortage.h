@@ -3,14 +3,16 @@
 // In memory that is any value that does not grow its entry. On disk every write takes room, so only small renewals of
 // an expiry pass, until a budget is used up.
 //
-// Thread rule: a RenewalBudget may be used from any thread. A Shortage is a plain value.
+// Thread rule: a RenewalBudget may be used from any thread. The others are plain values.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
-#include <dht/storage.h>
+#include "base/transaction_run.h"
 
 namespace dht::replica {
 
@@ -33,30 +35,57 @@ class RenewalBudget {
 };
 
 struct Shortage {
-  /// Of key and value together.
-  static constexpr std::size_t kMostRenewedBytes = 1024;
+  bool exists = false;
+  RenewalBudget* disk = nullptr;  ///< null if only memory is short
+};
 
-  /// What a put replaces.
-  struct Replaced {
+/// Decides on the entries that one transaction would store.
+class ShortageCheck {
+ public:
+  /// Call this when the entries of `run` are read, with their values.
+  ShortageCheck(const Shortage& shortage, const base::TransactionRun& run) : disk_(shortage.disk) {
+    for (const base::TransactionRun::KeyState& state : run.keys()) {
+      before_.push_back(state.entry ? Before{true, state.entry->value.size(), state.entry->expires_at_ms} : Before{});
+    }
+  }
+
+  /// Call this after the run. If it returns true, it has charged the budget.
+  bool admits(const base::TransactionRun& run, std::uint64_t now_ms) const {
+    std::uint64_t bytes = 0;
+    bool is_urgent = true;
+    for (std::size_t i = 0; i < before_.size(); ++i) {
+      const base::TransactionRun::KeyState& state = run.keys()[i];
+      const Before& before = before_[i];
+      if (!state.is_changed || !state.entry) continue;
+      const std::size_t value_bytes = state.entry->value.size();
+      if (!before.exists || value_bytes > before.value_bytes) return false;
+      if (disk_ == nullptr) continue;
+      const std::uint64_t expiry_ms = state.entry->expires_at_ms;
+      if (before.expires_at_ms == 0 || expiry_ms == 0 || !state.has_new_ttl) return false;
+      if (state.key.size() + value_bytes > kMostRenewedBytes) return false;
+      bytes += 3 * state.key.size() + value_bytes + kOverheadBytes;
+      const std::uint64_t gained_ms = expiry_ms - std::min(expiry_ms, before.expires_at_ms);
+      is_urgent = is_urgent && now_ms + kUrgentPart * gained_ms >= expiry_ms && gained_ms > 0;
+    }
+    return bytes == 0 || disk_->take(bytes, is_urgent);
+  }
+
+ private:
+  struct Before {
+    bool exists = false;
     std::size_t value_bytes = 0;
     std::uint64_t expires_at_ms = 0;
   };
 
-  bool exists = false;
-  RenewalBudget* disk = nullptr;  ///< null if only memory is short
+  /// Of key and value together.
+  static constexpr std::size_t kMostRenewedBytes = 1024;
+  /// The log also gets the old and the new key of the expiry, and the state of the partition.
+  static constexpr std::size_t kOverheadBytes = 256;
+  /// A renewal is urgent if it gains a sixth of its TTL. Libraries renew after a fifth or more.
+  static constexpr std::uint64_t kUrgentPart = 6;
 
-  bool admits(const StorageChange& put, const Replaced& replaced, std::uint64_t now_ms) const noexcept {
-    if (put.value.size() > replaced.value_bytes) return false;
-    if (disk == nullptr) return true;
-    const bool is_renewal =
-        replaced.expires_at_ms != 0 && put.expires_at_ms != 0 && put.expires_at_ms >= replaced.expires_at_ms;
-    if (!is_renewal || put.key.size() + put.value.size() > kMostRenewedBytes) return false;
-    // The log also gets the old and the new key of the expiry, and the state of the partition.
-    constexpr std::size_t kOverheadBytes = 256;
-    const bool is_half_over = 2 * replaced.expires_at_ms < put.expires_at_ms + now_ms;
-    const bool is_urgent = is_half_over && put.expires_at_ms > replaced.expires_at_ms;
-    return disk->take(3 * put.key.size() + put.value.size() + kOverheadBytes, is_urgent);
-  }
+  RenewalBudget* disk_;
+  std::vector<Before> before_;
 };
 
 }  // namespace dht::replica

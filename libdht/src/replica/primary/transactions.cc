@@ -8,34 +8,6 @@
 #include "base/assert.h"
 
 namespace dht::replica {
-namespace {
-
-/// One for each key; nullopt if it has no entry.
-using ReplacedEntries = std::vector<std::optional<Shortage::Replaced>>;
-
-ReplacedEntries entries_before(const TransactionJob& job) {
-  ReplacedEntries entries;
-  for (const base::TransactionRun::KeyState& state : job.run.keys()) {
-    entries.push_back(state.entry
-                          ? std::optional(Shortage::Replaced{state.entry->value.size(), state.entry->expires_at_ms})
-                          : std::nullopt);
-  }
-  return entries;
-}
-
-bool fits_shortage(const TransactionJob& job, const ReplacedEntries& before) {
-  if (job.run.has_read_too_much()) return false;
-  for (std::size_t i = 0; i < before.size(); ++i) {
-    const base::TransactionRun::KeyState& state = job.run.keys()[i];
-    const std::optional<Shortage::Replaced>& replaced = before[i];
-    if (!state.is_changed || !state.entry) continue;
-    if (!replaced || !job.shortage.admits(put_of(state.key, *state.entry), *replaced, upper_bound_ms(job.time.cluster)))
-      return false;
-  }
-  return true;
-}
-
-}  // namespace
 
 std::optional<TransactionOutcome> Transactions::transact(std::span<const TransactionStep> steps,
                                                          const OperationTime& time, TransactionHandler& handler,
@@ -115,11 +87,11 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
     for (const base::TransactionRun::KeyState& state : job.run.keys())
       copy_.options.note_value(state.key, state.entry ? state.entry->value.size() : 0);
   }
-  const ReplacedEntries before = job.shortage.exists ? entries_before(job) : ReplacedEntries();
+  if (job.shortage.exists && job.run.has_read_too_much()) return TransactionOutcome{.error = Errc::out_of_memory};
+  std::optional<ShortageCheck> check;
+  if (job.shortage.exists) check.emplace(job.shortage, job.run);
   const std::error_code error = job.run.run(upper_bound_ms(job.time.cluster), copy_.options.max_value_bytes,
                                             [&] { return copy_.clock.next(job.time.wall_ms); });
-  if (job.shortage.exists && (!error || job.run.has_read_too_much()) && !fits_shortage(job, before))
-    return TransactionOutcome{.error = Errc::out_of_memory};
   TransactionOutcome outcome{error, std::move(job.run.result())};
   const std::span<const StorageChange> changes = error ? std::span<const StorageChange>() : job.run.changes();
   std::size_t changed_bytes = 0;
@@ -131,6 +103,8 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
   effects.touched_bytes += outcome.result.touched_bytes;
   if (copy_.storage.must_refuse(changed_bytes)) return TransactionOutcome{.error = Errc::overloaded};
   if (changes.empty()) return answer_unchanged(job, std::move(outcome), handler);
+  if (check && !check->admits(job.run, upper_bound_ms(job.time.cluster)))
+    return TransactionOutcome{.error = Errc::out_of_memory};
   sequencer_.set_time(job.time.cluster);
   const auto written = sequencer_.make_change(changes, ChangeCause::client, effects);
   if (written && written->error) return TransactionOutcome{.error = Errc::not_applied};
