@@ -2,12 +2,19 @@
 
 #include <utility>
 
+#include <unistd.h>
+
 #include <dht/collections.h>
 #include <dht/text.h>
 
 #include "output.h"
 
 namespace dht_tool {
+
+std::string bytes_as_line(std::string_view bytes) {
+  static const bool kIsTerminal = ::isatty(STDOUT_FILENO) == 1;
+  return kIsTerminal ? printable(bytes) : dht::escape_controls(bytes, "\\");
+}
 
 std::string value_as_line(std::string_view value) {
   std::string line;
@@ -23,7 +30,7 @@ std::string value_as_line(std::string_view value) {
     for (const std::string& member : *members)
       add("(set) ", member);
   }
-  return line.empty() ? printable(value) : line;
+  return line.empty() ? bytes_as_line(value) : line;
 }
 
 bool print_as_table(std::string_view value) {

@@ -3,6 +3,7 @@
 Usage: backup_recipes_test.py DHTD DHT
 """
 import os
+import pathlib
 import re
 import shlex
 import shutil
@@ -18,7 +19,7 @@ from support import RECIPES
 
 def systemd_command(folder):
     unit = (RECIPES / "dht-backup.service").read_text(encoding="utf-8").replace("\\\n", "")
-    unit = re.sub(r"=dht\b(?!-)", "=" + sys.argv[2], unit)
+    unit = re.sub(r"=dht\b(?!-)", f"={pathlib.Path(sys.argv[2]).resolve()}", unit)
     (folder / "dht-backup.service").write_text(unit, encoding="utf-8")
     timer = shutil.copy(RECIPES / "dht-backup.timer", folder)
     subprocess.run(["systemd-analyze", "verify", "--man=no", timer, folder / "dht-backup.service"], check=True)

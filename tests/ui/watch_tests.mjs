@@ -25,7 +25,7 @@ export function watchTests() {
       window.events = [];
       console.log = (event) => window.events.push(event);
     });
-    await page.evaluate(EXAMPLE);
+    await page.evaluate(`(() => {${EXAMPLE}})()`);
     const received = () => page.evaluate(() => window.events);
     // A resume may repeat changes.
     const valuesOf = (events, key) => [...new Set(events.filter((one) => one.key === key).map((one) => one.value))];

@@ -158,7 +158,7 @@ void run_ls(const Invocation& call) {
       } else if (call.json) {
         text += dht::escape_controls_as_json(line);
       } else if (call.database || !dht::RedisDatabase::is_reserved(entry.key)) {
-        text += printable(entry.key) + (entry.value ? "\t" + value_as_line(*entry.value) : "") + "\n";
+        text += bytes_as_line(entry.key) + (entry.value ? "\t" + value_as_line(*entry.value) : "") + "\n";
       }
     });
     has_listed = has_listed || !text.empty();

@@ -39,9 +39,12 @@ class PrefixWatch {
         if (since_event_ && !is_resuming_ && !call_.server.nodes.empty()) since_event_.emplace();
         // A first request that fails has probably gone to the wrong address.
         const double timeout_s = call_.server.timeout_s.value_or(kDefaultTimeoutS);
-        const bool may_have_new_token = error.http_status() == 401 && !is_resuming_ && !call_.server.token_file.empty();
-        if (!since_event_ || !(error.is_temporary() || may_have_new_token) || since_event_->seconds() >= timeout_s)
-          throw;
+        if (error.http_status() == 401 && revocation_) throw CommandError(*revocation_);
+        if (error.http_status() == 401 && since_event_ && !call_.server.token_file.empty()) {
+          revocation_ = error;
+          continue;
+        }
+        if (!since_event_ || !error.is_temporary() || since_event_->seconds() >= timeout_s) throw;
         if (!std::exchange(is_resuming_, true) && !call_.quiet)
           print_notice("The watch was interrupted. It resumes, and may repeat the changes of the last seconds.");
       }
@@ -81,6 +84,7 @@ class PrefixWatch {
     }
     since_event_.emplace();
     is_resuming_ = false;
+    revocation_.reset();
     // With this word in place of a token, the node sends a reset before it lists the entries again.
     if (event.event == "reset" || from_.empty()) from_ = "listing";
     if (!event.token.empty()) from_ = event.token;
@@ -97,7 +101,7 @@ class PrefixWatch {
   static std::string to_text(const JsonLine& event) {
     if (event.key.empty())
       return printable(event.event) + (event.token.empty() ? "" : "\t" + printable(event.token)) + "\n";
-    return fmt::format("{}\t{}\t{}\n", printable(event.event), printable(event.key),
+    return fmt::format("{}\t{}\t{}\n", printable(event.event), bytes_as_line(event.key),
                        value_as_line(event.value.value_or(event.cause)));
   }
 
@@ -108,6 +112,7 @@ class PrefixWatch {
   JsonLineParser parser_;
   std::string from_;
   std::optional<Stopwatch> since_event_;
+  std::optional<CommandError> revocation_;  ///< set while the watch tries the new contents of --token-file
   bool is_resuming_ = false;
   std::uint64_t lines_ = 0;
 };

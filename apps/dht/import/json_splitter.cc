@@ -33,7 +33,10 @@ void JsonSplitter::take_between_objects(char c) {
     is_array_open_ = false;
   } else if (kByteOrderMark.find(c) == std::string_view::npos && c != ' ' && c != '\t' && c != '\r' &&
              (c != ',' || !is_array_open_)) {
-    refuse_file("line {} is damaged, or is no entry: only JSON objects, or one array of them, can be imported", line_);
+    refuse_file(
+        "line {} is damaged, or is no entry: a JSON object or the end of the file must follow. A file has at most one "
+        "array",
+        line_);
   }
 }
 
