@@ -125,7 +125,8 @@ NodeAnswer HttpClient::send_to_any_node(const NodeRequest& request, bool& has_pa
 
 bool HttpClient::give_up_node() {
   if (server_.nodes.empty()) return false;
-  std::ranges::stable_partition(server_.nodes, [this](const std::string& node) { return node != server_.address; });
+  std::stable_partition(server_.nodes.begin(), server_.nodes.end(),
+                        [this](const std::string& node) { return node != server_.address; });
   has_node_ = false;
   return true;
 }

@@ -95,7 +95,8 @@ void move_dips_to_the_end(std::vector<BackupFile>& older, const BackupFile& newe
     if (2 * one->entries < std::min(most_before, newest.entries)) dips.insert(one->path);
     most_before = std::max(most_before, one->entries);
   }
-  std::ranges::stable_partition(older, [&dips](const BackupFile& one) { return !dips.contains(one.path); });
+  std::stable_partition(older.begin(), older.end(),
+                        [&dips](const BackupFile& one) { return !dips.contains(one.path); });
 }
 
 /// Returns the sentence for exit code 7, or an empty text.

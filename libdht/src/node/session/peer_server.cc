@@ -91,7 +91,7 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
             is_refusable = facts.effect != request::Effect::writes,
             was_parked = parked_at.has_value()](std::error_code error, typename Kind::Result result) {
       wire::ReplyCost cost;
-      if constexpr (Kind::kTraits.origin == request::Traits::Origin::client) {
+      if (Kind::kTraits.origin == request::Traits::Origin::client) {
         cost.wait = clock.now() - arrived;
         cost.cause = was_parked ? base::DelayCause::failover : base::StorageScope::cause_of_wait();
       }
