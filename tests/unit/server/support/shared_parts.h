@@ -11,6 +11,7 @@
 #include <dht/testing/manual_scheduler.h>
 
 #include "access/access_control.h"
+#include "access/login.h"
 #include "activity/client.h"
 #include "activity/reporter.h"
 #include "listener/memory_share.h"
