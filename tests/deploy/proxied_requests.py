@@ -80,7 +80,8 @@ def check_tool(dht, port, credentials):
                                              "DHT_TLS_AUTHORITY": str(credentials.directory / "authority.pem"),
                                              "DHT_TOKEN": credentials.environment["APP"]}
     export = credentials.directory / "export"
-    for command, says in (("del sum", ""), ("put tool value", ""), ("get tool", "value"), ("add sum 2", "2"), ("ls to", "tool"),
+    for command, says in (("del sum", ""), ("put tool value", ""), ("get tool", "value"), ("add sum 2", "2"),
+                          ("ls to", "tool"),
                           ("watch tool --count 1", "value"), ("where tool", "primary"), ("status", "3 members"),
                           (f"export {export}", ""), ("del tool", ""), (f"import {export}", ""), ("get tool", "value"),
                           ("plan join", "would move"), ("watch --prefix too --count 1", "put\ttool\tvalue\n")):

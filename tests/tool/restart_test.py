@@ -86,7 +86,8 @@ class RestartTest(ToolTest):
 
         def replace_token():
             fresh = self.directory / "fresh"
-            own.write_bytes(subprocess.check_output([DHTD, "make-token", fresh, "app", "write"], stderr=subprocess.PIPE))
+            command = [DHTD, "make-token", fresh, "app", "write"]
+            own.write_bytes(subprocess.check_output(command, stderr=subprocess.PIPE))
             fresh.replace(tokens)
 
         replace_token()

@@ -53,7 +53,8 @@ class ServersTest(ToolTest):
         self.assertEqual(sorted(os.listdir(self.directory / "new")), ["authority.pem", "certificate.pem", "key.pem"])
 
         def start(folder, join=None):
-            files = (f"--tls-{name}={self.directory}/{folder}/{name}.pem" for name in ("certificate", "key", "authority"))
+            names = ("certificate", "key", "authority")
+            files = (f"--tls-{name}={self.directory}/{folder}/{name}.pem" for name in names)
             return self.node(*files, join=join)
 
         new = start("new", join=start("old"))
