@@ -6,7 +6,7 @@
 
 namespace dht::storage {
 
-Batch::Batch(Index& index, ExpiryTree& expiring, StorageStatistics& statistics, std::size_t changes)
+Batch::Batch(Index& index, ExpiryTree& expiring, PartitionCounts& statistics, std::size_t changes)
     : index_(index), expiring_(expiring), statistics_(statistics) {
   steps_.reserve(changes);
 }
@@ -74,13 +74,13 @@ void Batch::take_back(Step& step) noexcept {
 }
 
 void Batch::count(Record& record) noexcept {
-  expiring_.add(record);
+  expiring_.add(record, statistics_.expiring);
   ++statistics_.entries;
   statistics_.bytes += record.bytes();
 }
 
 void Batch::uncount(Record& record) noexcept {
-  expiring_.remove(record);
+  expiring_.remove(record, statistics_.expiring);
   --statistics_.entries;
   statistics_.bytes -= record.bytes();
 }

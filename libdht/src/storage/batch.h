@@ -18,10 +18,17 @@
 
 namespace dht::storage {
 
+/// No larger than StorageStatistics, because a node may have many thousands of empty partitions.
+struct PartitionCounts {
+  std::uint64_t bytes = 0;
+  std::uint32_t entries = 0;
+  std::uint32_t expiring = 0;
+};
+
 class Batch {
  public:
   /// Reserves the memory to undo at most `changes` calls of `make`. Throws std::bad_alloc.
-  Batch(Index& index, ExpiryTree& expiring, StorageStatistics& statistics, std::size_t changes);
+  Batch(Index& index, ExpiryTree& expiring, PartitionCounts& statistics, std::size_t changes);
   /// Undoes all changes if `commit` was not called.
   ~Batch();
   Batch(const Batch&) = delete;
@@ -48,7 +55,7 @@ class Batch {
 
   Index& index_;
   ExpiryTree& expiring_;
-  StorageStatistics& statistics_;
+  PartitionCounts& statistics_;
   std::vector<Step> steps_;
   bool committed_ = false;
 };

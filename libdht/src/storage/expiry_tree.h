@@ -19,19 +19,18 @@ class ExpiryTree {
 
   /// When the first record ends; `kNever` if there is none.
   std::uint64_t first_ms() const noexcept { return first_ms_; }
-  std::uint64_t size() const noexcept { return size_; }
   /// Adds a record, if it expires. It must stay at its address, and must not change, until `remove`.
-  void add(Record& record) noexcept {
+  void add(Record& record, std::uint32_t& count) noexcept {
     if (record.expires_at_ms() == 0) return;
+    ++count;
     root_ = inserted(root_, record);
-    ++size_;
     first_ms_ = std::min(first_ms_, record.expires_at_ms());
   }
   /// Removes a record, if it expires.
-  void remove(Record& record) noexcept {
+  void remove(Record& record, std::uint32_t& count) noexcept {
     if (record.expires_at_ms() == 0) return;
+    --count;
     root_ = removed(root_, record);
-    --size_;
     if (record.expires_at_ms() == first_ms_) first_ms_ = find_first_ms();
   }
   void clear() noexcept { *this = {}; }
@@ -67,7 +66,6 @@ class ExpiryTree {
   }
 
   Record* root_ = nullptr;
-  std::uint64_t size_ = 0;
   std::uint64_t first_ms_ = kNever;  ///< stored here, because a search for it would load many records
 };
 

@@ -107,20 +107,20 @@ void MemoryPartition::put(const StorageChange& change) {
     Record& record = *slot->record();
     const std::uint64_t old_bytes = record.bytes();
     if (record.can_hold(contents)) {
-      expiring_.remove(record);
+      expiring_.remove(record, statistics_.expiring);
       record.overwrite(contents, position);
     } else {
       Record::Owner made = Record::make(contents, position);
-      expiring_.remove(record);
+      expiring_.remove(record, statistics_.expiring);
       index_.exchange(*slot, std::move(made));
     }
-    expiring_.add(*slot->record());
+    expiring_.add(*slot->record(), statistics_.expiring);
     statistics_.bytes = statistics_.bytes - old_bytes + bytes;
   } else {
     Record::Owner made = Record::make(contents, position);
     Record& record = *made;
     index_.insert(position, std::move(made));
-    expiring_.add(record);
+    expiring_.add(record, statistics_.expiring);
     ++statistics_.entries;
     statistics_.bytes += bytes;
   }
@@ -131,16 +131,16 @@ Record::Owner MemoryPartition::move_record(const Record& record) {
   LeafSlot& slot = *index_.find(position, record.key());
   Record::Owner made = Record::make(
       {record.key(), record.value(), record.version(), record.copy_of(), record.expires_at_ms()}, position);
-  expiring_.remove(*slot.record());
+  expiring_.remove(*slot.record(), statistics_.expiring);
   Record::Owner old = index_.exchange(slot, std::move(made));
-  expiring_.add(*slot.record());
+  expiring_.add(*slot.record(), statistics_.expiring);
   return old;
 }
 
 void MemoryPartition::erase(const StorageChange& change) noexcept {
   const Record::Owner record = index_.erase(index_.position_of(change.key), change.key);
   if (record == nullptr) return;
-  expiring_.remove(*record);
+  expiring_.remove(*record, statistics_.expiring);
   --statistics_.entries;
   statistics_.bytes -= record->bytes();
 }

@@ -14,6 +14,7 @@
 
 #include <dht/storage.h>
 
+#include "storage/batch.h"
 #include "storage/expiry_tree.h"
 #include "storage/index.h"
 #include "storage/key_hash.h"
@@ -39,9 +40,9 @@ class MemoryPartition : public PartitionStorage {
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                 StorageScanHandler later) override;
   std::uint64_t next_expiry_ms() const noexcept override { return expiring_.first_ms(); }
-  std::uint64_t expiring_entries() const override { return expiring_.size(); }
+  std::uint64_t expiring_entries() const override { return statistics_.expiring; }
   std::optional<StorageWriteResult> drop(StorageWriteHandler later) override;
-  StorageStatistics statistics() const override { return statistics_; }
+  StorageStatistics statistics() const override { return {statistics_.entries, statistics_.bytes}; }
   void expect(ExpectedKey& expected, unsigned step) const noexcept override { index_.expect(expected, step); }
 
  protected:
@@ -62,7 +63,7 @@ class MemoryPartition : public PartitionStorage {
   Index index_;
   ExpiryTree expiring_;
   MemoryTotal* total_;
-  StorageStatistics statistics_;
+  PartitionCounts statistics_;
 };
 
 /// A partition of a cluster that evicts: `get` and `apply` count the uses of entries. This is a class of its own, so
