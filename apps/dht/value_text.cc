@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <dht/collections.h>
@@ -29,6 +30,11 @@ std::string value_as_line(std::string_view value) {
   } else if (const auto members = dht::members_of(value)) {
     for (const std::string& member : *members)
       add("(set) ", member);
+  } else if (const auto scores = dht::scores_of(value)) {
+    for (const auto& [member, score] : *scores) {
+      add("(sorted set) ", member);
+      line += fmt::format("={}", score);
+    }
   }
   return line.empty() ? bytes_as_line(value) : line;
 }
@@ -43,6 +49,10 @@ bool print_as_table(std::string_view value) {
     rows.push_back({"MEMBER", ""});
     for (const std::string& member : *members)
       rows.push_back({printable(member), ""});
+  } else if (const auto scores = dht::scores_of(value)) {
+    rows.push_back({"MEMBER", "SCORE"});
+    for (const auto& [member, score] : *scores)
+      rows.push_back({printable(member), fmt::format("{}", score)});
   }
   if (rows.empty()) return false;
   print_table("<<", std::move(rows));

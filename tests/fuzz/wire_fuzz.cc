@@ -13,6 +13,7 @@
 #include "../request_bytes.h"
 #include "base/collection.h"
 #include "base/edit.h"
+#include "base/sorted_set.h"
 #include "codec/tagged.h"
 #include "map/map_difference.h"
 #include "pubsub/frames.h"
@@ -162,7 +163,7 @@ void fuzz_collections(std::string_view bytes) {
   if (bytes.empty()) return;
   const std::string_view edit = bytes.substr(1, static_cast<unsigned char>(bytes[0]));
   const std::string_view items = bytes.substr(1 + edit.size());
-  for (const ValueType type : {ValueType::hash, ValueType::set}) {
+  for (const ValueType type : {ValueType::hash, ValueType::set, ValueType::sorted_set}) {
     base::CollectionWriter writer(type);
     writer.add_items(items);
     const std::optional<std::string> value = std::move(writer).finish();
@@ -170,10 +171,13 @@ void fuzz_collections(std::string_view bytes) {
     const base::EditResult result = base::apply_edit(edit, value, 4096);
     require(!result.error || !result.is_change);
     if (!result.is_change || !result.value) continue;
-    const bool edits_string = static_cast<Edit::Kind>(edit[0]) >= Edit::Kind::append;
+    const bool edits_scores = base::sorted_set_kind_of(edit).has_value();
+    const bool edits_string = static_cast<Edit::Kind>(edit[0]) >= Edit::Kind::append && !edits_scores;
+    require(scores_of(*result.value).has_value() == edits_scores);
     require((type_of(*result.value) == ValueType::string) == edits_string);
     require(!value || type_of(*result.value) == type_of(*value));
-    require(fields_of(*result.value).has_value() != members_of(*result.value).has_value() || edits_string);
+    require(fields_of(*result.value).has_value() != members_of(*result.value).has_value() || edits_string ||
+            edits_scores);
   }
 }
 

@@ -23,19 +23,23 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <dht/table.h>
 
 namespace dht {
 
-enum class ValueType : std::uint8_t { string, hash, set };
+/// Only Redis clients change sorted sets.
+enum class ValueType : std::uint8_t { string, hash, set, sorted_set };
 
-/// Every value that is no well-formed hash or set is a string.
+/// Every value that is no well-formed hash, set or sorted set is a string.
 ValueType type_of(std::string_view value) noexcept;
 /// Returns nullopt if the value is no hash.
 std::optional<std::map<std::string, std::string>> fields_of(std::string_view value);
 /// Returns nullopt if the value is no set.
 std::optional<std::set<std::string>> members_of(std::string_view value);
+/// The members with their scores, lowest first. Returns nullopt if the value is no sorted set.
+std::optional<std::vector<std::pair<std::string, double>>> scores_of(std::string_view value);
 
 /// A change of a part of a value, or a search in it, for a transaction or a call that does not block:
 ///

@@ -1,10 +1,11 @@
-// Collection: a hash or set inside a value. The value is a mark of 16 bytes, the items, and the CRC32C of both. An item
-// is a varint and that many bytes. A field is two items, and a member is one. Stored data has this form, so it never
-// changes.
+// Collection: a hash, set or sorted set inside a value. The value is a mark of 16 bytes, the items, and the CRC32C of
+// both. An item is a varint and that many bytes. A field is two items, a member of a set is one, and a member of a
+// sorted set is followed by its score. Stored data has this form, so it never changes.
 //
 // Thread rule: plain values. Views borrow the bytes of the value.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -20,6 +21,7 @@ namespace dht::base {
 
 inline constexpr std::string_view kHashMark = "\377dht-fields/hash";
 inline constexpr std::string_view kSetMark = "\377dht-members/set";
+inline constexpr std::string_view kSortedSetMark = "\377dht-scores/zset";
 /// The mark and the checksum.
 inline constexpr std::size_t kCollectionOverheadBytes = 20;
 
@@ -37,7 +39,23 @@ inline std::optional<std::string_view> take_item(std::string_view& bytes) noexce
   return item;
 }
 
-/// A field, or a member, whose value is empty.
+inline constexpr std::size_t kScoreBytes = 8;
+
+/// IEEE 754, little-endian.
+inline std::string encode_score(double score) {
+  std::string bytes;
+  for (auto bits = std::bit_cast<std::uint64_t>(score); bytes.size() < kScoreBytes; bits >>= 8U)
+    bytes += static_cast<char>(bits);
+  return bytes;
+}
+
+/// `bytes` must have kScoreBytes.
+inline double decode_score(std::string_view bytes) noexcept {
+  const auto byte = [bytes](unsigned at) { return std::uint64_t{static_cast<std::uint8_t>(bytes[at])} << (8 * at); };
+  return std::bit_cast<double>(byte(0) | byte(1) | byte(2) | byte(3) | byte(4) | byte(5) | byte(6) | byte(7));
+}
+
+/// A field, or a member. The value of a member is its encoded score, or empty in a set.
 struct Element {
   std::string_view name{};
   std::string_view value{};
@@ -55,7 +73,7 @@ Element first_element(std::string_view items, ValueType type) noexcept;
   const std::size_t name_size = items.empty() ? 0 : static_cast<std::uint8_t>(items[0]);
   if (name_size < 0x80 && name_size + 1 < items.size()) {
     const char* const name = items.data() + 1;
-    if (type != ValueType::hash) return {{name, name_size}, {}, {items.data(), name_size + 1}};
+    if (type == ValueType::set) return {{name, name_size}, {}, {items.data(), name_size + 1}};
     const std::size_t value_size = static_cast<std::uint8_t>(name[name_size]);
     if (const std::size_t size = name_size + value_size + 2; value_size < 0x80 && size <= items.size())
       return {{name, name_size}, {name + name_size + 1, value_size}, {items.data(), size}};
@@ -107,7 +125,7 @@ class Collection {
   ValueType type() const noexcept { return type_; }
   std::size_t size() const noexcept { return size_; }
   std::string_view items() const noexcept { return items_; }
-  /// The elements are in the order in which they were added.
+  /// The elements are in the order in which they were added. A sorted set is ordered by score, and then by name.
   Iterator begin() const noexcept { return {items_, type_}; }
   static std::default_sentinel_t end() noexcept { return {}; }
   /// Returns the value of the element with this name.

@@ -65,6 +65,15 @@ std::optional<std::set<std::string>> members_of(std::string_view value) {
   return set ? std::optional(copy_members(*set)) : std::nullopt;
 }
 
+std::optional<std::vector<std::pair<std::string, double>>> scores_of(std::string_view value) {
+  const auto set = base::Collection::in(value, ValueType::sorted_set);
+  if (!set) return std::nullopt;
+  std::vector<std::pair<std::string, double>> scores;
+  for (const base::Element& member : *set)
+    scores.emplace_back(member.name, base::decode_score(member.value));
+  return scores;
+}
+
 Edit::Edit(Kind kind, std::span<const std::string_view> words) : bytes_(base::encode_edit(kind, words)) {}
 
 std::optional<std::string> Hash::get(std::string_view name) const {

@@ -8,6 +8,7 @@
 #include "base/collection.h"
 #include "base/collection_editor.h"
 #include "base/integer_text.h"
+#include "base/sorted_set.h"
 
 namespace dht::base {
 namespace {
@@ -79,13 +80,14 @@ std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words
 }
 
 bool is_search(std::string_view edit) noexcept {
-  return kind_of_edit(edit) == EditKind::find_fields || kind_of_edit(edit) == EditKind::find_members;
+  return kind_of_edit(edit) == EditKind::find_fields || kind_of_edit(edit) == EditKind::find_members ||
+         sorted_set_kind_of(edit) == SortedSetEdit::find;
 }
 
 std::uint64_t most_growth(std::string_view edit) noexcept {
   const EditKind kind = kind_of_edit(edit);
   if (kind == EditKind::erase_fields || kind == EditKind::erase_members || kind == EditKind::pop_members ||
-      is_search(edit))
+      is_search(edit) || sorted_set_kind_of(edit) > SortedSetEdit::put)
     return 0;
   if (kind != EditKind::overwrite) return edit.size();
   std::string_view words = edit.substr(1);
@@ -95,6 +97,8 @@ std::uint64_t most_growth(std::string_view edit) noexcept {
 
 EditResult apply_edit(std::string_view edit, std::optional<std::string_view> value, std::size_t max_value_bytes) {
   const EditKind kind = kind_of_edit(edit);
+  if (const auto sorted = sorted_set_kind_of(edit))
+    return edit_sorted_set(*sorted, edit.substr(1), value, max_value_bytes);
   if (kind > EditKind::find_members) return {Errc::invalid_argument};
   const std::string_view words = edit.substr(1);
   if (kind == EditKind::append || kind == EditKind::overwrite)

@@ -8,6 +8,7 @@
 #include <charconv>
 #include <clocale>
 #include <cmath>
+#include <concepts>
 #include <cstddef>
 #include <cstdlib>
 #include <optional>
@@ -21,15 +22,25 @@ namespace dht::base {
 /// Enough for the largest `long double` without an exponent.
 inline constexpr std::size_t kLongestFloat = std::size_t{5} * 1024;
 
+/// The program's own locale may have a decimal comma.
+inline locale_t plain_locale() noexcept {
+  static const auto kPlainLocale = ::newlocale(LC_ALL_MASK, "C", nullptr);
+  return kPlainLocale;
+}
+
 /// Accepts infinity, but not NaN.
-inline std::optional<long double> parse_float(std::string_view bytes) {
+template <std::floating_point Float = long double>
+std::optional<Float> parse_float(std::string_view bytes) {
   if (bytes.empty() || bytes.size() >= kLongestFloat || is_space(bytes[0])) return std::nullopt;
   const std::string text(bytes);
   char* end = nullptr;
-  // The program's locale may have a decimal comma.
-  static const auto kPlainLocale = ::newlocale(LC_ALL_MASK, "C", nullptr);
   errno = 0;
-  const long double number = ::strtold_l(text.c_str(), &end, kPlainLocale);
+  Float number = 0;
+  if constexpr (std::same_as<Float, double>) {
+    number = ::strtod_l(text.c_str(), &end, plain_locale());
+  } else {
+    number = ::strtold_l(text.c_str(), &end, plain_locale());
+  }
   const bool is_out_of_range = errno == ERANGE && (std::isinf(number) || number == 0);
   if (end != text.c_str() + text.size() || is_out_of_range || std::isnan(number)) return std::nullopt;
   return number;

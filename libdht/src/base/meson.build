@@ -14,6 +14,7 @@ dht_base_sources = files(
   'hybrid_clock.cc',
   'prefixed_table.cc',
   'scan_order.cc',
+  'sorted_set.cc',
   'table.cc',
   'table_user.cc',
   'transaction_run.cc',

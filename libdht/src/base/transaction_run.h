@@ -22,6 +22,7 @@
 
 #include "base/collection_editor.h"
 #include "base/edit.h"
+#include "base/sorted_set.h"
 
 namespace dht::base {
 
@@ -46,6 +47,16 @@ inline bool only_reads(std::span<const TransactionStep> steps) noexcept {
 
 inline bool needs_protocol_3(const TransactionStep& step) noexcept {
   return step.action == TransactionStep::Action::edit || step.returns == TransactionStep::Returns::string_before;
+}
+
+/// The oldest protocol version whose primaries know all these steps.
+inline std::uint16_t protocol_for(std::span<const TransactionStep> steps) noexcept {
+  std::uint16_t protocol = 2;
+  for (const TransactionStep& step : steps) {
+    if (step.action == TransactionStep::Action::edit && sorted_set_kind_of(step.value)) return kSortedSetProtocol;
+    if (needs_protocol_3(step)) protocol = 3;
+  }
+  return protocol;
 }
 
 /// As the `amount` of a put: the entry gets the expiry of the next step's key, if that key exists. Earlier releases

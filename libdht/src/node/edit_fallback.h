@@ -1,4 +1,4 @@
-// EditFallback: applies a transaction with edits if its primary speaks only protocol version 2, or the transport does
+// EditFallback: applies a transaction with edits if its primary's protocol version lacks them, or the transport does
 // not tell. It reads the entries, runs the steps on this node, and writes the changed entries if no other client has
 // changed them. Otherwise the transaction is routed again.
 //

@@ -56,7 +56,7 @@ struct Facts {
   Label label{};
   std::string_view key{};  ///< selects the primary; empty if the sender names the partition
   bool waits_for_change = false;
-  bool needs_protocol_3 = false;  ///< only for Transact: see node/edit_fallback.h
+  std::uint16_t protocol = 0;  ///< only for Transact: the version that its primary needs. See node/edit_fallback.h
 };
 
 template <typename Kind>

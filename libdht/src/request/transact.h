@@ -26,8 +26,7 @@ struct Transact {
   std::span<const TransactionStep> steps() const noexcept { return owned.empty() ? borrowed : owned; }
   Facts facts() const {
     return {base::only_reads(steps()) ? Effect::reads : Effect::writes, Label::transact,
-            steps().empty() ? std::string_view() : steps().front().key, false,
-            std::ranges::any_of(steps(), base::needs_protocol_3)};
+            steps().empty() ? std::string_view() : steps().front().key, false, base::protocol_for(steps())};
   }
   void for_each_view(auto visit) {
     if (owned.empty()) owned.assign(borrowed.begin(), borrowed.end());

@@ -1,5 +1,5 @@
-// OldTransport: makes some peers look like members of release 0.2.0, and fails the test if such a peer gets a frame
-// that this release would take for malformed.
+// OldTransport: makes some peers look like members of an earlier release, and fails the test if such a peer gets a
+// frame that this release does not know.
 //
 // Thread rule: the one thread of the timeline.
 #pragma once
@@ -21,15 +21,16 @@ class OldTransport final : public dht::Transport {
  public:
   using IsOld = std::function<bool(const dht::Peer&)>;
 
-  OldTransport(dht::Transport& inner, IsOld is_old) : inner_(inner), is_old_(std::move(is_old)) {}
+  OldTransport(dht::Transport& inner, IsOld is_old, std::uint16_t protocol = dht::kBaseProtocol)
+      : inner_(inner), is_old_(std::move(is_old)), protocol_(protocol) {}
 
   std::uint16_t protocol_of(const dht::Peer& peer, dht::Lane lane) override {
-    return is_old_(peer) ? dht::kBaseProtocol : inner_.protocol_of(peer, lane);
+    return is_old_(peer) ? protocol_ : inner_.protocol_of(peer, lane);
   }
   dht::SendResult send(const dht::Peer& peer, dht::Lane lane, dht::Frame frame) override {
     if (is_old_(peer) && dht::wire::MessageType{frame.type} == dht::wire::MessageType::transact) {
       const auto sent = dht::request::decode_request<dht::request::Transact>(frame.payload);
-      CHECK((sent && !sent->body.facts().needs_protocol_3));
+      CHECK((sent && sent->body.facts().protocol <= protocol_));
     }
     return inner_.send(peer, lane, frame);
   }
@@ -45,11 +46,13 @@ class OldTransport final : public dht::Transport {
  private:
   dht::Transport& inner_;
   IsOld is_old_;
+  std::uint16_t protocol_;
 };
 
-inline dht::testing::ProcessHook old_transport_towards(OldTransport::IsOld is_old) {
-  return [is_old = std::move(is_old)](const dht::testing::NewProcess& process) {
-    auto transport = std::make_shared<OldTransport>(*process.parts.transport, is_old);
+inline dht::testing::ProcessHook old_transport_towards(OldTransport::IsOld is_old,
+                                                       std::uint16_t protocol = dht::kBaseProtocol) {
+  return [is_old = std::move(is_old), protocol](const dht::testing::NewProcess& process) {
+    auto transport = std::make_shared<OldTransport>(*process.parts.transport, is_old, protocol);
     process.parts.transport = transport.get();
     return transport;
   };

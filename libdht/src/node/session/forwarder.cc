@@ -67,10 +67,10 @@ bool Forwarder::add_and_send(const Destination& way, OperationPtr& operation) {
 
 std::error_code Forwarder::send_under_lock(const Destination& way, Operation& operation) {
   if (is_barred(way.peer.node, &PeerRecord::is_cut_off)) return Errc::not_applied;
-  if (operation.facts.needs_protocol_3 && way.least_protocol == kBaseProtocol) {
+  if (operation.facts.protocol > way.least_protocol) {
     const std::uint16_t protocol = parts_.transport.protocol_of(way.peer, Lane::request);
     if (protocol != 0 || operation.has_probed) is_protocol_untold_ = protocol == 0;
-    if (protocol <= kBaseProtocol) return Errc::incompatible;
+    if (protocol < operation.facts.protocol) return Errc::incompatible;
   }
   if (operation.traits.type == wire::MessageType::group_poll && !may_send_group_poll(way, operation.has_probed))
     return Errc::incompatible;
@@ -109,12 +109,12 @@ void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_co
 }
 
 bool Forwarder::divert_edit(const Destination& way, OperationId id) {
-  const bool may_be_new =
-      !is_protocol_untold_ && parts_.transport.protocol_of(way.peer, Lane::request) != kBaseProtocol;
+  const std::uint16_t protocol = parts_.transport.protocol_of(way.peer, Lane::request);
   bool is_edit = false;
   OperationPtr probe;
   parts_.operations.visit(id, [&](Operation& waiting) {
-    is_edit = waiting.facts.needs_protocol_3 && waiting.traits.type == wire::MessageType::transact;
+    is_edit = waiting.facts.protocol > kBaseProtocol;
+    const bool may_be_new = !is_protocol_untold_ && (protocol == 0 || protocol >= waiting.facts.protocol);
     if (!is_edit || !may_be_new || std::exchange(waiting.has_probed, true)) return;
     const TransactionStep look{.key = waiting.facts.key};
     const auto go_on = [&host = parts_.host, id](auto...) { host.route_in_current_session(id); };
@@ -220,9 +220,7 @@ OperationId Forwarder::on_wrong_node(const wire::ReplyHeader& header) {
 }
 
 void Forwarder::on_broken(ConnectionId connection, std::error_code reason) {
-  // A connection that was never established delivered nothing.
-  const bool delivered_nothing =
-      reason == Errc::unreachable || reason == Errc::incompatible || reason == Errc::access_denied;
+  const bool delivered_nothing = was_never_established(reason);
   const auto may_be_resent = [&](const Operation& one) {
     return one.connection == connection && (delivered_nothing || one.is_repeatable());
   };

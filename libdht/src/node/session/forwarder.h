@@ -17,6 +17,11 @@
 
 namespace dht::node {
 
+/// For the reason of a broken connection. Such a connection has delivered nothing.
+inline bool was_never_established(std::error_code reason) noexcept {
+  return reason == Errc::unreachable || reason == Errc::incompatible || reason == Errc::access_denied;
+}
+
 class Forwarder {
  public:
   struct Parts {
