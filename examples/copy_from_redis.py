@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Copies the strings, hashes and sets of one Redis database into dhtd, each with its time to live.
+"""Copies the strings, hashes, sets and sorted sets of one Redis database into dhtd, each with its time to live.
 
     copy_from_redis.py redis://localhost:6379/0 redis://localhost:9876
 
@@ -28,7 +28,8 @@ KEYS_PER_SCAN = 1000
 BYTES_PER_BATCH = 4 * 1024 * 1024
 TIMEOUT_SECONDS = 30
 PTTL_NO_END = -1
-COLLECTION_COMMANDS = {b"hash": "HSET", b"set": "SADD"}
+COLLECTION_COMMANDS = {b"hash": "HSET", b"set": "SADD", b"zset": "ZADD"}
+SCORE_BYTES = 9
 COLLECTION_OVERHEAD_BYTES = 20
 
 
@@ -167,14 +168,15 @@ class Copier:
 
     def _read_collection(self, key, kind):
         """Returns the names and values in one list, or None if they are too large for dhtd."""
-        scan = self._source.hscan_iter if kind == b"hash" else self._source.sscan_iter
+        scan = {b"hash": self._source.hscan_iter, b"set": self._source.sscan_iter, b"zset": self._source.zscan_iter}[kind]
         elements, size = {}, COLLECTION_OVERHEAD_BYTES
         for element in scan(key, count=KEYS_PER_SCAN):
-            items = element if kind == b"hash" else (element,)
-            size += 0 if items[0] in elements else sum(map(stored_bytes, items))  # a scan may repeat an element
+            items = (element,) if kind == b"set" else element
+            if items[0] not in elements:  # a scan may repeat an element
+                size += stored_bytes(items[0]) + SCORE_BYTES if kind == b"zset" else sum(map(stored_bytes, items))
             if size > self._max_value_bytes:
                 return None
-            elements[items[0]] = items
+            elements[items[0]] = items[::-1] if kind == b"zset" else items  # ZADD takes the score first
         return [item for items in elements.values() for item in items]
 
     def _copy_collection(self, key, kind):

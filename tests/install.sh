@@ -16,7 +16,7 @@ case $(cat /etc/debian_version 2>/dev/null) in
   *) llhttp_package=libllhttp-dev ;;
 esac
 
-packages_to_build="g++ meson ninja-build pkg-config libasio-dev libfmt-dev libspdlog-dev $llhttp_package libcli11-dev nlohmann-json3-dev libjemalloc-dev librocksdb-dev libgnutls28-dev libcurl4-gnutls-dev libsimdjson-dev"
+packages_to_build="g++ meson ninja-build pkg-config libasio-dev libfmt-dev libspdlog-dev $llhttp_package libcli11-dev nlohmann-json3-dev libjemalloc-dev librocksdb-dev libgnutls28-dev libcurl4-gnutls-dev libsimdjson-dev liblua5.1-0-dev"
 packages_to_test='doctest-dev libbenchmark-dev libhiredis-dev bzip2 curl git iproute2 python3 xz-utils zstd'
 packages_for_clang='clang libclang-rt-dev lld llvm'
 packages_for_docs='curl doxygen python3 redis-tools'

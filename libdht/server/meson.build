@@ -131,10 +131,14 @@ server_redis_sources = files(
   'src/redis/commands/numbers.cc',
   'src/redis/commands/pubsub.cc',
   'src/redis/commands/scripts.cc',
+  'src/redis/commands/sentinel.cc',
   'src/redis/commands/server.cc',
   'src/redis/commands/sets.cc',
+  'src/redis/commands/sorted_sets.cc',
   'src/redis/commands/strings.cc',
   'src/redis/commands/transactions.cc',
+  'src/redis/cross_slot_copy.cc',
+  'src/redis/entry_copies.cc',
   'src/redis/error_texts.cc',
   'src/redis/inline_command.cc',
   'src/redis/key_census.cc',
@@ -146,6 +150,13 @@ server_redis_sources = files(
   'src/redis/reply_writer.cc',
   'src/redis/scan_options.cc',
   'src/redis/script_text.cc',
+  'src/redis/scripts/script.cc',
+  'src/redis/scripts/script_command.cc',
+  'src/redis/scripts/script_messages.cc',
+  'src/redis/scripts/script_queues.cc',
+  'src/redis/scripts/script_router.cc',
+  'src/redis/scripts/script_run.cc',
+  'src/redis/sentinel.cc',
   'src/redis/sliced_command.cc',
   'src/redis/slot_batch.cc',
   'src/redis/slot_map.cc',
@@ -202,7 +213,28 @@ foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sour
                                  cpp_args: [version_args, name == 'runtime' ? [] : fuzzed],
                                  dependencies: server_includes_of, override_options: in_units)
 endforeach
-server_links_dep = declare_dependency(dependencies: [crypto_dep, fmt_dep, llhttp_dep, threads_dep])
+# Lua 5.1 is Redis' dialect. Only its headers are needed here: see src/lua/api.h.
+lua_dep = dependency('lua5.1-c++', required: get_option('lua'), include_type: 'system')
+server_lua_sources = files('src/lua/without_lua.cc')
+if lua_dep.found()
+  server_lua_sources = files(
+    'src/lua/api.cc',
+    'src/lua/bit.cc',
+    'src/lua/budget.cc',
+    'src/lua/interpreter.cc',
+    'src/lua/json.cc',
+    'src/lua/pattern_matcher.cc',
+    'src/lua/patterns.cc',
+    'src/lua/redis_library.cc',
+    'src/lua/replies.cc',
+    'src/lua/sandbox.cc',
+    'src/lua/struct.cc',
+  )
+endif
+server_parts += static_library('server_lua', server_lua_sources, 'src/lua/script_threads.cc',
+  include_directories: server_include, cpp_args: fuzzed, override_options: in_units,
+  dependencies: [server_includes_of, lua_dep.partial_dependency(compile_args: true, includes: true)])
+server_links_dep = declare_dependency(dependencies: [cpp.find_library('dl', required: false), crypto_dep, fmt_dep, llhttp_dep, threads_dep])
 dht_server_lib = library('dht-server', link_whole: server_parts, link_with: [dht_lib, dht_gnutls_lib],
                          dependencies: server_links_dep, kwargs: installed_library)
 install_subdir('include/dht', install_dir: get_option('includedir'), install_tag: 'devel')

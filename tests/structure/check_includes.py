@@ -11,8 +11,8 @@ import sys
 
 PARTS_IN_QUOTES = ("base", "codec", "map", "wire", "agreement", "lease", "plan", "leader", "membership", "replica",
                    "storage", "pubsub", "request", "net", "node", "client", "client_server", "coordination")
-SERVER_PARTS = ("admin", "access", "activity", "metrics", "listener", "http", "routes", "redis", "native", "config",
-                "lifecycle")
+SERVER_PARTS = ("admin", "access", "activity", "metrics", "listener", "http", "routes", "redis", "lua", "native",
+                "config", "lifecycle")
 
 # The folders of each part. A file belongs to the first part whose folder it is in.
 PLACES = {
@@ -72,7 +72,8 @@ ALLOWED = {
     "http": {"base", "contracts", "access", "listener"},
     "routes": {"base", "contracts", "facade", "wire", "coordination", "server", "admin", "access", "activity", "metrics",
                "listener", "http"},
-    "redis": {"base", "contracts", "facade", "pubsub", "admin", "access", "metrics", "listener"},
+    "redis": {"base", "contracts", "codec", "facade", "pubsub", "admin", "access", "metrics", "listener"},
+    "lua": {"base", "contracts", "redis"},
     "native": {"base", "contracts", "facade", "wire", "client_server", "admin", "metrics", "listener"},
     "config": {"base", "contracts", "facade", "server", "access", "http"},
     "lifecycle": {"base", "contracts", "asio", "facade", "rocksdb", "server", "pubsub", "net", "node",

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/session/forwarder.h"
 #include "wire/message_type.h"
 #include "wire/query.h"
 
@@ -35,8 +36,18 @@ void MemberQueries::ask(ClusterMapPtr map, std::string question, std::optional<s
   strand_.post([this, map = std::move(map), question = std::move(question), only = std::move(only),
                 handler = std::move(handler)]() mutable {
     const std::uint64_t id = ++last_id_;
+    auto report = [this, handler = std::move(handler)](std::vector<Asked> all) mutable {
+      std::vector<base::MemberAnswer> answers;
+      for (Asked& asked : all) {
+        if (asked.is_awaited())
+          asked.answer.failure = is_older_release(transport_, asked.peer) ? kOlderRelease : "does not answer";
+        answers.push_back(std::move(asked.answer));
+      }
+      std::ranges::stable_sort(answers, {}, &base::MemberAnswer::member);
+      handler(std::move(answers));
+    };
     Query& query =
-        open_[id] = {{}, std::move(handler), strand_.call_later(base::kMemberPatience, [this, id] { end(id); })};
+        open_[id] = {{}, std::move(report), strand_.call_later(base::kMemberPatience, [this, id] { end(id); })};
     for (const NodeRecord& node : map->nodes) {
       if (only && node.name != *only) continue;
       query.asked.push_back({.peer = {node.address, map->cluster, node.id}, .answer = {.member = node.name}});
@@ -44,6 +55,37 @@ void MemberQueries::ask(ClusterMapPtr map, std::string question, std::optional<s
     }
     end_if_complete(id);
   });
+}
+
+void MemberQueries::call(ClusterMapPtr map, NodeId member, std::string question, Function<bool()> keeps_waiting,
+                         CallHandler handler) {
+  has_asked_ = true;
+  strand_.post([this, map = std::move(map), member, question = std::move(question),
+                keeps_waiting = std::move(keeps_waiting), handler = std::move(handler)]() mutable {
+    const NodeRecord* const node = map->find(member);
+    if (node == nullptr) return handler(Errc::unreachable, {});
+    const Peer peer{node->address, map->cluster, member};
+    // An older release would drop the question, and leave its outcome unknown.
+    if (map->least_protocol < kProtocolOfQueries && transport_.protocol_of(peer, kQueryLane) < kProtocolOfQueries &&
+        transport_.protocol_of(peer, Lane::request) < kProtocolOfQueries)
+      return handler(Errc::unreachable, {});
+    const std::uint64_t id = ++last_id_;
+    Query& query = open_[id] = {{{.peer = peer}}, [handler = std::move(handler)](std::vector<Asked> all) mutable {
+                                  Asked& asked = all.front();
+                                  if (!asked.answer.body.empty()) return handler({}, std::move(asked.answer.body));
+                                  handler(asked.may_have_arrived ? Errc::outcome_unknown : Errc::unreachable, {});
+                                }};
+    check_later(id, std::move(keeps_waiting));
+    send(id, question, *node, query.asked.front());
+    end_if_complete(id);
+  });
+}
+
+void MemberQueries::check_later(std::uint64_t id, Function<bool()> keeps_waiting) {
+  open_.at(id).timer =
+      strand_.call_later(kCheckInterval, [this, id, keeps_waiting = std::move(keeps_waiting)]() mutable {
+        keeps_waiting() ? check_later(id, std::move(keeps_waiting)) : end(id);
+      });
 }
 
 void MemberQueries::send(std::uint64_t id, const std::string& question, const NodeRecord& node, Asked& asked) {
@@ -58,6 +100,7 @@ void MemberQueries::send(std::uint64_t id, const std::string& question, const No
   }
   const SendResult sent = transport_.send(asked.peer, kQueryLane, {kQueryType, encode(wire::QueryFrame{id, question})});
   asked.connection = sent.connection;
+  asked.may_have_arrived = !sent.error;
   if (sent.error) asked.answer.failure = kOutOfReach;
 }
 
@@ -89,13 +132,15 @@ void MemberQueries::on_reply(const Peer& peer, Frame frame) {
   });
 }
 
-void MemberQueries::on_broken(ConnectionId connection) {
+void MemberQueries::on_broken(ConnectionId connection, std::error_code reason) {
   if (!has_asked_) return;
-  strand_.post([this, connection] {
+  strand_.post([this, connection, reason] {
     for (auto next = open_.begin(); next != open_.end();) {
       auto& [id, query] = *next++;
       for (Asked& asked : query.asked) {
-        if (asked.connection == connection && asked.is_awaited()) asked.answer.failure = kOutOfReach;
+        if (asked.connection != connection || !asked.is_awaited()) continue;
+        asked.answer.failure = kOutOfReach;
+        asked.may_have_arrived = !was_never_established(reason);
       }
       end_if_complete(id);
     }
@@ -107,6 +152,7 @@ void MemberQueries::take(std::uint64_t id, NodeId member, std::string answer) {
   if (query == open_.end()) return;
   const auto asked = std::ranges::find(query->second.asked, member, [](const Asked& one) { return one.peer.node; });
   if (asked == query->second.asked.end() || !asked->is_awaited()) return;
+  asked->may_have_arrived = !answer.empty();
   if (answer.empty()) asked->answer.failure = "has no server";
   asked->answer.body = std::move(answer);
   end_if_complete(id);
@@ -118,14 +164,7 @@ void MemberQueries::end_if_complete(std::uint64_t id) {
 
 void MemberQueries::end(std::uint64_t id) {
   Query query = std::move(open_.extract(id).mapped());
-  std::vector<base::MemberAnswer> answers;
-  for (Asked& asked : query.asked) {
-    if (asked.is_awaited())
-      asked.answer.failure = is_older_release(transport_, asked.peer) ? kOlderRelease : "does not answer";
-    answers.push_back(std::move(asked.answer));
-  }
-  std::ranges::stable_sort(answers, {}, &base::MemberAnswer::member);
-  query.handler(std::move(answers));
+  query.handler(std::move(query.asked));
 }
 
 }  // namespace dht::node

@@ -24,9 +24,9 @@
 
 namespace dht::node {
 
-class MemberQueries {
+class MemberQueries final : public base::MemberCalls {
  public:
-  /// May be called from any thread, as long as the node exists. The answer must not be empty.
+  /// May be called from any thread, as long as the node exists. An empty answer refuses the question.
   using Reply = Function<void(std::string answer)>;
   using Answerer = std::function<void(std::string question, Reply)>;
 
@@ -35,9 +35,10 @@ class MemberQueries {
 
   /// Until this call the node says that it has no server.
   void set_answerer(Answerer answerer);
-  /// Asks all nodes of `map`, this one too, or only those with the name `only`. The answers are sorted by name.
   void ask(ClusterMapPtr map, std::string question, std::optional<std::string> only,
-           base::MemberAnswersHandler handler);
+           base::MemberAnswersHandler handler) override;
+  void call(ClusterMapPtr map, NodeId member, std::string question, Function<bool()> keeps_waiting,
+            CallHandler handler) override;
   /// Drops the handlers. Call this after the strand is closed.
   void stop() noexcept { open_.clear(); }
 
@@ -45,23 +46,25 @@ class MemberQueries {
   static bool takes(Lane lane, Frame frame) noexcept;
   void on_request(const LinkInfo& from, Frame frame);
   void on_reply(const Peer& peer, Frame frame);
-  void on_broken(ConnectionId connection);
+  void on_broken(ConnectionId connection, std::error_code reason);
 
  private:
   struct Asked {
     Peer peer;
     ConnectionId connection = 0;
     base::MemberAnswer answer{};
+    bool may_have_arrived = false;
 
     bool is_awaited() const noexcept { return answer.body.empty() && answer.failure.empty(); }
   };
   struct Query {
     std::vector<Asked> asked;
-    base::MemberAnswersHandler handler;
-    std::unique_ptr<Scheduler::Timer> timer;
+    Function<void(std::vector<Asked>)> handler;
+    std::unique_ptr<Scheduler::Timer> timer{};
   };
 
   void send(std::uint64_t id, const std::string& question, const NodeRecord& node, Asked& asked);
+  void check_later(std::uint64_t id, Function<bool()> keeps_waiting);
   void answer(std::string question, Reply reply) const;
   void take(std::uint64_t id, NodeId member, std::string answer);
   void end_if_complete(std::uint64_t id);

@@ -401,7 +401,7 @@ void Node::Impl::on_broken(const Peer& peer, Lane lane, ConnectionId connection,
     return;
   }
   if (lane == pubsub::kPubSubLane) broker_->on_broken(peer, connection);
-  inspection_.queries.on_broken(connection);
+  inspection_.queries.on_broken(connection, reason);
   session_in(peer.cluster)->on_broken(peer, lane, connection, reason);
 }
 

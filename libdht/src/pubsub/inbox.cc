@@ -15,17 +15,20 @@ std::size_t share_of(const Delivery& delivery) noexcept {
 
 }  // namespace
 
-bool Inbox::restrict(std::string prefix, std::shared_ptr<const std::atomic<bool>> is_revoked) {
+bool Inbox::restrict(std::string prefix, std::shared_ptr<const std::atomic<bool>> is_revoked,
+                     std::string_view open_channel) {
   const base::Lock lock(mutex_);
   if (is_revoked_) return is_revoked_ == is_revoked;
   prefix_ = std::move(prefix);
+  open_channel_ = open_channel;
   is_revoked_ = std::move(is_revoked);
   return true;
 }
 
 bool Inbox::add(Delivery delivery, Effects& effects) {
   const base::Lock lock(mutex_);
-  if (closure_ || !delivery.message->channel.starts_with(prefix_)) return false;
+  const std::string& channel = delivery.message->channel;
+  if (closure_ || (!channel.starts_with(prefix_) && (channel.empty() || channel != open_channel_))) return false;
   const std::size_t bytes = delivery.message->memory_bytes();
   const bool is_full = !deliveries_.empty() && bytes_ + bytes > max_bytes_;
   if (is_full || (is_revoked_ && *is_revoked_)) {

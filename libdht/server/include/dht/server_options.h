@@ -90,6 +90,9 @@ struct ServerOptions {
   bool logs_slow_keys = false;
   std::vector<std::string> audit_prefixes{};
   bool flush_needs_operate = false;  ///< --flush-role operate
+  bool lua = false;
+  std::string advertise_redis{};
+  std::vector<std::string> sentinel_names{};
 };
 
 /// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.

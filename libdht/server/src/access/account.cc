@@ -46,6 +46,10 @@ Account& Account::prefixed(Database database) {
   return made->account;
 }
 
+void Account::audit_change(std::string_view key, bool is_erased, std::error_code error) const {
+  if (audited_) static_cast<const AuditedTable&>(*audited_).log_change(key, is_erased, error);
+}
+
 std::string Account::explain_refusal(Role needed) const {
   switch (reason_) {
     case RefusalReason::not_loopback:

@@ -1,5 +1,5 @@
 // Account: what a client may do, and the table as this client may use it. Routes and commands get their table only from
-// here, so none of them can forget to check the role or the prefix.
+// here, so none of them can forget to check the role or the prefix. Only Lua scripts check the prefix by themselves.
 //
 // Thread rule: may be used from any thread; the table is used as any dht::Table.
 #pragma once
@@ -50,6 +50,8 @@ class Account final : private dht::TableDecorator {
   using dht::Table::broker;
 
   const AuditLog& audit() const noexcept { return audit_; }
+  /// Applies --audit-prefix to a change that a script has made, perhaps on another node.
+  void audit_change(std::string_view key, bool is_erased, std::error_code error) const;
   /// Why a request is refused if `has_role` is false.
   RefusalReason refusal_reason() const noexcept { return reason_; }
   /// Tells the client why the request is refused and what to do. The text begins in lower case.

@@ -13,22 +13,28 @@
 
 namespace dhtd::access {
 
+/// Its messages send clients, with their tokens, to another address. So every token may subscribe to it, and only the
+/// role operate may publish.
+inline constexpr std::string_view kSentinelChannel = "+switch-master";
+
 class AccountBroker final : public dht::pubsub::Broker {
  public:
   AccountBroker(const Account& account, std::shared_ptr<Broker> inner) : account_(account), inner_(std::move(inner)) {}
 
   void publish(dht::pubsub::Message message, std::chrono::milliseconds deadline, dht::PublishHandler handler) override {
-    if (!account_.authorize(Role::write, message.channel)) return handler(dht::Errc::access_denied, 0);
+    const Role needed = message.channel == kSentinelChannel ? Role::operate : Role::write;
+    if (!account_.authorize(needed, message.channel)) return handler(dht::Errc::access_denied, 0);
     inner_->publish(std::move(message), deadline, std::move(handler));
   }
   void subscribe(const std::shared_ptr<dht::pubsub::Inbox>& inbox, std::span<const dht::pubsub::Topic> topics,
                  std::chrono::milliseconds deadline, dht::pubsub::ConfirmHandler handler) override {
     const std::string& prefix = account_.token().prefix;
     const auto is_allowed = [&](const dht::pubsub::Topic& topic) {
-      return account_.authorize(Role::read, topic.kind == dht::pubsub::TopicKind::pattern ? prefix : topic.name);
+      const bool is_open = topic.kind == dht::pubsub::TopicKind::pattern || topic.name == kSentinelChannel;
+      return account_.authorize(Role::read, is_open ? prefix : topic.name);
     };
     if (!std::ranges::all_of(topics, is_allowed)) return handler(dht::Errc::access_denied);
-    if (!inbox->restrict(prefix, account_.revocation())) {
+    if (!inbox->restrict(prefix, account_.revocation(), kSentinelChannel)) {
       dht::pubsub::Effects effects;
       inbox->close(dht::Errc::access_denied, effects);
       return handler(dht::Errc::access_denied);

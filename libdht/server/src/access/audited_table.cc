@@ -21,6 +21,11 @@ std::string AuditedTable::subject_of(std::string_view action, std::string_view k
   return AuditLog::subject_of(what, account_.client_name(flow != nullptr ? flow->address : ""));
 }
 
+void AuditedTable::log_change(std::string_view key, bool is_erased, std::error_code error) const {
+  if (const std::string subject = subject_of(is_erased ? "delete" : "write", key); !subject.empty())
+    audit_.log_result(subject, error ? error.message() : "");
+}
+
 dht::OperationId AuditedTable::do_write(const dht::WriteRequest& request, const dht::WriteOptions& options,
                                         dht::WriteHandler handler) {
   std::string subject = subject_of(request.kind == dht::WriteRequest::Kind::put ? "write" : "delete", request.key);

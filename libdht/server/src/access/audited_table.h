@@ -20,6 +20,9 @@ class AuditedTable final : public dht::TableDecorator {
   AuditedTable(dht::Table& table, const Account& account, const AuditLog& audit, Database database) noexcept
       : TableDecorator(table), account_(account), audit_(audit), database_(database) {}
 
+  /// For a change that has not passed through this table.
+  void log_change(std::string_view key, bool is_erased, std::error_code error) const;
+
  private:
   dht::OperationId do_write(const dht::WriteRequest& request, const dht::WriteOptions& options,
                             dht::WriteHandler handler) override;

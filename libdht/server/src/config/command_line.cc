@@ -116,6 +116,7 @@ class CommandLineParser {
   std::string sync_;
   std::string index_prefixes_;
   std::string audit_prefixes_;
+  std::string sentinel_names_;
   std::string flush_role_;
   std::string when_full_;
   std::string log_level_;
@@ -256,6 +257,13 @@ void CommandLineParser::add_redis() {
       "Address at which clients reach --redis-cluster-port. Needed behind port\n"
       "maps (default: the host of --advertise, and --redis-cluster-port)")
       ->check(check_advertised);
+  add("--advertise-redis", options_.advertise_redis, "HOST:PORT",
+      "Address of this node that Sentinel clients are given (default: --advertise)")
+      ->check(check_advertised);
+  add("--sentinel-names", sentinel_names_, "LIST",
+      "Names of masters, with commas, for Sentinel clients that ask for a list,\n"
+      "as redis-py does. Other clients may use any name (default: mymaster)");
+  app_.add_flag("--lua", options_.lua, "Let clients run Lua scripts. Give it to all nodes");
   add("--redis-exec", redis_exec_, "MODE",
       "What EXEC does with keys of several hash slots. by-slot: one transaction\nfor each slot. one-slot: refuse "
       "(default: by-slot)")
@@ -379,6 +387,7 @@ dht::ServerOptions CommandLineParser::collect() const {
   options.exec_needs_one_slot = redis_exec_ == "one-slot";
   if (!index_prefixes_.empty()) options.index_prefixes = CLI::detail::split(index_prefixes_, ',');
   if (!audit_prefixes_.empty()) options.audit_prefixes = CLI::detail::split(audit_prefixes_, ',');
+  if (!sentinel_names_.empty()) options.sentinel_names = CLI::detail::split(sentinel_names_, ',');
   options.flush_needs_operate = flush_role_ == "operate";
   options.sync_answers = sync_ != "none";
   if (!when_full_.empty()) options.when_full = when_full_ == "evict" ? dht::WhenFull::evict : dht::WhenFull::refuse;

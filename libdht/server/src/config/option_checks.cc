@@ -75,6 +75,12 @@ void check_ranges(const dht::ServerOptions& options) {
     throw std::invalid_argument("--join has no address; leave it empty to start a new cluster");
   if (!options.advertise_redis_cluster.empty() && !dht::parse_address(options.advertise_redis_cluster))
     throw std::invalid_argument("--advertise-redis-cluster must be of the form HOST:PORT");
+  if (!options.advertise_redis.empty() && !dht::parse_address(options.advertise_redis))
+    throw std::invalid_argument("--advertise-redis must be of the form HOST:PORT");
+  for (const std::string& name : options.sentinel_names) {
+    if (name.empty() || name.find_first_of(" \t") != std::string::npos)
+      throw std::invalid_argument("--sentinel-names must have names without blanks, separated by commas");
+  }
   check_timeout("--idle-timeout", options.idle_timeout);
   check_timeout("--header-timeout", options.header_timeout);
   if (options.stop_timeout) check_timeout("--stop-timeout", *options.stop_timeout);

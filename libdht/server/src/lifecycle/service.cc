@@ -27,6 +27,7 @@
 #include "node/member_queries.h"
 #include "redis/command_table.h"
 #include "redis/redis_session.h"
+#include "redis/scripts/script_messages.h"
 #include "routes/readiness.h"
 
 namespace dhtd {
@@ -47,6 +48,8 @@ constexpr std::chrono::milliseconds kLastAnswers{1000};
 
 /// See SlotMapCache::current.
 constexpr std::chrono::milliseconds kClusterViewInterval{100};
+
+constexpr std::chrono::milliseconds kSentinelInterval{250};
 
 constexpr std::chrono::seconds kLargeValuesPeriod{30};
 
@@ -124,7 +127,8 @@ dht::Address cluster_address(const dht::ServerOptions& options) {
 
 dht::Instant steady_now() { return {std::chrono::steady_clock::now().time_since_epoch()}; }
 
-std::int64_t wall_ms() { return std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1); }
+std::int64_t wall_us() { return std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1); }
+std::int64_t wall_ms() { return wall_us() / 1000; }
 
 std::string why_no_join(const dht::ServerOptions& options, const listener::ListeningSockets& bound) {
   if (!options.advertise.empty() || !bound.has_wildcard()) return {};
@@ -151,6 +155,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
       serving_(options.threads),
       scheduler_(std::in_place, serving_.front()),
       activity_({meter_options().now, wall_ms, log_, options.slow, options.logs_slow_keys}) {
+  if (options.lua) script_threads_.emplace((options.threads + 1) / 2);
   std::vector<listener::ListenerPort> ports = open_ports();
   const listener::ListeningSockets& bound = ports.front().sockets;
   transport_ = dht::make_tcp_transport(loops(), {.max_queue_bytes = dht::queue_bytes_for(options.max_value_bytes),
@@ -202,6 +207,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                   .program_routes = added,
                   .before_database_write = [this] { redis_->database_marker.note_write(*table_, steady_now()); }});
   redis_.emplace(redis_parts());
+  if (script_threads_) redis_->lua = &script_router_.emplace(*redis_, *script_threads_, node_->inspection().queries);
   if (const std::string warning = warning_for_memory_limit(options, read_container_limits());
       !parts.storage && !warning.empty())
     log_(dht::LogLevel::warning, warning);
@@ -245,6 +251,7 @@ Service::~Service() {
     thread.join();
   listener_->stop_taking_requests();
   is_ending_ = true;
+  if (script_threads_) script_threads_->stop();
   state_ = ServiceState::left;  // the table now refuses the further steps of unfinished commands
   node_.reset();                // the node answers all unfinished requests
   transport_.reset();
@@ -289,7 +296,7 @@ redis::RedisParts Service::redis_parts() {
           .flush_needs_operate = options_.flush_needs_operate,
           .cluster_port = cluster_address(options_).port,
           .now = steady_now,
-          .wall_ms = wall_ms,
+          .wall_us = wall_us,
           .process_facts =
               [this] {
                 return redis::ProcessFacts{
@@ -307,7 +314,8 @@ redis::RedisParts Service::redis_parts() {
                     .usage = metrics::read_process_usage()};
               },
           .requests = redis_requests_,
-          .log_sink = log_};
+          .log_sink = log_,
+          .sentinel_names = options_.sentinel_names};
 }
 
 /// The meters have the node's clock, because they compare their times with those of its operations.
@@ -323,7 +331,12 @@ void Service::open_reports() {
                     [this, &inspection](std::string question, std::optional<std::string> only, auto handler) {
                       inspection.queries.ask(node_->map(), std::move(question), std::move(only), std::move(handler));
                     });
-  inspection.queries.set_answerer(std::bind_front(&activity::Reporter::answer, &*reporter_));
+  inspection.queries.set_answerer(std::bind_front(&Service::answer_member, this));
+}
+
+void Service::answer_member(const std::string& question, dht::Function<void(std::string)> reply) {
+  if (!redis::is_script_question(question)) return reporter_->answer(question, std::move(reply));
+  script_router_ ? script_router_->answer(question, std::move(reply)) : reply({});
 }
 
 std::string Service::metrics_page() const {
@@ -395,7 +408,7 @@ dht::NodeOptions Service::node_options() {
   node.listen = to_string(dht::Address{bare_host(options_.host), options_.port});
   node.advertise = options_.advertise.empty() ? node.listen : options_.advertise;
   node.name = options_.name.empty() ? node.advertise : options_.name;
-  if (options_.redis_cluster_port) node.metadata = redis::metadata_for(cluster_address(options_));
+  node.metadata = redis::metadata_for(cluster_address(options_), options_.advertise_redis);
   node.join = options_.join;
   node.expect = options_.expect;
   node.zone = options_.zone;
@@ -438,6 +451,7 @@ void Service::announce(const listener::ListeningSockets& bound) const {
   warn_of_https(options_, "--join", options_.join);
   warn_of_https(options_, "--advertise", options_.advertise);
   warn_of_https(options_, "--advertise-redis-cluster", options_.advertise_redis_cluster);
+  warn_of_https(options_, "--advertise-redis", options_.advertise_redis);
   log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"",
                                         to_string(dht::Address{bare_host(options_.host), bound.port}), node_->name()));
 }
@@ -457,6 +471,7 @@ void Service::start() {
 std::optional<dht::Status> Service::run() {
   if (redis_->cluster_port != 0)
     repeat(cluster_view_timer_, kClusterViewInterval, [this] { redis_->cluster.current(); });
+  repeat(sentinel_timer_, kSentinelInterval, [this] { redis_->sentinel.watch_members(); });
   if (!credentials_.empty())
     repeat(credentials_timer_, CredentialFiles::kPollInterval, [this] { credentials_.poll(); });
   repeat(large_values_timer_, kLargeValuesPeriod, [this] { node_->inspection().large_values.begin_period(); });
@@ -469,6 +484,7 @@ void Service::begin_stop() {
   scheduler_->post([this] {
     if (state_ != ServiceState::serving) return;
     table_->note_cluster();
+    redis_->sentinel.announce_stop();
     stop_sequence_->begin();
   });
 }

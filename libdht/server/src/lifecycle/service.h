@@ -32,7 +32,9 @@
 #include "lifecycle/closable_table.h"
 #include "lifecycle/stop_sequence.h"
 #include "listener/listener.h"
+#include "lua/script_threads.h"
 #include "net/own_threads.h"
+#include "redis/scripts/script_router.h"
 #include "redis/service.h"
 #include "routes/http_router.h"
 
@@ -67,6 +69,7 @@ class Service {
   dht::NodeOptions node_options();
   redis::RedisParts redis_parts();
   void open_reports();
+  void answer_member(const std::string& question, dht::Function<void(std::string)> reply);
   metrics::MeterOptions meter_options();
   std::string metrics_page() const;
   void repeat(asio::steady_timer& timer, std::chrono::milliseconds interval, std::function<void()> task);
@@ -85,6 +88,7 @@ class Service {
   std::atomic<bool> is_ending_ = false;
 
   // The order matters: members are destroyed from the last to the first, and each member may call the members above it.
+  std::optional<lua::ScriptThreads> script_threads_;
   CredentialFiles credentials_;
   access::AuditLog audit_;
   std::optional<access::AccessControl> access_;
@@ -96,6 +100,7 @@ class Service {
   std::list<asio::io_context> serving_;
   dht::net::OwnThreads membership_thread_{1};
   asio::steady_timer cluster_view_timer_{control_};
+  asio::steady_timer sentinel_timer_{control_};
   asio::steady_timer credentials_timer_{control_};
   asio::steady_timer large_values_timer_{control_};
   std::unique_ptr<StopSequence> stop_sequence_;
@@ -112,6 +117,7 @@ class Service {
   std::unique_ptr<HttpRouter> router_;
   std::optional<redis::RedisService> redis_;
   std::unique_ptr<ClosableTable> table_;
+  std::optional<redis::ScriptRouter> script_router_;
   std::unique_ptr<ClosableTable> program_table_;
   std::unique_ptr<NodeClusterAdmin> admin_;
   std::unique_ptr<dht::TcpTransport> transport_;

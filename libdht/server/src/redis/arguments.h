@@ -29,6 +29,7 @@ class OwnedArguments {
   OwnedArguments& operator=(OwnedArguments&&) noexcept = default;
 
   Arguments get() const noexcept { return words_; }
+  std::size_t bytes() const noexcept { return bytes_.size() + words_.size() * sizeof(std::string_view); }
 
  private:
   std::vector<char> bytes_;

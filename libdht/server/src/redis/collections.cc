@@ -1,6 +1,7 @@
 #include "redis/collections.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <random>
 
@@ -23,10 +24,12 @@ constexpr std::size_t kPickOverheadBytes = 48;
 void write_scan_reply(ReplyWriter& out, const Collection& collection, const GlobPattern& pattern) {
   std::vector<Element> elements = elements_of(collection);
   std::erase_if(elements, [&pattern](const Element& element) { return !pattern.matches(element.name); });
-  const bool has_values = collection.type() == ValueType::hash;
-  out.array(2).bulk("0").array(elements.size() * (has_values ? 2 : 1));
-  for (const Element& element : elements)
-    has_values ? out.bulk(element.name).bulk(element.value) : out.bulk(element.name);
+  out.array(2).bulk("0").array(elements.size() * (collection.type() == ValueType::set ? 1 : 2));
+  for (const Element& element : elements) {
+    out.bulk(element.name);
+    if (collection.type() == ValueType::hash) out.bulk(element.value);
+    if (collection.type() == ValueType::sorted_set) out.bulk(double_text(dht::base::decode_score(element.value)));
+  }
 }
 
 struct RandomPick {
@@ -100,8 +103,8 @@ struct RandomPick {
 }  // namespace
 
 std::string_view type_name_of(std::string_view value) noexcept {
-  const ValueType type = dht::type_of(value);
-  return type == ValueType::string ? "string" : type == ValueType::hash ? "hash" : "set";
+  constexpr std::array<std::string_view, 4> kNames{"string", "hash", "set", "zset"};
+  return kNames[static_cast<std::size_t>(dht::type_of(value))];
 }
 
 bool is_integer_set(const Collection& set) noexcept {
@@ -113,7 +116,7 @@ bool is_integer_set(const Collection& set) noexcept {
 }
 
 bool is_small_hash(const Collection& hash) noexcept {
-  if (hash.type() != ValueType::hash || hash.size() > kLargestSmallHash) return false;
+  if (hash.type() == ValueType::set || hash.size() > kLargestSmallHash) return false;
   std::size_t longest = 0;
   for (const Element& field : hash)
     longest = std::max({longest, field.name.size(), field.value.size()});
@@ -150,9 +153,8 @@ std::vector<std::optional<std::string_view>> find_each(const Collection& collect
   return values;
 }
 
-std::string new_random_seed(const CommandCall& call) {
-  return std::to_string(call.service.now().since_start.count()) + ' ' + std::to_string(call.client.id) + ' ' +
-         std::to_string(call.client.commands);
+std::string new_random_seed(const KeyCall& call) {
+  return std::to_string(call.service.now().since_start.count()) + ' ' + std::to_string(call.seed);
 }
 
 bool reply_if_failed(ReplyWriter& out, const dht::StepResult& edited) {
@@ -169,17 +171,17 @@ void reply_edit_number(ReplyWriter& out, StepResults results) {
   if (!reply_if_failed(out, results[0])) out.decimal(value_of(results[0]));
 }
 
-Translation count_elements(const CommandCall& call, ValueType type) {
+Translation count_elements(const KeyCall& call, ValueType type) {
   return read_collection(call.key(), type, [](ReplyWriter& out, const Collection& all) { out.integer(all.size()); });
 }
 
-Translation has_element(const CommandCall& call, ValueType type) {
+Translation has_element(const KeyCall& call, ValueType type) {
   return read_named(call, type, [name = std::string(call[2])](ReplyWriter& out, const Collection& all) {
     out.integer(all.find(name) ? 1 : 0);
   });
 }
 
-Translation scan_elements(const CommandCall& call, ValueType type) {
+Translation scan_elements(const KeyCall& call, ValueType type) {
   parse_scan_options(call.arguments.subspan(2, 1), /*takes_type=*/false);
   try {
     GlobPattern pattern = to_pattern(parse_scan_options(call.arguments.subspan(2), /*takes_type=*/false).pattern);
@@ -195,7 +197,7 @@ Translation scan_elements(const CommandCall& call, ValueType type) {
   }
 }
 
-Translation pick_elements(const CommandCall& call, ValueType type) {
+Translation pick_elements(const KeyCall& call, ValueType type) {
   RandomPick pick{.seed = new_random_seed(call), .max_reply_bytes = call.service.limits.max_batch_bytes};
   if (type == ValueType::set && call.size() > 3) throw CommandError(kSyntaxError);
   if (call.size() > 2) pick.count = to_integer(call[2]);

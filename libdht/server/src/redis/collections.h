@@ -1,7 +1,7 @@
-// What the commands on hashes and on sets have in common. A change, and a read of named elements, is an edit. Other
-// reads fetch the whole entry.
+// What the commands on hashes, sets and sorted sets have in common. A change, and a read of named elements, is an edit.
+// Other reads fetch the whole entry.
 //
-// Thread rule: called on the connection's thread. The reply functions may run on any thread.
+// Thread rule: the functions keep no state.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/collection.h"
+#include "base/sorted_set.h"
 #include "redis/command.h"
 
 namespace dhtd::redis {
@@ -23,7 +24,7 @@ using EditKind = dht::Edit::Kind;
 
 /// As TYPE tells it.
 std::string_view type_name_of(std::string_view value) noexcept;
-// True if Redis, with its default settings, has the compact encoding.
+// True if Redis, with its default settings, has the compact encoding. A sorted set has the limits of a hash.
 bool is_integer_set(const Collection& set) noexcept;
 bool is_small_hash(const Collection& hash) noexcept;
 
@@ -55,10 +56,12 @@ Translation read_collection(std::string_view key, ValueType type, Reply reply) {
 
 /// Like `read_collection`, but the Collection may have only the elements that the words after the key name.
 template <typename Reply>
-Translation read_named(const CommandCall& call, ValueType type, Reply reply) {
+Translation read_named(const KeyCall& call, ValueType type, Reply reply) {
+  const EditKind kind = type == ValueType::hash  ? EditKind::find_fields
+                        : type == ValueType::set ? EditKind::find_members
+                                                 : static_cast<EditKind>(dht::base::SortedSetEdit::find);
   Translation translation =
-      edit_value(call.key(), type == ValueType::hash ? EditKind::find_fields : EditKind::find_members,
-                 call.arguments.subspan(2), reply_with_collection(type, std::move(reply)));
+      edit_value(call.key(), kind, call.arguments.subspan(2), reply_with_collection(type, std::move(reply)));
   if (translation.value->size() > call.service.limits.max_value_bytes) translation.steps = {Step::read(call.key())};
   return translation;
 }
@@ -67,22 +70,22 @@ Translation read_named(const CommandCall& call, ValueType type, Reply reply) {
 std::vector<Element> elements_of(const Collection& collection);
 /// The value for each name. Takes far less time than one search for each.
 std::vector<std::optional<std::string_view>> find_each(const Collection& collection, Arguments names);
-std::string new_random_seed(const CommandCall& call);
+std::string new_random_seed(const KeyCall& call);
 
 /// Answers the integer that an edit has computed.
 void reply_edit_number(ReplyWriter& out, StepResults results);
 /// An edit with the words after the key.
-inline Translation edit_collection(const CommandCall& call, EditKind kind, ReplyFunction reply = reply_edit_number) {
+inline Translation edit_collection(const KeyCall& call, EditKind kind, ReplyFunction reply = reply_edit_number) {
   return edit_value(call.key(), kind, call.arguments.subspan(2), std::move(reply));
 }
 
-/// HLEN and SCARD.
-Translation count_elements(const CommandCall& call, ValueType type);
+/// HLEN, SCARD and ZCARD.
+Translation count_elements(const KeyCall& call, ValueType type);
 /// HEXISTS and SISMEMBER.
-Translation has_element(const CommandCall& call, ValueType type);
-/// HSCAN and SSCAN. The first call gives all elements.
-Translation scan_elements(const CommandCall& call, ValueType type);
+Translation has_element(const KeyCall& call, ValueType type);
+/// HSCAN, SSCAN and ZSCAN. The first call gives all elements.
+Translation scan_elements(const KeyCall& call, ValueType type);
 /// HRANDFIELD and SRANDMEMBER.
-Translation pick_elements(const CommandCall& call, ValueType type);
+Translation pick_elements(const KeyCall& call, ValueType type);
 
 }  // namespace dhtd::redis

@@ -6,6 +6,7 @@
 #include "base/integer_text.h"
 #include "base/transaction_run.h"
 #include "redis/error_texts.h"
+#include "redis/scripts/script_command.h"
 #include "redis/table_walk.h"
 
 namespace dhtd::redis {
@@ -56,7 +57,7 @@ Arguments key_arguments(const Command& command, Arguments arguments) noexcept {
   return arguments.first(end).subspan(static_cast<std::size_t>(keys.first));
 }
 
-SlotUse slots_of(const CommandCall& call) {
+SlotUse slots_of(const KeyCall& call) {
   if (call.command.walk != nullptr) return SlotUse::several();
   const Arguments keys = key_arguments(call.command, call.arguments);
   SlotUse slots;
@@ -103,10 +104,8 @@ void enter_database(const CommandCall& call) {
   }
   if (!call.database.has_prefix()) return;
   const Arguments keys = key_arguments(call.command, call.arguments);
-  const std::size_t most = call.service.limits.max_key_bytes;
   for (std::size_t i = 0; i < keys.size(); i += call.command.keys.stride()) {
-    if (keys[i].size() + access::Database::kPrefixBytes > most)
-      throw CommandError(limit_text(size_limit("key", most) + ", and 16 bytes less outside of database 0"));
+    if (!keys[i].empty()) check_key(call.service.limits, call.database, keys[i]);
   }
   if (call.command.access == Access::writes)
     call.service.database_marker.note_write(call.service.unchecked_table, call.service.now());
@@ -120,7 +119,14 @@ void check_entry(const listener::ConnectionLimits& limits, std::string_view key,
   refuse_forgery(value);
 }
 
-Translation checked_translation(const CommandCall& call) {
+void check_key(const listener::ConnectionLimits& limits, access::Database database, std::string_view key) {
+  if (database.has_prefix() && key.size() + database.prefix_bytes() > limits.max_key_bytes)
+    throw CommandError(
+        limit_text(size_limit("key", limits.max_key_bytes) + ", and 16 bytes less outside of database 0"));
+  check_entry(limits, key);
+}
+
+Translation checked_translation(const KeyCall& call) {
   Translation translation = call.command.translate(call);
   const listener::ConnectionLimits& limits = call.service.limits;
   for (const Step& step : translation.steps) {
@@ -150,6 +156,10 @@ void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
     throw;
   }
   if (command.run != nullptr && command.run(call, replier)) return;
+  if (command.script != nullptr) {
+    if (std::optional<ScriptRequest> request = command.script(call))
+      return run_script(call.context(), call.account, *std::move(request), reply_with_result(replier));
+  }
   if (command.translate != nullptr) return run_on_keys(call, slots, replier);
   if (command.answer != nullptr) return replier.send([&](ReplyWriter& out) { command.answer(call, out); });
   if (command.call_broker != nullptr)
@@ -158,10 +168,12 @@ void run_command(const CommandCall& call, SlotUse slots, Replier& replier) {
   run_walk(*command.walk(call), replier);
 }
 
-void run_walk(TableWalk& walk, Replier& replier) {
-  walk.start([replier = std::move(replier)](JobResult result) mutable {
+void run_walk(TableWalk& walk, Replier& replier) { walk.start(reply_with_result(replier)); }
+
+JobHandler reply_with_result(Replier& replier) {
+  return [replier = std::move(replier)](JobResult result) mutable {
     replier.send_owned(std::move(result).to_reply(replier.admin()));
-  });
+  };
 }
 
 }  // namespace dhtd::redis

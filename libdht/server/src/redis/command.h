@@ -1,7 +1,8 @@
 // Command: one row of the command table: a name, the positions of the keys, and the functions that carry it out.
-// CommandCall: one use of a command by a client.
+// CommandCall: one use of a command by a client. KeyCall: the part of it that a translation gets.
 //
-// Thread rule: a Command is immutable. Its functions are called on the connection's thread.
+// Thread rule: a Command is immutable. Its functions are called on the connection's thread. Scripts call
+// `translate` on their own threads.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +16,7 @@
 #include "redis/arguments.h"
 #include "redis/key_job.h"
 #include "redis/reply_queue.h"
+#include "redis/scripts/script_run.h"
 #include "redis/service.h"
 #include "redis/slot_use.h"
 #include "redis/subscriber.h"
@@ -23,6 +25,7 @@
 namespace dhtd::redis {
 
 struct CommandCall;
+struct KeyCall;
 class TableWalk;
 
 /// How the cluster looks to a client. The port decides.
@@ -54,11 +57,13 @@ struct Command {
   KeyPositions keys{};
 
   // A command has at most one of the next four functions. The first three may throw CommandError.
-  Translation (*translate)(const CommandCall&) = nullptr;            ///< for a command on keys
+  Translation (*translate)(const KeyCall&) = nullptr;                ///< for a command on keys
   void (*answer)(const CommandCall&, ReplyWriter&) = nullptr;        ///< for a command that needs no entry
   std::shared_ptr<TableWalk> (*walk)(const CommandCall&) = nullptr;  ///< for a command on the whole table
   /// For a command of pub/sub. In a transaction it runs last, so that a subscriber finds all its changes.
   void (*call_broker)(const CommandCall&, ReplyHandler) = nullptr;
+  /// For EVAL. Returns nullopt if `translate` must do the work. May throw CommandError.
+  std::optional<ScriptRequest> (*script)(const CommandCall&) = nullptr;
   /// Optional, and tried first: a fast path, or a command that needs the Replier itself. Returns false, and leaves the
   /// Replier untouched, if one of the functions above must do the work. Never called for a queued command.
   bool (*run)(const CommandCall&, Replier&) = nullptr;
@@ -121,19 +126,33 @@ struct ClientState {
   }
 };
 
-struct CommandCall {
+struct KeyCall {
   const Command& command;
   Arguments arguments;  ///< their number fits `command.arity`
-  ClientState& client;
   RedisService& service;
-  listener::SessionHost& host;
-  access::Account& account;
-  Subscriber& subscriber;
-  access::Database database = client.database;  ///< a later SELECT does not change it
+  access::Database database{};
+  std::uint64_t seed = 0;  ///< for random choices; differs between calls at the same time
 
   std::string_view operator[](std::size_t index) const noexcept { return arguments[index]; }
   std::size_t size() const noexcept { return arguments.size(); }
   std::string_view key() const noexcept { return arguments[1]; }
+};
+
+/// A later SELECT does not change its database.
+struct CommandCall : KeyCall {
+  CommandCall(const Command& called, Arguments words, ClientState& its_client, RedisService& its_service,
+              listener::SessionHost& its_host, access::Account& its_account, Subscriber& its_subscriber) noexcept
+      : KeyCall{called, words, its_service, its_client.database, (its_client.id << 32U) + its_client.commands},
+        client(its_client),
+        host(its_host),
+        account(its_account),
+        subscriber(its_subscriber) {}
+
+  ClientState& client;
+  listener::SessionHost& host;
+  access::Account& account;
+  Subscriber& subscriber;
+
   dht::Table& table() const { return account.table(database); }
   std::string client_name() const { return account.client_name(host.login().origin().address); }
   /// A call of the same connection.
@@ -145,7 +164,7 @@ struct CommandCall {
 
 /// Returns the arguments from the first key to the last. If `keys.step` is 2, every other one is a value.
 Arguments key_arguments(const Command& command, Arguments arguments) noexcept;
-SlotUse slots_of(const CommandCall& call);
+SlotUse slots_of(const KeyCall& call);
 /// Throws CommandError if the argument is not the number of a database.
 access::Database to_database(std::string_view argument);
 
@@ -158,14 +177,18 @@ void enter_database(const CommandCall& call);
 /// Throws CommandError, with the limit that was hit, if the table would refuse this key or string, or if the
 /// string would be read as a hash or set.
 void check_entry(const listener::ConnectionLimits& limits, std::string_view key, std::string_view value = {});
+/// The same for a key of a database.
+void check_key(const listener::ConnectionLimits& limits, access::Database database, std::string_view key);
 /// Calls the command's `translate`. Throws CommandError if the table would refuse a step, so that a command on several
 /// slots is refused as a whole.
-Translation checked_translation(const CommandCall& call);
+Translation checked_translation(const KeyCall& call);
 /// A table fails an addition to a hash or set with Errc::not_an_integer. This reads the entry, and gives `handler` that
 /// error or Errc::wrong_type.
 void find_addition_error(dht::Table& table, std::string_view key, dht::Function<void(std::error_code)> handler);
 /// Carries out a command that is not queued, and sends its reply. After a CommandError the Replier is unused.
 void run_command(const CommandCall& call, SlotUse slots, Replier& replier);
 void run_walk(TableWalk& walk, Replier& replier);
+/// Takes the Replier.
+JobHandler reply_with_result(Replier& replier);
 
 }  // namespace dhtd::redis

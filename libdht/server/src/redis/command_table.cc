@@ -11,7 +11,7 @@
 namespace dhtd::redis {
 namespace {
 
-constexpr std::size_t kLongestName = 32;
+constexpr std::size_t kLongestName = 40;
 
 struct IndexedCommand {
   const Command* command = nullptr;
@@ -75,11 +75,11 @@ const Command& find_subcommand(const Command& parent, std::string_view name) {
 std::span<const Command> all_commands() {
   static const auto commands = [] {
     std::vector<Command> all;
-    for (const auto part :
-         {activity_commands(), bit_commands(), cluster_commands(), connection_commands(), copying_commands(),
-          expiry_commands(), hash_commands(), introspection_commands(), key_commands(), keyspace_commands(),
-          multi_get_commands(), number_commands(), pubsub_commands(), script_commands(), server_commands(),
-          set_commands(), string_commands(), transaction_commands()}) {
+    for (const auto part : {activity_commands(), bit_commands(),        cluster_commands(),   connection_commands(),
+                            copying_commands(),  expiry_commands(),     hash_commands(),      introspection_commands(),
+                            key_commands(),      keyspace_commands(),   multi_get_commands(), number_commands(),
+                            pubsub_commands(),   script_commands(),     sentinel_commands(),  server_commands(),
+                            set_commands(),      sorted_set_commands(), string_commands(),    transaction_commands()}) {
       all.insert(all.end(), part.begin(), part.end());
     }
     return all;

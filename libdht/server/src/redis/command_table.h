@@ -32,6 +32,9 @@ const Command* command_named(std::string_view name);
 /// arguments is wrong.
 const Command& find_command(Arguments arguments);
 
+/// The reply to TIME.
+void write_time(const RedisService& service, ReplyWriter& out);
+
 // The parts of the table. Each is in a file of the folder `commands`.
 std::span<const Command> activity_commands();
 std::span<const Command> bit_commands();
@@ -47,8 +50,10 @@ std::span<const Command> multi_get_commands();
 std::span<const Command> number_commands();
 std::span<const Command> pubsub_commands();
 std::span<const Command> script_commands();
+std::span<const Command> sentinel_commands();
 std::span<const Command> server_commands();
 std::span<const Command> set_commands();
+std::span<const Command> sorted_set_commands();
 std::span<const Command> string_commands();
 std::span<const Command> transaction_commands();
 

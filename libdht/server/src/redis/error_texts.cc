@@ -76,6 +76,14 @@ std::string message_error_text(std::error_code error) {
   return error_text(error);
 }
 
+std::string cross_slot_script_text(dht::RedisDatabase database) {
+  return fmt::format(
+      "{}. Nothing was changed: give all keys of the script the same {{tag}}.{}", kCrossSlot,
+      database.has_prefix()
+          ? " Outside of database 0, a key without a tag shares no slot with one that has its name as the tag."
+          : "");
+}
+
 std::string size_limit(std::string_view what, std::size_t limit_bytes) {
   return fmt::format("a {0} has at most {1} bytes (option --max-{0}-bytes)", what, limit_bytes);
 }

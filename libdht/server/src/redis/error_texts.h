@@ -8,6 +8,8 @@
 #include <string_view>
 #include <system_error>
 
+#include <dht/redis_database.h>
+
 #include "admin/cluster_admin.h"
 
 namespace dhtd::redis {
@@ -19,6 +21,11 @@ std::string error_text(std::error_code error, const ClusterAdmin& admin);
 std::string error_text_after_changes(std::error_code error);
 /// Like `error_text`, for pub/sub.
 std::string message_error_text(std::error_code error);
+
+/// The error of a script whose keys are in several hash slots.
+std::string cross_slot_script_text(dht::RedisDatabase database);
+inline constexpr std::string_view kLateScript =
+    "TRYAGAIN the script was not run to its end, and nothing was changed: slow scripts have used up its time.";
 
 // The limits that a command can hit, for `limit_text`.
 inline constexpr std::string_view kStepsLimit =

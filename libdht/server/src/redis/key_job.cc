@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "redis/error_texts.h"
+#include "redis/scripts/script_router.h"
 
 namespace dhtd::redis {
 namespace {
@@ -123,10 +124,12 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
         if (!error || context_.service.now() < give_up_at) return send(transaction, give_up_at);
         fail(dht::Errc::conflict);
         break;
+      case SlotTransaction::Progress::needs_interpreter:
+        return run_script(transaction, give_up_at, bytes);
       case SlotTransaction::Progress::done:
         result_.has_written |= transaction.has_written();
         ++done_;
-        collect(bytes);
+        collect(bytes + transaction.script_reply_bytes());
         break;
       case SlotTransaction::Progress::watched_key_changed:
         result_.has_watched_key_changed = true;
@@ -142,6 +145,22 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
     steps_under_way_ -= transaction.size();
     begin_transactions();
     if (steps_under_way_ == 0) finish();
+  }
+
+  void run_script(SlotTransaction& transaction, dht::Instant give_up_at, std::size_t bytes) {
+    auto go_on_later = listener::on_thread_of(context_.host, [self = shared_from_this(), &transaction, give_up_at,
+                                                              bytes](std::error_code error, auto progress) {
+      self->go_on(transaction, give_up_at, error, bytes, progress);
+    });
+    context_.service.lua->executor().post(
+        transaction.script_pace(), [&service = context_.service, &transaction, give_up_at,
+                                    go_on_later = std::move(go_on_later)](Interpreter* interpreter) mutable {
+          const dht::Duration time_left = give_up_at - service.now();
+          if (interpreter != nullptr && time_left > dht::Duration::zero())
+            return go_on_later({}, transaction.run_script(*interpreter, service, time_left));
+          go_on_later(interpreter == nullptr ? dht::Errc::stopped : dht::Errc::overloaded,
+                      SlotTransaction::Progress::failed);
+        });
   }
 
   /// An unknown outcome replaces other errors, because it forbids the client to repeat the command.

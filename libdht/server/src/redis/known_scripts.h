@@ -1,5 +1,4 @@
-// KnownScript: a Lua script of a lock or limiter library, and the transaction that does the same. dhtd has no Lua
-// interpreter.
+// KnownScript: a Lua script of a lock or limiter library, and the transaction that does the same. It needs no Lua.
 //
 // Thread rule: immutable, usable from any thread.
 #pragma once
@@ -12,7 +11,7 @@
 namespace dhtd::redis {
 
 struct ScriptCall {
-  const CommandCall& call;
+  const KeyCall& call;
   Arguments keys;    ///< at least one; all in one hash slot
   Arguments values;  ///< at least `KnownScript::least_values`
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
 
 namespace dhtd::redis {
 
@@ -19,9 +20,13 @@ ReplyWriter& ReplyWriter::bulk(std::string_view bytes) {
   return raw({text.data(), end});
 }
 
-ReplyWriter& ReplyWriter::verbatim(std::string_view text) {
-  constexpr std::string_view kFormat = "txt:";
-  return is_resp3() ? head('=', kFormat.size() + text.size()).raw(kFormat).raw(text).raw("\r\n") : bulk(text);
+ReplyWriter& ReplyWriter::floating(double number) {
+  return is_resp3() ? line(',', double_text(number)) : bulk(double_text(number));
+}
+
+ReplyWriter& ReplyWriter::verbatim(std::string_view text, std::string_view format) {
+  return is_resp3() ? head('=', format.size() + 1 + text.size()).raw(format).raw(":").raw(text).raw("\r\n")
+                    : bulk(text);
 }
 
 ReplyWriter& ReplyWriter::signed_head(char type, std::int64_t number) {
@@ -39,6 +44,15 @@ ReplyWriter& ReplyWriter::line(char type, std::string_view text) {
   for (const char c : text)
     out_ += c == '\r' || c == '\n' ? ' ' : c;
   return raw("\r\n");
+}
+
+std::string double_text(double number) {
+  std::array<char, 32> text{};
+  // The same digits, but faster. Most scores are times or counts.
+  const bool is_integer = std::abs(number) < 1e17 && number != 0 && number == std::trunc(number);
+  char* const end = is_integer ? std::to_chars(text.begin(), text.end(), static_cast<std::int64_t>(number)).ptr
+                               : std::to_chars(text.begin(), text.end(), number, std::chars_format::general, 17).ptr;
+  return {text.data(), end};
 }
 
 std::string error_reply(std::string_view text) {

@@ -35,12 +35,13 @@ class ReplyWriter {
   /// An integer that is text already.
   ReplyWriter& decimal(std::string_view digits) { return line(':', digits); }
   ReplyWriter& bulk(std::string_view bytes);
+  ReplyWriter& floating(double number);
   ReplyWriter& value_or_null(const std::optional<dht::Value>& value) { return value ? bulk(value->view()) : null(); }
   ReplyWriter& value_or_null(const std::optional<dht::Entry>& entry) {
     return entry ? bulk(entry->value.view()) : null();
   }
   /// Lines for people, which redis-cli prints without quotes.
-  ReplyWriter& verbatim(std::string_view text);
+  ReplyWriter& verbatim(std::string_view text, std::string_view format = "txt");
   ReplyWriter& null() { return raw(is_resp3() ? "_\r\n" : "$-1\r\n"); }
   ReplyWriter& null_array() { return raw(is_resp3() ? "_\r\n" : "*-1\r\n"); }
 
@@ -77,6 +78,8 @@ class ReplyWriter {
   std::size_t dropped_bytes_ = 0;
 };
 
+/// As Redis 7.0 writes a score: with up to 17 digits.
+std::string double_text(double number);
 /// Returns the bytes of an error reply, which are the same in both versions.
 std::string error_reply(std::string_view text);
 

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include <dht/scheduler.h>
 #include <dht/table.h>
@@ -18,7 +19,8 @@
 #include "metrics/process_usage.h"
 #include "metrics/request_metrics.h"
 #include "redis/database_marker.h"
-#include "redis/script_cache.h"
+#include "redis/scripts/script.h"
+#include "redis/sentinel.h"
 #include "redis/slot_map.h"
 #include "redis/unsupported.h"
 
@@ -26,6 +28,9 @@ namespace dhtd::redis {
 
 /// Clients choose their features by this version. The tests compare dhtd's replies with this Redis.
 inline constexpr std::string_view kRedisVersion = "7.0.15";
+inline constexpr int kRedisVersionNumber = 0x07000F;
+
+class ScriptRouter;
 
 /// The facts about the process that INFO and CONFIG GET tell.
 struct ProcessFacts {
@@ -52,10 +57,11 @@ struct RedisParts {
   bool flush_needs_operate = false;
   std::uint16_t cluster_port = 0;  ///< zero if the node has no cluster view
   std::function<dht::Instant()> now;
-  std::function<std::int64_t()> wall_ms;  ///< since 1970
+  std::function<std::int64_t()> wall_us;  ///< since 1970
   std::function<ProcessFacts()> process_facts;
   metrics::RequestMetrics& requests;  ///< made with `command_labels()`
   dht::LogSink log_sink{};
+  std::vector<std::string> sentinel_names{};
 };
 
 struct RedisService : RedisParts {
@@ -64,8 +70,12 @@ struct RedisService : RedisParts {
   /// How long an operation may wait for a primary. Some clients send a command again if they have no reply after 5 s.
   std::chrono::milliseconds deadline() const noexcept { return admin.deadline(std::chrono::seconds(4)); }
 
+  std::int64_t wall_ms() const { return wall_us() / 1000; }
+
+  ScriptRouter* lua = nullptr;  ///< null without --lua; set before clients are served
   const dht::Instant started = now();
   SlotMapCache cluster{admin, cluster_port};
+  Sentinel sentinel{admin, unchecked_table, sentinel_names};
   ScriptCache scripts{};
   DatabaseMarker database_marker{};
   UnsupportedLog unsupported{log_sink};
@@ -74,6 +84,7 @@ struct RedisService : RedisParts {
   // Counted since the start.
   std::atomic<std::uint64_t> connections = 0;
   std::atomic<std::uint64_t> random_keys = 0;
+  std::atomic<std::uint64_t> scripts_begun = 0;
 };
 
 }  // namespace dhtd::redis

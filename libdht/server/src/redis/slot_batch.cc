@@ -22,6 +22,7 @@ std::size_t bytes_of(Arguments arguments) noexcept {
 /// translated, and would be too late if the command is sent again. Other reads than GET and HGET may tell a time, or
 /// may need several transactions.
 bool may_be_batched(const CommandCall& call) {
+  if (call.command.script != nullptr && call.service.lua != nullptr) return false;
   if (call.command.access != Access::writes) return call.command.name == "get" || call.command.name == "hget";
   const auto is_absolute_time = [](std::string_view word) { return is_word(word, "exat") || is_word(word, "pxat"); };
   return call.command.translate != nullptr && !call.command.name.ends_with("expireat") &&

@@ -16,6 +16,8 @@ namespace {
 constexpr std::string_view kPortLabel = "redis-cluster-port=";
 /// The host follows the port, because release 0.2.0 reads only the port's digits.
 constexpr std::string_view kHostLabel = " host=";
+/// Stands before the host, because release 0.3.0 takes the whole rest for that.
+constexpr std::string_view kRedisLabel = " redis=";
 
 std::string cluster_host_of(const dht::NodeRecord& node) {
   const std::size_t label = node.metadata.find(kHostLabel);
@@ -40,9 +42,18 @@ bool has_other_owner(const dht::ClusterMap& map, dht::NodeId self) {
 
 }  // namespace
 
-std::string metadata_for(const dht::Address& cluster_address) {
+std::string metadata_for(const dht::Address& cluster_address, std::string_view redis_address) {
   const auto& [host, port] = cluster_address;
-  return fmt::format("{}{}{}{}", kPortLabel, port, host.empty() ? "" : kHostLabel, host);
+  std::string text = port == 0 ? "" : fmt::format("{}{}", kPortLabel, port);
+  if (!redis_address.empty()) text.append(kRedisLabel).append(redis_address);
+  return host.empty() ? text : text.append(kHostLabel).append(host);
+}
+
+dht::Address redis_address_of(const dht::NodeRecord& node) {
+  const std::size_t label = node.metadata.find(kRedisLabel);
+  if (label == std::string::npos) return node.address;
+  const std::string_view rest = std::string_view(node.metadata).substr(label + kRedisLabel.size());
+  return dht::parse_address(rest.substr(0, rest.find(' '))).value_or(node.address);
 }
 
 std::string redis_id_of(dht::NodeId id) { return fmt::format("{:016x}{:024}", id.value, 0); }

@@ -25,9 +25,11 @@
 
 namespace dhtd::redis {
 
-/// Returns the `NodeOptions::metadata` that tells other members this node's cluster port. An empty host stands for the
-/// node's own address.
-std::string metadata_for(const dht::Address& cluster_address);
+/// Returns the `NodeOptions::metadata` that tells other members this node's cluster port, unless that is zero, and the
+/// address that Sentinel names, unless that is empty. An empty host stands for the node's own address.
+std::string metadata_for(const dht::Address& cluster_address, std::string_view redis_address = {});
+/// Where plain clients reach a node.
+dht::Address redis_address_of(const dht::NodeRecord& node);
 /// Returns a node's id in Redis' form: 40 hexadecimal digits.
 std::string redis_id_of(dht::NodeId id);
 

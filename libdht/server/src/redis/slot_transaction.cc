@@ -7,6 +7,7 @@
 
 #include "base/transaction_run.h"
 #include "redis/arguments.h"
+#include "redis/entry_copies.h"
 #include "redis/error_texts.h"
 
 namespace dhtd::redis {
@@ -16,36 +17,20 @@ Step require_version(std::string_view key, dht::Version version) {
   return {.key = key, .condition = dht::base::has_version(version)};
 }
 
-/// Copies of entries, on which steps do the same as at the primary.
-class EntryCopies {
- public:
-  explicit EntryCopies(std::size_t max_value_bytes) noexcept : max_value_bytes_(max_value_bytes) {}
-
-  void add(std::string_view key, dht::StepResult read) { entries_[key] = dht::base::copy_of_entry(std::move(read)); }
-
-  /// Throws CommandError, and changes nothing, if a step fails.
-  std::vector<dht::StepResult> run(std::span<const Step> steps) {
-    if (steps.empty()) return {};
-    dht::base::TransactionRun transaction(steps);
-    for (std::size_t i = 0; i < transaction.keys().size(); ++i)
-      transaction.set_entry(i, entries_[transaction.keys()[i].key]);
-    // No command looks at versions, so any version will do.
-    const auto error = transaction.run(dht::base::kCopyTimeMs, max_value_bytes_, [] { return dht::Version{1}; });
-    if (error == dht::Errc::not_an_integer) {
-      const auto& entry =
-          transaction.keys()[transaction.key_of_step(transaction.result().failed_step.value_or(0))].entry;
-      if (entry && dht::base::Collection::in(entry->value.view())) throw CommandError(kWrongType);
+/// Returns steps that own their bytes, and a reply that is ready.
+Translation script_effects(std::vector<Step> steps, std::string reply) {
+  auto bytes = std::make_unique<std::string>();
+  for (const Step& step : steps)
+    bytes->append(step.key).append(step.value);
+  std::string_view rest = *bytes;
+  for (Step& step : steps) {
+    for (std::string_view* view : {&step.key, &step.value}) {
+      *view = rest.substr(0, view->size());
+      rest.remove_prefix(view->size());
     }
-    if (error) throw CommandError(error_text(error));
-    for (auto& state : transaction.keys())
-      entries_[state.key] = std::move(state.entry);
-    return std::move(transaction.result().steps);
   }
-
- private:
-  const std::size_t max_value_bytes_;
-  std::map<std::string_view, std::optional<dht::StoredEntry>> entries_;
-};
+  return {.steps = std::move(steps), .reply = fixed_reply(std::move(reply)).reply, .value = std::move(bytes)};
+}
 
 /// Runs a command on the copies. Returns the translation that replaces the command's own, if there is one.
 std::optional<Translation> try_command(Translation& translation, std::span<const Step> steps, EntryCopies& copies) try {
@@ -77,7 +62,7 @@ SlotTransaction::~SlotTransaction() = default;
 
 void SlotTransaction::add(TranslatedCommand& command, std::size_t step) {
   added_.push_back({&command, step});
-  if (command.translation.decide) is_reading_ = true;
+  if (command.translation.decide || command.script) is_reading_ = true;
 }
 
 std::span<const Step> SlotTransaction::steps() {
@@ -107,8 +92,11 @@ SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::Tran
 
 std::set<std::string_view> SlotTransaction::keys() const {
   std::set<std::string_view> all;
-  for (const auto& [command, index] : added_)
+  for (const auto& [command, index] : added_) {
     all.insert(command->translation.steps[index].key);
+    if (command->script && index == 0)
+      command->script->request().for_each_key([&all](std::string_view key) { all.insert(key); });
+  }
   return all;
 }
 
@@ -129,6 +117,7 @@ void SlotTransaction::prepare_reads() {
 
 SlotTransaction::Progress SlotTransaction::begin_decision(std::vector<dht::StepResult> read) {
   decision_ = std::make_unique<Decision>(Decision{EntryCopies(max_value_bytes_)});
+  script_reply_bytes_ = 0;
   for (std::size_t i = 0; i < read.size(); ++i) {
     decision_->guards.push_back(require_version(steps_[i].key, read[i].version));
     decision_->copies.add(steps_[i].key, std::move(read[i]));
@@ -137,20 +126,47 @@ SlotTransaction::Progress SlotTransaction::begin_decision(std::vector<dht::StepR
 }
 
 SlotTransaction::Progress SlotTransaction::decide_next() {
-  auto& [copies, guards, chosen, computed, next] = *decision_;
-  if (next == added_.size()) {
-    prepare_writes(guards, std::move(chosen));
+  Decision& decision = *decision_;
+  if (decision.next == added_.size()) {
+    prepare_writes(decision.guards, std::move(decision.chosen));
     decision_.reset();
     return Progress::send_again;
   }
-  const std::size_t first = next;
-  TranslatedCommand& command = *added_[first].command;
+  TranslatedCommand& command = *added_[decision.next].command;
+  if (command.script) return Progress::needs_interpreter;
   std::vector<Step> own_steps;
-  for (; next < added_.size() && added_[next].command == &command; ++next)
-    own_steps.push_back(command.translation.steps[added_[next].index]);
-  command.decided = try_command(command.translation, own_steps, copies);
-  for (std::size_t i = 0; i < (command.decided ? command.decided->steps.size() : own_steps.size()); ++i)
-    chosen.push_back(command.decided ? CommandStep{&command, i} : added_[first + i]);
+  for (std::size_t i = decision.next; i < added_.size() && added_[i].command == &command; ++i)
+    own_steps.push_back(command.translation.steps[added_[i].index]);
+  command.decided = try_command(command.translation, own_steps, decision.copies);
+  return choose_steps();
+}
+
+ScriptPace SlotTransaction::script_pace() const { return added_[decision_->next].command->script->pace(); }
+
+SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter, RedisService& service,
+                                                      dht::Duration time_left) {
+  TranslatedCommand& command = *added_[decision_->next].command;
+  std::optional<EntryCopies> used = command.script->attempt(interpreter, service, decision_->copies, time_left);
+  if (!used) {
+    prepare_reads();
+    return Progress::send_again;
+  }
+  std::string& reply = command.script->outcome().reply;
+  script_reply_bytes_ += reply.size();
+  decision_->computed.add(reply.size());
+  command.decided = script_effects(used->changing_steps(), std::move(reply));
+  decision_->copies.merge(*std::move(used));
+  return choose_steps();
+}
+
+SlotTransaction::Progress SlotTransaction::choose_steps() {
+  auto& [copies, guards, chosen, computed, next] = *decision_;
+  TranslatedCommand& command = *added_[next].command;
+  for (; next < added_.size() && added_[next].command == &command; ++next) {
+    if (!command.decided) chosen.push_back(added_[next]);
+  }
+  for (std::size_t i = 0; command.decided && i < command.decided->steps.size(); ++i)
+    chosen.push_back({&command, i});
   if (command.decided && command.decided->value) computed.add(command.decided->value->size());
   return computed.is_too_large() ? Progress::too_large : Progress::deciding;
 }

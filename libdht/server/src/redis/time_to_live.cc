@@ -6,7 +6,7 @@
 namespace dhtd::redis {
 namespace {
 
-CommandError invalid_time(const CommandCall& call) {
+CommandError invalid_time(const KeyCall& call) {
   return CommandError("ERR invalid expire time in '" + std::string(call.command.name) + "' command");
 }
 
@@ -20,7 +20,7 @@ std::optional<TimeUnit> unit_of_option(std::string_view option) noexcept {
   return std::nullopt;
 }
 
-std::chrono::milliseconds time_left(const CommandCall& call, std::string_view argument, TimeUnit unit) {
+std::chrono::milliseconds time_left(const KeyCall& call, std::string_view argument, TimeUnit unit) {
   const std::int64_t now_ms = call.service.wall_ms();
   std::int64_t end_ms = 0;
   if (__builtin_mul_overflow(to_integer(argument), unit.ms, &end_ms) ||
@@ -30,7 +30,7 @@ std::chrono::milliseconds time_left(const CommandCall& call, std::string_view ar
   return std::min(std::chrono::milliseconds(std::max(end_ms, now_ms) - now_ms), dht::Ttl::kLongest);
 }
 
-std::chrono::milliseconds time_left_of_positive(const CommandCall& call, std::string_view argument, TimeUnit unit) {
+std::chrono::milliseconds time_left_of_positive(const KeyCall& call, std::string_view argument, TimeUnit unit) {
   if (to_integer(argument) <= 0) throw invalid_time(call);
   return time_left(call, argument, unit);
 }

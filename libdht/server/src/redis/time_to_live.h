@@ -28,9 +28,9 @@ std::optional<TimeUnit> unit_of_option(std::string_view option) noexcept;
 
 /// Returns the time that is left: from zero, if the time is over, to `Ttl::kLongest`. Throws CommandError if the
 /// argument is no integer or is too large.
-std::chrono::milliseconds time_left(const CommandCall& call, std::string_view argument, TimeUnit unit);
+std::chrono::milliseconds time_left(const KeyCall& call, std::string_view argument, TimeUnit unit);
 /// The same, but the argument must be above zero, as in SET. A Unix time in the past still gives zero.
-std::chrono::milliseconds time_left_of_positive(const CommandCall& call, std::string_view argument, TimeUnit unit);
+std::chrono::milliseconds time_left_of_positive(const KeyCall& call, std::string_view argument, TimeUnit unit);
 
 /// Returns the step that ends an entry after `time`, or at once if `time` is zero. It is skipped if the key is absent.
 Step end_after(std::string_view key, std::chrono::milliseconds time);

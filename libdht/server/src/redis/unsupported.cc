@@ -23,12 +23,10 @@ constexpr CommandFamily kMissingFamilies[] = {
     {"lists",
      " blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset "
      "ltrim rpop rpoplpush rpush rpushx sort sort_ro "},
-    {"sorted sets",
-     " bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount "
-     "zmpop "
-     "zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem zremrangebylex "
-     "zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion "
-     "zunionstore "},
+    {"blocking pops", " bzmpop bzpopmax bzpopmin "},
+    {"ranges by name", " zlexcount zrangebylex zremrangebylex zrevrangebylex "},
+    {"commands on several sorted sets",
+     " zdiff zdiffstore zinter zintercard zinterstore zmpop zrangestore zunion zunionstore "},
     {"streams",
      " xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim "},
     {"TTLs of fields",
@@ -37,7 +35,7 @@ constexpr CommandFamily kMissingFamilies[] = {
     {"geospatial indexes",
      " geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch "
      "geosearchstore "},
-    {"Lua", " eval_ro evalsha_ro fcall fcall_ro function "},
+    {"functions", " fcall fcall_ro function "},
 };
 
 /// Anything else may be a value or a password that a confused client has sent in place of a command.
@@ -74,7 +72,7 @@ void UnsupportedLog::note_command(std::string_view name) {
 void UnsupportedLog::note_script(std::string_view sha1) {
   ++scripts_;
   log_once(logged_scripts_, "the unknown script " + std::string(sha1),
-           "dhtd has no Lua; redis.md lists the libraries whose scripts work.");
+           "Lua is off. Start all nodes with --lua; see scripts.md.");
 }
 
 void UnsupportedLog::note_subscription(std::string_view topic) {

@@ -34,7 +34,7 @@ struct TestService : RedisSharedParts, redis::RedisService {
                       .limits = its_limits,
                       .cluster_port = its_cluster_port,
                       .now = [] { return dht::Instant{}; },
-                      .wall_ms = [] { return std::int64_t{1'800'000'000'000}; },
+                      .wall_us = [] { return std::int64_t{1'800'000'000'000'000}; },
                       .process_facts = [] { return redis::ProcessFacts{}; },
                       .requests = counted}) {}
 };

@@ -32,13 +32,13 @@ std::int64_t to_bit_offset(std::string_view argument) {
   return offset;
 }
 
-Translation getbit(const CommandCall& call) {
+Translation getbit(const KeyCall& call) {
   return read_string(call.key(), [bit = to_bit_offset(call[2])](ReplyWriter& out, const dht::StepResult& read) {
     out.integer(is_bit_set(value_of(read), bit) ? 1 : 0);
   });
 }
 
-Translation setbit(const CommandCall& call) {
+Translation setbit(const KeyCall& call) {
   const std::int64_t bit = to_bit_offset(call[2]);
   if (call[3] != "0" && call[3] != "1") throw CommandError("ERR bit is not an integer or out of range");
   if (byte_of(bit) >= call.service.limits.max_value_bytes) throw CommandError(kStringTooLong);
@@ -151,7 +151,7 @@ std::int64_t find_bit(std::string_view value, const BitRange& range, bool is_set
   return is_set || range.end || first >= end ? -1 : end;
 }
 
-Translation bitcount(const CommandCall& call) try {
+Translation bitcount(const KeyCall& call) try {
   if (call.size() == 3) throw CommandError(kSyntaxError);
   return read_string(
       call.key(), [range = parse_bit_range(call.arguments.subspan(2))](ReplyWriter& out, const dht::StepResult& read) {
@@ -161,7 +161,7 @@ Translation bitcount(const CommandCall& call) try {
   return refuse_if_present(call.key(), error, integer_reply(0).reply);
 }
 
-Translation bitpos(const CommandCall& call) {
+Translation bitpos(const KeyCall& call) {
   const std::int64_t wanted = to_integer(call[2]);
   if (wanted != 0 && wanted != 1) throw CommandError("ERR The bit argument must be 1 or 0.");
   const std::int64_t if_absent = wanted == 1 ? -1 : 0;

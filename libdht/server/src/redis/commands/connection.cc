@@ -107,7 +107,7 @@ void quit(const CommandCall& call, ReplyWriter& out) {
 }
 
 void reset(const CommandCall& call, ReplyWriter& out) {
-  call.client = {.view = call.client.view, .id = call.client.id};
+  call.client = {.view = call.client.view, .port = call.client.port, .id = call.client.id};
   call.host.client().describe([](activity::ConnectionFacts& facts) {
     facts.identity.name.clear();
     facts.database = {};

@@ -45,7 +45,7 @@ ExpireOptions parse_expire_options(Arguments words) {
   return options;
 }
 
-Translation expire_in(const CommandCall& call, TimeUnit unit) {
+Translation expire_in(const KeyCall& call, TimeUnit unit) {
   const ExpireOptions options = parse_expire_options(call.arguments.subspan(3));
   const std::chrono::milliseconds time = time_left(call, call[2], unit);
   Step step = end_after(call.key(), time);
@@ -63,12 +63,12 @@ Translation expire_in(const CommandCall& call, TimeUnit unit) {
 }
 
 template <const TimeUnit& kUnit>
-Translation expire(const CommandCall& call) {
+Translation expire(const KeyCall& call) {
   return expire_in(call, kUnit);
 }
 
 template <const TimeUnit& kUnit>
-Translation ttl(const CommandCall& call) {
+Translation ttl(const KeyCall& call) {
   return {{read_without_value(call.key())}, [&service = call.service](ReplyWriter& out, StepResults results) {
             const std::int64_t left_ms = pttl_of(results[0]);
             const std::int64_t origin_ms = kUnit.is_since_1970 ? service.wall_ms() : 0;
@@ -76,7 +76,7 @@ Translation ttl(const CommandCall& call) {
           }};
 }
 
-Translation persist(const CommandCall& call) { return {{remove_end(call.key())}, reply_done_count}; }
+Translation persist(const KeyCall& call) { return {{remove_end(call.key())}, reply_done_count}; }
 
 constexpr Command kExpiryCommands[] = {
     {"expire", -3, Access::writes, kOneKey, expire<kSeconds>},

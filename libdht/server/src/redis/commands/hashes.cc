@@ -14,7 +14,7 @@ namespace {
 
 void write_field(ReplyWriter& out, std::optional<std::string_view> value) { value ? out.bulk(*value) : out.null(); }
 
-Translation hget(const CommandCall& call) {
+Translation hget(const KeyCall& call) {
   return read_named(call, ValueType::hash, [name = std::string(call[2])](ReplyWriter& out, const Collection& hash) {
     write_field(out, hash.find(name));
   });
@@ -33,7 +33,7 @@ bool run_hget(const CommandCall& call, Replier& replier) {
   return true;
 }
 
-Translation hmget(const CommandCall& call) {
+Translation hmget(const KeyCall& call) {
   return read_named(call, ValueType::hash,
                     [names = OwnedArguments(call.arguments.subspan(2)), limit = call.service.limits.max_batch_bytes](
                         ReplyWriter& out, const Collection& hash) {
@@ -51,7 +51,7 @@ Translation hmget(const CommandCall& call) {
                     });
 }
 
-Translation hgetall(const CommandCall& call) {
+Translation hgetall(const KeyCall& call) {
   return read_collection(call.key(), ValueType::hash, [](ReplyWriter& out, const Collection& hash) {
     out.map(hash.size());
     for (const Element& field : hash)
@@ -60,7 +60,7 @@ Translation hgetall(const CommandCall& call) {
 }
 
 template <std::string_view Element::*kPart>
-Translation list_parts(const CommandCall& call) {
+Translation list_parts(const KeyCall& call) {
   return read_collection(call.key(), ValueType::hash, [](ReplyWriter& out, const Collection& hash) {
     out.array(hash.size());
     for (const Element& field : hash)
@@ -68,25 +68,25 @@ Translation list_parts(const CommandCall& call) {
   });
 }
 
-Translation hstrlen(const CommandCall& call) {
+Translation hstrlen(const KeyCall& call) {
   return read_named(call, ValueType::hash, [name = std::string(call[2])](ReplyWriter& out, const Collection& hash) {
     out.integer(hash.find(name).value_or("").size());
   });
 }
 
-Translation hexists(const CommandCall& call) { return has_element(call, ValueType::hash); }
-Translation hlen(const CommandCall& call) { return count_elements(call, ValueType::hash); }
-Translation hrandfield(const CommandCall& call) { return pick_elements(call, ValueType::hash); }
-Translation hscan(const CommandCall& call) { return scan_elements(call, ValueType::hash); }
+Translation hexists(const KeyCall& call) { return has_element(call, ValueType::hash); }
+Translation hlen(const KeyCall& call) { return count_elements(call, ValueType::hash); }
+Translation hrandfield(const KeyCall& call) { return pick_elements(call, ValueType::hash); }
+Translation hscan(const KeyCall& call) { return scan_elements(call, ValueType::hash); }
 
 // Writing.
 
-Translation hset(const CommandCall& call) {
+Translation hset(const KeyCall& call) {
   if (call.size() % 2 != 0) throw wrong_number_of_arguments(call.command.name);
   return edit_collection(call, EditKind::put_fields);
 }
 
-Translation hmset(const CommandCall& call) {
+Translation hmset(const KeyCall& call) {
   Translation translation = hset(call);
   translation.reply = [](ReplyWriter& out, StepResults results) {
     if (!reply_if_failed(out, results[0])) out.ok();
@@ -94,15 +94,15 @@ Translation hmset(const CommandCall& call) {
   return translation;
 }
 
-Translation hsetnx(const CommandCall& call) { return edit_collection(call, EditKind::put_absent_fields); }
-Translation hdel(const CommandCall& call) { return edit_collection(call, EditKind::erase_fields); }
+Translation hsetnx(const KeyCall& call) { return edit_collection(call, EditKind::put_absent_fields); }
+Translation hdel(const KeyCall& call) { return edit_collection(call, EditKind::erase_fields); }
 
-Translation hincrby(const CommandCall& call) {
+Translation hincrby(const KeyCall& call) {
   to_integer(call[3]);
   return edit_collection(call, EditKind::add_to_field);
 }
 
-Translation hincrbyfloat(const CommandCall& call) {
+Translation hincrbyfloat(const KeyCall& call) {
   if (std::isinf(to_float(call[3]))) throw CommandError("ERR value is NaN or Infinity");
   return edit_collection(call, EditKind::add_float_to_field, [](ReplyWriter& out, StepResults results) {
     if (results[0].error == dht::Errc::not_an_integer) {

@@ -105,6 +105,7 @@ constexpr Command kIntrospectionCommands[] = {
     {.name = "object|help", .arity = 2, .answer = help},
     {.name = "pubsub|help", .arity = 2, .answer = help},
     {.name = "script|help", .arity = 2, .answer = help},
+    {.name = "sentinel|help", .arity = 2, .answer = help},
     {.name = "slowlog|help", .arity = 2, .answer = help},
 };
 

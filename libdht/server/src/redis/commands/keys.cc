@@ -14,7 +14,7 @@ constexpr std::size_t kEntryOverheadBytes = 40;
 constexpr std::size_t kLongestEmbeddedString = 44;
 
 /// Carries out `step` for each key, and answers how many keys existed.
-Translation for_each_key(const CommandCall& call, Step step) {
+Translation for_each_key(const KeyCall& call, Step step) {
   Translation translation{.reply = reply_existed_count};
   for (const std::string_view key : call.arguments.subspan(1)) {
     step.key = key;
@@ -23,22 +23,22 @@ Translation for_each_key(const CommandCall& call, Step step) {
   return translation;
 }
 
-Translation del(const CommandCall& call) { return for_each_key(call, Step::erase({})); }
-Translation exists(const CommandCall& call) { return for_each_key(call, read_without_value({})); }
+Translation del(const KeyCall& call) { return for_each_key(call, Step::erase({})); }
+Translation exists(const KeyCall& call) { return for_each_key(call, read_without_value({})); }
 
 /// A read of only its version does not protect an entry from eviction. The condition makes the primary read the value
 /// without sending it.
-Translation touch(const CommandCall& call) {
+Translation touch(const KeyCall& call) {
   return for_each_key(call, skip_unless(dht::Precondition::equals(""), read_without_value({})));
 }
 
-Translation type(const CommandCall& call) {
+Translation type(const KeyCall& call) {
   return {{Step::read(call.key())}, [](ReplyWriter& out, StepResults results) {
             out.status(results[0].existed ? type_name_of(value_of(results[0])) : "none");
           }};
 }
 
-Translation memory_usage(const CommandCall& call) {
+Translation memory_usage(const KeyCall& call) {
   for (std::size_t i = 3; i < call.size(); i += 2) {
     if (!is_word(call[i], "samples") || i + 1 == call.size() || to_integer(call[i + 1]) < 0)
       throw CommandError(kSyntaxError);
@@ -53,24 +53,26 @@ Translation memory_usage(const CommandCall& call) {
 std::string_view encoding_of(std::string_view value) noexcept {
   if (const auto collection = dht::base::Collection::in(value)) {
     if (is_integer_set(*collection)) return "intset";
-    return is_small_hash(*collection) ? "listpack" : "hashtable";
+    return is_small_hash(*collection)                    ? "listpack"
+           : collection->type() == ValueType::sorted_set ? "skiplist"
+                                                         : "hashtable";
   }
   if (dht::base::parse_integer(value)) return "int";
   return value.size() <= kLongestEmbeddedString ? "embstr" : "raw";
 }
 
-Translation object_encoding(const CommandCall& call) {
+Translation object_encoding(const KeyCall& call) {
   return {{Step::read(call[2])}, [](ReplyWriter& out, StepResults results) {
             results[0].existed ? out.bulk(encoding_of(value_of(results[0]))) : out.null();
           }};
 }
 
-Translation object_refcount(const CommandCall& call) {
+Translation object_refcount(const KeyCall& call) {
   return {{read_without_value(call[2])},
           [](ReplyWriter& out, StepResults results) { results[0].existed ? out.integer(1) : out.null(); }};
 }
 
-Translation object_use(const CommandCall& call) {
+Translation object_use(const KeyCall& call) {
   return {{read_without_value(call[2])}, [](ReplyWriter& out, StepResults results) {
             results[0].existed ? out.error("ERR dhtd does not track when or how often a key is used") : out.null();
           }};

@@ -88,7 +88,7 @@ void reply_values(ReplyWriter& out, StepResults results) {
     write_string_or_null(out, result.value ? &*result.value : nullptr);
 }
 
-Translation mget(const CommandCall& call) {
+Translation mget(const KeyCall& call) {
   Translation translation{.reply = reply_values};
   for (const std::string_view key : call.arguments.subspan(1))
     translation.steps.push_back(Step::read(key));

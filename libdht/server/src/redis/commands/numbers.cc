@@ -9,21 +9,21 @@
 namespace dhtd::redis {
 namespace {
 
-Translation add_amount(const CommandCall& call, std::int64_t amount) {
+Translation add_amount(const KeyCall& call, std::int64_t amount) {
   return {{Step::add(call.key(), amount)}, reply_sum};
 }
 
-Translation incr(const CommandCall& call) { return add_amount(call, 1); }
-Translation decr(const CommandCall& call) { return add_amount(call, -1); }
-Translation incrby(const CommandCall& call) { return add_amount(call, to_integer(call[2])); }
+Translation incr(const KeyCall& call) { return add_amount(call, 1); }
+Translation decr(const KeyCall& call) { return add_amount(call, -1); }
+Translation incrby(const KeyCall& call) { return add_amount(call, to_integer(call[2])); }
 
-Translation decrby(const CommandCall& call) {
+Translation decrby(const KeyCall& call) {
   const std::int64_t amount = to_integer(call[2]);
   if (amount == INT64_MIN) throw CommandError("ERR decrement would overflow");
   return add_amount(call, -amount);
 }
 
-Translation incrbyfloat(const CommandCall& call) {
+Translation incrbyfloat(const KeyCall& call) {
   return {.steps = {Step::read(call.key())}, .decide = [key = call.key(), amount = call[2]](StepResults read) {
             long double sum = read[0].existed ? to_float(string_in(read[0])) : 0;
             sum += to_float(amount);

@@ -1,88 +1,204 @@
-// EVAL, EVALSHA and SCRIPT, for the scripts in known_scripts.h.
+// EVAL, EVALSHA and SCRIPT. A script of known_scripts.h becomes a transaction. All others need --lua.
 
 #include <iterator>
+#include <memory>
 #include <string>
+#include <utility>
 
+#include "base/assert.h"
 #include "redis/command_table.h"
+#include "redis/error_texts.h"
 #include "redis/known_scripts.h"
 #include "redis/script_text.h"
+#include "redis/scripts/script_messages.h"
+#include "redis/scripts/script_router.h"
 
 namespace dhtd::redis {
 namespace {
 
-const KnownScript* find_script(RedisService& service, const std::string& sha1) {
-  const KnownScript* script = script_with_sha1(sha1);
-  return script != nullptr ? script : service.scripts.find(sha1);
-}
-
-const KnownScript& load_script(RedisService& service, std::string_view text) {
-  const std::string sha1 = sha1_of(text);
-  if (const KnownScript* script = find_script(service, sha1)) return *script;
-  if (const KnownScript* script = script_with_normal_form_of(text)) {
-    service.scripts.add(sha1, *script);
-    return *script;
-  }
+CommandError without_lua(RedisService& service, const std::string& sha1) {
   service.unsupported.note_script(sha1);
-  throw CommandError(
-      "ERR unknown script " + sha1 +
-      ": dhtd has no Lua, and runs only the scripts of the lock and limiter libraries that its redis.md "
-      "lists. Nothing was changed. In your own code, use WATCH and MULTI. If a library has sent the script, "
-      "use one of those libraries, or give this one a Redis of its own.");
+  return CommandError("ERR unknown script " + sha1 +
+                      ": Lua is off, so nothing was changed. Start all nodes of dhtd with --lua. Without it only the "
+                      "scripts of the libraries that its scripts.md lists are run.");
 }
 
-void check_key_count(const CommandCall& call) {
+/// With Lua only the very text of a library counts as known, because a similar one may differ in its errors.
+ScriptPtr script_of_text(RedisService& service, std::string_view text, ScriptCache::Origin origin) {
+  std::string sha1 = sha1_of(text);
+  ScriptPtr script = service.scripts.find(sha1);
+  if (script && origin == ScriptCache::Origin::eval) return script;
+  if (!script) {
+    const KnownScript* known = script_with_sha1(sha1);
+    if (known == nullptr && service.lua == nullptr) known = script_with_normal_form_of(text);
+    if (known == nullptr && service.lua == nullptr) throw without_lua(service, sha1);
+    script = std::make_shared<const Script>(std::move(sha1), service.lua != nullptr ? text : "", known);
+  }
+  service.scripts.add(script, origin);
+  return script;
+}
+
+void check_key_count(const KeyCall& call) {
   const std::int64_t keys = to_integer(call[2]);
   if (keys > std::ssize(call.arguments) - 3)
     throw CommandError("ERR Number of keys can't be greater than number of args");
   if (keys < 0) throw CommandError("ERR Number of keys can't be negative");
 }
 
-Translation translate_script(const CommandCall& call, const KnownScript& script) {
+struct CalledScript {
+  ScriptPtr script;  ///< null for the digest of a known script whose text this node has not seen
+  const KnownScript* known = nullptr;
+};
+
+CalledScript find_called(const KeyCall& call) {
+  constexpr std::size_t kDigestBytes = 40;
+  constexpr const char* kNoScript = "NOSCRIPT No matching script. Please use EVAL.";
+  const bool has_digest = call.command.name.starts_with("evalsha");
+  if (has_digest && call[1].size() != kDigestBytes) throw CommandError(kNoScript);
+  check_key_count(call);
+  CalledScript called;
+  if (has_digest) {
+    const std::string sha1 = to_lower(call[1]);
+    called.script = call.service.scripts.find(sha1);
+    if (!called.script) called.known = script_with_sha1(sha1);
+  } else {
+    called.script = script_of_text(call.service, call[1], ScriptCache::Origin::eval);
+  }
+  if (called.script) called.known = called.script->known;
+  // The transaction of a known script may write.
+  if (call.command.access == Access::reads) called.known = nullptr;
+  if (called.known == nullptr && !called.script) throw CommandError(kNoScript);
+  if (called.known == nullptr && call.service.lua == nullptr) throw without_lua(call.service, called.script->sha1);
+  return called;
+}
+
+Translation translate_known(const KeyCall& call) {
+  const KnownScript* const script = find_called(call).known;
+  DHT_ASSERT(script != nullptr);  // `lua_request` takes the others
   const Arguments keys = key_arguments(call.command, call.arguments);
   const Arguments values = call.arguments.subspan(3 + keys.size());
-  if (keys.empty() || values.size() < script.least_values) {
-    throw CommandError("ERR the script was not run: it needs a key and " + std::to_string(script.least_values) +
+  if (keys.empty() || values.size() < script->least_values) {
+    throw CommandError("ERR the script was not run: it needs a key and " + std::to_string(script->least_values) +
                        " further arguments");
   }
   if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
-  return script.translate({call, keys, values});
+  return script->translate({call, keys, values});
 }
 
-Translation eval(const CommandCall& call) {
-  check_key_count(call);
-  return translate_script(call, load_script(call.service, call[1]));
+std::optional<ScriptRequest> lua_request(const CommandCall& call) {
+  if (call.service.lua == nullptr) return std::nullopt;
+  auto [script, known] = find_called(call);
+  if (known != nullptr) return std::nullopt;
+  const bool is_read_only = call.command.access == Access::reads;
+  if (is_read_only && script->shebang_bytes != 0 && !script->is_read_only)
+    throw CommandError("ERR Can not execute a script with write flag using *_ro command.");
+  const Arguments keys = key_arguments(call.command, call.arguments);
+  if (keys.size() > dht::kMaxTransactionSteps) throw CommandError(limit_text("a script uses at most 1024 keys"));
+  if (slots_of(call).is_several()) throw CommandError(cross_slot_script_text(call.database));
+  for (const std::string_view key : keys) {
+    if (!key.empty()) check_key(call.service.limits, call.database, key);
+  }
+  return ScriptRequest{.script = script,
+                       .words = OwnedArguments(call.arguments.subspan(3)),
+                       .key_count = keys.size(),
+                       .version = call.client.version,
+                       .database = call.database,
+                       .prefix = call.account.token().prefix,
+                       .is_read_only = is_read_only || script->is_read_only};
 }
 
-Translation evalsha(const CommandCall& call) {
-  check_key_count(call);
-  const KnownScript* script = find_script(call.service, to_lower(call[1]));
-  if (script == nullptr) throw CommandError("NOSCRIPT No matching script. Please use EVAL.");
-  return translate_script(call, *script);
+/// A Lua script without KEYS may use any slot.
+SlotUse slots_of_eval(const CommandCall& call) {
+  const SlotUse slots = slots_of(call);
+  return slots.only_slot() || call.service.lua == nullptr ? slots : SlotUse::several();
+}
+
+// SCRIPT LOAD and FLUSH reach all members, because the next command may come to another one. Inside MULTI, and without
+// Lua, they concern this node alone.
+
+SlotUse slots_of_cache_change(const CommandCall& call) {
+  return call.service.lua != nullptr && !call.client.queued ? SlotUse::several() : SlotUse();
 }
 
 void script_load(const CommandCall& call, ReplyWriter& out) {
-  load_script(call.service, call[2]);
-  out.bulk(sha1_of(call[2]));
+  out.bulk(script_of_text(call.service, call[2], ScriptCache::Origin::load)->sha1);
+}
+
+bool load_in_cluster(const CommandCall& call, Replier& replier) {
+  ScriptRouter* const lua = call.service.lua;
+  if (lua == nullptr) return false;
+  const ScriptPtr script = script_of_text(call.service, call[2], ScriptCache::Origin::load);
+  lua->run({.script = script, .only_compiles = true},
+           [lua, script, replier = std::move(replier)](const ScriptOutcome& compiled) mutable {
+             if (compiled.error) return replier.send_error(compiled.error);
+             if (!compiled.reply.empty()) return replier.send_raw(compiled.reply);
+             lua->tell_members(encode_load_question(*script), [script, late = std::move(replier)]() mutable {
+               late.send([&](ReplyWriter& out) { out.bulk(script->sha1); });
+             });
+           });
+  return true;
+}
+
+void flush_own_scripts(const CommandCall& call) {
+  if (call.size() > 3 || (call.size() == 3 && !is_word(call[2], "sync") && !is_word(call[2], "async")))
+    throw CommandError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+  call.service.scripts.clear();
+}
+
+void script_flush(const CommandCall& call, ReplyWriter& out) {
+  flush_own_scripts(call);
+  out.ok();
+}
+
+bool flush_in_cluster(const CommandCall& call, Replier& replier) {
+  if (call.service.lua == nullptr) return false;
+  flush_own_scripts(call);
+  call.service.lua->tell_members(encode_flush_question(),
+                                 [replier = std::move(replier)]() mutable { replier.send_raw("+OK\r\n"); });
+  return true;
 }
 
 void script_exists(const CommandCall& call, ReplyWriter& out) {
   out.array(call.size() - 2);
-  for (const std::string_view sha1 : call.arguments.subspan(2))
-    out.integer(find_script(call.service, to_lower(sha1)) != nullptr);
+  for (const std::string_view digest : call.arguments.subspan(2)) {
+    const std::string sha1 = to_lower(excerpt_of(digest));
+    out.integer(script_with_sha1(sha1) != nullptr || call.service.scripts.find(sha1) != nullptr);
+  }
 }
 
-void script_flush(const CommandCall& call, ReplyWriter& out) {
-  call.service.scripts.clear();
-  out.ok();
+/// A script that takes too long is stopped anyway.
+void script_kill(const CommandCall&, ReplyWriter& out) { out.error("NOTBUSY No scripts in execution right now."); }
+
+constexpr Command eval_command(std::string_view name, Access access) {
+  return {.name = name,
+          .arity = -3,
+          .access = access,
+          .keys = {.count_at = 2},
+          .translate = translate_known,
+          .script = lua_request,
+          .slots = slots_of_eval};
 }
 
 constexpr Command kScriptCommands[] = {
-    {"eval", -3, Access::writes, {.count_at = 2}, eval},
-    {"evalsha", -3, Access::writes, {.count_at = 2}, evalsha},
+    eval_command("eval", Access::writes),
+    eval_command("eval_ro", Access::reads),
+    eval_command("evalsha", Access::writes),
+    eval_command("evalsha_ro", Access::reads),
     {.name = "script", .arity = -2},
     {.name = "script|exists", .arity = -3, .answer = script_exists},
-    {.name = "script|flush", .arity = -2, .answer = script_flush, .least_role = access::Role::write},
-    {.name = "script|load", .arity = 3, .answer = script_load, .least_role = access::Role::write},
+    {.name = "script|flush",
+     .arity = -2,
+     .answer = script_flush,
+     .run = flush_in_cluster,
+     .slots = slots_of_cache_change,
+     .least_role = access::Role::write},
+    {.name = "script|kill", .arity = 2, .answer = script_kill, .least_role = access::Role::write},
+    {.name = "script|load",
+     .arity = 3,
+     .answer = script_load,
+     .run = load_in_cluster,
+     .slots = slots_of_cache_change,
+     .least_role = access::Role::write},
 };
 
 }  // namespace

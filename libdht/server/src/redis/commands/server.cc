@@ -1,4 +1,4 @@
-// The commands about this node: INFO, CONFIG GET, TIME and WAIT.
+// The commands about this node: INFO, CONFIG GET, ROLE, TIME and WAIT.
 
 #include <algorithm>
 #include <chrono>
@@ -209,10 +209,10 @@ void config_get(const CommandCall& call, ReplyWriter& out) {
     out.bulk(name).bulk(value);
 }
 
-void time_of_day(const CommandCall& call, ReplyWriter& out) {
-  const std::int64_t now_ms = call.service.wall_ms();
-  out.array(2).bulk(std::to_string(now_ms / 1000)).bulk(std::to_string(now_ms % 1000 * 1000));
-}
+void time_of_day(const CommandCall& call, ReplyWriter& out) { write_time(call.service, out); }
+
+/// Clients of Sentinel check the node that it has named.
+void role(const CommandCall&, ReplyWriter& out) { out.array(3).bulk("master").integer(0).array(0); }
 
 /// Every answered write is on all backups already. So WAIT only tells the least number of backups of a partition.
 void wait_for_backups(const CommandCall& call, ReplyWriter& out) {
@@ -230,11 +230,17 @@ constexpr Command kServerCommands[] = {
     {.name = "config", .arity = -2},
     {.name = "config|get", .arity = -3, .answer = config_get},
     {.name = "info", .arity = -1, .answer = info, .run = run_info_keyspace, .slots = slots_of_info},
+    {.name = "role", .arity = 1, .answer = role},
     {.name = "time", .arity = 1, .answer = time_of_day},
     {.name = "wait", .arity = 3, .answer = wait_for_backups},
 };
 
 }  // namespace
+
+void write_time(const RedisService& service, ReplyWriter& out) {
+  const std::int64_t now_us = service.wall_us();
+  out.array(2).bulk(std::to_string(now_us / 1'000'000)).bulk(std::to_string(now_us % 1'000'000));
+}
 
 std::span<const Command> server_commands() { return kServerCommands; }
 

@@ -25,15 +25,15 @@ void write_members(ReplyWriter& out, const Collection& set) {
 
 // One set.
 
-Translation sadd(const CommandCall& call) { return edit_collection(call, EditKind::add_members); }
-Translation srem(const CommandCall& call) { return edit_collection(call, EditKind::erase_members); }
-Translation scard(const CommandCall& call) { return count_elements(call, ValueType::set); }
-Translation sismember(const CommandCall& call) { return has_element(call, ValueType::set); }
-Translation smembers(const CommandCall& call) { return read_collection(call.key(), ValueType::set, write_members); }
-Translation srandmember(const CommandCall& call) { return pick_elements(call, ValueType::set); }
-Translation sscan(const CommandCall& call) { return scan_elements(call, ValueType::set); }
+Translation sadd(const KeyCall& call) { return edit_collection(call, EditKind::add_members); }
+Translation srem(const KeyCall& call) { return edit_collection(call, EditKind::erase_members); }
+Translation scard(const KeyCall& call) { return count_elements(call, ValueType::set); }
+Translation sismember(const KeyCall& call) { return has_element(call, ValueType::set); }
+Translation smembers(const KeyCall& call) { return read_collection(call.key(), ValueType::set, write_members); }
+Translation srandmember(const KeyCall& call) { return pick_elements(call, ValueType::set); }
+Translation sscan(const KeyCall& call) { return scan_elements(call, ValueType::set); }
 
-Translation smismember(const CommandCall& call) {
+Translation smismember(const KeyCall& call) {
   return read_named(call, ValueType::set,
                     [names = OwnedArguments(call.arguments.subspan(2))](ReplyWriter& out, const Collection& set) {
                       out.array(names.get().size());
@@ -42,7 +42,7 @@ Translation smismember(const CommandCall& call) {
                     });
 }
 
-Translation spop(const CommandCall& call) {
+Translation spop(const KeyCall& call) {
   constexpr const char* kBadCount = "ERR value is out of range, must be positive";
   if (call.size() > 3) throw CommandError(kSyntaxError);
   const bool has_count = call.size() == 3;
@@ -142,7 +142,7 @@ Translation read_combined(Arguments keys, SetOperation operation, Reply reply) {
 }
 
 template <SetOperation kOperation>
-Translation list_combined(const CommandCall& call) {
+Translation list_combined(const KeyCall& call) {
   return read_combined(call.arguments.subspan(1), kOperation, [](ReplyWriter& out, const Names& names) {
     if (names.size() <= kMostSortedNames) {  // perhaps integers, which Redis sorts as numbers
       const std::string set = set_of(names).value_or("");
@@ -155,7 +155,7 @@ Translation list_combined(const CommandCall& call) {
 }
 
 template <SetOperation kOperation>
-Translation store_combined(const CommandCall& call) {
+Translation store_combined(const KeyCall& call) {
   if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
   if (call.size() > 2 * dht::kMaxTransactionSteps) throw CommandError(limit_text(kStepsLimit));
   return {.steps = read_each(call.arguments.subspan(2)),
@@ -170,7 +170,7 @@ Translation store_combined(const CommandCall& call) {
           }};
 }
 
-Translation sintercard(const CommandCall& call) {
+Translation sintercard(const KeyCall& call) {
   constexpr const char* kBadKeyCount = "ERR numkeys should be greater than 0";
   constexpr const char* kBadLimit = "ERR LIMIT can't be negative";
   if (to_integer(call[1], kBadKeyCount) <= 0) throw CommandError(kBadKeyCount);
@@ -205,7 +205,7 @@ Translation move_member(Arguments words, StepResults reads, std::size_t max_valu
   return translation;
 }
 
-Translation smove(const CommandCall& call) {
+Translation smove(const KeyCall& call) {
   if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
   return {.steps = read_each(call.arguments.subspan(1, 2)),
           .decide = [words = call.arguments.subspan(1), limit = call.service.limits.max_value_bytes](

@@ -55,7 +55,7 @@ SetOptions parse_set_options(Arguments words, std::string_view end_flag) {
 
 // Reading.
 
-Translation get(const CommandCall& call) {
+Translation get(const KeyCall& call) {
   return read_string(call.key(), [](ReplyWriter& out, const dht::StepResult& read) { out.value_or_null(read.value); });
 }
 
@@ -72,9 +72,9 @@ bool run_get(const CommandCall& call, Replier& replier) {
   return true;
 }
 
-Translation getdel(const CommandCall& call) { return with_old_value(Step::erase(call.key())); }
+Translation getdel(const KeyCall& call) { return with_old_value(Step::erase(call.key())); }
 
-Translation getex(const CommandCall& call) {
+Translation getex(const KeyCall& call) {
   const SetOptions options = parse_set_options(call.arguments.subspan(2), "persist");
   if (options.returns_old_value || options.condition != Precondition()) throw CommandError(kSyntaxError);
   if (!options.unit) return options.has_end_flag ? with_old_value(remove_end(call.key())) : get(call);
@@ -95,21 +95,21 @@ std::string_view range_of(std::string_view value, std::int64_t first, std::int64
   return front.substr(std::min(offset_of(first), front.size()));
 }
 
-Translation getrange(const CommandCall& call) {
+Translation getrange(const KeyCall& call) {
   return read_string(call.key(), [first = to_integer(call[2]), last = to_integer(call[3])](
                                      ReplyWriter& out, const dht::StepResult& read) {
     out.bulk(range_of(value_of(read), first, last));
   });
 }
 
-Translation string_length(const CommandCall& call) {
+Translation string_length(const KeyCall& call) {
   return read_string(call.key(),
                      [](ReplyWriter& out, const dht::StepResult& read) { out.integer(value_of(read).size()); });
 }
 
 // Writing whole values.
 
-Translation set(const CommandCall& call) {
+Translation set(const KeyCall& call) {
   const SetOptions options = parse_set_options(call.arguments.subspan(3), "keepttl");
   Step step = Step::put(call.key(), call[2], {}, options.has_end_flag ? dht::Ttl::keep() : dht::Ttl());
   if (options.unit) {
@@ -132,13 +132,13 @@ bool run_plain_set(const CommandCall& call, Replier& replier) {
 }
 
 template <const TimeUnit& kUnit>
-Translation setex(const CommandCall& call) {
+Translation setex(const KeyCall& call) {
   return {{Step::put(call.key(), call[3], {}, time_left_of_positive(call, call[2], kUnit))}, reply_ok};
 }
 
-Translation getset(const CommandCall& call) { return with_old_value(Step::put(call.key(), call[2])); }
+Translation getset(const KeyCall& call) { return with_old_value(Step::put(call.key(), call[2])); }
 
-Translation mset(const CommandCall& call) {
+Translation mset(const KeyCall& call) {
   if (call.size() % 2 == 0) throw wrong_number_of_arguments(call.command.name);
   Translation translation{.reply = reply_ok};
   for (std::size_t i = 1; i < call.size(); i += 2)
@@ -146,7 +146,7 @@ Translation mset(const CommandCall& call) {
   return translation;
 }
 
-Translation msetnx(const CommandCall& call) {
+Translation msetnx(const KeyCall& call) {
   if (call.size() % 2 == 0) throw wrong_number_of_arguments(call.command.name);
   if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
   if (call.size() / 2 > dht::kMaxTransactionSteps) throw CommandError(limit_text(kStepsLimit));
@@ -164,14 +164,14 @@ void reply_new_size(ReplyWriter& out, StepResults results) {
   }
 }
 
-Translation edit_string(const CommandCall& call, dht::Edit::Kind kind) {
+Translation edit_string(const KeyCall& call, dht::Edit::Kind kind) {
   if (call.arguments.back().size() > call.service.limits.max_value_bytes) throw CommandError(kStringTooLong);
   return edit_value(call.key(), kind, call.arguments.subspan(2), reply_new_size);
 }
 
-Translation append(const CommandCall& call) { return edit_string(call, dht::Edit::Kind::append); }
+Translation append(const KeyCall& call) { return edit_string(call, dht::Edit::Kind::append); }
 
-Translation setrange(const CommandCall& call) {
+Translation setrange(const KeyCall& call) {
   if (to_integer(call[2]) < 0) throw CommandError("ERR offset is out of range");
   return call[3].empty() ? string_length(call) : edit_string(call, dht::Edit::Kind::overwrite);
 }

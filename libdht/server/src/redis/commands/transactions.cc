@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 #include "base/integer_text.h"
 #include "redis/command_table.h"
 #include "redis/error_texts.h"
+#include "redis/scripts/script_command.h"
 #include "redis/table_walk.h"
 
 namespace dhtd::redis {
@@ -49,10 +51,10 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   }
 
  private:
-  /// Either commands on keys, or one command on the whole table.
+  /// Either commands on keys, or one command whose keys are not known.
   struct Stage {
     KeyJob job{};
-    std::shared_ptr<TableWalk> walk{};
+    dht::Function<void(JobHandler)> run_alone{};
   };
 
   /// A command that runs after all stages. Its reply is inserted at `offset`.
@@ -66,16 +68,37 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   };
 
   Stage& add_stage() { return stages_.emplace_back(Stage{.job = {.version = replier_.version()}}); }
-  void add(Translation translation) {
-    Stage& stage = stages_.back().walk ? add_stage() : stages_.back();
-    stage.job.commands.push_back({.translation = std::move(translation)});
+  void add(Translation translation, std::shared_ptr<ScriptRun> script = nullptr) {
+    Stage& stage = stages_.back().run_alone ? add_stage() : stages_.back();
+    stage.job.commands.push_back({.translation = std::move(translation), .script = std::move(script)});
+  }
+
+  void add_script(ScriptRequest request) {
+    const auto script = std::make_shared<ScriptRun>(std::move(request));
+    Translation reads;
+    script->request().for_each_key([&reads](std::string_view key) { reads.steps.push_back(Step::read(key)); });
+    scripts_.push_back(script);
+    add(std::move(reads), script);
+  }
+
+  void add_script_without_keys(ScriptRequest request) {
+    stages_.push_back({.run_alone = [this, request = std::move(request)](JobHandler handler) mutable {
+      run_script(context_, call_.account, std::move(request), std::move(handler));
+    }});
   }
 
   void prepare(const CommandCall& call) try {
     ++call.client.commands;
     enter_database(call);
+    if (auto request = call.command.script != nullptr ? call.command.script(call) : std::nullopt) {
+      const bool has_key = request->key_count > 0 && !request->words.get().front().empty();
+      return has_key ? add_script(*std::move(request)) : add_script_without_keys(*std::move(request));
+    }
     if (call.command.translate != nullptr) return add(checked_translation(call));
-    if (call.command.walk != nullptr) return stages_.push_back({.walk = call.command.walk(call)});
+    if (call.command.walk != nullptr) {
+      return stages_.push_back(
+          {.run_alone = [walk = call.command.walk(call)](JobHandler handler) { walk->start(std::move(handler)); }});
+    }
     if (call.command.call_broker != nullptr) return defer(call);
     std::string reply;
     ReplyWriter out(reply, replier_.version());
@@ -90,6 +113,22 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     add({.reply = [&deferred = deferred_.emplace_back(Deferred{call})](ReplyWriter& out, StepResults) {
       deferred.offset = out.size();
     }});
+  }
+
+  void finish_scripts() {
+    std::vector<dht::pubsub::Message> messages;
+    for (const std::shared_ptr<ScriptRun>& script : scripts_) {
+      note_refusal(context_.host, script->outcome());
+      std::ranges::move(script->messages(), std::back_inserter(messages));
+    }
+    if (messages.empty()) return run_deferred();
+    publish_script_messages(context_.service, std::move(messages),
+                            [self = shared_from_this()](std::string failure) mutable {
+                              listener::SessionHost& host = self->context_.host;
+                              host.post([self = std::move(self), failure = std::move(failure)] {
+                                failure.empty() ? self->run_deferred() : self->fail(failure);
+                              });
+                            });
   }
 
   void run_deferred() {
@@ -144,7 +183,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     Stage stage = std::move(stages_.front());
     stages_.pop_front();
     JobHandler handler = [self = shared_from_this()](JobResult result) { self->take(std::move(result)); };
-    if (stage.walk) return stage.walk->start(std::move(handler));
+    if (stage.run_alone) return stage.run_alone(std::move(handler));
     stage.job.max_reply_bytes = context_.service.limits.max_batch_bytes;
     stage.job.earlier_replies = std::exchange(result_.replies, {});
     run_key_job(context_, std::move(stage.job), std::move(handler));
@@ -168,7 +207,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     if (stage.error) return fail(std::move(stage).to_reply(replier_.admin()));
     result_.has_written = stage.has_written;
     result_.replies = result_.replies.empty() ? std::move(stage.replies) : std::move(result_.replies) + stage.replies;
-    stages_.empty() ? run_deferred() : run_next_stage();
+    stages_.empty() ? finish_scripts() : run_next_stage();
   }
 
   /// Repeats EXEC's error for each queued command, because phpredis waits for one reply per command.
@@ -186,6 +225,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   Replier replier_;
   std::deque<Stage> stages_;
   std::deque<Deferred> deferred_;
+  std::vector<std::shared_ptr<ScriptRun>> scripts_;  ///< those with keys
   std::size_t missing_replies_ = 0;
   std::size_t prepared_bytes_ = 0;
   JobResult result_;

@@ -1,0 +1,111 @@
+#include "lua/script_threads.h"
+
+#include <chrono>
+#include <ctime>
+#include <system_error>
+#include <tuple>
+#include <utility>
+
+#include <sched.h>
+#include <unistd.h>
+
+#include "base/handler_scope.h"
+#include "base/threads.h"
+#include "lua/interpreter.h"
+
+namespace dhtd::lua {
+namespace {
+
+using redis::ScriptPace;
+
+constexpr int kNicenessOfSlowScripts = 10;
+
+ScriptClocks system_clocks() {
+  return {.now = [] { return dht::Instant{std::chrono::steady_clock::now().time_since_epoch()}; },
+          .cpu_time =
+              [] {
+                timespec time{};
+                ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+                return dht::Duration(std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec));
+              }};
+}
+
+/// On Linux both calls concern only this thread. Scripts also work where the system refuses them.
+void yield_to_event_loops(ScriptPace pace) {
+  const sched_param no_priority{};
+  ::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &no_priority);
+  if (pace == ScriptPace::slow) std::ignore = ::nice(kNicenessOfSlowScripts);
+}
+
+}  // namespace
+
+ScriptThreads::ScriptThreads(unsigned quick_threads) {
+  try {
+    start_thread(ScriptPace::slow);
+    while (threads_.size() <= quick_threads)
+      start_thread(ScriptPace::quick);
+  } catch (...) {
+    stop();
+    throw;
+  }
+}
+
+/// A std::thread would have the stack size of the program's `ulimit`.
+void ScriptThreads::start_thread(ScriptPace pace) {
+  Thread& thread = threads_.emplace_back(Thread{*this, pace, make_interpreter(system_clocks())});
+  const auto body = [](void* self) -> void* {
+    static_cast<Thread*>(self)->owner.serve(*static_cast<Thread*>(self));
+    return nullptr;
+  };
+  const dht::base::BlockedSignals blocked;
+  pthread_attr_t attributes;
+  ::pthread_attr_init(&attributes);
+  ::pthread_attr_setstacksize(&attributes, kInterpreterStackBytes);
+  const int error = ::pthread_create(&thread.id, &attributes, body, &thread);
+  ::pthread_attr_destroy(&attributes);
+  if (error == 0) return;
+  threads_.pop_back();
+  throw std::system_error(error, std::generic_category(), "cannot start a thread for scripts");
+}
+
+void ScriptThreads::serve(const Thread& thread) {
+  yield_to_event_loops(thread.pace);
+  const dht::base::HandlerScope scope;
+  Queue& queue = queue_of(thread.pace);
+  for (;;) {
+    std::unique_lock lock(mutex_);
+    queue.has_task.wait(lock, [&] { return is_stopped_ || !queue.tasks.empty(); });
+    if (queue.tasks.empty()) return;
+    Task task = std::move(queue.tasks.front());
+    queue.tasks.pop_front();
+    redis::Interpreter* const interpreter = is_stopped_ ? nullptr : thread.interpreter.get();
+    lock.unlock();
+    task(interpreter);
+  }
+}
+
+void ScriptThreads::post(ScriptPace pace, Task task) {
+  Queue& queue = queue_of(pace);
+  std::unique_lock lock(mutex_);
+  if (is_stopped_) {
+    lock.unlock();
+    return task(nullptr);
+  }
+  queue.tasks.push_back(std::move(task));
+  lock.unlock();
+  queue.has_task.notify_one();
+}
+
+void ScriptThreads::stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopped_ = true;
+  }
+  for (Queue& queue : queues_)
+    queue.has_task.notify_all();
+  for (const Thread& thread : threads_)
+    ::pthread_join(thread.id, nullptr);
+  threads_.clear();
+}
+
+}  // namespace dhtd::lua

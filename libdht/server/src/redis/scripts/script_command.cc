@@ -1,0 +1,63 @@
+#include "redis/scripts/script_command.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/flow.h"
+#include "redis/scripts/script_router.h"
+
+namespace dhtd::redis {
+namespace {
+
+/// A few bytes can ask for a large reply. A small one is always sent.
+constexpr std::size_t kUncountedReplyBytes = std::size_t{64} * 1024;
+
+JobResult result_of(listener::MemoryShare& memory, ScriptOutcome outcome) {
+  const std::size_t bytes = outcome.reply.size();
+  if (bytes > kUncountedReplyBytes) {
+    if (!memory.collect(bytes)) outcome.error = dht::Errc::overloaded;
+    memory.release_collected(bytes);
+  }
+  return {.error = outcome.error,
+          .has_written = outcome.has_written,
+          .is_only_reply_dropped = outcome.has_written,
+          .replies = std::move(outcome.reply)};
+}
+
+}  // namespace
+
+void run_script(const JobContext& context, access::Account& account, ScriptRequest request, JobHandler handler) {
+  access::Account& audited = account.in(context.database);
+  request.reports_changes = !account.audit().prefixes().empty() && !request.is_read_only;
+  // After an unknown outcome only the named keys can be logged.
+  std::vector<std::string> named;
+  request.for_each_key([&, flow = dht::base::Flow::current()](std::string_view key) {
+    if (request.reports_changes) named.emplace_back(key);
+    if (flow == nullptr) return;
+    const access::Database database = context.database;
+    database.has_prefix() ? flow->note_key(database.prefix().append(key), !request.is_read_only)
+                          : flow->note_key(key, !request.is_read_only);
+  });
+  auto finish = [&host = context.host, &audited, named = std::move(named), handler = std::move(handler)](
+                    std::error_code error, ScriptOutcome outcome) mutable {
+    for (const auto& [key, is_erased] : outcome.changes)
+      audited.audit_change(key, is_erased, {});
+    for (const std::string& key : named) {
+      if (error == dht::Errc::outcome_unknown) audited.audit_change(key, false, error);
+    }
+    note_refusal(host, outcome);
+    handler(result_of(host.memory(), std::move(outcome)));
+  };
+  context.service.lua->run(std::move(request), [finish_later = listener::on_thread_of(context.host, std::move(finish))](
+                                                   ScriptOutcome outcome) mutable {
+    const std::error_code error = outcome.error;
+    finish_later(error, std::move(outcome));
+  });
+}
+
+void note_refusal(listener::SessionHost& host, const ScriptOutcome& outcome) {
+  if (outcome.was_refused) host.login().log_refusal(access::RefusalReason::prefix, "a command of a script");
+}
+
+}  // namespace dhtd::redis

@@ -1,0 +1,129 @@
+#include "redis/scripts/script_messages.h"
+
+#include <utility>
+#include <vector>
+
+#include "codec/tagged.h"
+
+namespace dhtd::redis {
+namespace {
+
+/// An operator's question begins with the tag 1.
+namespace question_tag {
+enum : std::uint8_t {
+  kind = 16,
+  sha1,
+  text,
+  cluster,
+  time_left_ms,
+  word,
+  key_count,
+  found_key,
+  is_resp3,
+  database,
+  prefix,
+  is_read_only,
+  reports_changes,
+};
+}  // namespace question_tag
+
+namespace outcome_tag {
+enum : std::uint8_t { error = 1, reply, has_written, was_refused, written_key, erased_key, is_malformed };
+}  // namespace outcome_tag
+
+dht::wire::TaggedWriter begin_question(ScriptQuestion::Kind kind, const Script* script) {
+  dht::wire::TaggedWriter out;
+  out.put_enum(question_tag::kind, kind);
+  if (script == nullptr) return out;
+  out.put_bytes(question_tag::sha1, script->sha1);
+  out.put_bytes(question_tag::text, script->text);
+  return out;
+}
+
+}  // namespace
+
+bool is_script_question(std::string_view bytes) noexcept { return bytes.starts_with(char{question_tag::kind}); }
+
+std::string encode_run_question(const ScriptRequest& request, dht::ClusterId cluster,
+                                std::chrono::milliseconds time_left) {
+  dht::wire::TaggedWriter out = begin_question(ScriptQuestion::Kind::run, request.script.get());
+  out.put_id(question_tag::cluster, cluster);
+  out.put_u64(question_tag::time_left_ms, static_cast<std::uint64_t>(time_left.count()));
+  for (const std::string_view word : request.words.get())
+    out.put_bytes(question_tag::word, word);
+  out.put_u64(question_tag::key_count, request.key_count);
+  for (const std::string& key : request.found_keys)
+    out.put_bytes(question_tag::found_key, key);
+  out.put_bool(question_tag::is_resp3, request.version == RespVersion::three);
+  out.put_u64(question_tag::database, request.database.number());
+  out.put_bytes(question_tag::prefix, request.prefix);
+  out.put_bool(question_tag::is_read_only, request.is_read_only);
+  out.put_bool(question_tag::reports_changes, request.reports_changes);
+  return std::move(out).take();
+}
+
+std::string encode_load_question(const Script& script) {
+  return begin_question(ScriptQuestion::Kind::load, &script).take();
+}
+
+std::string encode_flush_question() { return begin_question(ScriptQuestion::Kind::flush, nullptr).take(); }
+
+std::optional<ScriptQuestion> decode_script_question(std::string_view bytes) {
+  ScriptQuestion question;
+  ScriptRequest& request = question.request;
+  std::vector<std::string_view> words;
+  unsigned database = 0;
+  dht::wire::TaggedReader in(bytes);
+  while (in.next()) {
+    const std::uint32_t tag = in.tag();
+    if (tag == question_tag::kind) question.kind = in.enumeration(ScriptQuestion::Kind::flush);
+    if (tag == question_tag::sha1) question.sha1 = in.bytes();
+    if (tag == question_tag::text) question.text = in.bytes();
+    if (tag == question_tag::cluster) question.cluster = in.id<dht::ClusterId>();
+    if (tag == question_tag::time_left_ms) question.time_left = std::chrono::milliseconds(in.u32());
+    if (tag == question_tag::word) words.push_back(in.bytes());
+    if (tag == question_tag::key_count) request.key_count = in.u32();
+    if (tag == question_tag::found_key) request.found_keys.push_back(in.string());
+    if (tag == question_tag::is_resp3) request.version = in.boolean() ? RespVersion::three : RespVersion::two;
+    if (tag == question_tag::database) database = in.u16();
+    if (tag == question_tag::prefix) request.prefix = in.string();
+    if (tag == question_tag::is_read_only) request.is_read_only = in.boolean();
+    if (tag == question_tag::reports_changes) request.reports_changes = in.boolean();
+  }
+  if (!in.ok() || request.key_count > words.size() || database >= access::Database::kCount) return std::nullopt;
+  request.words = OwnedArguments(words);
+  request.database = access::Database(database);
+  return question;
+}
+
+std::string encode_script_outcome(const ScriptOutcome& outcome) {
+  const bool is_errc = outcome.error.category() == make_error_code(dht::kLastErrc).category();
+  const dht::Errc error = is_errc || !outcome.error ? dht::Errc{outcome.error.value()} : dht::Errc::outcome_unknown;
+  dht::wire::TaggedWriter out;
+  out.put_enum(outcome_tag::error, error);
+  out.put_bytes(outcome_tag::reply, outcome.reply);
+  out.put_bool(outcome_tag::has_written, outcome.has_written);
+  out.put_bool(outcome_tag::was_refused, outcome.was_refused);
+  out.put_bool(outcome_tag::is_malformed, outcome.is_malformed);
+  for (const auto& [key, is_erased] : outcome.changes)
+    out.put_bytes(is_erased ? outcome_tag::erased_key : outcome_tag::written_key, key);
+  return std::move(out).take();
+}
+
+std::optional<ScriptOutcome> decode_script_outcome(std::string_view bytes) {
+  ScriptOutcome outcome;
+  dht::wire::TaggedReader in(bytes);
+  while (in.next()) {
+    const std::uint32_t tag = in.tag();
+    if (tag == outcome_tag::error && in.u64() != 0) outcome.error = in.enumeration(dht::kLastErrc);
+    if (tag == outcome_tag::reply) outcome.reply = in.string();
+    if (tag == outcome_tag::has_written) outcome.has_written = in.boolean();
+    if (tag == outcome_tag::was_refused) outcome.was_refused = in.boolean();
+    if (tag == outcome_tag::is_malformed) outcome.is_malformed = in.boolean();
+    if (tag == outcome_tag::written_key || tag == outcome_tag::erased_key)
+      outcome.changes.push_back({in.string(), tag == outcome_tag::erased_key});
+  }
+  return in.ok() ? std::optional(std::move(outcome)) : std::nullopt;
+}
+
+}  // namespace dhtd::redis

@@ -1,0 +1,74 @@
+// ScriptQueues: runs scripts on this node, one hash slot's after the other. The scripts that wait for a slot form a
+// round: one read of their keys, their attempts in a row, and one transaction. So they never conflict with each other,
+// and a hot key costs one write to the backups for many scripts.
+//
+// A round is repeated if another client has changed its keys, and never after an unknown outcome.
+//
+// Thread rule: `add` may be called from any thread. The handlers are called on any thread.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <unordered_map>
+#include <vector>
+
+#include <dht/prefixed_table.h>
+
+#include "redis/scripts/script_run.h"
+
+namespace dhtd::redis {
+
+using ScriptHandler = dht::Function<void(ScriptOutcome)>;
+
+struct ScriptJob {
+  ScriptRun run;
+  dht::Instant deadline;
+  ScriptHandler handler;
+  /// Set if another member has sent the job. It then runs only while this node is the primary in that cluster, so that
+  /// a node that was paused, or has left, does not run it long after its client has given up.
+  std::optional<dht::ClusterId> sent_in{};
+  std::error_code last_error{};  ///< why its last round has failed
+  bool runs_alone = false;
+};
+using ScriptJobPtr = std::unique_ptr<ScriptJob>;
+
+/// Nullopt if the cluster's partitions do not follow the hash slots.
+std::optional<dht::NodeId> primary_of_slot(const dht::ClusterMap& map, std::uint32_t slot) noexcept;
+
+class ScriptQueues {
+ public:
+  /// `reroute` gets a job without keys that has found its first key. This object must outlive the executor's tasks and
+  /// the table's handlers.
+  ScriptQueues(RedisService& service, ScriptExecutor& executor, std::function<void(ScriptJobPtr)> reroute);
+
+  void add(ScriptJobPtr job);
+
+ private:
+  class Round;
+  using Jobs = std::vector<ScriptJobPtr>;
+  /// A database and a slot, or a single job without keys.
+  using QueueId = std::uint64_t;
+
+  void begin_round(QueueId id, ScriptPace pace);
+  Jobs take_jobs(QueueId id);
+  /// Puts `unfinished` before the jobs that have come meanwhile.
+  void end_round(QueueId id, Jobs unfinished);
+  dht::Table& table_of(access::Database database) noexcept;
+
+  RedisService& service_;
+  ScriptExecutor& executor_;
+  const std::function<void(ScriptJobPtr)> reroute_;
+  std::deque<dht::PrefixedTable> databases_;  ///< from number 1 on
+  std::atomic<std::size_t> held_bytes_ = 0;   ///< of the values that all rounds have read
+
+  std::mutex mutex_;                          // guards the members below
+  std::unordered_map<QueueId, Jobs> queues_;  ///< each has a round in flight
+  QueueId last_single_id_ = QueueId{access::Database::kCount} * dht::kHashSlots;
+};
+
+}  // namespace dhtd::redis

@@ -1,0 +1,104 @@
+#include "redis/scripts/script_router.h"
+
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "redis/known_scripts.h"
+#include "redis/scripts/script_messages.h"
+
+namespace dhtd::redis {
+namespace {
+
+/// Questions share their connections with the replication, so they must never fill them.
+constexpr std::size_t kMostForwardedBytes = std::size_t{4} << 20U;
+/// The time for the primary's last commit, and for its answer.
+constexpr std::chrono::milliseconds kAfterDeadline{750};
+
+/// True if a script that the primary's node has not run may still succeed here.
+bool may_run_here(std::error_code error) noexcept {
+  return error == dht::Errc::unreachable || error == dht::Errc::not_applied || error == dht::Errc::stopped ||
+         error == dht::Errc::no_cluster;
+}
+
+}  // namespace
+
+ScriptRouter::ScriptRouter(RedisService& service, ScriptExecutor& executor, dht::base::MemberCalls& members)
+    : service_(service),
+      executor_(executor),
+      members_(members),
+      queues_(service, executor, [this](ScriptJobPtr job) { route(std::move(job)); }) {}
+
+void ScriptRouter::run(ScriptRequest request, ScriptHandler handler) {
+  route(std::make_unique<ScriptJob>(
+      ScriptJob{ScriptRun(std::move(request)), service_.now() + service_.deadline(), std::move(handler)}));
+}
+
+void ScriptRouter::route(ScriptJobPtr job) {
+  const dht::ClusterMapPtr map = service_.admin.map();
+  const std::optional<std::uint32_t> slot = job->run.slot();
+  const std::optional<dht::NodeId> primary = slot ? primary_of_slot(*map, *slot) : std::nullopt;
+  if (!primary || primary == service_.admin.id()) return queues_.add(std::move(job));
+  const auto time_left = std::chrono::ceil<std::chrono::milliseconds>(job->deadline - service_.now());
+  const bool fits = forwarded_bytes_ + job->run.request().words.bytes() < kMostForwardedBytes;
+  if (!fits || time_left.count() <= 0) return queues_.add(std::move(job));
+  std::string question = encode_run_question(job->run.request(), map->cluster, time_left);
+  forward(std::move(job), map, *primary, std::move(question));
+}
+
+void ScriptRouter::forward(ScriptJobPtr job, const dht::ClusterMapPtr& map, dht::NodeId primary, std::string question) {
+  const std::size_t bytes = question.size();
+  forwarded_bytes_ += bytes;
+  // A member that stops is marked down while it still answers, so it gets one more interval.
+  auto keeps_waiting = [this, primary, end = job->deadline + kAfterDeadline, was_down = false]() mutable {
+    const dht::ClusterMapPtr present = service_.admin.map();
+    const dht::NodeRecord* const member = present->find(primary);
+    const bool is_down = member == nullptr || member->state == dht::NodeState::down;
+    return service_.now() < end && !(std::exchange(was_down, is_down) && is_down);
+  };
+  members_.call(map, primary, std::move(question), std::move(keeps_waiting),
+                [this, bytes, job = std::move(job)](std::error_code error, const std::string& answer) mutable {
+                  forwarded_bytes_ -= bytes;
+                  ScriptOutcome outcome{.error = error};
+                  if (!error)
+                    outcome = decode_script_outcome(answer).value_or(ScriptOutcome{dht::Errc::outcome_unknown});
+                  if (outcome.error == dht::Errc::outcome_unknown && job->run.request().is_read_only)
+                    outcome.error = dht::Errc::not_applied;
+                  if (outcome.is_malformed) service_.scripts.erase(job->run.request().script->sha1);
+                  if (!may_run_here(outcome.error)) return job->handler(std::move(outcome));
+                  job->last_error = dht::Errc::not_applied;
+                  queues_.add(std::move(job));
+                });
+}
+
+void ScriptRouter::tell_members(std::string question, dht::Function<void()> done) {
+  members_.ask(service_.admin.map(), std::move(question), std::nullopt,
+               [done = std::move(done)](const auto& /*answers*/) mutable { done(); });
+}
+
+void ScriptRouter::answer(std::string_view bytes, dht::Function<void(std::string)> reply) {
+  std::optional<ScriptQuestion> question = decode_script_question(bytes);
+  if (!question) return reply({});
+  if (question->kind == ScriptQuestion::Kind::flush) {
+    service_.scripts.clear();
+    return reply(encode_script_outcome({}));
+  }
+  const bool loads = question->kind == ScriptQuestion::Kind::load;
+  const std::string sha1(question->sha1);
+  ScriptPtr script = service_.scripts.find(sha1);
+  const bool is_new = script == nullptr;
+  try {
+    if (is_new) script = std::make_shared<const Script>(sha1, question->text, script_with_sha1(sha1));
+  } catch (const CommandError&) {
+    return reply({});  // a later release may allow more
+  }
+  if (is_new || loads) service_.scripts.add(script, loads ? ScriptCache::Origin::load : ScriptCache::Origin::eval);
+  if (loads) return reply(encode_script_outcome({}));
+  question->request.script = std::move(script);
+  queues_.add(std::make_unique<ScriptJob>(ScriptJob{
+      ScriptRun(std::move(question->request)), service_.now() + question->time_left,
+      [reply = std::move(reply)](const ScriptOutcome& outcome) mutable { reply(encode_script_outcome(outcome)); },
+      question->cluster}));
+}
+
+}  // namespace dhtd::redis

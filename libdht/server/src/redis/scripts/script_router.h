@@ -1,0 +1,40 @@
+// ScriptRouter: runs each script on the node of its keys' primary. Scripts that read and write from afar would lose
+// every race for a hot key. If that node cannot take a script, it runs here, which is as correct.
+//
+// Thread rule: all methods may be called from any thread. The handlers are called on any thread.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "base/member_answer.h"
+#include "redis/scripts/script_queues.h"
+
+namespace dhtd::redis {
+
+class ScriptRouter {
+ public:
+  /// This object must outlive the executor's tasks, and the handlers of the table and of `members`.
+  ScriptRouter(RedisService& service, ScriptExecutor& executor, dht::base::MemberCalls& members);
+
+  ScriptExecutor& executor() const noexcept { return executor_; }
+  void run(ScriptRequest request, ScriptHandler handler);
+  /// Sends a question of script_messages.h to all members. Those that do not answer will reply NOSCRIPT.
+  void tell_members(std::string question, dht::Function<void()> done);
+  /// Takes another member's question.
+  void answer(std::string_view bytes, dht::Function<void(std::string)> reply);
+
+ private:
+  void route(ScriptJobPtr job);
+  void forward(ScriptJobPtr job, const dht::ClusterMapPtr& map, dht::NodeId primary, std::string question);
+
+  RedisService& service_;
+  ScriptExecutor& executor_;
+  dht::base::MemberCalls& members_;
+  ScriptQueues queues_;
+  std::atomic<std::size_t> forwarded_bytes_ = 0;  ///< in flight
+};
+
+}  // namespace dhtd::redis

@@ -1,0 +1,249 @@
+#include "redis/scripts/script_run.h"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <memory>
+
+#include "access/account_broker.h"
+#include "base/transaction_run.h"
+#include "pubsub/subscriber_table.h"
+#include "redis/command_table.h"
+#include "redis/error_texts.h"
+
+namespace dhtd::redis {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr ScriptLimits kQuickLimits{.cpu_time = milliseconds(5), .memory_bytes = std::size_t{8} << 20U};
+constexpr ScriptLimits kSlowLimits{.cpu_time = milliseconds(1000), .memory_bytes = std::size_t{64} << 20U};
+/// After such a run the next call of the script begins as a slow one.
+constexpr milliseconds kLongRun{200};
+constexpr unsigned kMostSearches = 100;
+/// An attempt goes on until it has found this many keys, or as many as were known before.
+constexpr std::size_t kFoundAtOnce = 32;
+constexpr std::size_t kMostMessages = 1024;
+constexpr std::size_t kMostMessageBytes = dht::kMaxTransactionBytes;
+
+std::string aborted_text(std::string_view limit) {
+  return "ERR the script was stopped, and nothing was changed: it is over a limit: " + std::string(limit) + ".";
+}
+
+std::string_view limit_of(ScriptEnd end) noexcept {
+  switch (end) {
+    case ScriptEnd::out_of_time:
+      return "a script takes at most 1 s of CPU time";
+    case ScriptEnd::out_of_memory:
+      return "a script takes at most 64 MiB of memory, or four times --max-value-bytes";
+    case ScriptEnd::reply_too_large:
+      return "the reply of a script has at most 8 MiB more than --max-value-bytes";
+    default:
+      return "its calls, a pattern or its reply are nested too deeply";
+  }
+}
+
+/// Redis has other texts for these errors in a script.
+const Command& find_script_command(RedisService& service, Arguments words) try {
+  return find_command(words);
+} catch (const UnknownCommand& error) {
+  service.unsupported.note_command(error.name());
+  throw CommandError("ERR Unknown Redis command called from script");
+} catch (const CommandError&) {
+  throw CommandError("ERR Wrong number of args calling Redis command from script");
+}
+
+}  // namespace
+
+class ScriptRun::Attempt final : public ScriptHost {
+ public:
+  Attempt(ScriptRun& run, RedisService& service, const EntryCopies& entries)
+      : used(service.limits.max_value_bytes),
+        seed(service.scripts_begun++ * 0x9E3779B97F4A7C15U + static_cast<std::uint64_t>(service.wall_us())),
+        run_(run),
+        request_(run.request_),
+        service_(service),
+        entries_(entries) {}
+
+  bool call(Arguments words, ReplyWriter& out) override {
+    try {
+      run_command({find_script_command(service_, words), words, service_, request_.database, ++seed}, out);
+    } catch (const CommandError& error) {
+      out.error(error.what());
+    }
+    return may_go_on();
+  }
+
+  EntryCopies used;
+  std::uint64_t seed;
+  std::string abort_text;
+
+  bool has_found_keys() const noexcept { return request_.found_keys.size() > found_before_; }
+
+ private:
+  /// An unread key counts as absent, so that one attempt can find many keys. Its result is discarded.
+  bool may_go_on() const noexcept {
+    const std::size_t found = request_.found_keys.size() - found_before_;
+    return abort_text.empty() && (found == 0 || (had_slot_ && found < std::max(kFoundAtOnce, found_before_)));
+  }
+
+  void run_command(const KeyCall& call, ReplyWriter& out) {
+    const Command& command = call.command;
+    const bool publishes = command.name == "publish" || command.name == "spublish";
+    if (request_.is_read_only && (publishes || command.access == Access::writes))
+      throw CommandError("ERR Write commands are not allowed from read-only scripts.");
+    if (command.translate != nullptr && command.script == nullptr) return run_on_keys(call, out);
+    if (publishes) return collect_message(call, out);
+    if (command.name == "time") return write_time(service_, out);
+    if (command.name != "ping" && command.name != "echo")
+      throw CommandError("ERR This Redis command is not allowed from script");
+    if (call.size() > 2) throw wrong_number_of_arguments(command.name);
+    call.size() == 2 ? out.bulk(call[1]) : out.status("PONG");
+  }
+
+  void run_on_keys(const KeyCall& call, ReplyWriter& out) {
+    const Arguments keys = key_arguments(call.command, call.arguments);
+    for (std::size_t i = 0; i < keys.size() && may_go_on(); i += call.command.keys.stride()) {
+      if (!used.has(keys[i])) use_key(keys[i]);
+    }
+    if (!may_go_on()) return;
+    Translation translation = checked_translation(call);
+    if (translation.steps.size() > 1 &&
+        dht::base::check_steps(translation.steps, dht::kMaxKeyBytes, dht::kMaxValueBytes))
+      throw CommandError(
+          limit_text(translation.steps.size() > dht::kMaxTransactionSteps ? kStepsLimit : kTransactionBytesLimit));
+    std::vector<dht::StepResult> results = used.run(translation.steps);
+    if (translation.decide) {
+      translation = translation.decide(results);
+      results = used.run(translation.steps);
+    }
+    translation.reply(out, results);
+    if (used.is_too_large()) abort_text = aborted_text(kTransactionBytesLimit);
+  }
+
+  void use_key(std::string_view key) {
+    if (!key.starts_with(request_.prefix)) refuse(error_text(dht::Errc::access_denied));
+    check_key(service_.limits, request_.database, key);
+    const std::uint32_t slot = request_.database.slot_of(key);
+    if (slot != run_.slot_.value_or(slot)) {
+      abort_text = cross_slot_script_text(request_.database);
+      return;
+    }
+    run_.slot_ = slot;
+    // Another script of the same round may have had the key read.
+    if (used.add_from(entries_, key)) return;
+    if (request_.key_count + request_.found_keys.size() >= dht::kMaxTransactionSteps) {
+      abort_text = aborted_text("a script uses at most 1024 keys");
+    } else {
+      run_.request_.found_keys.emplace_back(key);
+    }
+  }
+
+  /// The number of receivers is not known before the commit.
+  void collect_message(const KeyCall& call, ReplyWriter& out) {
+    using dht::pubsub::TopicKind;
+    if (!call[1].starts_with(request_.prefix) || call[1] == access::kSentinelChannel)
+      refuse(message_error_text(dht::Errc::access_denied));
+    if (call[1].size() > dht::pubsub::kMaxChannelBytes || call[2].size() > service_.limits.max_value_bytes)
+      throw CommandError(message_error_text(dht::Errc::too_large));
+    run_.messages_.push_back({call.command.name == "publish" ? TopicKind::channel : TopicKind::shard_channel,
+                              std::string(call[1]), std::string(call[2])});
+    message_bytes_ += call[2].size();
+    if (run_.messages_.size() > kMostMessages || message_bytes_ > kMostMessageBytes)
+      abort_text = aborted_text("a script publishes at most 1024 messages and 8 MiB");
+    out.integer(0);
+  }
+
+  [[noreturn]] void refuse(const std::string& text) {
+    run_.outcome_.was_refused = true;
+    throw CommandError(text);
+  }
+
+  ScriptRun& run_;
+  const ScriptRequest& request_;
+  RedisService& service_;
+  const EntryCopies& entries_;
+  const std::size_t found_before_ = request_.found_keys.size();
+  const bool had_slot_ = run_.slot_.has_value();
+  std::size_t message_bytes_ = 0;
+};
+
+std::optional<std::uint32_t> ScriptRequest::slot() const {
+  if (key_count > 0) return database.slot_of(words.get().front());
+  return found_keys.empty() ? std::nullopt : std::optional(database.slot_of(found_keys.front()));
+}
+
+ScriptRun::ScriptRun(ScriptRequest request) noexcept
+    : request_(std::move(request)),
+      slot_(request_.slot()),
+      pace_(request_.script->is_slow ? ScriptPace::slow : ScriptPace::quick) {}
+
+ScriptLimits ScriptRun::limits_of(const RedisService& service, dht::Duration time_left) const noexcept {
+  const std::size_t value_bytes = service.limits.max_value_bytes;
+  ScriptLimits limits = pace_ == ScriptPace::quick ? kQuickLimits : kSlowLimits;
+  if (pace_ == ScriptPace::slow) limits.memory_bytes = std::max(limits.memory_bytes, 4 * value_bytes);
+  limits.time_left = time_left;
+  limits.reply_bytes = dht::kMaxTransactionBytes + value_bytes;
+  return limits;
+}
+
+std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisService& service,
+                                              const EntryCopies& entries, dht::Duration time_left) {
+  outcome_ = {};
+  messages_.clear();
+  Attempt attempt(*this, service, entries);
+  const Arguments words = request_.words.get();
+  const std::optional<dht::Instant> began = pace_ == ScriptPace::slow ? std::optional(service.now()) : std::nullopt;
+  const ScriptEnd end =
+      interpreter.run({*request_.script, words.first(request_.key_count), words.subspan(request_.key_count),
+                       request_.version, limits_of(service, time_left), attempt.seed, request_.only_compiles},
+                      attempt, outcome_.reply);
+  outcome_.is_malformed = end == ScriptEnd::malformed;
+  if (outcome_.is_malformed) service.scripts.erase(request_.script->sha1);
+  if (began) request_.script->is_slow = service.now() - *began > kLongRun;
+  if (end == ScriptEnd::replied && !attempt.has_found_keys()) {
+    outcome_.has_written = attempt.used.has_changes();
+    for (const Step& step : request_.reports_changes ? attempt.used.changing_steps() : std::vector<Step>())
+      outcome_.changes.push_back({std::string(step.key), step.action == Step::Action::erase});
+    return std::move(attempt.used);
+  }
+  messages_.clear();
+  if (end != ScriptEnd::malformed) outcome_.reply = std::string();
+  if (attempt.has_found_keys()) {
+    if (++searches_ < kMostSearches) return std::nullopt;
+    outcome_.reply = error_reply(aborted_text("it has started over 100 times for keys that KEYS does not name"));
+  } else if (pace_ == ScriptPace::quick && (end == ScriptEnd::out_of_time || end == ScriptEnd::out_of_memory)) {
+    pace_ = ScriptPace::slow;
+    return std::nullopt;
+  } else if (end == ScriptEnd::past_deadline) {
+    outcome_.reply = error_reply(kLateScript);
+  } else if (end != ScriptEnd::malformed) {
+    outcome_.reply = error_reply(end == ScriptEnd::stopped_by_host ? attempt.abort_text : aborted_text(limit_of(end)));
+  }
+  return EntryCopies(service.limits.max_value_bytes);
+}
+
+void publish_script_messages(RedisService& service, std::vector<dht::pubsub::Message> messages,
+                             dht::Function<void(std::string)> handler) {
+  struct Publication {
+    dht::Function<void(std::string)> handler;
+    std::atomic<std::size_t> missing;
+    std::atomic<bool> has_failed;
+  };
+  const auto shared = std::make_shared<Publication>();
+  shared->handler = std::move(handler);
+  shared->missing = messages.size();
+  const auto broker = dht::pubsub::broker_of(service.unchecked_table);
+  for (dht::pubsub::Message& message : messages) {
+    broker->publish(std::move(message), service.deadline(), [shared](std::error_code error, std::uint64_t) {
+      if (error) shared->has_failed = true;
+      if (--shared->missing > 0) return;
+      shared->handler(!shared->has_failed
+                          ? ""
+                          : error_reply("OUTCOMEUNKNOWN the script has run, so do not repeat it. But its messages may "
+                                        "have reached only some subscribers: a member did not answer in time."));
+    });
+  }
+}
+
+}  // namespace dhtd::redis

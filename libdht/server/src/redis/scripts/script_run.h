@@ -1,0 +1,95 @@
+// ScriptRun: one EVAL, through all its attempts. An attempt runs the script on copies of entries, and has no other
+// effect. The owner reads the keys, calls `attempt`, stores the changes if the entries are unchanged, and publishes the
+// messages.
+//
+// Thread rule: use an object from one thread at a time.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "pubsub/broker.h"
+#include "redis/entry_copies.h"
+#include "redis/scripts/interpreter.h"
+#include "redis/service.h"
+
+namespace dhtd::redis {
+
+struct ScriptRequest {
+  ScriptPtr script{};
+  OwnedArguments words{{}};  ///< KEYS, and then ARGV
+  std::size_t key_count = 0;
+  RespVersion version = RespVersion::two;
+  access::Database database{};
+  std::string prefix{};  ///< of the client's token, whose role must allow `is_read_only`
+  bool is_read_only = false;
+  bool reports_changes = false;
+  bool only_compiles = false;
+  std::vector<std::string> found_keys{};  ///< which the script has used beside KEYS
+
+  /// Calls `visit` with each key that must be read before an attempt.
+  void for_each_key(auto visit) const {
+    for (const std::string_view key : words.get().first(key_count)) {
+      if (!key.empty()) visit(key);
+    }
+    for (const std::string& key : found_keys)
+      visit(key);
+  }
+  /// Nullopt while no key is known.
+  std::optional<std::uint32_t> slot() const;
+};
+
+struct ScriptOutcome {
+  struct Change {
+    std::string key;
+    bool is_erased = false;
+  };
+
+  std::error_code error{};  ///< of the table
+  std::string reply{};      ///< if there is no such error
+  bool has_written = false;
+  bool is_malformed = false;
+  bool was_refused = false;       ///< a command had a key or channel outside the token's prefix
+  std::vector<Change> changes{};  ///< see `ScriptRequest::reports_changes`
+};
+
+class ScriptRun {
+ public:
+  explicit ScriptRun(ScriptRequest request) noexcept;
+
+  const ScriptRequest& request() const noexcept { return request_; }
+  std::optional<std::uint32_t> slot() const noexcept { return slot_; }
+  ScriptPace pace() const noexcept { return pace_; }
+
+  /// Returns the entries that the script has used, as it has left them. They are none if it was aborted. Returns
+  /// nullopt if it needs another attempt, because it has found further keys, or has become slow.
+  std::optional<EntryCopies> attempt(Interpreter& interpreter, RedisService& service, const EntryCopies& entries,
+                                     dht::Duration time_left);
+
+  // The results of the last attempt.
+  ScriptOutcome& outcome() noexcept { return outcome_; }
+  std::vector<dht::pubsub::Message>& messages() noexcept { return messages_; }
+
+ private:
+  class Attempt;
+
+  ScriptLimits limits_of(const RedisService& service, dht::Duration time_left) const noexcept;
+
+  ScriptRequest request_;
+  std::optional<std::uint32_t> slot_;
+  ScriptPace pace_;
+  unsigned searches_ = 0;  ///< the attempts that have found further keys
+  ScriptOutcome outcome_;
+  std::vector<dht::pubsub::Message> messages_;
+};
+
+/// `handler` gets an empty text, or the error reply that must replace the script's own. `messages` must not be empty.
+void publish_script_messages(RedisService& service, std::vector<dht::pubsub::Message> messages,
+                             dht::Function<void(std::string)> handler);
+
+}  // namespace dhtd::redis

@@ -1,0 +1,54 @@
+// Sentinel: tells the clients of Redis Sentinel which node to use. Any member serves all keys, so a ready node names
+// itself, and the nodes need not agree.
+//
+// Thread rule: `watch_members` from one thread at a time; the other methods from any thread.
+#pragma once
+
+#include <atomic>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <dht/table.h>
+
+#include "admin/cluster_admin.h"
+
+namespace dhtd::redis {
+
+class Sentinel {
+ public:
+  /// The references must outlive this object. Without `names` the only listed name is "mymaster".
+  Sentinel(const ClusterAdmin& admin, dht::Table& table, std::vector<std::string> names);
+
+  /// Nullopt if this node has no lease, has left, or knows no ready member.
+  std::optional<dht::NodeRecord> master() const;
+  /// The other active members.
+  std::vector<dht::NodeRecord> other_members() const;
+  const std::vector<std::string>& listed_names() const noexcept { return listed_names_; }
+  /// Switches are announced for this name, too.
+  void note_name(std::string_view name);
+
+  /// From now on this node names another member.
+  void announce_stop();
+  /// Call this regularly. Announces a switch if this node leaves. The leader also announces one for a member that has
+  /// failed, whose clients may not notice that.
+  void watch_members();
+
+ private:
+  void announce_own_end();
+  void announce(const dht::NodeRecord& from, const dht::NodeRecord& to);
+
+  const ClusterAdmin& admin_;
+  dht::Table& table_;
+  const std::vector<std::string> listed_names_;
+  std::atomic<bool> is_stopping_ = false;
+  dht::ClusterMapPtr watched_map_;
+  std::atomic<bool> has_announced_own_end_ = false;
+  std::mutex mutex_;  // guards the member below
+  std::set<std::string, std::less<>> announced_names_;
+};
+
+}  // namespace dhtd::redis
