@@ -5,7 +5,7 @@
 #   sh tests/bench/compare.sh [--brief] [--pairs N] [--plot FILE.svg] [--dhtd FILE] [--redis-server FILE] [PART...]
 #
 # Parts: single forwarded copies connections threads idle start durable disk peers large cluster tail move growth
-# eviction redis redis-cluster hashes pubsub ends tls. Without PART all of them run, which takes more than half an hour.
+# eviction redis redis-cluster hashes scripts pubsub ends tls. Without PART all of them run, which takes more than half an hour.
 # --dhtd names a dhtd that is built already, by an absolute path or one from the root of the repository.
 # --redis-server names another server to compare with, such as valkey-server.
 #

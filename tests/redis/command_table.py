@@ -1,4 +1,4 @@
-"""Reads commands.txt. The head of that file describes the format."""
+"""Reads commands.txt and scripts.txt. Their heads describe the formats."""
 import dataclasses
 import re
 
@@ -38,6 +38,18 @@ def read_sections(path):
         elif line and not line.startswith("#"):
             sections[-1] += [parse_case(f"{path.name}:{number}", text) for text in _expand(line, choices)]
     return sections
+
+
+def script_case(origin, script):
+    """Runs a script on known keys, and then looks at them."""
+    before, after = (parse_case(origin, text).steps for text in (
+        "DEL {t}b; SET {t}a 10 EX 5000", "MGET {t}a {t}b; TYPE {t}b; TTL {t}a ~near; TTL {t}b ~near"))
+    return Case(origin, [*before, Step(script, [b"EVAL", script.encode(), b"2", b"{t}a", b"{t}b"], 0, "equal", b""), *after])
+
+
+def read_scripts(path):
+    lines = enumerate(path.read_text(encoding="ascii").splitlines(), 1)
+    return [script_case(f"{path.name}:{number}", line) for number, line in lines if line and not line.startswith("--")]
 
 
 def _expand(line, choices):

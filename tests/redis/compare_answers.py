@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Sends the same commands to redis-server and to three dhtd nodes, and compares the answers byte by byte.
 
-The commands are those of commands.txt and random ones. They run in RESP2 and RESP3, one by one and pipelined.
+The commands are those of commands.txt and scripts.txt, and random ones. They run in RESP2 and RESP3, one by one and pipelined.
 """
 import argparse
 import contextlib
@@ -10,15 +10,15 @@ import pathlib
 import re
 import time
 
-from command_table import read_sections
+from command_table import read_scripts, read_sections
 from harness import PATIENCE, require
 from harness.nodes import Servers
-from random_commands import random_cases
+from random_commands import random_cases, random_pattern_cases
 from harness.resp import Connection, encode, parse
 
 TABLE = pathlib.Path(__file__).with_name("commands.txt")
 # The long lease keeps a slow machine from causing a failover.
-NODE_OPTIONS = ("--partitions=16", "--threads=2", "--lease=10000", "--max-value-bytes=100000")
+NODE_OPTIONS = ("--partitions=16", "--threads=2", "--lease=10000", "--max-value-bytes=100000", "--lua")
 CLOSED = b"(closed)"
 INTEGER = re.compile(rb"^:(\d+)\r$", re.MULTILINE)
 
@@ -146,6 +146,8 @@ class Comparison:
         tried = {step.words[0].lower() for cases in sections for case in cases for step in case.steps}
         with Connection(self._redis.port) as redis, Connection(self._nodes[0].port) as dhtd:
             for name, *_ in dhtd.call("COMMAND"):
+                if name == b"sentinel":  # only a Sentinel has it; the test of its clients compares the replies
+                    continue
                 if name not in tried:
                     self._report(f"{TABLE.name} has no line for {name.decode()}", "dhtd's COMMAND lists it")
                 theirs, ours = (arity_and_keys(server, name) for server in (redis, dhtd))
@@ -177,8 +179,8 @@ def main():
     parser.add_argument("--seed", type=int, default=1, help="of the random commands")
     parser.add_argument("--cases", type=int, default=100, help="random cases of about 35 commands each")
     options = parser.parse_args()
-    sections = read_sections(TABLE)
-    randoms = random_cases(options.seed, options.cases)
+    sections = [*read_sections(TABLE), read_scripts(TABLE.with_name("scripts.txt"))]
+    randoms = random_cases(options.seed, options.cases) + random_pattern_cases(options.seed, options.cases // 10)
     with Servers(options.dhtd) as servers:
         comparison = Comparison(servers.start_redis(), servers.start_cluster(3, *NODE_OPTIONS))
         comparison.compare_command_info(sections)

@@ -2,7 +2,7 @@
 import random
 import re
 
-from command_table import parse_case
+from command_table import parse_case, script_case
 
 _KEYS = ["{a}1", "{a}2", "b", "c"]
 _WORDS = {
@@ -13,6 +13,8 @@ _WORDS = {
     "fraction": ["0.5", "-0.25", "2", "1e2"],
     "index": ["0", "1", "3", "9", "-1", "-2"],
     "field": ["f", "g", '""'],
+    "bound": ["-inf", "+inf", "0", "(0", "0.5", "(2", "100"],
+    "how": ["", "", "NX", "XX", "GT CH", "LT", "INCR"],
     "bit": ["0", "1"],
     "exists": ["", "", "NX", "XX"],
     "get": ["", "GET"],
@@ -30,12 +32,35 @@ _COMMANDS = """GET key; GET key; SET key value; SET key value exists get; SET ke
     HSET key field value; HSET key field value field value; HSETNX key field value; HDEL key field field;
     HGET key field; HGETALL key; HINCRBY key field amount; HINCRBYFLOAT key field fraction; SADD key index index;
     SREM key index; SMEMBERS key; SMOVE tagged tagged index; SDIFFSTORE tagged tagged tagged;
-    SINTER key key""".split(";")
+    SINTER key key; ZADD key how fraction field; ZADD key fraction field fraction index;
+    ZINCRBY key fraction field; ZREM key field index; ZRANGE key index index WITHSCORES; ZPOPMAX key bit;
+    ZREMRANGEBYSCORE key bound bound; ZREMRANGEBYRANK key index index; ZREVRANGEBYSCORE key bound bound""".split(";")
 
 
 def random_cases(seed, count):
     chance = random.Random(seed)
     return [parse_case(f"seed {seed}, case {number}", "; ".join(_commands(chance))) for number in range(count)]
+
+
+def random_pattern_cases(seed, count):
+    """Scripts that each try 200 of Lua's patterns, some of them malformed."""
+    chance = random.Random(seed)
+    items = [*"ab1.^$()()*+-?[]%", "%a", "%d", "%S", "%1", "%b()", "%f[a]", "[ab]", "[^a-b]", "[%d-]", "[]]", "(.-)", "(a*)"]
+
+    def text(parts, longest):
+        return "'" + "".join(chance.choices(parts, k=chance.randint(0, longest))) + "'"
+
+    def script():
+        inputs = ", ".join(f"{{{text('aab1() -]', 8)}, {text(items, 5)}}}" for _ in range(200))
+        return f"""local all, found = {{}}, nil
+            local function each(s, p) found = {{}} for a, b in s:gmatch(p) do found[#found + 1] = {{a, b}} end end
+            for i, x in ipairs({{{inputs}}}) do
+              all[i] = {{x, {{pcall(string.find, x[1], x[2], i % 3)}}, {{pcall(string.match, x[1], x[2])}},
+                        {{pcall(string.gsub, x[1], x[2], '<%1>')}}, {{pcall(each, x[1], x[2])}}, found}}
+            end
+            return all"""
+
+    return [script_case(f"seed {seed}, patterns {number}", script()) for number in range(count)]
 
 
 def _commands(chance):

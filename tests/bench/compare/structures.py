@@ -1,4 +1,4 @@
-"""Parts of the comparison: hashes and pub/sub."""
+"""Parts of the comparison: hashes, scripts and pub/sub."""
 from __future__ import annotations
 
 import contextlib
@@ -15,6 +15,23 @@ from servers import LOAD_CORE, Failed, Server
 VALUE = "v" * 16
 SUBSCRIBERS = 100
 PAYLOAD = "m" * 100
+# A lock that its holder may take again, as in Redisson. The values are the TTL and the holder.
+LOCK_SCRIPT = """
+if redis.call('exists', KEYS[1]) == 0 or redis.call('hexists', KEYS[1], ARGV[2]) == 1 then
+  redis.call('hincrby', KEYS[1], ARGV[2], 1)
+  redis.call('pexpire', KEYS[1], ARGV[1])
+  return nil
+end
+return redis.call('pttl', KEYS[1])"""
+# A sliding window. The values are its microseconds and the limit.
+LIMITER_SCRIPT = """
+local time = redis.call('time')
+local now = time[1] * 1000000 + time[2]
+redis.call('zremrangebyscore', KEYS[1], 0, now - ARGV[1])
+if redis.call('zcard', KEYS[1]) >= tonumber(ARGV[2]) then return 0 end
+redis.call('zadd', KEYS[1], now, now)
+redis.call('pexpire', KEYS[1], 60000)
+return 1"""
 
 
 def benchmark_cost(server: Server, port: int, count: int, options: Sequence[str], command: Sequence[str]) -> float:
@@ -50,6 +67,24 @@ def part_hashes(bench: Any) -> None:
                     bench.compare(f"{command[0]}, {fields} fields, {together} at a time",
                                   partial(benchmark_cost, node, node.redis_port, *load), bench.programs.redis_name,
                                   partial(benchmark_cost, redis, redis.port, *load))
+
+
+def part_scripts(bench: Any) -> None:
+    """Lua scripts on one node. The limiter's windows are full, and admit about every other request."""
+    loads = (("lock script, 1000 keys", LOCK_SCRIPT, 1000, ("60000", "holder")),
+             ("limiter, 1000 keys of 10 members", LIMITER_SCRIPT, 1000, ("500000", "10")),
+             ("limiter, 100 keys of 100 members", LIMITER_SCRIPT, 100, ("500000", "100")),
+             ("limiter, 1 key of 1000 members", LIMITER_SCRIPT, 1, ("50000", "1000")))
+    with (bench.programs.nodes(1, options=["--lua"], redis_option="--redis-port") as node,
+          bench.programs.redis() as redis):
+        for title, script, keys, values in loads:
+            for port in (node.redis_port, redis.port):
+                with Connection(port) as connection:
+                    connection.call("FLUSHALL")
+                    digest = connection.call("SCRIPT", "LOAD", script).decode()
+            load = (bench.redis_requests, ("-r", str(keys)), ("EVALSHA", digest, "1", "key:__rand_int__", *values))
+            bench.compare(title, partial(benchmark_cost, node, node.redis_port, *load), bench.programs.redis_name,
+                          partial(benchmark_cost, redis, redis.port, *load))
 
 
 def drain(subscribers: Sequence[socket.socket], expected_bytes: int) -> None:

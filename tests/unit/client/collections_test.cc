@@ -1,6 +1,7 @@
 // The form of hashes and sets, and edits, held against standard containers.
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <deque>
 #include <map>
 #include <random>
@@ -15,6 +16,7 @@
 
 #include "base/collection.h"
 #include "base/edit.h"
+#include "base/sorted_set.h"
 
 namespace dht::collections_test {
 namespace {
@@ -35,6 +37,58 @@ TEST_CASE("the stored bytes of a hash and a set never change") {
   Set(table, "s").add("");
   CHECK(table.get("h")->value == "\377dht-fields/hash\1a\2xy\037\346\012\253"sv);
   CHECK(table.get("s")->value == "\377dht-members/set\0\027\327\244\034"sv);
+}
+
+std::string score_edit(base::SortedSetEdit kind, std::initializer_list<std::string_view> words) {
+  return base::encode_edit(static_cast<Kind>(kind), {words.begin(), words.size()});
+}
+
+TEST_CASE("the stored bytes of a sorted set, and the bytes of its edits, never change") {
+  const std::string edit = score_edit(base::SortedSetEdit::put, {"\0"sv, base::encode_score(1.5), "a"});
+  CHECK(edit == "\100\1\0\10\0\0\0\0\0\0\370\77\1a"sv);
+  CHECK(base::apply_edit(edit, std::nullopt, 100).value ==
+        "\377dht-scores/zset\1a\10\0\0\0\0\0\0\370\77\270\236\324\231"sv);
+}
+
+TEST_CASE("members out of order, or without a number as score, make a string") {
+  using Members = std::vector<std::pair<std::string, std::string>>;
+  const std::string one = base::encode_score(1);
+  for (const Members& members :
+       {Members{{"a", one}, {"b", base::encode_score(0)}}, Members{{"b", one}, {"a", one}},
+        Members{{"a", one}, {"a", one}}, Members{{"a", "short"}}, Members{{"a", base::encode_score(std::nan(""))}}}) {
+    base::CollectionWriter writer(ValueType::sorted_set);
+    for (const auto& [name, score] : members)
+      writer.add(name, score);
+    CHECK(type_of(std::move(writer).finish().value_or("")) == ValueType::string);
+  }
+}
+
+TEST_CASE("random edits of a sorted set do the same as on a map, and damaged ones never break its form") {
+  std::mt19937 random(7);
+  std::map<std::string, double> model;
+  std::optional<std::string> value;
+  for (int round = 0; round < 3000; ++round) {
+    const std::string name(random() % 3, static_cast<char>(random() % 8 * 36));
+    const double score = static_cast<double>(random() % 9) - 4;
+    const std::string encoded = base::encode_score(score);
+    std::string edit = score_edit(base::SortedSetEdit::put, {"\0"sv, base::encode_score(9), name, encoded, name});
+    if (const auto choice = random() % 8; choice == 0) {
+      edit = score_edit(base::SortedSetEdit::erase_scores, {encoded, base::encode_score(score + 1)});
+      std::erase_if(model, [score](const auto& item) { return item.second == score || item.second == score + 1; });
+    } else if (choice == 1) {
+      edit = score_edit(base::SortedSetEdit::erase, {name});
+      model.erase(name);
+    } else {
+      model[name] = score;
+    }
+    if (base::EditResult result = base::apply_edit(edit, value, 1000); result.is_change)
+      value = std::move(result.value);
+    const auto scores = value ? scores_of(*value).value() : std::vector<std::pair<std::string, double>>();
+    REQUIRE((scores.size() == model.size() && std::map(scores.begin(), scores.end()) == model));
+    edit[1 + random() % (edit.size() - 1)] = static_cast<char>(random());
+    if (const auto damaged = base::apply_edit(edit, value, 1000).value)
+      REQUIRE(type_of(*damaged) == ValueType::sorted_set);
+  }
 }
 
 TEST_CASE("a value with any changed or missing byte is a string") {

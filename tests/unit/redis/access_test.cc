@@ -24,6 +24,9 @@ std::map<std::string, Role> command_rules() {
        "smembers smismember srandmember sscan sunion psubscribe punsubscribe ssubscribe subscribe sunsubscribe "
        "unsubscribe pubsub pubsub|channels pubsub|help pubsub|numpat pubsub|numsub pubsub|shardchannels "
        "pubsub|shardnumsub "
+       "zcard zcount zmscore zrange zrangebyscore zrank zrevrange zrevrangebyscore zrevrank zscan zscore "
+       "eval_ro evalsha_ro role sentinel sentinel|get-master-addr-by-name sentinel|help sentinel|master "
+       "sentinel|masters sentinel|myid sentinel|replicas sentinel|sentinels sentinel|slaves "
        "asking bitcount bitpos getbit substr "
        "slowlog slowlog|help client|info "
        "client client|getname client|help client|id client|setinfo client|setname cluster cluster|help "
@@ -35,6 +38,7 @@ std::map<std::string, Role> command_rules() {
       {Role::write,
        "hdel hincrby hincrbyfloat hmset hset hsetnx sadd sdiffstore sinterstore smove spop srem sunionstore publish "
        "spublish "
+       "zadd zincrby zpopmax zpopmin zrem zremrangebyrank zremrangebyscore script|kill "
        "copy rename renamenx setbit "
        "append decr decrby del eval evalsha expire expireat flushall flushdb getdel getex getset incr incrby "
        "incrbyfloat mset msetnx persist pexpire pexpireat psetex script|flush script|load set setex setnx setrange "

@@ -25,7 +25,8 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "a script is recognized with other com
   CHECK(wire.ask("EVALSHA " + sha1 + " 2 a b me").starts_with("-CROSSSLOT "));
 
   wire.send(resp_command({"EVAL", text + "0", "2", "a", "b"}));
-  CHECK(wire.receive().starts_with("-ERR unknown script"));
+  const std::string refusal = wire.receive();
+  CHECK((refusal.starts_with("-ERR unknown script") && refusal.find("--lua") != std::string::npos));
   CHECK(service.unsupported.scripts() == 1);
 }
 

@@ -38,7 +38,7 @@ TEST_CASE_FIXTURE(Noted, "invented names fill neither the log nor the memory, an
       log.note_command(std::string{first, second});
   }
   CHECK(lines.size() == 256);
-  log.note_command("ZADD");
+  log.note_command("XADD");
   CHECK(lines.size() == 257);
 }
 

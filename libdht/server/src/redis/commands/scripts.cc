@@ -116,7 +116,7 @@ SlotUse slots_of_eval(const CommandCall& call) {
 // SCRIPT LOAD and FLUSH reach all members, because the next command may come to another one. Inside MULTI, and without
 // Lua, they concern this node alone.
 
-SlotUse slots_of_cache_change(const CommandCall& call) {
+SlotUse slots_of_cache_command(const CommandCall& call) {
   return call.service.lua != nullptr && !call.client.queued ? SlotUse::several() : SlotUse();
 }
 
@@ -185,19 +185,19 @@ constexpr Command kScriptCommands[] = {
     eval_command("evalsha", Access::writes),
     eval_command("evalsha_ro", Access::reads),
     {.name = "script", .arity = -2},
-    {.name = "script|exists", .arity = -3, .answer = script_exists},
+    {.name = "script|exists", .arity = -3, .answer = script_exists, .slots = slots_of_cache_command},
     {.name = "script|flush",
      .arity = -2,
      .answer = script_flush,
      .run = flush_in_cluster,
-     .slots = slots_of_cache_change,
+     .slots = slots_of_cache_command,
      .least_role = access::Role::write},
     {.name = "script|kill", .arity = 2, .answer = script_kill, .least_role = access::Role::write},
     {.name = "script|load",
      .arity = 3,
      .answer = script_load,
      .run = load_in_cluster,
-     .slots = slots_of_cache_change,
+     .slots = slots_of_cache_command,
      .least_role = access::Role::write},
 };
 

@@ -1,0 +1,191 @@
+// Scripts and sorted sets in a cluster on virtual time: hot keys, crashes, pauses, and members of release 0.3.0.
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <deque>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <dht/testing/cluster.h>
+
+#include "../../scenario/support/old_transport.h"
+#include "admin/node_cluster_admin.h"
+#include "node/member_queries.h"
+#include "redis/script_text.h"
+#include "support/lua_service.h"
+#include "support/redis_wire.h"
+
+namespace dhtd::testing::lua_cluster_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct LuaNode {
+  LuaNode(dht::testing::Cluster& cluster, std::size_t number)
+      : admin(cluster.node(number), ""),
+        service(cluster.node(number), admin, limits),
+        lua(service, cluster.scheduler(number), cluster.node(number).inspection().queries) {
+    service.now = [&cluster] { return cluster.timeline().now(); };
+    cluster.node(number).inspection().queries.set_answerer(
+        [this](const std::string& question, auto reply) { lua.router.answer(question, std::move(reply)); });
+  }
+
+  listener::ConnectionLimits limits;
+  NodeClusterAdmin admin;
+  TestService service;
+  LuaService lua;
+  std::deque<RedisWire> clients;
+};
+
+/// Three nodes with a round trip of 2 ms. Node 0 is the primary of `key`.
+struct LuaCluster {
+  explicit LuaCluster(std::uint64_t seed = 1, dht::testing::ProcessHook hook = {})
+      : cluster({.seed = seed, .node = {.partitions = 16}, .on_new_process = std::move(hook)}) {
+    cluster.network().set_latency(900us, 1100us);
+    for (std::size_t number = 0; number < 3; ++number)
+      nodes.emplace_back(cluster, number).clients.emplace_back(nodes.back().service);
+    while (redis::primary_of_slot(*cluster.node(0).map(), dht::hash_slot(key)) != cluster.node(0).id())
+      key += 'x';
+  }
+  ~LuaCluster() {
+    for (std::size_t number = 0; number < 3; ++number) {
+      if (cluster.is_running(number)) cluster.stop(number);
+    }
+  }
+  LuaCluster(const LuaCluster&) = delete;
+  LuaCluster& operator=(const LuaCluster&) = delete;
+
+  std::string await_reply(std::size_t node) {
+    RedisWire& wire = nodes[node].clients.front();
+    std::string reply;
+    cluster.run_until([&] { return !(reply += wire.receive()).empty(); }, 60s);
+    return reply;
+  }
+  std::string ask(std::size_t node, std::initializer_list<std::string_view> words) {
+    nodes[node].clients.front().send(resp_command(words));
+    return await_reply(node);
+  }
+
+  std::deque<LuaNode> nodes;
+  dht::testing::Cluster cluster;
+  std::string key = "k";
+};
+
+/// Reads and then writes, so a lost race would lose a count.
+constexpr std::string_view kCount =
+    "local n = (redis.call('zscore', KEYS[1], 'hits') or 0) + 1 redis.call('zadd', KEYS[1], n, 'hits') return n";
+
+/// Seven clients on each node, each as fast as it can. One client of node 1 uses the plain command.
+struct HotKey {
+  explicit HotKey(LuaCluster& its_lab, bool has_plain_client) : lab(its_lab) {
+    for (std::size_t number = 0; number < 21; ++number) {
+      LuaNode& node = lab.nodes[number % 3];
+      const bool is_plain = has_plain_client && number == 1;
+      clients.push_back(
+          {number % 3, &node.clients.emplace_back(node.service),
+           is_plain ? resp_command({"ZINCRBY", lab.key, "1", "hits"}) : resp_command({"EVAL", kCount, "1", lab.key})});
+    }
+  }
+
+  void run_until_counted(std::size_t goal) {
+    const auto step = [&] {
+      for (Client& client : clients) {
+        if (lab.cluster.is_running(client.node)) take_reply(client);
+      }
+      return counts.size() >= goal;
+    };
+    REQUIRE(lab.cluster.run_until(step, 60s));
+  }
+
+  struct Client {
+    std::size_t node;
+    RedisWire* wire;
+    std::string command;
+    bool is_waiting = false;
+  };
+
+  void take_reply(Client& client) {
+    const std::string reply = client.wire->receive();
+    if (reply.empty() && client.is_waiting) return;
+    if (reply.starts_with("-OUTCOMEUNKNOWN")) {
+      ++unknown;
+    } else if (!reply.empty()) {
+      REQUIRE_MESSAGE(!reply.starts_with('-'), reply);
+      CHECK(counts.insert(std::stoul(reply.substr(reply.starts_with(':') ? 1 : reply.find('\n') + 1))).second);
+      ++shares.at(client.node);
+    }
+    client.is_waiting = true;
+    client.wire->send(client.command);
+  }
+
+  LuaCluster& lab;
+  std::vector<Client> clients;
+  std::set<std::size_t> counts;
+  std::array<std::size_t, 3> shares{};
+  std::size_t unknown = 0;
+};
+
+TEST_CASE("on a hot key no node gets less than half of its share, and many scripts share a round trip") {
+  LuaCluster lab;
+  HotKey hot(lab, false);
+  const dht::Instant began = lab.cluster.timeline().now();
+  hot.run_until_counted(600);
+  CHECK(std::ranges::min(hot.shares) >= 100);
+  CHECK(*hot.counts.rbegin() <= hot.counts.size() + hot.clients.size());
+  CHECK(lab.cluster.timeline().now() - began < 300ms);
+}
+
+TEST_CASE("each acknowledged script counts once, also beside plain commands and through a crash of the primary") {
+  using Crash = dht::testing::MemoryNetwork::Crash;
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    CAPTURE(seed);
+    LuaCluster lab(seed);
+    HotKey hot(lab, true);
+    hot.run_until_counted(50 + 7 * seed);
+    lab.cluster.crash(0, seed % 2 == 0 ? Crash::process : Crash::machine);
+    const dht::Instant crashed = lab.cluster.timeline().now();
+    hot.run_until_counted(200);
+    CHECK(lab.cluster.timeline().now() - crashed < 3500ms);
+    CHECK(*hot.counts.rbegin() <= hot.counts.size() + hot.unknown + hot.clients.size());
+    lab.cluster.run_for(1s);
+    CHECK(std::stoul(lab.ask(1, {"EVAL", kCount, "1", lab.key}).substr(1)) > *hot.counts.rbegin());
+  }
+}
+
+TEST_CASE("a primary that was paused does not run a script whose client has given up") {
+  LuaCluster lab;
+  for (const char* count : {":1\r\n", ":2\r\n"})
+    REQUIRE(lab.ask(1, {"EVAL", kCount, "1", lab.key}) == count);
+  lab.cluster.pause(0);
+  CHECK(lab.ask(1, {"EVAL", kCount, "1", lab.key}).starts_with("-OUTCOMEUNKNOWN"));
+  lab.cluster.resume(0);
+  lab.cluster.run_for(10s);
+  CHECK(lab.ask(1, {"ZSCORE", lab.key, "hits"}) == "$1\r\n2\r\n");
+}
+
+TEST_CASE("a loaded script is known to all members, and runs here if the primary has no Lua") {
+  LuaCluster lab;
+  const std::string sha1 = redis::sha1_of(kCount);
+  lab.ask(1, {"SCRIPT", "LOAD", kCount});
+  CHECK(lab.ask(2, {"EVALSHA", sha1, "1", lab.key}) == ":1\r\n");
+  lab.cluster.node(0).inspection().queries.set_answerer({});
+  CHECK(lab.ask(2, {"EVALSHA", sha1, "1", lab.key}) == ":2\r\n");
+  lab.ask(1, {"SCRIPT", "FLUSH"});
+  CHECK(lab.ask(2, {"EVALSHA", sha1, "1", lab.key}).starts_with("-NOSCRIPT"));
+}
+
+TEST_CASE("a primary of release 0.3.0 gets neither a script nor an edit of a sorted set") {
+  LuaCluster lab(1, scenario::old_transport_towards([](const dht::Peer&) { return true; }, dht::kWatchProtocol));
+  lab.cluster.node(0).inspection().queries.set_answerer([](const std::string&, auto) { FAIL_CHECK("a question"); });
+  CHECK(lab.ask(1, {"ZADD", lab.key, "5", "hits", "1", "other"}) == ":2\r\n");
+  CHECK(lab.ask(1, {"EVAL", kCount, "1", lab.key}) == ":6\r\n");
+  CHECK(lab.ask(2, {"ZPOPMIN", lab.key}) == resp_command({"other", "1"}));
+  CHECK(lab.ask(2, {"ZSCORE", lab.key, "hits"}) == "$1\r\n6\r\n");
+  CHECK(lab.cluster.node(1).map()->least_protocol == dht::kBaseProtocol);
+}
+
+}  // namespace
+}  // namespace dhtd::testing::lua_cluster_test

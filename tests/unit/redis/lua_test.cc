@@ -1,0 +1,219 @@
+// Lua on one node: limits, the sandbox, rights and failures. tests/redis compares the replies with those of Redis.
+#include <chrono>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <dht/testing/fake_table.h>
+
+#include "redis/script_text.h"
+#include "redis/scripts/script_messages.h"
+#include "support/lua_service.h"
+#include "support/redis_wire.h"
+
+namespace dhtd::testing::lua_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+struct NoMembers final : dht::base::MemberCalls {
+  void ask(dht::ClusterMapPtr, std::string, std::optional<std::string>,
+           dht::base::MemberAnswersHandler handler) override {
+    handler({});
+  }
+  void call(dht::ClusterMapPtr, dht::NodeId, std::string, dht::Function<bool()>, CallHandler handler) override {
+    handler(dht::Errc::unreachable, {});
+  }
+};
+
+struct WithLua : ServiceOver<dht::testing::FakeTable> {
+  WithLua() : ServiceOver{.options = {.policy = {.has_tokens = true}, .audit_prefixes = {"shop/"}}} {
+    wire.ask("AUTH write");
+  }
+
+  std::string replies_of(RedisWire& client) {
+    std::string replies = client.receive();
+    while (client.session().phase() != listener::Phase::idle) {
+      scheduler.run_for(1ms);
+      replies += client.receive();
+    }
+    return replies;
+  }
+  std::string ask(std::initializer_list<std::string_view> words) {
+    wire.send(resp_command(words));
+    return replies_of(wire);
+  }
+  std::string eval(std::string_view script, std::string_view key = "k") { return ask({"EVAL", script, "1", key}); }
+
+  dht::testing::ManualScheduler scheduler;
+  NoMembers members;
+  LuaService lua{service, scheduler, members};
+};
+
+bool has(std::string_view text, std::string_view part) { return text.find(part) != std::string_view::npos; }
+
+TEST_CASE_FIXTURE(WithLua, "a script over a limit ends with an error that names it, and changes nothing") {
+  lua.time_of_reading = 20ms;
+  const std::pair<const char*, const char*> kEndless[] = {
+      {"loop", "while true do end"},
+      {"pcall", "while true do pcall(function() while true do end end) end"},
+      {"handler", "xpcall(function() while true do end end, function() while true do end end)"},
+      {"tail calls", "local function f() return f() end f()"},
+      {"commands", "while true do redis.pcall('get', KEYS[1]) end"},
+      {"pattern", "pcall(string.find, ('a'):rep(99), ('a-'):rep(30) .. 'b')"},
+      {"balance", "string.find(('('):rep(1e6), '%b()')"},
+      {"insert", "table.insert({}, -2^31 + 9, 1)"},
+      {"holes",
+       "local t = {} for i = 30, 0, -1 do t[2^i] = 1 end while #t > 9 do table.remove(t, 1) end while 1 do end"},
+      {"compare", "local a = ('\\0'):rep(1e6) local b = a .. 1 while a < b do end"},
+      {"sort", "local t, a = {}, ('x'):rep(1e6) for i = 1, 1e4 do t[i] = a end table.sort(t)"},
+      {"json", "local t = {} for i = 1, 60 do t = {t, t} end cjson.encode(t)"},
+      {"reply", "local t = {} for i = 1, 60 do t = {t, t} end return t"}};
+  for (const auto& [name, script] : kEndless) {
+    const std::string reply = eval("redis.call('set', KEYS[1], 1) " + std::string(script));
+    const std::string trace = name + (": " + reply);
+    CHECK_MESSAGE(has(reply, "nothing was changed: it is over a limit: a script takes at most 1 s"), trace);
+  }
+  lua.time_of_reading = 0ms;
+  const std::pair<const char*, const char*> kOthers[] = {
+      {"64 MiB", "pcall(string.rep, 'x', 2^30)"},
+      {"64 MiB", "local s = 'x' while true do s = s .. s end"},
+      {"nested too deeply", "local function f() return 1 + f() end f()"},
+      {"nested too deeply", "local function f() string.gsub('a', 'a', f) end f()"},
+      {"nested too deeply", "string.find(('a'):rep(999), ('a?'):rep(999))"},
+      {"nested too deeply", "local t = {} t[1] = t return t"},
+      {"reply of a script", "local s = ('x'):rep(1e6) return {s, s, s, s, s, s, s, s, s, s}"},
+      {"at most 8 MiB", "for i = 1, 10 do redis.call('setrange', '{k}' .. i, 1e6, 'x') end"},
+      {"1024 keys", "for i = 1, 1e9 do redis.call('get', '{k}' .. i) end"},
+      {"1024 messages", "for i = 1, 1e9 do redis.call('publish', 'news', i) end"},
+      {"CROSSSLOT", "pcall(redis.call, 'rename', KEYS[1], 'other')"}};
+  for (const auto& [limit, script] : kOthers) {
+    const std::string reply = eval("redis.call('set', KEYS[1], 1) " + std::string(script));
+    const bool is_named = reply.starts_with('-') && has(reply, limit);
+    const std::string trace = script + (": " + reply);
+    CHECK_MESSAGE(is_named, trace);
+  }
+  CHECK(has(eval(std::string(300'000, ' ')), "at most 256 KiB"));
+  CHECK(has(eval("\033LuaQ"), "Error compiling script"));
+  CHECK(has(eval("return unpack({}, 0, 2^31 - 1)"), "too many results"));
+  CHECK(table.size() == 0);
+  CHECK(eval("return redis.call('incr', KEYS[1])") == ":1\r\n");
+}
+
+TEST_CASE_FIXTURE(WithLua, "a script that needs more than its first limits runs again as a slow one, with one effect") {
+  CHECK(eval("return redis.call('incr', KEYS[1])") == ":1\r\n");
+  CHECK(lua.slow_tasks == 0);
+  CHECK(eval("local n = redis.call('incr', KEYS[1]) for i = 1, 2e6 do end return n") == ":2\r\n");
+  CHECK(lua.slow_tasks == 1);
+}
+
+TEST_CASE_FIXTURE(WithLua, "a script reaches nothing of the process, and leaves nothing for the next") {
+  for (const char* name : {"os", "io", "package", "debug", "load", "loadstring", "loadfile", "dofile", "getfenv",
+                           "module", "print", "coroutine", "collectgarbage"})
+    CHECK(has(eval(std::string("return ") + name), "nonexistent global variable"));
+  CHECK(eval("return {string.dump == nil, (''). dump == nil, getmetatable(_G) == false}") ==
+        "*3\r\n:1\r\n:1\r\n:1\r\n");
+  CHECK(eval("return tostring({})") == "$21\r\ntable: 0x000000000001\r\n");
+  eval("pcall(rawset, math, 'left', 1) pcall(table.insert, math, 1) KEYS[2] = 1 redis.setresp(3) math.randomseed(1)");
+  CHECK(eval("return {math.left == nil, math[1] == nil, #KEYS, redis.call('get', 'k') == false}") ==
+        "*4\r\n:1\r\n:1\r\n:1\r\n:1\r\n");
+  CHECK(eval("return math.random(1e9)") != eval("return math.random(1e9)"));
+}
+
+TEST_CASE_FIXTURE(WithLua, "a script stays within its token's prefix and role, and its changes are audited") {
+  table.put("{t}salary", "1");
+  wire.ask("AUTH shop");
+  for (const char* script : {"return redis.call('get', '{t}salary')", "redis.call('rename', KEYS[1], '{t}salary')",
+                             "redis.call('publish', 'news', 1)"})
+    CHECK(eval(script, "shop/{t}").starts_with("-NOPERM"));
+  CHECK(has(service.log, "access refused (prefix)"));
+  CHECK(eval("return 1", "{t}salary").starts_with("-NOPERM"));
+  for (const char* command : {"'keys', '*'", "'flushall'", "'select', 1", "'auth', 'write'", "'eval', 'return 1', 0"})
+    CHECK(has(eval("return redis.call(" + std::string(command) + ")", "shop/{t}"), "not allowed from script"));
+
+  table.put("shop/{t}old", "1");
+  service.log.clear();
+  eval("redis.call('rename', 'shop/{t}old', KEYS[1])", "shop/{t}");
+  CHECK(service.log ==
+        "audit: write of \"shop/{t}\" requested by token \"shop\" is done\n"
+        "audit: delete of \"shop/{t}old\" requested by token \"shop\" is done\n");
+
+  wire.ask("AUTH read");
+  CHECK(ask({"EVAL_RO", "return redis.call('get', KEYS[1])", "1", "{t}salary"}) == "$1\r\n1\r\n");
+  CHECK(has(ask({"EVAL_RO", "return redis.call('del', KEYS[1])", "1", "{t}salary"}), "read-only scripts"));
+  CHECK(table.get("{t}salary")->value == "1");
+}
+
+TEST_CASE_FIXTURE(WithLua, "a script is not repeated after an unknown outcome, and publishes only after its commit") {
+  RedisWire subscriber(service);
+  subscriber.ask("AUTH read\nSUBSCRIBE news");
+  const std::string script = "redis.call('publish', 'news', 'x') return redis.call('incr', KEYS[1])";
+  table.apply_and_fail_next_write(dht::Errc::outcome_unknown);
+  CHECK(eval(script).starts_with("-OUTCOMEUNKNOWN"));
+  CHECK(subscriber.receive().empty());
+  CHECK(eval(script) == ":2\r\n");
+  CHECK(subscriber.receive() == resp_command({"message", "news", "x"}));
+}
+
+TEST_CASE_FIXTURE(WithLua, "the scripts that wait for one slot are committed together, each after the other") {
+  std::deque<RedisWire> clients;
+  for (const char* script :
+       {"return redis.call('incr', KEYS[1])", "redis.call('del', KEYS[1]) redis.call('get', 'far')",
+        "return redis.call('incr', KEYS[1])"}) {
+    clients.emplace_back(service).ask("AUTH write");
+    clients.back().send(resp_command({"EVAL", script, "1", "k"}));
+  }
+  const dht::Version before = table.put("other", "").version;
+  CHECK(replies_of(clients[0]) == ":1\r\n");
+  CHECK(replies_of(clients[1]).starts_with("-CROSSSLOT"));
+  CHECK(replies_of(clients[2]) == ":2\r\n");
+  CHECK(table.get("k")->version == before + 1);
+}
+
+TEST_CASE_FIXTURE(WithLua, "a script keeps an expiry that it does not set, and the limit of databases is named") {
+  table.put("k", "1", {.ttl = 1000ms});
+  table.advance_time(400ms);
+  CHECK(eval("redis.call('incr', KEYS[1]) return redis.call('pttl', KEYS[1])") == ":600\r\n");
+  CHECK(table.get("k")->ttl == 600ms);
+  wire.ask("SELECT 1");
+  CHECK(has(ask({"EVAL", "return 1", "2", "a", "x:{a}"}), "Outside of database 0"));
+  CHECK(eval("return redis.call('incr', KEYS[1])") == ":1\r\n");
+}
+
+TEST_CASE_FIXTURE(WithLua, "scripts that are built for each call do not displace a loaded one") {
+  const std::string sha1 = redis::sha1_of("return 7");
+  ask({"SCRIPT", "LOAD", "return 7"});
+  for (int i = 0; i < 100; ++i)
+    eval("return " + std::to_string(100 + i) + std::string(100'000, ' '));
+  CHECK(ask({"EVALSHA", sha1, "0"}) == ":7\r\n");
+  CHECK(ask({"EVALSHA", redis::sha1_of("return 100" + std::string(100'000, ' ')), "0"}).starts_with("-NOSCRIPT"));
+}
+
+TEST_CASE("a question about a script keeps its fields, and any cut of it is refused or harmless") {
+  const std::vector<std::string_view> words{"key", "", "value"};
+  const std::string bytes =
+      redis::encode_run_question({.script = std::make_shared<redis::Script>("sha", "text", nullptr),
+                                  .words = redis::OwnedArguments(words),
+                                  .key_count = 1,
+                                  .version = redis::RespVersion::three,
+                                  .database = access::Database(15),
+                                  .prefix = "k",
+                                  .is_read_only = true,
+                                  .found_keys = {"k2"}},
+                                 dht::ClusterId{7}, 900ms);
+  const auto question = redis::decode_script_question(bytes);
+  REQUIRE(question);
+  const redis::ScriptRequest& request = question->request;
+  CHECK((question->text == "text" && question->cluster == dht::ClusterId{7} && question->time_left == 900ms));
+  CHECK((std::ranges::equal(request.words.get(), words) && request.found_keys == std::vector<std::string>{"k2"}));
+  CHECK((request.database.number() == 15 && request.prefix == "k" && request.is_read_only));
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    if (const auto cut = redis::decode_script_question(std::string_view(bytes).substr(0, size)))
+      CHECK(cut->request.key_count <= cut->request.words.get().size());
+  }
+}
+
+}  // namespace
+}  // namespace dhtd::testing::lua_test

@@ -1,0 +1,39 @@
+// LuaService: gives a RedisService a real interpreter that runs in tasks of a scheduler. Its CPU clock advances with
+// each reading, so that an endless loop ends after the same work on any machine.
+//
+// Thread rule: one thread.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <utility>
+
+#include "lua/interpreter.h"
+#include "redis/scripts/script_router.h"
+
+namespace dhtd::testing {
+
+class LuaService final : public redis::ScriptExecutor {
+ public:
+  LuaService(redis::RedisService& service, dht::Scheduler& scheduler, dht::base::MemberCalls& members)
+      : router(service, *this, members), scheduler_(scheduler) {
+    service.lua = &router;
+  }
+
+  void post(redis::ScriptPace pace, Task task) override {
+    slow_tasks += pace == redis::ScriptPace::slow ? 1 : 0;
+    scheduler_.post([this, task = std::move(task)]() mutable { task(interpreter_.get()); });
+  }
+
+  redis::ScriptRouter router;
+  int slow_tasks = 0;
+  dht::Duration time_of_reading = std::chrono::microseconds(10);
+
+ private:
+  dht::Scheduler& scheduler_;
+  dht::Duration cpu_time_{};
+  std::unique_ptr<redis::Interpreter> interpreter_ = lua::make_interpreter(
+      {.now = [this] { return dht::Instant{cpu_time_ += time_of_reading}; }, .cpu_time = [this] { return cpu_time_; }});
+};
+
+}  // namespace dhtd::testing
