@@ -4,6 +4,10 @@ foreach name : ['compare_answers', 'copy_recipe', 'cut_connection', 'hot_field']
   test('redis_' + name, system_python, args: ['-B', files(name + '.py'), dhtd_exe], kwargs: redis_test)
 endforeach
 
+# Its clients must stay with their first node, which must therefore keep its lease.
+test('redis_sentinel_clients', system_python, args: ['-B', files('sentinel_clients.py'), dhtd_exe], is_parallel: false,
+     kwargs: redis_test)
+
 # Its many interpreters need the whole machine.
 if hiredis_dep.found()
   use_hiredis = executable('use_hiredis', 'clients/use_hiredis.c', dependencies: hiredis_dep,

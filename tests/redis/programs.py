@@ -14,7 +14,7 @@ import pathlib
 import subprocess
 import sys
 
-from workloads import Batches, Benchmark, Counters, Locks, Messages, Values
+from workloads import Batches, Benchmark, Counters, Locks, Messages, OwnNode, Semaphores, SymfonyLocks, Values
 
 SOURCES = pathlib.Path(__file__).resolve().parent / "clients"
 BUILD = SOURCES.parents[2] / "build"
@@ -33,8 +33,12 @@ class Program:
     repeats_writes: bool = False
     # True if the error `unknown_outcome` is also possible for a read.
     reads_may_fail: bool = False
+    # True if the two nodes change places, so that rivals for a lock use different nodes.
+    swaps_nodes: bool = False
 
     def start(self, node, other_node):
+        if self.swaps_nodes:
+            node, other_node = other_node, node
         file, *arguments = self.command.split()
         source = SOURCES / file
         compiled = BUILD / "release/tests/redis" / source.stem
@@ -81,4 +85,19 @@ PROGRAMS = [
     Program("redlock-4", "use_redlock.js 4", (Locks,)),
     Program("redlock-5", "use_redlock.js 5", (Locks,)),
     Program("keyv", "use_keyv.js", (Values, Batches)),
+    Program("symfony-lock", "use_symfony_lock.php", (SymfonyLocks,)),
+    Program("symfony-lock-rival", "use_symfony_lock.php", (SymfonyLocks,), swaps_nodes=True),
+    Program("redis-semaphore", "use_redis_semaphore.js", (Semaphores,)),
+    Program("redis-semaphore-rival", "use_redis_semaphore.js", (Semaphores,), swaps_nodes=True),
+]
+
+# For sentinel_clients.py. Both nodes are their Sentinels.
+SENTINEL_WORKLOADS = (Values, Batches, Counters, OwnNode)
+SENTINEL_PROGRAMS = [
+    Program("redis-py", "use_redis_py_sentinel.py", SENTINEL_WORKLOADS, reads_may_fail=True,
+            unknown_outcome="OUTCOMEUNKNOWN|ConnectionError|MasterNotFoundError"),
+    # After it has connected again, ioredis sends the commands that got no reply once more.
+    Program("ioredis", "use_ioredis_sentinel.js", SENTINEL_WORKLOADS, repeats_writes=True),
+    Program("php-redis", "use_php_redis_sentinel.php", SENTINEL_WORKLOADS, reads_may_fail=True,
+            unknown_outcome="OUTCOMEUNKNOWN|read error|went away|Connection (lost|refused|reset)|No master found"),
 ]

@@ -120,7 +120,7 @@ def kill_during_writes(servers, clients, node):
 
 def change_members(servers, clients, killed, leaving, staying):
     log("a node joins")
-    joined = servers.start_node(join=staying[0])
+    joined = servers.start_node("--lua", join=staying[0])
     servers.wait_until_safe([killed, leaving, *staying, joined])
     wait_for_progress(servers, clients)
 
@@ -142,7 +142,7 @@ def main():
         sys.exit(__doc__)
     with Servers(sys.argv[1]) as servers, contextlib.ExitStack() as stack:
         # The first node is the leader, so its failover takes longest.
-        killed, leaving, *staying = servers.start_cluster(4, f"--lease={LEASE_MS}")
+        killed, leaving, *staying = servers.start_cluster(4, "--lua", f"--lease={LEASE_MS}")
         log(f"{len(names)} clients start")
         clients = [stack.enter_context(Client(programs[name], staying)) for name in names]
         for client in clients:

@@ -71,9 +71,11 @@ class Counters:
 class Locks:
     """Requests: `lock KEY`, which does not wait, and `unlock KEY`. The result is 1 for success and else 0.
 
-    All clients compete for the same locks, and hold a lock until their next visit. No lock ends during the test.
+    All clients of one PREFIX compete for the same locks, and hold a lock until their next visit. No lock ends during
+    the test.
     """
 
+    PREFIX = "lock"
     _holders = {}
     _mutex = threading.Lock()
 
@@ -83,7 +85,7 @@ class Locks:
         require(results == ["1", "0", "1", "1"], f"lock, lock, unlock, lock gave {results}")
 
     def step(self, number):
-        key = f"lock-{number % KEYS}"
+        key = f"{self.PREFIX}-{number % KEYS}"
         if self._holders.get(key) == self.client.name:
             del self._holders[key]
             require(self.client.write("unlock", key) != "0" or self.client.excuse_repetition(), f"{key} was lost")
@@ -91,6 +93,28 @@ class Locks:
             with self._mutex:
                 holder = self._holders.setdefault(key, self.client.name)
             require(holder == self.client.name, f"{key} was granted, but {holder} holds it")
+
+
+class SymfonyLocks(Locks):
+    """These locks are sorted sets, so they cannot share a key with a lock that is a string."""
+
+    PREFIX = "symfony"
+
+
+class Semaphores(Locks):
+    """Semaphores with one permit. The library puts a prefix before the key, so they exclude no other lock."""
+
+    PREFIX = "semaphore"
+
+
+class OwnNode:
+    """Request: `node`, with the answer to SENTINEL MYID on the connection that carries the data."""
+
+    def __init__(self, client):
+        self.client = client
+
+    def step(self, _):
+        self.client.node_id = self.client.read("node")
 
 
 class Messages:

@@ -12,7 +12,7 @@ function serve(array $requests) {
     $words = explode(' ', trim($line));
     $errors = [];
     try {
-      $values = array_map(fn($value) => $value ?: '-', (array)$requests[$words[0]](...array_slice($words, 1)));
+      $values = array_map(fn($value) => $value === '0' ? $value : ($value ?: '-'), (array)$requests[$words[0]](...array_slice($words, 1)));
     } catch (Exception $error) {
       $errors[] = $error->getMessage();
     }
