@@ -2,6 +2,7 @@
 
     copy_recipe.py DHTD
 """
+import math
 import os
 import pathlib
 import runpy
@@ -65,9 +66,9 @@ def check_repetition(source, target, ports):
 def check_left_out_keys(source, target, ports):
     source.mset({"": "1", "k" * 65537: "1", "huge": "v" * (MIB + 1), "small": "1"})
     source.rpush(b"queue\xff", "job")
-    source.zadd("ranks", {"anna": 1})
+    source.xadd("events", {"name": "anna"})
     source.set("forged", FORGED)
-    copy(*ports, code=3, says=["1 copied", "1 left out: type zset", r"Left out 'queue\xff': type list",
+    copy(*ports, code=3, says=["1 copied", "1 left out: type stream", r"Left out 'queue\xff': type list",
                                "Left out 'forged': a string", "2 left out: key empty", "1 left out: value over"])
     require(target.keys() == [b"small"], "other keys than the small string were copied")
     copy(*ports, f"--max-value-bytes={2 * MIB}", code=1, says=["Stopped by dhtd", "over a limit"])
@@ -88,6 +89,26 @@ def check_hashes_and_sets(source, target, ports):
     require({key: target.hgetall(key) for key in hashes} == hashes, "the hashes differ")
     require(target.smembers("tags") == set(many), "the sets differ")
     require(0 < target.pttl("tags") <= HOUR_MS and target.pttl("user") == -1, "the times left differ")
+
+
+def check_sorted_sets(source, target, ports):
+    scores = {b"top": math.inf, b"bottom": -math.inf, b"tenth": 0.1, b"huge": 1e18, b"tiny": 5e-324, b"": 0, b"\xff": 0}
+    many = {b"member%d" % i: i % 1000 / 7 - 50 for i in range(5000)}
+    # The mark and the checksum, the length of the name, and the score with its length.
+    longest = b"m" * (MIB - 20 - 3 - 9)
+    sorted_sets = {"scores": scores, "many": many, "largest": {longest: 1}}
+    for key, members in {**sorted_sets, "over": {longest + b"m": 1}}.items():
+        source.zadd(key, members)
+    source.pexpire("many", HOUR_MS)
+    target.zadd("scores", {"old": 1})
+    copy(*ports, "--keep-existing", code=3, says=["2 copied", "1 kept in dhtd", "Left out 'over': value over"])
+    require(target.zrange("scores", 0, -1) == [b"old"], "--keep-existing changed a sorted set")
+    copy(*ports, code=3, says=["3 copied", "1 left out: value over"])
+    for key, members in sorted_sets.items():
+        copied = target.zrange(key, 0, -1, withscores=True)
+        require(dict(copied) == members and copied == source.zrange(key, 0, -1, withscores=True), f"{key} differs")
+    require(0 < target.pttl("many") <= HOUR_MS and target.pttl("scores") == -1, "the times left differ")
+    require(not target.exists("over"), "a part of the set over the limit was copied")
 
 
 def check_other_database(_, target, ports):
@@ -148,7 +169,7 @@ def main(dhtd):
         ports = servers.start_redis().port, servers.start_cluster(2, "--partitions=16")[0].port
         source, target = (redis.Redis(HOST, port) for port in ports)
         for check in (check_strings_and_ends, check_released_recipes, check_repetition, check_left_out_keys,
-                      check_hashes_and_sets, check_other_database, check_field_ttls, check_errors):
+                      check_hashes_and_sets, check_sorted_sets, check_other_database, check_field_ttls, check_errors):
             source.flushall()
             target.flushall()
             check(source, target, ports)

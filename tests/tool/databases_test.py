@@ -1,4 +1,4 @@
-"""Hashes, sets and databases in the tool."""
+"""Hashes, sets, sorted sets and databases in the tool."""
 import json
 import unittest
 
@@ -19,6 +19,16 @@ class DatabasesTest(ToolTest):
         self.assertEqual(self.dht(node, "watch", "tags", "--count=1"), b"(set) b, \\xff\n")
         self.assertEqual(self.dht(node, "get", "user"), node.get("/kv/user"))
         self.assertIn("value64", self.json(node, "get", "user"))
+
+    def test_sorted_sets_are_tables_for_people_and_bytes_for_scripts(self):
+        node = self.node()
+        with Connection(node.port) as redis:
+            redis.call("ZADD", "ranks", "inf", "top", 0.1, "a, b", "-inf", b"\xff", 1700000000000, "now")
+        self.assertEqual(self.dht(node, "get", "ranks", "--table"),
+                         b"MEMBER  SCORE\n\\xff    -inf\na, b    0.1\nnow     1700000000000\ntop     inf\n")
+        self.assertEqual(self.entries(node),
+                         {b"ranks\t(sorted set) \\xff=-inf, a\\x2c b=0.1, now=1700000000000, top=inf"})
+        self.assertEqual(self.dht(node, "get", "ranks"), node.get("/kv/ranks"))
 
     def test_each_command_reaches_the_database_that_redis_clients_select(self):
         node = self.node()

@@ -1,8 +1,10 @@
 """dht export and import."""
 import json
+import struct
 import time
 import unittest
 
+from harness.resp import Connection
 from tool_case import BAD_FILE, NO, NOWHERE, REFUSED, UNAVAILABLE, ToolTest, address
 
 
@@ -46,6 +48,24 @@ class Export(ToolTest):
         self.assertTrue(800 < self.json(self.b, "get", "ends")["ttl"] < 1000)
         self.dht(self.b, "import", self.file, says="Imported 0 of 5003")
         self.dht(self.a, "export", "-", "--prefix", "key-499", says='11 entries with the prefix "key-499"')
+
+    def test_sorted_sets_and_values_that_resemble_them_keep_their_bytes(self):
+        def stored(*members):
+            items = (b"\x01%b\x08%b" % (name, struct.pack("<d", score)) for name, score in members)
+            body = b"\xffdht-scores/zset" + b"".join(items)
+            return body + struct.pack("<I", crc32c(body))
+
+        with Connection(self.a.port) as redis:
+            redis.call("ZADD", "ranks", 0.1, "a", -2, "b")
+        in_order = stored((b"b", -2), (b"a", 0.1))
+        values = {"put": in_order, "unordered": stored((b"a", 0.1), (b"b", -2)), "cut": in_order[:-1]}
+        for key, value in values.items():
+            self.dht(self.a, "put", key, stdin=value)
+        self.dht(self.b, "import", "-", stdin=self.dht(self.a, "export", "-"), says="4 of 4")
+        for key, value in {**values, "ranks": in_order}.items():
+            self.assertEqual(self.dht(self.b, "get", key), value)
+        with Connection(self.b.port) as redis:
+            self.assertEqual(redis.call("ZRANGE", "ranks", 0, -1), [b"b", b"a"])
 
     def test_a_damaged_file_changes_nothing(self):
         self.fill(self.a, 5000)

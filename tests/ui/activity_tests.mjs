@@ -1,5 +1,7 @@
-// The view of who makes the load, and hashes, sets and databases in the key browser.
+// The view of who makes the load, and hashes, sets, sorted sets and databases in the key browser.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { it } from 'node:test';
 
 import { checkFitsScreen, checkFitsTelephone, screenshot, selectKey, shows, visit } from './browser.mjs';
@@ -7,6 +9,16 @@ import { startCluster, startNode } from './nodes.mjs';
 
 async function put(node, path, body) {
   assert((await fetch(`${node.url}/kv/${path}`, { method: 'PUT', body })).ok);
+}
+
+/** Adds new members, given as [score, name], through Redis' protocol. */
+async function addScores(node, key, members) {
+  const words = ['ZADD', key, ...members.flat()].map(String);
+  const socket = connect(Number(node.port), '127.0.0.1');
+  socket.write(`*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`);
+  const [reply] = await once(socket, 'data');
+  socket.destroy();
+  assert.equal(String(reply), `:${members.length}\r\n`);
 }
 
 export function activityTests() {
@@ -60,6 +72,23 @@ export function activityTests() {
       await selectKey(page, 'tags');
       await page.reload();
       await shows(page, '#entry-elements tr > *', 'Member|a\\x0ab');
+    });
+  });
+
+  it('shows a sorted set as a table in the order of its scores', async (test) => {
+    const node = await startNode(test);
+    // This write waits until the node serves.
+    await node.write({ key: 'ready', value: '' });
+    await addScores(node, 'ranks', [['inf', 'top'], [0.1, '<b>Anna</b>'], ['-inf', 'a\nb'], [1700000000000, 'now']]);
+    await addScores(node, 'large', [[1, 'first'], [2, 'x'.repeat(20_000)]]);
+    await visit(node, async (page) => {
+      await selectKey(page, 'ranks');
+      await shows(page, '#entry-elements tr > *', 'Member|Score|a\\x0ab|-inf|<b>Anna</b>|0.1|now|1700000000000|top|inf');
+      await shows(page, '#entry-size', /sorted set of 4 members$/);
+      await checkFitsScreen(page);
+      await selectKey(page, 'large');
+      await shows(page, '#entry-elements tr > *', 'Member|Score|first|1');
+      await shows(page, '#entry-notice', 'Only the first 16 KiB are shown.');
     });
   });
 }
