@@ -1,5 +1,6 @@
 """Upgrades a cluster of the previous release node by node under load, fails over while the versions are mixed, and
 goes back. Redis clients and the Client of each version use strings, hashes, sets, a database and pub/sub in each mix.
+The new nodes also serve sorted sets and scripts.
 
 With protocol 3 the old cluster raises its protocol first, and watches run all the time. With protocol 2 the upgrade
 must keep this protocol, and a mixed cluster raises it in the end.
@@ -12,6 +13,7 @@ from harness import require
 from helpers import say
 from rolling import FIRST_PROTOCOL, WATCH_PROTOCOL, old_cluster
 from shared_keys import SharedKeys
+from sorted_sets import SortedSets
 from users import all_users, library_users
 from watchers import Watchers
 
@@ -43,6 +45,7 @@ class Features:
         self._clients = clients
         self._on_disk = on_disk
         self._keys = SharedKeys(all_users(clients, cluster.nodes))
+        self._sorted_sets = SortedSets(cluster)
         self._subscribers = all_users(clients, cluster.nodes)
         self._channels = (f"channel-{number}" for number in itertools.count())
         self._watchers = None
@@ -56,6 +59,7 @@ class Features:
     def check(self):
         self._cluster.wait_for_protocol(WATCH_PROTOCOL if self._watchers else FIRST_PROTOCOL)
         self._keys.wait_for_answers()
+        self._sorted_sets.check()
         require(any(self._delivers_messages() for _ in range(PUBLISH_ATTEMPTS)), "pub/sub fails each time")
         if self._watchers:
             self._watchers.wait_for_counts(self._keys.acknowledged_strings())

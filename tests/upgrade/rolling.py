@@ -15,6 +15,8 @@ PARTITIONS = 64
 CLIENT_PAUSE_S = 0.05
 MISUNDERSTANDING = re.compile(r".*(malformed|versions? .*of the protocol|reads format|[Dd]amaged).*")
 FIRST_PROTOCOL, WATCH_PROTOCOL = 2, 3
+# The old versions would refuse to start with these.
+NEW_OPTIONS = ("--lua",)
 
 
 class Cluster:
@@ -47,7 +49,10 @@ class Cluster:
         self.start(node, version)
 
     def start(self, node, version):
+        common_options = node.options
+        node.options = [*common_options, *(NEW_OPTIONS if version == "new" else ())]
         node.start(self.programs[version])
+        node.options = common_options
         self.wait_until_safe()
 
     def wait_until_safe(self):
