@@ -19,7 +19,7 @@ FROM debian:bookworm-slim
 # curl is for the health check of compose.yaml.
 RUN apt-get update && \
     apt-get install -y --no-install-recommends curl libfmt9 libjemalloc2 librocksdb7.8 libspdlog1.10 libgnutls30 \
-      libcurl3-gnutls libsimdjson14 && \
+      libcurl3-gnutls liblua5.1-0 libsimdjson14 && \
     rm -rf /var/lib/apt/lists/*
 COPY --from=build /src/build/apps/dhtd/dhtd /src/build/apps/dht/dht /usr/local/bin/
 # A new volume gets the owner of its directory. /etc/dhtd is for the credentials, which never belong into the image.

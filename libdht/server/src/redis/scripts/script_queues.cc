@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/request_memory.h"
 #include "redis/error_texts.h"
 
 namespace dhtd::redis {
@@ -71,7 +72,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
       entries_.add(steps_[i].key, std::move(result.steps[i]));
     }
     const std::size_t held_by_others = queues_.held_bytes_.fetch_add(held_bytes_);
-    const bool has_room = held_bytes_ <= listener::kSmallRequestBytes || held_by_others < kMostHeldBytes;
+    const bool has_room = held_bytes_ <= dht::kSmallRequestBytes || held_by_others < kMostHeldBytes;
     read_error_ = error || has_room ? error : dht::Errc::overloaded;
     if (!is_second_at_read_.exchange(true)) return;
     if (read_error_) return fail_or_repeat(read_error_);
