@@ -118,19 +118,20 @@ EditResult put_scores(const Collection& set, EditWords words) {
   return result;
 }
 
-/// Finds, erases or pops the members for which `is_chosen(member, rank)` is true.
-EditResult take_members(const Collection& set, SortedSetEdit kind, auto is_chosen) {
+/// Finds, erases or pops the members within `ranks` for which `is_chosen` is true.
+EditResult take_members(const Collection& set, SortedSetEdit kind, RankRange ranks, auto is_chosen) {
   const bool answers_members = kind == SortedSetEdit::find || kind == SortedSetEdit::pop_ranks;
   std::optional<SortedSetCopier> kept;
   std::optional<CollectionWriter> chosen;
   std::size_t count = 0;
   std::size_t rank = 0;
-  walk_items(set.items(), ValueType::sorted_set, [&](const Element& member) {
-    if (!is_chosen(member, rank++)) return;
+  for (const Element& member : set) {
+    if (rank == ranks.end) break;
+    if (rank++ < ranks.begin || !is_chosen(member)) continue;
     ++count;
     if (answers_members) (chosen ? *chosen : chosen.emplace(ValueType::sorted_set)).add_items(member.bytes);
     if (kind != SortedSetEdit::find) (kept ? *kept : kept.emplace(set, 0)).leave_out(member);
-  });
+  }
   EditResult result{.is_change = kept.has_value()};
   if (kept) result.value = std::move(*kept).finish();
   if (chosen) result.answer = std::move(*chosen).finish();
@@ -142,8 +143,8 @@ EditResult take_named(const Collection& set, SortedSetEdit kind, EditWords names
   NameIndex index(names.size());
   for (const std::string_view name : names)
     index.add(name);
-  return take_members(set, kind,
-                      [&index](const Element& member, std::size_t) { return index.find(member.name).has_value(); });
+  return take_members(set, kind, {0, set.size()},
+                      [&index](const Element& member) { return index.find(member.name).has_value(); });
 }
 
 EditResult take_range(const Collection& set, SortedSetEdit kind, EditWords ends) {
@@ -160,8 +161,7 @@ EditResult take_range(const Collection& set, SortedSetEdit kind, EditWords ends)
     if (!first || !last) return {Errc::invalid_argument};
     ranks = ranks_between(set, *first, *last);
   }
-  return take_members(ranks.size() == 0 ? Collection(ValueType::sorted_set) : set, kind,
-                      [ranks](const Element&, std::size_t rank) { return rank >= ranks.begin && rank < ranks.end; });
+  return take_members(set, kind, ranks, [](const Element&) { return true; });
 }
 
 }  // namespace

@@ -195,7 +195,6 @@ TEST_CASE("no interleaving of three clients loses a value, and only one rename o
       states += Search(world, failures).states();
     }
   }
-  MESSAGE(states);
   CHECK(states > 10'000);
 }
 

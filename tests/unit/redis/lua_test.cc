@@ -1,6 +1,7 @@
 // Lua on one node: limits, the sandbox, rights and failures. tests/redis compares the replies with those of Redis.
 #include <chrono>
 #include <deque>
+#include <list>
 #include <string>
 #include <vector>
 
@@ -100,6 +101,28 @@ TEST_CASE_FIXTURE(WithLua, "a script over a limit ends with an error that names 
   CHECK(has(eval("return unpack({}, 0, 2^31 - 1)"), "too many results"));
   CHECK(table.size() == 0);
   CHECK(eval("return redis.call('incr', KEYS[1])") == ":1\r\n");
+}
+
+TEST_CASE_FIXTURE(WithLua, "a command in a script cannot multiply a large string") {
+  CHECK(has(eval("local s, t = ('x'):rep(2^20), {} for i = 1, 600 do t[i] = s end redis.call('hmget', 'k', unpack(t))"),
+            "over a limit"));
+}
+
+TEST_CASE_FIXTURE(WithLua, "a script that starts over too often fails alone in its transaction") {
+  for (int i = 0; i < 200; ++i)
+    table.put("{c}" + std::to_string(i), std::to_string(i + 1));
+  wire.ask("MULTI\nSET {c}w 1");
+  eval(
+      "for i = 1, 29 do redis.call('get', '{c}e' .. i) end local k = 0 while k do k = redis.call('get', '{c}' .. k) "
+      "end",
+      "{c}");
+  const std::string replies = ask({"EXEC"});
+  CHECK((replies.starts_with("*2\r\n+OK\r\n-ERR") && has(replies, "started over 100 times")));
+}
+
+TEST_CASE_FIXTURE(WithLua, "a stopped server begins no script") {
+  lua.router.stop();
+  CHECK(eval("return 1").starts_with("-TRYAGAIN"));
 }
 
 TEST_CASE_FIXTURE(WithLua, "a script that needs more than its first limits runs again as a slow one, with one effect") {
@@ -207,7 +230,7 @@ TEST_CASE("a question about a script keeps its fields, and any cut of it is refu
   REQUIRE(question);
   const redis::ScriptRequest& request = question->request;
   CHECK((question->text == "text" && question->cluster == dht::ClusterId{7} && question->time_left == 900ms));
-  CHECK((std::ranges::equal(request.words.get(), words) && request.found_keys == std::vector<std::string>{"k2"}));
+  CHECK((std::ranges::equal(request.words.get(), words) && request.found_keys == std::list<std::string>{"k2"}));
   CHECK((request.database.number() == 15 && request.prefix == "k" && request.is_read_only));
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     if (const auto cut = redis::decode_script_question(std::string_view(bytes).substr(0, size)))

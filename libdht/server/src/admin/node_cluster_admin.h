@@ -7,6 +7,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,8 +19,8 @@ namespace dhtd {
 
 class NodeClusterAdmin final : public ClusterAdmin {
  public:
-  /// The node must outlive this object. If `why_no_join` is not empty, every join is refused with this sentence.
-  /// Otherwise `before_join` gets the list of peers.
+  /// The node must outlive this object, or see `detach`. If `why_no_join` is not empty, every join is refused with this
+  /// sentence. Otherwise `before_join` gets the list of peers.
   NodeClusterAdmin(dht::Node& node, std::string why_no_join,
                    std::function<void(std::string_view)> before_join = {}) noexcept
       : node_(node), why_no_join_(std::move(why_no_join)), before_join_(std::move(before_join)) {}
@@ -40,22 +41,28 @@ class NodeClusterAdmin final : public ClusterAdmin {
     node_.set_copies(counts, std::move(handler));
   }
   void find_cut(dht::CutHandler handler) override { node_.find_cut(std::move(handler)); }
-  dht::NodeId id() const override { return node_.id(); }
-  dht::NodeStatus status() const override { return node_.status(); }
+  dht::NodeId id() const override { return is_detached_ ? last_status_->id : node_.id(); }
+  dht::NodeStatus status() const override { return is_detached_ ? *last_status_ : node_.status(); }
   std::shared_ptr<const dht::NodeStatus> recent_status() const override {
-    return status_cache_.get(std::chrono::steady_clock::now(), [this] { return node_.status(); });
+    return status_cache_.get(std::chrono::steady_clock::now(), [this] { return status(); });
   }
-  dht::ClusterMapPtr map() const override { return node_.map(); }
-  bool is_ready() const override { return node_.is_ready(); }
-  bool has_cluster() const override { return node_.has_cluster(); }
-  bool has_left() const override { return node_.has_left(); }
+  dht::ClusterMapPtr map() const override { return is_detached_ ? last_map_ : node_.map(); }
+  bool is_ready() const override { return !is_detached_ && node_.is_ready(); }
+  bool has_cluster() const override { return is_detached_ || node_.has_cluster(); }
+  bool has_left() const override { return !is_detached_ && node_.has_left(); }
   std::vector<std::string> peers() const override { return node_.peers(); }
   std::chrono::milliseconds lease() const noexcept override {
-    return lease_ != nullptr ? lease_->load(std::memory_order_relaxed)
-                             : std::chrono::milliseconds(map()->settings.lease_ms);
+    return lease_ != nullptr && !is_detached_ ? lease_->load(std::memory_order_relaxed)
+                                              : std::chrono::milliseconds(map()->settings.lease_ms);
   }
   /// Saves a look at the map for each request. `lease` must outlive this object.
   void read_lease_from(const std::atomic<std::chrono::milliseconds>& lease) noexcept { lease_ = &lease; }
+  /// Call this before the node is destroyed. Unfinished commands go on afterwards, and still ask for its state.
+  void detach() {
+    last_status_ = node_.status();
+    last_map_ = node_.map();
+    is_detached_ = true;
+  }
 
  private:
   dht::Node& node_;
@@ -63,6 +70,9 @@ class NodeClusterAdmin final : public ClusterAdmin {
   std::string why_no_join_;
   std::function<void(std::string_view)> before_join_;
   mutable StatusCache status_cache_;
+  std::optional<dht::NodeStatus> last_status_;
+  dht::ClusterMapPtr last_map_;
+  std::atomic<bool> is_detached_ = false;
 };
 
 }  // namespace dhtd

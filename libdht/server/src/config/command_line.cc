@@ -41,8 +41,8 @@ constexpr const char* kDescription =
     "\n"
     "Point a Redis client at --port of any node, as if the cluster were one Redis:\n"
     "  redis-cli -p 9876 SET a-key 'a value' EX 60\n"
-    "Point a Redis Cluster client at --redis-cluster-port. There are hashes, sets and pub/sub, but no lists,\n"
-    "sorted sets or streams. So caches, sessions, locks and rate limits work, but Celery, Sidekiq and\n"
+    "Point a Redis Cluster client at --redis-cluster-port. There are hashes, sets, sorted sets and pub/sub,\n"
+    "but no lists or streams. So caches, sessions, locks and rate limits work, but Celery, Sidekiq and\n"
     "BullMQ do not.\n";
 
 constexpr const char* kFooter =

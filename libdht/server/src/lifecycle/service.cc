@@ -251,7 +251,9 @@ Service::~Service() {
     thread.join();
   listener_->stop_taking_requests();
   is_ending_ = true;
+  if (script_router_) script_router_->stop();
   if (script_threads_) script_threads_->stop();
+  admin_->detach();
   state_ = ServiceState::left;  // the table now refuses the further steps of unfinished commands
   node_.reset();                // the node answers all unfinished requests
   transport_.reset();

@@ -12,6 +12,7 @@ namespace dhtd::redis {
 namespace {
 
 constexpr std::size_t kMostJobsInRound = 256;
+constexpr std::size_t kFewJobs = 3;
 /// A round begins no further attempt after this time, so that other slots get their turn.
 constexpr std::chrono::milliseconds kRoundTime{5};
 constexpr std::size_t kRoundReplyBytes = std::size_t{1} << 20U;
@@ -53,7 +54,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
                       self->take_entries(error, std::move(result));
                     });
     // The primary usually answers inside the call. Then this task goes on, so that other writers have little time.
-    if (is_second_at_read_.exchange(true)) go_on(interpreter);
+    if (is_other_side_ready_.exchange(true)) go_on(interpreter);
   }
 
  private:
@@ -74,7 +75,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     const std::size_t held_by_others = queues_.held_bytes_.fetch_add(held_bytes_);
     const bool has_room = held_bytes_ <= dht::kSmallRequestBytes || held_by_others < kMostHeldBytes;
     read_error_ = error || has_room ? error : dht::Errc::overloaded;
-    if (!is_second_at_read_.exchange(true)) return;
+    if (!is_other_side_ready_.exchange(true)) return;
     if (read_error_) return fail_or_repeat(read_error_);
     queues_.executor_.post(jobs_.front()->run.pace(),
                            [self = shared_from_this()](Interpreter* interpreter) { self->go_on(interpreter); });
@@ -108,8 +109,13 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   std::optional<EntryCopies> attempt(Interpreter& interpreter, ScriptJobPtr& job, dht::Instant now) {
     const bool had_slot = job->run.slot().has_value();
     std::optional<EntryCopies> used = job->run.attempt(interpreter, service_, entries_, job->deadline - now);
-    if (!used) had_slot || !job->run.slot() ? unfinished_.push_back(std::move(job)) : queues_.reroute_(std::move(job));
-    return used;
+    if (used) return used;
+    if (had_slot || !job->run.slot()) {
+      unfinished_.push_back(std::move(job));
+    } else {
+      queues_.reroute_(std::move(job));
+    }
+    return std::nullopt;
   }
 
   bool is_primary_in(dht::ClusterId cluster, const ScriptJob& job) const {
@@ -125,7 +131,13 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
                     });
   }
 
+  /// Each answer from another thread would wake the event loop by itself.
   void answer_all() {
+    if (jobs_.size() <= kFewJobs || queues_.loop_ == nullptr) return answer_each();
+    queues_.loop_->post([self = shared_from_this()] { self->answer_each(); });
+  }
+
+  void answer_each() {
     for (ScriptJobPtr& job : jobs_) {
       ScriptRun& run = job->run;
       if (job->sent_in && run.outcome().has_written && service_.admin.map()->cluster != job->sent_in) {
@@ -176,8 +188,8 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   Jobs jobs_;
   Jobs unfinished_;
   dht::Table& table_ = queues_.table_of(jobs_.front()->run.request().database);
-  std::vector<Step> steps_;                      ///< of the read
-  std::atomic<bool> is_second_at_read_ = false;  ///< of the task and the read's handler, the later one goes on
+  std::vector<Step> steps_;                        ///< of the read
+  std::atomic<bool> is_other_side_ready_ = false;  ///< of the task and the read's handler, the later one goes on
   std::error_code read_error_;
   EntryCopies entries_{service_.limits.max_value_bytes};
   std::size_t held_bytes_ = 0;

@@ -62,6 +62,7 @@ class ScriptQueues {
 
   RedisService& service_;
   ScriptExecutor& executor_;
+  dht::Scheduler* const loop_ = service_.unchecked_table.time_source();  ///< may be null
   const std::function<void(ScriptJobPtr)> reroute_;
   std::deque<dht::PrefixedTable> databases_;  ///< from number 1 on
   std::atomic<std::size_t> held_bytes_ = 0;   ///< of the values that all rounds have read

@@ -35,6 +35,7 @@ void ScriptRouter::run(ScriptRequest request, ScriptHandler handler) {
 }
 
 void ScriptRouter::route(ScriptJobPtr job) {
+  if (is_stopped_) return job->handler({.error = dht::Errc::stopped});
   const dht::ClusterMapPtr map = service_.admin.map();
   const std::optional<std::uint32_t> slot = job->run.slot();
   const std::optional<dht::NodeId> primary = slot ? primary_of_slot(*map, *slot) : std::nullopt;
@@ -72,6 +73,7 @@ void ScriptRouter::forward(ScriptJobPtr job, const dht::ClusterMapPtr& map, dht:
 }
 
 void ScriptRouter::tell_members(std::string question, dht::Function<void()> done) {
+  if (is_stopped_) return done();
   members_.ask(service_.admin.map(), std::move(question), std::nullopt,
                [done = std::move(done)](const auto& /*answers*/) mutable { done(); });
 }

@@ -25,6 +25,8 @@ class ScriptRouter {
   void tell_members(std::string question, dht::Function<void()> done);
   /// Takes another member's question.
   void answer(std::string_view bytes, dht::Function<void(std::string)> reply);
+  /// Call this before the node ends. No further script begins, and no member is asked.
+  void stop() noexcept { is_stopped_ = true; }
 
  private:
   void route(ScriptJobPtr job);
@@ -34,6 +36,7 @@ class ScriptRouter {
   ScriptExecutor& executor_;
   dht::base::MemberCalls& members_;
   ScriptQueues queues_;
+  std::atomic<bool> is_stopped_ = false;
   std::atomic<std::size_t> forwarded_bytes_ = 0;  ///< in flight
 };
 

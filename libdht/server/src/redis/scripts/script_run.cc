@@ -20,7 +20,7 @@ constexpr ScriptLimits kQuickLimits{.cpu_time = milliseconds(5), .memory_bytes =
 constexpr ScriptLimits kSlowLimits{.cpu_time = milliseconds(1000), .memory_bytes = std::size_t{64} << 20U};
 /// After such a run the next call of the script begins as a slow one.
 constexpr milliseconds kLongRun{200};
-constexpr unsigned kMostSearches = 100;
+constexpr unsigned kMostRestarts = 100;
 /// An attempt goes on until it has found this many keys, or as many as were known before.
 constexpr std::size_t kFoundAtOnce = 32;
 constexpr std::size_t kMostMessages = 1024;
@@ -107,6 +107,12 @@ class ScriptRun::Attempt final : public ScriptHost {
       if (!used.has(keys[i])) use_key(keys[i]);
     }
     if (!may_go_on()) return;
+    // A script may pass one large string many times, and a translation copies its words.
+    std::size_t bytes = 0;
+    for (const std::string_view word : call.arguments)
+      bytes += word.size();
+    if (bytes > dht::kMaxTransactionBytes + service_.limits.max_value_bytes)
+      throw CommandError(limit_text(kTransactionBytesLimit));
     Translation translation = checked_translation(call);
     if (translation.steps.size() > 1 &&
         dht::base::check_steps(translation.steps, dht::kMaxKeyBytes, dht::kMaxValueBytes))
@@ -210,7 +216,7 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
   messages_.clear();
   if (end != ScriptEnd::malformed) outcome_.reply = std::string();
   if (attempt.has_found_keys()) {
-    if (++searches_ < kMostSearches) return std::nullopt;
+    if (++restarts_ < kMostRestarts) return std::nullopt;
     outcome_.reply = error_reply(aborted_text("it has started over 100 times for keys that KEYS does not name"));
   } else if (pace_ == ScriptPace::quick && (end == ScriptEnd::out_of_time || end == ScriptEnd::out_of_memory)) {
     pace_ = ScriptPace::slow;

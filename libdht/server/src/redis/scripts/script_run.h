@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <list>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -30,7 +31,8 @@ struct ScriptRequest {
   bool is_read_only = false;
   bool reports_changes = false;
   bool only_compiles = false;
-  std::vector<std::string> found_keys{};  ///< which the script has used beside KEYS
+  /// The keys that the script has used beside KEYS. Steps refer to them while further ones are added.
+  std::list<std::string> found_keys{};
 
   /// Calls `visit` with each key that must be read before an attempt.
   void for_each_key(auto visit) const {
@@ -83,7 +85,7 @@ class ScriptRun {
   ScriptRequest request_;
   std::optional<std::uint32_t> slot_;
   ScriptPace pace_;
-  unsigned searches_ = 0;  ///< the attempts that have found further keys
+  unsigned restarts_ = 0;  ///< for further keys
   ScriptOutcome outcome_;
   std::vector<dht::pubsub::Message> messages_;
 };
