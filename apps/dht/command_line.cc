@@ -198,10 +198,11 @@ void ToolParser::add_least_members() {
 
 void ToolParser::add_entry_commands() {
   command("get", run_get, "Print the value of an entry",
-          "On a terminal a newline follows the value, and a hash or set is a table. A pipe gets the stored bytes.");
+          "On a terminal a newline follows the value, and a hash or (sorted) set is a table. A pipe gets the stored "
+          "bytes.");
   key();
   json("Print key, version, TTL and value as JSON");
-  flag("--table", call_.as_table, "Print a hash or set as a table, also into a pipe")->excludes("--json");
+  flag("--table", call_.as_table, "Print a hash, set or sorted set as a table, also into a pipe")->excludes("--json");
 
   command("put", run_put, "Store a value");
   key();

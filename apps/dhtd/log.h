@@ -38,8 +38,8 @@ class Log {
   void flush() const;
 
  private:
-  std::shared_ptr<spdlog::logger> logger_;
-  const dht::LogLevel least_;  ///< shared with the functions that `sink` returns
+  std::shared_ptr<spdlog::logger> logger_;  ///< shared with the functions that `sink` returns
+  const dht::LogLevel least_;
 };
 
 }  // namespace dhtd

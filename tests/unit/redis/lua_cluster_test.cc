@@ -166,6 +166,30 @@ TEST_CASE("a primary that was paused does not run a script whose client has give
   CHECK(lab.ask(1, {"ZSCORE", lab.key, "hits"}) == "$1\r\n2\r\n");
 }
 
+TEST_CASE("a node that hands its slots over gives back the scripts that wait, and does not run them later") {
+  LuaCluster lab;
+  REQUIRE(lab.ask(1, {"EVAL", kCount, "1", lab.key}) == ":1\r\n");
+  LuaService& busy = lab.nodes[0].lua;
+  busy.holds_tasks = true;
+  lab.nodes[1].clients.front().send(resp_command({"EVAL", kCount, "1", lab.key}));
+  REQUIRE(lab.cluster.run_until([&] { return !busy.held_tasks.empty(); }, 1s));
+  const dht::testing::PendingStatus hand_over = lab.cluster.step_aside(0);
+  REQUIRE(lab.cluster.run_until([&] { return hand_over.is_done(); }, 3s));
+  busy.router.give_back_calls();
+  CHECK(lab.await_reply(1) == ":2\r\n");
+  busy.holds_tasks = false;
+  busy.held_tasks.front()();
+  lab.cluster.run_for(1s);
+  CHECK(lab.ask(2, {"ZSCORE", lab.key, "hits"}) == "$1\r\n2\r\n");
+}
+
+TEST_CASE("a script with a large reply takes effect once, on its client's node") {
+  LuaCluster lab;
+  REQUIRE(lab.ask(1, {"INCR", lab.key}) == ":1\r\n");
+  CHECK(lab.ask(1, {"EVAL", "return ('x'):rep(2e5) .. redis.call('incr', KEYS[1])", "1", lab.key}).ends_with("x2\r\n"));
+  CHECK(lab.ask(2, {"GET", lab.key}) == "$1\r\n2\r\n");
+}
+
 TEST_CASE("a loaded script is known to all members, and runs here if the primary has no Lua") {
   LuaCluster lab;
   const std::string sha1 = redis::sha1_of(kCount);

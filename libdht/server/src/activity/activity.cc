@@ -14,8 +14,6 @@ namespace {
 /// Touching so many bytes takes about a tenth of a millisecond.
 constexpr std::int64_t kHeavyTurnBytes = std::int64_t{256} << 10U;
 
-double in_ms(dht::Duration duration) { return std::chrono::duration<double, std::milli>(duration).count(); }
-
 }  // namespace
 
 Activity::Activity(ActivityOptions options) : options_(std::move(options)) {
@@ -87,14 +85,14 @@ void Activity::log(const SlowRequest& request) {
   for (std::size_t i = 0; i < request.delays.parts.size(); ++i) {
     if (request.delays.parts[i] * 100 < request.duration) continue;
     parts += fmt::format("{}{} {:.3f}", parts.empty() ? "" : ", ", dht::base::kDelayCauseNames[i],
-                         in_ms(request.delays.parts[i]));
+                         in_milliseconds(request.delays.parts[i]));
   }
   const bool has_key = options_.logs_keys && !request.key.bytes.empty();
-  slow_lines_.write(
-      options_.log, options_.now().since_start, dht::LogLevel::warning,
-      fmt::format("slow request: {} {} took {:.3f} ms ({}) for {}{}", request.protocol, request.operation,
-                  in_ms(request.duration), parts, request.identity.account->client_name(request.identity.host),
-                  has_key ? ", key " + access::quoted_for_log(request.key.bytes) : ""));
+  slow_lines_.write(options_.log, options_.now().since_start, dht::LogLevel::warning,
+                    fmt::format("slow request: {} {} took {:.3f} ms ({}) for {}{}", request.protocol, request.operation,
+                                in_milliseconds(request.duration), parts,
+                                request.identity.account->client_name(request.identity.host),
+                                has_key ? ", key " + access::quoted_for_log(request.key.bytes) : ""));
 }
 
 }  // namespace dhtd::activity

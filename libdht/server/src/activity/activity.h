@@ -23,6 +23,10 @@
 
 namespace dhtd::activity {
 
+inline double in_milliseconds(dht::Duration duration) {
+  return std::chrono::duration<double, std::milli>(duration).count();
+}
+
 class Recorder;
 
 struct ActivityOptions {

@@ -23,8 +23,6 @@ constexpr std::size_t kSendersOfKey = 3;
 constexpr std::string_view kPrefixEnds = ":/._-";
 constexpr std::size_t kMostPrefixesOfKey = 6;
 
-double in_milliseconds(dht::Duration duration) { return std::chrono::duration<double, std::milli>(duration).count(); }
-
 /// Appends `,"NAME":[...]` with the `limit` rows for which `weight_of` is largest.
 template <typename Rows>
 void append_largest(std::string& out, std::string_view name, const Rows& rows, std::size_t limit, auto weight_of,

@@ -29,10 +29,12 @@ std::string_view without_blanks(std::string_view text) noexcept {
   return text;
 }
 
+bool begins_with_quote(std::string_view text) noexcept { return text.starts_with('"') || text.starts_with('\''); }
+
 /// Makes spaces of the odd blanks around the sign of a comment.
 std::string with_plain_comment(std::string_view value) {
   std::string text(value);
-  const std::size_t quoted_bytes = value.starts_with('"') || value.starts_with('\'') ? value.find(value.front(), 1) : 0;
+  const std::size_t quoted_bytes = begins_with_quote(value) ? value.find(value.front(), 1) : 0;
   for (const std::string_view blank : kOddBlanks) {
     for (const char sign : {'#', ';'}) {
       if (const auto at = text.find(std::string(blank) + sign, quoted_bytes); at != std::string::npos)
@@ -41,8 +43,6 @@ std::string with_plain_comment(std::string_view value) {
   }
   return text;
 }
-
-bool begins_with_quote(std::string_view text) noexcept { return text.starts_with('"') || text.starts_with('\''); }
 
 std::string without_quotes(std::string_view text) {
   const bool is_quoted = text.size() >= 2 && begins_with_quote(text) && text.back() == text.front();

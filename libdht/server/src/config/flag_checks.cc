@@ -36,7 +36,7 @@ std::string check_address(const std::string& text) {
 std::string check_advertised(const std::string& text) {
   const auto address = dht::parse_address(text);
   if (address && (address->host == "0.0.0.0" || address->host == "::")) {
-    return fmt::format("'{}' is no address that other nodes can connect to", text);
+    return fmt::format("'{}' is no address that other nodes or clients can connect to", text);
   }
   return check_address(text);
 }

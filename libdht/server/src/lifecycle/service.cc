@@ -49,7 +49,7 @@ constexpr std::chrono::milliseconds kLastAnswers{1000};
 /// See SlotMapCache::current.
 constexpr std::chrono::milliseconds kClusterViewInterval{100};
 
-constexpr std::chrono::milliseconds kSentinelInterval{250};
+constexpr std::chrono::milliseconds kMembersInterval{250};
 
 constexpr std::chrono::seconds kLargeValuesPeriod{30};
 
@@ -230,7 +230,8 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
       StopSequence::Parts{*admin_, *scheduler_, state_, log_, [this] { listener_->finish(); },
                           [this] { return listener_->has_finished(); }, [this] { return listener_->connections(); },
                           [this](dht::Status result) { end(std::move(result)); }, storage_->is_durable(),
-                          [this] { return node_->metrics().copied_bytes.load(); }, longest_copy_pause},
+                          [this] { return node_->metrics().copied_bytes.load(); }, longest_copy_pause,
+                          [this] { give_back_scripts(); }},
       options.stop_timeout);
 }
 
@@ -334,6 +335,10 @@ void Service::open_reports() {
                       inspection.queries.ask(node_->map(), std::move(question), std::move(only), std::move(handler));
                     });
   inspection.queries.set_answerer(std::bind_front(&Service::answer_member, this));
+}
+
+void Service::give_back_scripts() {
+  if (script_router_) script_router_->give_back_calls();
 }
 
 void Service::answer_member(const std::string& question, dht::Function<void(std::string)> reply) {
@@ -454,6 +459,9 @@ void Service::announce(const listener::ListeningSockets& bound) const {
   warn_of_https(options_, "--advertise", options_.advertise);
   warn_of_https(options_, "--advertise-redis-cluster", options_.advertise_redis_cluster);
   warn_of_https(options_, "--advertise-redis", options_.advertise_redis);
+  if (!options_.advertise_redis.empty())
+    log_(dht::LogLevel::info, "Sentinel clients are sent to " + options_.advertise_redis);
+  if (options_.lua) log_(dht::LogLevel::info, "clients may run Lua scripts");
   log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"",
                                         to_string(dht::Address{bare_host(options_.host), bound.port}), node_->name()));
 }
@@ -473,7 +481,10 @@ void Service::start() {
 std::optional<dht::Status> Service::run() {
   if (redis_->cluster_port != 0)
     repeat(cluster_view_timer_, kClusterViewInterval, [this] { redis_->cluster.current(); });
-  repeat(sentinel_timer_, kSentinelInterval, [this] { redis_->sentinel.watch_members(); });
+  repeat(members_timer_, kMembersInterval, [this] {
+    redis_->sentinel.watch_members();
+    give_back_scripts();
+  });
   if (!credentials_.empty())
     repeat(credentials_timer_, CredentialFiles::kPollInterval, [this] { credentials_.poll(); });
   repeat(large_values_timer_, kLargeValuesPeriod, [this] { node_->inspection().large_values.begin_period(); });

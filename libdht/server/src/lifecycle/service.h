@@ -69,6 +69,7 @@ class Service {
   dht::NodeOptions node_options();
   redis::RedisParts redis_parts();
   void open_reports();
+  void give_back_scripts();
   void answer_member(const std::string& question, dht::Function<void(std::string)> reply);
   metrics::MeterOptions meter_options();
   std::string metrics_page() const;
@@ -100,7 +101,7 @@ class Service {
   std::list<asio::io_context> serving_;
   dht::net::OwnThreads membership_thread_{1};
   asio::steady_timer cluster_view_timer_{control_};
-  asio::steady_timer sentinel_timer_{control_};
+  asio::steady_timer members_timer_{control_};
   asio::steady_timer credentials_timer_{control_};
   asio::steady_timer large_values_timer_{control_};
   std::unique_ptr<StopSequence> stop_sequence_;

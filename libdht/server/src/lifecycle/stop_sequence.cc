@@ -103,6 +103,7 @@ void StopSequence::on_left(const dht::Status& status) {
     if (!forwards_) parts_.state.store(ServiceState::left, std::memory_order_release);
     parts_.log(dht::LogLevel::info, "left the cluster");
   }
+  if (parts_.after_hand_over) parts_.after_hand_over();
   next_ = parts_.scheduler.call_later(kAnsweringMembers, [this] { forwards_ ? end_connections() : refuse_clients(); });
 }
 

@@ -44,6 +44,7 @@ class StopSequence {
     bool comes_back = false;                      ///< true if the data is on disk and the node will be started again
     std::function<std::uint64_t()> copied_bytes;  ///< see dht::NodeMetrics
     std::chrono::seconds longest_copy_pause{0};   ///< a low `--move-rate` pauses this long after a large value
+    std::function<void()> after_hand_over{};      ///< may be empty; its messages to other members are still sent
   };
 
   /// Without `timeout` the hand-over goes on as long as it makes progress.

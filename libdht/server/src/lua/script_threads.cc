@@ -1,5 +1,6 @@
 #include "lua/script_threads.h"
 
+#include <algorithm>
 #include <chrono>
 #include <ctime>
 #include <system_error>
@@ -39,6 +40,16 @@ void yield_to_event_loops(ScriptPace pace) {
 
 }  // namespace
 
+/// A quick script waits for at most two untried ones, however many there are.
+ScriptThreads::Task ScriptThreads::Queue::pop() {
+  const bool takes_untried = !untried.empty() && (tasks.empty() || before_untried == 0);
+  std::deque<Task>& source = takes_untried ? untried : tasks;
+  Task task = std::move(source.front());
+  source.pop_front();
+  before_untried = takes_untried ? tasks.size() : before_untried - std::min<std::size_t>(before_untried, 1);
+  return task;
+}
+
 ScriptThreads::ScriptThreads(unsigned quick_threads) {
   try {
     start_thread(ScriptPace::slow);
@@ -74,10 +85,9 @@ void ScriptThreads::serve(const Thread& thread) {
   Queue& queue = queue_of(thread.pace);
   for (;;) {
     std::unique_lock lock(mutex_);
-    queue.has_task.wait(lock, [&] { return is_stopped_ || !queue.tasks.empty(); });
-    if (queue.tasks.empty()) return;
-    Task task = std::move(queue.tasks.front());
-    queue.tasks.pop_front();
+    queue.has_task.wait(lock, [&] { return is_stopped_ || !queue.empty(); });
+    if (queue.empty()) return;
+    Task task = queue.pop();
     redis::Interpreter* const interpreter = is_stopped_ ? nullptr : thread.interpreter.get();
     lock.unlock();
     task(interpreter);
@@ -91,7 +101,7 @@ void ScriptThreads::post(ScriptPace pace, Task task) {
     lock.unlock();
     return task(nullptr);
   }
-  queue.tasks.push_back(std::move(task));
+  (pace == ScriptPace::untried ? queue.untried : queue.tasks).push_back(std::move(task));
   lock.unlock();
   queue.has_task.notify_one();
 }

@@ -30,7 +30,12 @@ class ScriptThreads final : public redis::ScriptExecutor {
  private:
   struct Queue {
     std::deque<Task> tasks;
+    std::deque<Task> untried;
+    std::size_t before_untried = 0;  ///< so many of `tasks` come first
     std::condition_variable has_task;
+
+    bool empty() const noexcept { return tasks.empty() && untried.empty(); }
+    Task pop();
   };
   struct Thread {
     ScriptThreads& owner;
@@ -41,7 +46,7 @@ class ScriptThreads final : public redis::ScriptExecutor {
 
   void start_thread(redis::ScriptPace pace);
   void serve(const Thread& thread);
-  Queue& queue_of(redis::ScriptPace pace) noexcept { return queues_[static_cast<std::size_t>(pace)]; }
+  Queue& queue_of(redis::ScriptPace pace) noexcept { return queues_[pace == redis::ScriptPace::slow ? 1 : 0]; }
 
   std::list<Thread> threads_;
   std::mutex mutex_;  // guards the members below

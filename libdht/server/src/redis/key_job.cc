@@ -155,11 +155,8 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
     context_.service.lua->executor().post(
         transaction.script_pace(), [&service = context_.service, &transaction, give_up_at,
                                     go_on_later = std::move(go_on_later)](Interpreter* interpreter) mutable {
-          const dht::Duration time_left = give_up_at - service.now();
-          if (interpreter != nullptr && time_left > dht::Duration::zero())
-            return go_on_later({}, transaction.run_script(*interpreter, service, time_left));
-          go_on_later(interpreter == nullptr ? dht::Errc::stopped : dht::Errc::overloaded,
-                      SlotTransaction::Progress::failed);
+          if (interpreter == nullptr) return go_on_later(dht::Errc::stopped, SlotTransaction::Progress::failed);
+          go_on_later({}, transaction.run_script(*interpreter, service, give_up_at - service.now()));
         });
   }
 

@@ -61,7 +61,7 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   if (error == dht::Errc::wrong_type) {
     return {409, "wrong_type",
             "Nothing was changed: only a hash has fields, and only a set has members, but this entry is of another "
-            "type. Delete it first, or use another key."};
+            "type. Use another key. To replace the entry, delete it first."};
   }
   if (error == dht::Errc::out_of_range) {
     return {409, "out_of_range", "Nothing was changed: the sum does not fit into an integer of 64 bits."};

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "lua/interpreter.h"
 #include "redis/scripts/script_router.h"
@@ -22,11 +23,14 @@ class LuaService final : public redis::ScriptExecutor {
 
   void post(redis::ScriptPace pace, Task task) override {
     slow_tasks += pace == redis::ScriptPace::slow ? 1 : 0;
-    scheduler_.post([this, task = std::move(task)]() mutable { task(interpreter_.get()); });
+    dht::Function<void()> run = [this, task = std::move(task)]() mutable { task(interpreter_.get()); };
+    holds_tasks ? held_tasks.push_back(std::move(run)) : scheduler_.post(std::move(run));
   }
 
   redis::ScriptRouter router;
   int slow_tasks = 0;
+  bool holds_tasks = false;  ///< like busy threads
+  std::vector<dht::Function<void()>> held_tasks;
   dht::Duration time_of_reading = std::chrono::microseconds(10);
 
  private:

@@ -18,7 +18,11 @@ constexpr const char* kNoSuchKey = "ERR no such key";
 
 /// `decide` gets the results for the source and for the destination.
 Translation read_both(const KeyCall& call, std::function<Translation(StepResults)> decide) {
-  if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
+  if (slots_of(call).is_several()) {
+    throw CommandError(std::string(kCrossSlot) +
+                       ". This command has changed nothing. Give both keys the same {tag}, or send it outside of "
+                       "MULTI, to the plain port of a node without --redis-exec=one-slot.");
+  }
   return {.steps = {Step::read(call[1]), read_without_value(call[2])}, .decide = std::move(decide)};
 }
 

@@ -64,10 +64,6 @@ class Interpreter {
   virtual ScriptEnd run(const ScriptInput& input, ScriptHost& host, std::string& reply) = 0;
 };
 
-/// A script first gets small limits. If it exceeds them, it starts over on another thread, so that it delays only slow
-/// scripts and those of its hash slot.
-enum class ScriptPace : std::uint8_t { quick, slow };
-
 class ScriptExecutor {
  public:
   /// The interpreter is null if the server has stopped. Only then may the task run inside `post`.

@@ -18,6 +18,14 @@ struct KnownScript;
 
 inline constexpr std::size_t kMaxScriptBytes = std::size_t{256} * 1024;
 
+/// A script first gets small limits. If it exceeds them, it starts over on another thread, so that it delays only slow
+/// scripts and those of its hash slot.
+enum class ScriptPace : std::uint8_t {
+  quick,
+  untried,  ///< has the limits of a quick script, but gives way to those
+  slow,
+};
+
 struct Script {
   /// Throws CommandError if the text is too long, or has a wrong "#!" line.
   Script(std::string digest, std::string_view source, const KnownScript* equivalent);
@@ -29,8 +37,9 @@ struct Script {
   std::string text;          ///< empty on a node without Lua
   const KnownScript* known;  ///< runs instead of the text, if it is not null
   std::size_t shebang_bytes = 0;
-  bool is_read_only = false;                  ///< by the flag no-writes
-  mutable std::atomic<bool> is_slow = false;  ///< true if its last run on this node was long
+  bool is_read_only = false;  ///< by the flag no-writes
+  /// How its next call on this node begins.
+  mutable std::atomic<ScriptPace> pace = ScriptPace::untried;
 };
 using ScriptPtr = std::shared_ptr<const Script>;
 

@@ -16,6 +16,8 @@ constexpr std::size_t kFewJobs = 3;
 /// A round begins no further attempt after this time, so that other slots get their turn.
 constexpr std::chrono::milliseconds kRoundTime{5};
 constexpr std::size_t kRoundReplyBytes = std::size_t{1} << 20U;
+/// A larger reply would delay the replication on the same connection, so its script runs on its client's node.
+constexpr std::size_t kMostForeignReplyBytes = std::size_t{128} * 1024;
 /// Beyond this many bytes in all rounds, those with large values are refused.
 constexpr std::size_t kMostHeldBytes = std::size_t{128} << 20U;
 /// A transaction that is given up has an unknown outcome, so it gets some time even after the deadline.
@@ -24,11 +26,6 @@ constexpr std::chrono::milliseconds kLeastCommitTime{500};
 void answer_with(ScriptJobPtr job, std::error_code error) { job->handler({.error = error}); }
 
 }  // namespace
-
-std::optional<dht::NodeId> primary_of_slot(const dht::ClusterMap& map, std::uint32_t slot) noexcept {
-  if (map.settings.partitioner != dht::kHashSlotPartitionerName || map.partitions.empty()) return std::nullopt;
-  return map.partitions[slot * map.partitions.size() / dht::kHashSlots].primary;
-}
 
 class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
  public:
@@ -94,7 +91,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
       const dht::Instant now = &job == jobs_.data() ? began : service_.now();
       if (now - began > kRoundTime || reply_bytes > kRoundReplyBytes) {
         unfinished_.push_back(std::move(job));
-      } else if (job->sent_in && !is_primary_in(*job->sent_in, *job)) {
+      } else if (job->foreign && !job->foreign->is_for(service_.admin.id(), *service_.admin.map())) {
         answer_with(std::move(job), dht::Errc::not_applied);
       } else if (auto used = attempt(interpreter, job, now)) {
         entries_.merge(*std::move(used));
@@ -105,22 +102,20 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     entries_.has_changes() ? commit() : answer_all();
   }
 
-  /// Takes the job if it needs another attempt.
+  /// Takes the job unless it waits for the commit.
   std::optional<EntryCopies> attempt(Interpreter& interpreter, ScriptJobPtr& job, dht::Instant now) {
     const bool had_slot = job->run.slot().has_value();
     std::optional<EntryCopies> used = job->run.attempt(interpreter, service_, entries_, job->deadline - now);
-    if (used) return used;
-    if (had_slot || !job->run.slot()) {
+    const bool fits = job->run.outcome().reply.size() <= kMostForeignReplyBytes;
+    if (used && (!job->foreign || (fits && job->foreign->keep()))) return used;
+    if (used) {
+      answer_with(std::move(job), dht::Errc::not_applied);
+    } else if (had_slot || !job->run.slot()) {
       unfinished_.push_back(std::move(job));
     } else {
       queues_.reroute_(std::move(job));
     }
     return std::nullopt;
-  }
-
-  bool is_primary_in(dht::ClusterId cluster, const ScriptJob& job) const {
-    const dht::ClusterMapPtr map = service_.admin.map();
-    return map->cluster == cluster && primary_of_slot(*map, job.run.slot().value_or(0)) == service_.admin.id();
   }
 
   void commit() {
@@ -140,7 +135,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   void answer_each() {
     for (ScriptJobPtr& job : jobs_) {
       ScriptRun& run = job->run;
-      if (job->sent_in && run.outcome().has_written && service_.admin.map()->cluster != job->sent_in) {
+      if (job->foreign && run.outcome().has_written && service_.admin.map()->cluster != job->foreign->cluster()) {
         answer_with(std::move(job), dht::Errc::outcome_unknown);  // it may have changed this node's own copy
       } else if (run.messages().empty()) {
         job->handler(std::move(run.outcome()));

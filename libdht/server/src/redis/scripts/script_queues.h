@@ -19,6 +19,7 @@
 
 #include <dht/prefixed_table.h>
 
+#include "redis/scripts/foreign_call.h"
 #include "redis/scripts/script_run.h"
 
 namespace dhtd::redis {
@@ -29,16 +30,11 @@ struct ScriptJob {
   ScriptRun run;
   dht::Instant deadline;
   ScriptHandler handler;
-  /// Set if another member has sent the job. It then runs only while this node is the primary in that cluster, so that
-  /// a node that was paused, or has left, does not run it long after its client has given up.
-  std::optional<dht::ClusterId> sent_in{};
-  std::error_code last_error{};  ///< why its last round has failed
+  std::shared_ptr<ForeignCall> foreign{};  ///< set if another member has sent the job
+  std::error_code last_error{};            ///< why its last round has failed
   bool runs_alone = false;
 };
 using ScriptJobPtr = std::unique_ptr<ScriptJob>;
-
-/// Nullopt if the cluster's partitions do not follow the hash slots.
-std::optional<dht::NodeId> primary_of_slot(const dht::ClusterMap& map, std::uint32_t slot) noexcept;
 
 class ScriptQueues {
  public:

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "redis/known_scripts.h"
 #include "redis/scripts/script_messages.h"
@@ -97,10 +98,31 @@ void ScriptRouter::answer(std::string_view bytes, dht::Function<void(std::string
   if (is_new || loads) service_.scripts.add(script, loads ? ScriptCache::Origin::load : ScriptCache::Origin::eval);
   if (loads) return reply(encode_script_outcome({}));
   question->request.script = std::move(script);
+  const auto call =
+      std::make_shared<ForeignCall>(question->cluster, question->request.slot().value_or(0), std::move(reply));
+  if (!call->is_for(service_.admin.id(), *service_.admin.map())) return call->give_back();
+  std::unique_lock lock(mutex_);
+  const auto place = foreign_calls_.insert(foreign_calls_.end(), call);
+  lock.unlock();
+  auto answer_call = [this, place](const ScriptOutcome& outcome) {
+    (*place)->answer(encode_script_outcome(outcome));
+    const std::lock_guard erasing(mutex_);
+    foreign_calls_.erase(place);
+  };
   queues_.add(std::make_unique<ScriptJob>(ScriptJob{
-      ScriptRun(std::move(question->request)), service_.now() + question->time_left,
-      [reply = std::move(reply)](const ScriptOutcome& outcome) mutable { reply(encode_script_outcome(outcome)); },
-      question->cluster}));
+      ScriptRun(std::move(question->request)), service_.now() + question->time_left, std::move(answer_call), call}));
+}
+
+void ScriptRouter::give_back_calls() {
+  const dht::ClusterMapPtr map = service_.admin.map();
+  std::vector<std::shared_ptr<ForeignCall>> calls;
+  {
+    const std::lock_guard lock(mutex_);
+    calls.assign(foreign_calls_.begin(), foreign_calls_.end());
+  }
+  for (const std::shared_ptr<ForeignCall>& call : calls) {
+    if (!call->is_for(service_.admin.id(), *map)) call->give_back();
+  }
 }
 
 }  // namespace dhtd::redis

@@ -6,6 +6,9 @@
 
 #include <atomic>
 #include <cstddef>
+#include <list>
+#include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 
@@ -25,6 +28,9 @@ class ScriptRouter {
   void tell_members(std::string question, dht::Function<void()> done);
   /// Takes another member's question.
   void answer(std::string_view bytes, dht::Function<void(std::string)> reply);
+  /// Gives back the scripts of other members for slots that this node has handed over. Call this regularly, and after a
+  /// hand-over.
+  void give_back_calls();
   /// Call this before the node ends. No further script begins, and no member is asked.
   void stop() noexcept { is_stopped_ = true; }
 
@@ -38,6 +44,8 @@ class ScriptRouter {
   ScriptQueues queues_;
   std::atomic<bool> is_stopped_ = false;
   std::atomic<std::size_t> forwarded_bytes_ = 0;  ///< in flight
+  std::mutex mutex_;                              // guards the member below
+  std::list<std::shared_ptr<ForeignCall>> foreign_calls_;
 };
 
 }  // namespace dhtd::redis

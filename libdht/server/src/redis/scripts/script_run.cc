@@ -20,6 +20,8 @@ constexpr ScriptLimits kQuickLimits{.cpu_time = milliseconds(5), .memory_bytes =
 constexpr ScriptLimits kSlowLimits{.cpu_time = milliseconds(1000), .memory_bytes = std::size_t{64} << 20U};
 /// After such a run the next call of the script begins as a slow one.
 constexpr milliseconds kLongRun{200};
+/// A connection plans its memory for replies of about the size of a value.
+constexpr std::size_t kReplyBytesBesideValue = std::size_t{1} << 20U;
 constexpr unsigned kMostRestarts = 100;
 /// An attempt goes on until it has found this many keys, or as many as were known before.
 constexpr std::size_t kFoundAtOnce = 32;
@@ -37,7 +39,7 @@ std::string_view limit_of(ScriptEnd end) noexcept {
     case ScriptEnd::out_of_memory:
       return "a script takes at most 64 MiB of memory, or four times --max-value-bytes";
     case ScriptEnd::reply_too_large:
-      return "the reply of a script has at most 8 MiB more than --max-value-bytes";
+      return "the reply of a script has at most 1 MiB more than --max-value-bytes";
     default:
       return "its calls, a pattern or its reply are nested too deeply";
   }
@@ -180,17 +182,26 @@ std::optional<std::uint32_t> ScriptRequest::slot() const {
 }
 
 ScriptRun::ScriptRun(ScriptRequest request) noexcept
-    : request_(std::move(request)),
-      slot_(request_.slot()),
-      pace_(request_.script->is_slow ? ScriptPace::slow : ScriptPace::quick) {}
+    : request_(std::move(request)), slot_(request_.slot()), pace_(request_.script->pace) {}
 
 ScriptLimits ScriptRun::limits_of(const RedisService& service, dht::Duration time_left) const noexcept {
   const std::size_t value_bytes = service.limits.max_value_bytes;
-  ScriptLimits limits = pace_ == ScriptPace::quick ? kQuickLimits : kSlowLimits;
+  ScriptLimits limits = pace_ == ScriptPace::slow ? kSlowLimits : kQuickLimits;
   if (pace_ == ScriptPace::slow) limits.memory_bytes = std::max(limits.memory_bytes, 4 * value_bytes);
   limits.time_left = time_left;
-  limits.reply_bytes = dht::kMaxTransactionBytes + value_bytes;
+  limits.reply_bytes = kReplyBytesBesideValue + value_bytes;
   return limits;
+}
+
+void ScriptRun::note_pace(ScriptEnd end, bool was_long) const noexcept {
+  std::atomic<ScriptPace>& next = request_.script->pace;
+  if (was_long) {
+    next = ScriptPace::slow;
+  } else if (end == ScriptEnd::replied) {
+    next = pace_ == ScriptPace::slow ? ScriptPace::untried : ScriptPace::quick;
+  } else if (end != ScriptEnd::stopped_by_host && next == ScriptPace::quick) {
+    next = ScriptPace::untried;
+  }
 }
 
 std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisService& service,
@@ -206,7 +217,7 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
                       attempt, outcome_.reply);
   outcome_.is_malformed = end == ScriptEnd::malformed;
   if (outcome_.is_malformed) service.scripts.erase(request_.script->sha1);
-  if (began) request_.script->is_slow = service.now() - *began > kLongRun;
+  if (!request_.only_compiles) note_pace(end, began && service.now() - *began > kLongRun);
   if (end == ScriptEnd::replied && !attempt.has_found_keys()) {
     outcome_.has_written = attempt.used.has_changes();
     for (const Step& step : request_.reports_changes ? attempt.used.changing_steps() : std::vector<Step>())
@@ -218,7 +229,7 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
   if (attempt.has_found_keys()) {
     if (++restarts_ < kMostRestarts) return std::nullopt;
     outcome_.reply = error_reply(aborted_text("it has started over 100 times for keys that KEYS does not name"));
-  } else if (pace_ == ScriptPace::quick && (end == ScriptEnd::out_of_time || end == ScriptEnd::out_of_memory)) {
+  } else if (pace_ != ScriptPace::slow && (end == ScriptEnd::out_of_time || end == ScriptEnd::out_of_memory)) {
     pace_ = ScriptPace::slow;
     return std::nullopt;
   } else if (end == ScriptEnd::past_deadline) {

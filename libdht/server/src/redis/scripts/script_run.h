@@ -81,6 +81,7 @@ class ScriptRun {
   class Attempt;
 
   ScriptLimits limits_of(const RedisService& service, dht::Duration time_left) const noexcept;
+  void note_pace(ScriptEnd end, bool was_long) const noexcept;
 
   ScriptRequest request_;
   std::optional<std::uint32_t> slot_;
