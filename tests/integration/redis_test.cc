@@ -50,6 +50,30 @@ TEST_CASE("pipelines of Redis clients keep their order through nodes with severa
   CHECK(eventually([&] { return nodes[1].get("n") == "8"; }));
 }
 
+TEST_CASE("scripts of several threads and nodes count exactly, and a node stops beside endless ones") {
+  if (!HAS_LUA) return fmt::print("SKIPPED: dhtd is built without Lua\n");
+  Nodes nodes = start_cluster(2, "n", {"--threads", "3", "--lua"});
+  const std::string count = "EVAL \"return redis.call('set', KEYS[1], (redis.call('get', KEYS[1]) or 0) + 1)\" 1 ";
+  std::vector<Socket> clients;
+  for (std::size_t client = 0; client < 12; ++client) {
+    std::string pipeline = fmt::format("MULTI\n{}own-{}\nEXEC\n", count, client);
+    for (int i = 0; i < 20; ++i)
+      pipeline += fmt::format("{0}hot\n{0}key-{1}\n", count, i);
+    clients.emplace_back(connect_redis(nodes[client % 2])).send(pipeline);
+  }
+  for (Socket& client : clients)
+    CHECK(all_replies(client).find('-') == std::string::npos);
+  CHECK((nodes[0].get("hot") == "240" && nodes[1].get("key-7") == "12" && nodes[0].get("own-3") == "1"));
+
+  Socket endless = connect_redis(nodes[1]);
+  std::string transaction = "MULTI\nSET begun 1\n";
+  for (int i = 0; i < 50; ++i)
+    transaction += "EVAL \"while true do end\" 0\n";
+  endless.send(transaction + "EXEC\n");
+  REQUIRE(eventually([&] { return nodes[0].get("begun") == "1"; }));
+  CHECK(nodes[1].terminate() == 0);
+}
+
 TEST_CASE("a Redis client may send a long pipeline before it reads, and holds up nobody") {
   TestNode node({.name = "one", .arguments = {"--threads", "1"}});
   Socket client = connect_redis(node);

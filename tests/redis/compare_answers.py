@@ -84,6 +84,10 @@ def all_replies(connection, *words):
     """Sends the command, if there is one. Returns its replies, and the messages that have arrived."""
     connection.socket.sendall((encode(*words) if words else b"") + encode("PING", "end-of-replies"))
     answer = b""
+    while not (reply := connection.read_raw()).endswith(b"end-of-replies\r\n"):
+        answer += reply
+    # In dhtd a reply may overtake the messages that wait behind a large one.
+    connection.socket.sendall(encode("PING", "end-of-replies"))
     while not answer.endswith(b"end-of-replies\r\n"):
         answer += connection.read_raw()
     return answer
