@@ -215,7 +215,8 @@ foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sour
 endforeach
 # Lua 5.1 is Redis' dialect. Only its headers are needed here: see src/lua/api.h.
 lua_dep = dependency('lua5.1-c++', required: get_option('lua'), include_type: 'system')
-server_lua_sources = files('src/lua/without_lua.cc')
+server_lua_sources = []
+lua_args = '-DDHT_HAS_LUA=' + lua_dep.found().to_string()
 if lua_dep.found()
   server_lua_sources = files(
     'src/lua/api.cc',
@@ -232,7 +233,7 @@ if lua_dep.found()
   )
 endif
 server_parts += static_library('server_lua', server_lua_sources, 'src/lua/script_threads.cc',
-  include_directories: server_include, cpp_args: fuzzed, override_options: in_units,
+  include_directories: server_include, cpp_args: [fuzzed, lua_args], override_options: in_units,
   dependencies: [server_includes_of, lua_dep.partial_dependency(compile_args: true, includes: true)])
 server_links_dep = declare_dependency(dependencies: [cpp.find_library('dl', required: false), crypto_dep, fmt_dep, llhttp_dep, threads_dep])
 dht_server_lib = library('dht-server', link_whole: server_parts, link_with: [dht_lib, dht_gnutls_lib],

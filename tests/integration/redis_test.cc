@@ -51,7 +51,7 @@ TEST_CASE("pipelines of Redis clients keep their order through nodes with severa
 }
 
 TEST_CASE("scripts of several threads and nodes count exactly, and a node stops beside endless ones") {
-  if (!HAS_LUA) return fmt::print("SKIPPED: dhtd is built without Lua\n");
+  if (!DHT_HAS_LUA) return fmt::print("SKIPPED: dhtd is built without Lua\n");
   Nodes nodes = start_cluster(2, "n", {"--threads", "3", "--lua"});
   const std::string count = "EVAL \"return redis.call('set', KEYS[1], (redis.call('get', KEYS[1]) or 0) + 1)\" 1 ";
   std::vector<Socket> clients;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <ctime>
+#include <stdexcept>
 #include <system_error>
 #include <tuple>
 #include <utility>
@@ -39,6 +40,14 @@ void yield_to_event_loops(ScriptPace pace) {
 }
 
 }  // namespace
+
+#if !DHT_HAS_LUA
+std::unique_ptr<redis::Interpreter> make_interpreter(ScriptClocks /*clocks*/) {
+  throw std::runtime_error(
+      "--lua needs Lua 5.1, but this program was built without it. Install Debian's package liblua5.1-0-dev and build "
+      "again, or start without --lua");
+}
+#endif
 
 /// A quick script waits for at most two untried ones, however many there are.
 ScriptThreads::Task ScriptThreads::Queue::pop() {
