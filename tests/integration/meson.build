@@ -52,8 +52,7 @@ if builds_apps
     integration_sources += files(name + '_test.cc')
   endforeach
   integration_exe = executable('integration', integration_sources, dependencies: [doctest_main_dep, integration_dep],
-                               cpp_args: [light_test_args, '-DHAS_LUA=' + lua_dep.found().to_string()],
-                               override_options: in_units)
+                               cpp_args: [light_test_args, lua_args], override_options: in_units)
 
   integration_env = {'DHTD': meson.project_build_root() / 'apps' / 'dhtd' / 'dhtd'}
   is_timed = get_option('b_sanitize') == 'none' and get_option('buildtype') == 'release'
@@ -71,6 +70,10 @@ if builds_apps
   # tests/run.sh leaves these to its step `long`.
   long_names = ['descriptors', 'disk_trouble', 'durable_storm', 'full_disk', 'kill_all', 'large_value', 'maintenance',
                 'power_cut']
+  # Under the thread sanitizer these take minutes. `storm` and `leave` have joins and leaves, too.
+  if many_threads_only
+    long_names += ['churn', 'join', 'refused_join']
+  endif
   foreach name : integration_names
     test('integration_' + name, integration_exe, args: '--source-file=*/' + name + '_test.cc', depends: dhtd_exe,
          suite: ['integration', 'threads', name in long_names ? ['long'] : []],

@@ -71,7 +71,7 @@ BEFORE_A_RELEASE = (
     Step("debian13", "as root, the quickstart in a bare Debian 13"),
     Step("rocksdb", "the durable storage with other versions of RocksDB; needs micromamba"),
     Step("upgrade_oldest", "a cluster of 0.2.0, upgraded node by node"),
-    Step("asan_long", "the long tests of real processes, as in the step asan", ASAN, suite="long"),
+    Step("asan_long", "the long tests and scenarios, as in the step asan", ASAN, suite="long"),
     Step("tsan_long", "the long tests with several threads, as in the step tsan", TSAN, within="threads", suite="long"),
     Step("headers", "each public header compiles by itself"),
     Step("bench", "each microbenchmark, briefly"),

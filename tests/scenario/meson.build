@@ -12,6 +12,10 @@ endforeach
 # One program for all tests, so that several of its files are compiled together. Each file is a Meson test.
 scenario_exe = executable('scenario', scenario_sources, include_directories: dht_src, cpp_args: light_test_args,
                           dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], override_options: in_units)
+# Under a sanitizer these take a minute each, so the step `asan_long` runs them.
+long_scenarios = get_option('b_sanitize') == 'none' ? [] : ['catch_up', 'failure', 'gray_failure', 'growth', 'join',
+                                                            'leave', 'restart', 'takeover']
 foreach name : scenario_names
-  test('scenario_' + name, scenario_exe, args: '--source-file=*/' + name + '_test.cc', suite: 'scenario', timeout: 300)
+  test('scenario_' + name, scenario_exe, args: '--source-file=*/' + name + '_test.cc', timeout: 300,
+       suite: ['scenario', name in long_scenarios ? ['long'] : []])
 endforeach

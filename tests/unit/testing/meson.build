@@ -45,5 +45,6 @@ if not many_threads_only
     include_directories: dht_testing_src,
     dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], override_options: in_units)
   # Whole simulations take long under sanitizers.
-  test('unit_simulation', unit_simulation, suite: 'unit', timeout: 120)
+  test('unit_simulation', unit_simulation, suite: ['unit', get_option('b_sanitize') == 'none' ? [] : ['long']],
+       timeout: 120)
 endif
