@@ -173,9 +173,12 @@ TEST_CASE("a node that hands its slots over gives back the scripts that wait, an
   busy.holds_tasks = true;
   lab.nodes[1].clients.front().send(resp_command({"EVAL", kCount, "1", lab.key}));
   REQUIRE(lab.cluster.run_until([&] { return !busy.held_tasks.empty(); }, 1s));
-  const dht::testing::PendingStatus hand_over = lab.cluster.step_aside(0);
-  REQUIRE(lab.cluster.run_until([&] { return hand_over.is_done(); }, 3s));
-  busy.router.give_back_calls();
+  SUBCASE("when it begins to stop") { busy.router.begin_stop(); }
+  SUBCASE("after the hand-over") {
+    const dht::testing::PendingStatus hand_over = lab.cluster.step_aside(0);
+    REQUIRE(lab.cluster.run_until([&] { return hand_over.is_done(); }, 3s));
+    busy.router.give_back_calls();
+  }
   CHECK(lab.await_reply(1) == ":2\r\n");
   busy.holds_tasks = false;
   busy.held_tasks.front()();

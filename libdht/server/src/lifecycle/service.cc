@@ -498,6 +498,7 @@ void Service::begin_stop() {
     if (state_ != ServiceState::serving) return;
     table_->note_cluster();
     redis_->sentinel.announce_stop();
+    if (script_router_) script_router_->begin_stop();
     stop_sequence_->begin();
   });
 }

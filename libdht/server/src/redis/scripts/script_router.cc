@@ -97,6 +97,7 @@ void ScriptRouter::answer(std::string_view bytes, dht::Function<void(std::string
   }
   if (is_new || loads) service_.scripts.add(script, loads ? ScriptCache::Origin::load : ScriptCache::Origin::eval);
   if (loads) return reply(encode_script_outcome({}));
+  if (is_stopping_ && script->pace != ScriptPace::quick) return reply({});
   question->request.script = std::move(script);
   const auto call =
       std::make_shared<ForeignCall>(question->cluster, question->request.slot().value_or(0), std::move(reply));
@@ -113,16 +114,22 @@ void ScriptRouter::answer(std::string_view bytes, dht::Function<void(std::string
       ScriptRun(std::move(question->request)), service_.now() + question->time_left, std::move(answer_call), call}));
 }
 
+std::vector<std::shared_ptr<ForeignCall>> ScriptRouter::open_calls() {
+  const std::lock_guard lock(mutex_);
+  return {foreign_calls_.begin(), foreign_calls_.end()};
+}
+
 void ScriptRouter::give_back_calls() {
   const dht::ClusterMapPtr map = service_.admin.map();
-  std::vector<std::shared_ptr<ForeignCall>> calls;
-  {
-    const std::lock_guard lock(mutex_);
-    calls.assign(foreign_calls_.begin(), foreign_calls_.end());
-  }
-  for (const std::shared_ptr<ForeignCall>& call : calls) {
+  for (const std::shared_ptr<ForeignCall>& call : open_calls()) {
     if (!call->is_for(service_.admin.id(), *map)) call->give_back();
   }
+}
+
+void ScriptRouter::begin_stop() {
+  is_stopping_ = true;
+  for (const std::shared_ptr<ForeignCall>& call : open_calls())
+    call->give_back();
 }
 
 }  // namespace dhtd::redis

@@ -11,6 +11,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/member_answer.h"
 #include "redis/scripts/script_queues.h"
@@ -31,10 +32,14 @@ class ScriptRouter {
   /// Gives back the scripts of other members for slots that this node has handed over. Call this regularly, and after a
   /// hand-over.
   void give_back_calls();
+  /// Gives back the scripts of all other members, and then takes only quick ones. The members close their connections
+  /// as soon as this node has left.
+  void begin_stop();
   /// Call this before the node ends. No further script begins, and no member is asked.
   void stop() noexcept { is_stopped_ = true; }
 
  private:
+  std::vector<std::shared_ptr<ForeignCall>> open_calls();
   void route(ScriptJobPtr job);
   void forward(ScriptJobPtr job, const dht::ClusterMapPtr& map, dht::NodeId primary, std::string question);
 
@@ -42,6 +47,7 @@ class ScriptRouter {
   ScriptExecutor& executor_;
   dht::base::MemberCalls& members_;
   ScriptQueues queues_;
+  std::atomic<bool> is_stopping_ = false;
   std::atomic<bool> is_stopped_ = false;
   std::atomic<std::size_t> forwarded_bytes_ = 0;  ///< in flight
   std::mutex mutex_;                              // guards the member below
