@@ -32,6 +32,11 @@ provide_ruff() {
   echo "Using $(ruff --version). CI uses $ruff_version, whose findings may differ."
 }
 
+# This version skips the system's headers, and so needs half the time. Not every system has it.
+provide_fast_clang_tidy() {
+  install_packages clang-tidy-22 || echo 'Using clang-tidy. CI uses clang-tidy-22, whose findings may differ.'
+}
+
 # For tests/consumer/host. Debian's versions are those of the build.
 provide_newest_libraries() {
   [ ! -f "$root/build/newest/include/asio.hpp" ] || return 0
@@ -46,7 +51,7 @@ provide_newest_libraries() {
 packages="$packages_to_build $packages_to_test"
 for step in "$@"; do
   case $step in
-    asan | asan_long | fuzz | fuzz_long) more=$packages_for_clang ;;
+    asan | asan_long | fuzz | fuzz_long | planted) more=$packages_for_clang ;;
     benchmarks) more=$packages_to_load ;;
     chaos) more=$packages_to_break ;;
     debian13) more=$packages_to_bootstrap ;;
@@ -69,7 +74,7 @@ install_packages $packages || { failed=1 && install_packages $packages_to_build 
 for step in "$@"; do
   case $step in
     deploy) unpack_packages "$root/build/unpacked" $packages_to_monitor ;;
-    lint) install_npm_packages tests/lint build/lint && provide_ruff ;;
+    lint) provide_fast_clang_tidy && install_npm_packages tests/lint build/lint && provide_ruff ;;
     package) provide_newest_libraries ;;
     redis) install_npm_packages tests/redis/clients build/redis ;;
     ui) install_npm_packages tests/ui build/ui ;;

@@ -8,11 +8,14 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
+# tests/provide.sh says why.
+PROGRAM = shutil.which("clang-tidy-22") or "clang-tidy"
 UNITY_FILE = re.compile(r"-unity\d+\.cpp$")
 UNITY_INCLUDE = re.compile(r"^#include ?<(.+)>$", re.MULTILINE)
 DIAGNOSTIC_START = re.compile(r"^(?=(?:.+:\d+:\d+: )?(?:warning|error): )", re.MULTILINE)
@@ -69,7 +72,7 @@ def findings_in(files: list[Path], options: list[str], config: Path) -> list[str
             unit.writelines(f"#undef {name}\n#define {name} entry_{number}  // NOLINT\n" for name in ENTRY_POINTS)
             unit.write(f'#include "{file}"  // NOLINT\n')
         unit.flush()
-        result = subprocess.run(["clang-tidy", "--quiet", f"--config-file={config}", f"--header-filter={header_filter}",
+        result = subprocess.run([PROGRAM, "--quiet", f"--config-file={config}", f"--header-filter={header_filter}",
                                  unit.name, "--", *options], capture_output=True, text=True, check=False)
     diagnostics = [text for text in DIAGNOSTIC_START.split(result.stdout) if text.strip()]
     if result.returncode < 0 or (result.returncode != 0 and not diagnostics):

@@ -104,7 +104,7 @@ std::string rotate(const Invocation& call, BackupDirectory& directory, const std
   std::vector<BackupFile> older = directory.list();
   const auto found = std::ranges::find(older, new_path, &BackupFile::path);
   if (found == older.end()) throw CommandError(ExitCode::bad_file, "It cannot be read any more.");
-  const BackupFile backup = *found;
+  const BackupFile backup = std::move(*found);
   older.erase(found);
   const bool had_older = !older.empty();
   std::erase_if(older, [&](const BackupFile& one) { return one.cluster != backup.cluster; });

@@ -135,8 +135,9 @@ void Dispatcher::reroute(Instant now) {
 void Dispatcher::recall(Position at, Instant now) {
   Request& request = at->second;
   if (request.link == nullptr || std::exchange(request.is_recalled, true)) return;
-  pool_.send(*request.link, MessageType::cancel, wire::encode(wire::RequestHeader{wire_number(at->first, request)}),
-             now);
+  // If this fails, the server ends the request at its deadline.
+  static_cast<void>(pool_.send(*request.link, MessageType::cancel,
+                               wire::encode(wire::RequestHeader{wire_number(at->first, request)}), now));
 }
 
 void Dispatcher::cancel(OperationId id, Instant now) {

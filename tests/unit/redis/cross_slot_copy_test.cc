@@ -68,7 +68,8 @@ struct World {
     dht::StepResult result;
     if (!client.is_rename()) {
       if (entries.contains(key)) client.seen = entries[key].value;
-      apply(client.command[0] == 'S' ? redis::Step::put(key, "W") : redis::Step::erase(key), version, result);
+      const dht::TransactionStep step = client.command[0] == 'S' ? redis::Step::put(key, "W") : redis::Step::erase(key);
+      static_cast<void>(apply(step, version, result));  // it has no condition
       client.outcome = Outcome::done;
       return;
     }

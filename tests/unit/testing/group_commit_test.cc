@@ -43,7 +43,7 @@ struct SharedLog {
 };
 
 TEST_CASE_FIXTURE(SharedLog, "one sync serves all partitions, and a change during it waits for the next") {
-  write(*right, "not asked for");
+  REQUIRE_FALSE(write(*right, "not asked for"));
   const Completion first = write_and_sync(*left, "first");
   scheduler.run_for(kLogSyncTime / 2);
   const Completion second = write_and_sync(*left, "second");
@@ -63,9 +63,9 @@ TEST_CASE("a crash leaves a prefix of the changes of all partitions") {
   std::set<std::string> outcomes;
   for (std::uint64_t seed = 1; seed <= 100; ++seed) {
     SharedLog log(seed);
-    SharedLog::write(*log.left, "1");
-    SharedLog::write(*log.right, "2");
-    SharedLog::write(*log.left, "3");
+    REQUIRE_FALSE(SharedLog::write(*log.left, "1"));
+    REQUIRE_FALSE(SharedLog::write(*log.right, "2"));
+    REQUIRE_FALSE(SharedLog::write(*log.left, "3"));
     log.left->scan(0, 1, nullptr);
     log.disk.crash();
     outcomes.insert(log.disk.synced_state(kLeftPartition) + log.disk.synced_state(kRightPartition));

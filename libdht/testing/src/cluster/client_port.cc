@@ -42,7 +42,7 @@ class ClientPort::Connection final : public client::RequestHost, public std::ena
     const std::string replies = std::exchange(output_, {});
     std::string_view rest = replies;
     while (const auto frame = wire::take_client_frame(rest))
-      port_.inner_->reply(link_, *frame);
+      static_cast<void>(port_.inner_->reply(link_, *frame));
     if (server_.has_said_goodbye()) port_.inner_->close_link(link_);
   }
 
