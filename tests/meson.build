@@ -8,6 +8,14 @@ doctest_main_dep = declare_dependency(link_with: doctest_main, dependencies: doc
 
 # For tests that spend little time in their own code. The optimizer doubles the time to compile them.
 light_test_args = ['-O0']
+# The linker keeps the first copy of each template, and the library is much slower with those of such a test. Under a
+# sanitizer that matters, so there the library's objects come first.
+optimized_objects = []
+if get_option('b_sanitize') != 'none' and get_option('default_library') == 'static'
+  foreach part : dht_parts
+    optimized_objects += part.extract_all_objects(recursive: false)
+  endforeach
+endif
 # For tests with co_await: dht/asio.h says why.
 coroutine_test_args = cpp.get_id() == 'clang' ? ['-fno-sanitize=function'] : []
 

@@ -52,7 +52,8 @@ if builds_apps
     integration_sources += files(name + '_test.cc')
   endforeach
   integration_exe = executable('integration', integration_sources, dependencies: [doctest_main_dep, integration_dep],
-                               cpp_args: [light_test_args, lua_args], override_options: in_units)
+                               cpp_args: [light_test_args, lua_args], objects: optimized_objects,
+                               override_options: in_units)
 
   integration_env = {'DHTD': meson.project_build_root() / 'apps' / 'dhtd' / 'dhtd'}
   is_timed = get_option('b_sanitize') == 'none' and get_option('buildtype') == 'release'

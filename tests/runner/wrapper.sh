@@ -11,6 +11,8 @@ work=$(mktemp -d) || exit 1
 trap 'rm -rf "$work"' EXIT
 trap 'exit 143' TERM
 
+# The address sanitizer records a stack for each allocation. The default of 30 frames takes a quarter of a test's time.
+export ASAN_OPTIONS="malloc_context_size=6${ASAN_OPTIONS:+:$ASAN_OPTIONS}"
 [ -n "${DHT_TEST_DOWNLOADS:-}" ] || set -- sh "$(dirname -- "$0")/isolate.sh" "$@"
 {
   "$@" 2>&1

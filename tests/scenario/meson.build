@@ -11,7 +11,8 @@ endforeach
 
 # One program for all tests, so that several of its files are compiled together. Each file is a Meson test.
 scenario_exe = executable('scenario', scenario_sources, include_directories: dht_src, cpp_args: light_test_args,
-                          dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], override_options: in_units)
+                          dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], objects: optimized_objects,
+                          override_options: in_units)
 # Under a sanitizer these take a minute each, so the step `asan_long` runs them.
 long_scenarios = get_option('b_sanitize') == 'none' ? [] : ['catch_up', 'failure', 'gray_failure', 'growth', 'join',
                                                             'leave', 'restart', 'takeover']

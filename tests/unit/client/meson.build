@@ -15,5 +15,5 @@ unit_client = executable('unit_client',
   ),
   cpp_args: light_test_args,
   include_directories: [dht_include, dht_src], dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep],
-  override_options: in_units)
+  objects: optimized_objects, override_options: in_units)
 test('unit_client', unit_client, suite: 'unit')

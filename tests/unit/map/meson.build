@@ -12,5 +12,5 @@ unit_map = executable('unit_map',
   ),
   cpp_args: light_test_args,
   include_directories: [dht_include, dht_src], link_with: [dht_map_lib, dht_codec_lib, dht_base_lib],
-  dependencies: [doctest_main_dep, fmt_dep], override_options: in_units)
+  dependencies: [doctest_main_dep, fmt_dep], objects: optimized_objects, override_options: in_units)
 test('unit_map', unit_map, suite: 'unit')

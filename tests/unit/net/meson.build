@@ -12,5 +12,6 @@ unit_net = executable('unit_net',
   ),
   cpp_args: [light_test_args, coroutine_test_args],
   include_directories: [dht_include, dht_src, dht_testing_include],
-  dependencies: [doctest_main_dep, dht_testing_dep, dht_gnutls_dep, fmt_dep, asio_dep], override_options: in_units)
+  dependencies: [doctest_main_dep, dht_testing_dep, dht_gnutls_dep, fmt_dep, asio_dep], objects: optimized_objects,
+  override_options: in_units)
 test('unit_net', unit_net, suite: ['unit', 'threads'], timeout: 120)

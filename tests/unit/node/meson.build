@@ -19,5 +19,5 @@ unit_node = executable('unit_node',
   ),
   cpp_args: light_test_args,
   include_directories: [dht_include, dht_src], dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep],
-  override_options: in_units)
+  objects: optimized_objects, override_options: in_units)
 test('unit_node', unit_node, suite: ['unit', 'threads'], timeout: 120)

@@ -10,7 +10,8 @@ unit_redis = executable('unit_redis',
   lua_dep.found() ? files('lua_cluster_test.cc', 'lua_test.cc') : [],
   cpp_args: light_test_args,
   include_directories: [server_include, include_directories('../server')],
-  dependencies: [dht_server_dep, doctest_main_dep, dht_testing_dep, fmt_dep], override_options: in_units)
+  dependencies: [dht_server_dep, doctest_main_dep, dht_testing_dep, fmt_dep], objects: optimized_objects,
+  override_options: in_units)
 test('unit_redis', unit_redis, suite: 'unit')
 if not lua_dep.found()
   test('unit_lua', find_program('sh'), args: ['-c', 'echo "SKIPPED: Lua is missing"; exit 77'], suite: 'unit')

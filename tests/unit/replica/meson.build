@@ -29,5 +29,5 @@ unit_replica = executable('unit_replica',
   cpp_args: light_test_args,
   include_directories: [dht_include, dht_src],
   link_with: [dht_storage_lib, dht_replica_lib, dht_wire_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
-  dependencies: [doctest_main_dep, fmt_dep], override_options: in_units)
+  dependencies: [doctest_main_dep, fmt_dep], objects: optimized_objects, override_options: in_units)
 test('unit_replica', unit_replica, suite: 'unit')

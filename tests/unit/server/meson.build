@@ -52,5 +52,5 @@ unit_server = executable('unit_server',
              uses_rocksdb ? ['-DDHT_HAS_ROCKSDB'] : []],
   include_directories: server_include,
   dependencies: [doctest_main_dep, dht_server_dep, dht_rocksdb_dep, dht_testing_dep, dhtd_log_dep, server_uses],
-  override_options: in_units)
+  objects: optimized_objects, override_options: in_units)
 test('unit_server', unit_server, suite: ['unit', 'threads'], timeout: 120)
