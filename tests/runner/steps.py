@@ -20,13 +20,13 @@ class Build:
 
 
 # The Debian package is made from this build, so it has Debian's prefix.
-RELEASE = Build("release", (*COMMON, "--buildtype=release", "--prefix=/usr", "-Dexamples=true",
-                            "-Dall_checks=true"), 2)
+RELEASE = Build("release", (*COMMON, "--native-file=tests/gcc.ini", "--buildtype=release", "--prefix=/usr",
+                            "-Dexamples=true", "-Dall_checks=true"), 2)
 # Built by clang, so that both compilers see every file. Undefined behaviour must end the program, or the test would
 # pass. The check vptr opens pipes, and so reports false errors in the test that runs out of file descriptors.
 ASAN = Build("asan", (*SANITIZED, "--native-file=tests/clang.ini", "-Db_sanitize=address,undefined", "-Db_lundef=false",
                       "-Dcpp_args=-g1 -fno-sanitize=vptr -fno-sanitize-recover=all", "-Dfuzz=true"), 8)
-TSAN = Build("tsan", (*SANITIZED, "-Db_sanitize=thread", "-Dcpp_args=-g1"), 8)
+TSAN = Build("tsan", (*SANITIZED, "--native-file=tests/gcc.ini", "-Db_sanitize=thread", "-Dcpp_args=-g1"), 8)
 BUILDS = (RELEASE, ASAN, TSAN)
 
 

@@ -29,21 +29,24 @@ foreach program : [sim, register_sim, scenario_exe, unit_agreement, unit_leader,
 endforeach
 
 # Most of the time for a bug goes into headers, so the common ones are precompiled. Meson would do that for each target.
-compile_bug = [cpp.cmd_array(), '-std=c++20', '-O0', '-fPIC', '-fvisibility-inlines-hidden', '-pthread', '-pipe',
-               '-D_FILE_OFFSET_BITS=64', asio_args, dht_node_args]
+# clang can precompile their templates, too. It need not be installed before the bugs are built.
+compile_bug = ['env', 'LD_PRELOAD=libjemalloc.so.2', 'clang++', '-std=c++20', '-O0', '-fPIC', '-pthread',
+               '-fvisibility-inlines-hidden', '-D_FILE_OFFSET_BITS=64', asio_args, dht_node_args]
 foreach folder : ['include', 'src', 'rocksdb/include']
   compile_bug += '-I' + meson.project_source_root() / 'libdht' / folder
 endforeach
-common_header = configure_file(input: 'common_headers.h', output: 'common_headers.h', copy: true)
-precompiled = custom_target('planted_headers', input: common_header, output: 'common_headers.h.gch',
-  depfile: 'common_headers.d', command: [compile_bug, '-x', 'c++-header', '@INPUT@', '-o', '@OUTPUT@', '-MD', '-MF', '@DEPFILE@'])
+precompiled = custom_target('planted_headers', input: 'common_headers.h', output: 'common_headers.pch',
+  depfile: 'common_headers.d',
+  command: [compile_bug, '-fpch-instantiate-templates', '-x', 'c++-header', '@INPUT@', '-o', '@OUTPUT@', '-MD', '-MF',
+            '@DEPFILE@'])
 
 foreach file : bug_files
   name = file.split('.')[0]
   planted = custom_target('planted_' + name, input: file, output: name + '.so', depfile: name + '.d',
     depends: precompiled, depend_files: files('bug.py'),
     command: [python, '-B', files('plant.py'), '@INPUT@', meson.project_source_root(), '@OUTDIR@' / name + '.cc',
-              compile_bug, '-include', common_header, '-shared', '-o', '@OUTPUT@', '-MD', '-MF', '@DEPFILE@'])
+              compile_bug, '-include-pch', precompiled.full_path(), '-shared', '-fuse-ld=lld', '-o', '@OUTPUT@', '-MD',
+              '-MF', '@DEPFILE@'])
   test('planted_' + name, python, args: ['-B', files('find.py', file), planted], depends: finders, suite: 'planted',
        timeout: 3600)
 endforeach
