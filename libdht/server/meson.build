@@ -179,6 +179,7 @@ server_runtime_sources = files(
   'src/lifecycle/server.cc',
   'src/lifecycle/service.cc',
   'src/lifecycle/stable_table.cc',
+  'src/lifecycle/start_log.cc',
   'src/lifecycle/stop_sequence.cc',
   'src/listener/bind.cc',
   'src/listener/client_stream.cc',

@@ -18,10 +18,8 @@
 
 #include "base/handler_scope.h"
 #include "base/threads.h"
-#include "base/url_scheme.h"
-#include "config/container_limits.h"
-#include "config/option_checks.h"
 #include "http/http_protocol.h"
+#include "lifecycle/start_log.h"
 #include "metrics/metrics_page.h"
 #include "native/native_protocol.h"
 #include "node/member_queries.h"
@@ -98,25 +96,6 @@ http::AllowedHosts allowed_hosts(const dht::ServerOptions& options) {
   for (const dht::NamedAddress& peer : dht::parse_peer_list(options.join).value_or(std::vector<dht::NamedAddress>()))
     hosts.add(peer.address.host);
   return hosts;
-}
-
-std::string_view warning_for_public_address(const dht::ServerOptions& options) {
-  if (!options.tokens_file.empty()) {
-    return options.tls == dht::TlsMode::required
-               ? ""
-               : "and TLS is not required: whoever sees the network can read tokens and entries (option --tls)";
-  }
-  if (options.insecure)
-    return "and with --insecure they may read and change everything: keep the port behind a firewall";
-  return options.cluster_secret_file.empty() ? "but their clients and nodes are refused. Start with --tokens and "
-                                               "--cluster-secret-file, or with --insecure"
-                                             : "but their clients are refused. Start with --tokens, or with --insecure";
-}
-
-void warn_of_https(const dht::ServerOptions& options, std::string_view subject, std::string_view addresses) {
-  if (!dht::base::has_https_scheme(addresses)) return;
-  if (const std::string warning = warning_for_https(subject, tls_mode_of(options)); !warning.empty())
-    options.log(dht::LogLevel::warning, warning);
 }
 
 /// Where clients reach the cluster port. An empty host is the advertised one; port zero means that there is no port.
@@ -208,10 +187,9 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                   .before_database_write = [this] { redis_->database_marker.note_write(*table_, steady_now()); }});
   redis_.emplace(redis_parts());
   if (script_threads_) redis_->lua = &script_router_.emplace(*redis_, *script_threads_, node_->inspection().queries);
-  if (const std::string warning = warning_for_memory_limit(options, read_container_limits());
-      !parts.storage && !warning.empty())
-    log_(dht::LogLevel::warning, warning);
-  announce(bound);
+  log_start(options_, parts, bound);
+  log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"",
+                                        to_string(dht::Address{bare_host(options_.host), bound.port}), node_->name()));
 
   listener::ListenerOptions serve;
   serve.tls = credentials_.peer_security().tls;
@@ -447,23 +425,6 @@ dht::NodeOptions Service::node_options() {
     end(dht::Status{std::make_error_code(std::errc::io_error), std::string(cause)});
   };
   return node;
-}
-
-void Service::announce(const listener::ListeningSockets& bound) const {
-  const bool public_address = std::any_of(bound.endpoints.begin(), bound.endpoints.end(),
-                                          [](const auto& endpoint) { return !endpoint.address().is_loopback(); });
-  if (const std::string_view warning = warning_for_public_address(options_); public_address && !warning.empty()) {
-    log_(dht::LogLevel::warning, fmt::format("other machines may reach {}, {}", options_.host, warning));
-  }
-  warn_of_https(options_, "--join", options_.join);
-  warn_of_https(options_, "--advertise", options_.advertise);
-  warn_of_https(options_, "--advertise-redis-cluster", options_.advertise_redis_cluster);
-  warn_of_https(options_, "--advertise-redis", options_.advertise_redis);
-  if (!options_.advertise_redis.empty())
-    log_(dht::LogLevel::info, "Sentinel clients are sent to " + options_.advertise_redis);
-  if (options_.lua) log_(dht::LogLevel::info, "clients may run Lua scripts");
-  log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"",
-                                        to_string(dht::Address{bare_host(options_.host), bound.port}), node_->name()));
 }
 
 void Service::start() {

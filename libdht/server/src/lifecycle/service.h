@@ -74,7 +74,6 @@ class Service {
   metrics::MeterOptions meter_options();
   std::string metrics_page() const;
   void repeat(asio::steady_timer& timer, std::chrono::milliseconds interval, std::function<void()> task);
-  void announce(const listener::ListeningSockets& bound) const;
   /// Makes `run` return. May be called from any thread.
   void end(std::optional<dht::Status> result);
 

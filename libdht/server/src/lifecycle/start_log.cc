@@ -1,0 +1,55 @@
+#include "lifecycle/start_log.h"
+
+#include <algorithm>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "base/url_scheme.h"
+#include "config/container_limits.h"
+#include "config/option_checks.h"
+
+namespace dhtd {
+namespace {
+
+std::string_view warning_for_public_address(const dht::ServerOptions& options) {
+  if (!options.tokens_file.empty()) {
+    return options.tls == dht::TlsMode::required
+               ? ""
+               : "and TLS is not required: whoever sees the network can read tokens and entries (option --tls)";
+  }
+  if (options.insecure)
+    return "and with --insecure they may read and change everything: keep the port behind a firewall";
+  return options.cluster_secret_file.empty() ? "but their clients and nodes are refused. Start with --tokens and "
+                                               "--cluster-secret-file, or with --insecure"
+                                             : "but their clients are refused. Start with --tokens, or with --insecure";
+}
+
+}  // namespace
+
+void warn_of_https(const dht::ServerOptions& options, std::string_view subject, std::string_view addresses) {
+  if (!dht::base::has_https_scheme(addresses)) return;
+  if (const std::string warning = warning_for_https(subject, tls_mode_of(options)); !warning.empty())
+    options.log(dht::LogLevel::warning, warning);
+}
+
+void log_start(const dht::ServerOptions& options, const dht::ServerParts& parts,
+               const listener::ListeningSockets& bound) {
+  if (const std::string warning = warning_for_memory_limit(options, read_container_limits());
+      !parts.storage && !warning.empty())
+    options.log(dht::LogLevel::warning, warning);
+  const bool public_address = std::any_of(bound.endpoints.begin(), bound.endpoints.end(),
+                                          [](const auto& endpoint) { return !endpoint.address().is_loopback(); });
+  if (const std::string_view warning = warning_for_public_address(options); public_address && !warning.empty()) {
+    options.log(dht::LogLevel::warning, fmt::format("other machines may reach {}, {}", options.host, warning));
+  }
+  warn_of_https(options, "--join", options.join);
+  warn_of_https(options, "--advertise", options.advertise);
+  warn_of_https(options, "--advertise-redis-cluster", options.advertise_redis_cluster);
+  warn_of_https(options, "--advertise-redis", options.advertise_redis);
+  if (!options.advertise_redis.empty())
+    options.log(dht::LogLevel::info, "Sentinel clients are sent to " + options.advertise_redis);
+  if (options.lua) options.log(dht::LogLevel::info, "clients may run Lua scripts");
+}
+
+}  // namespace dhtd

@@ -1,0 +1,21 @@
+// What a starting server tells its operator about its options.
+//
+// Thread rule: free functions, which call `options.log`.
+#pragma once
+
+#include <string_view>
+
+#include <dht/server.h>
+
+#include "listener/bind.h"
+
+namespace dhtd {
+
+/// `options` must be `completed`. `bound` is the node's own port.
+void log_start(const dht::ServerOptions& options, const dht::ServerParts& parts,
+               const listener::ListeningSockets& bound);
+
+/// Warns if one of `addresses` begins with "https://", although the node may connect without TLS.
+void warn_of_https(const dht::ServerOptions& options, std::string_view subject, std::string_view addresses);
+
+}  // namespace dhtd
