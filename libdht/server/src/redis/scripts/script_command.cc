@@ -43,8 +43,9 @@ void run_script(const JobContext& context, access::Account& account, ScriptReque
                     std::error_code error, ScriptOutcome outcome) mutable {
     for (const auto& [key, is_erased] : outcome.changes)
       audited.audit_change(key, is_erased, {});
-    for (const std::string& key : named) {
-      if (error == dht::Errc::outcome_unknown) audited.audit_change(key, false, error);
+    if (error == dht::Errc::outcome_unknown) {
+      for (const std::string& key : named)
+        audited.audit_change(key, false, error);
     }
     note_refusal(host, outcome);
     handler(result_of(host.memory(), std::move(outcome)));
