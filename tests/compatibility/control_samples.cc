@@ -166,4 +166,36 @@ Answer sample_answer() {
           .begun_empty = 116};
 }
 
+Call sample_call_with_health() {
+  return {.node = {.id = kA},
+          .requested = {.min_copies = 2},
+          .report = {.partitions = {{.partition = 1, .epoch = 3, .backup_ahead = kB}},
+                     .usage = {.memory_limit_bytes = 4, .release = 5, .free_disk_bytes = 6, .expiring_entries = 7},
+                     .symptoms = {{Symptom::Kind::broken_link, kA, kC, 8}},
+                     .sync_pending_ms = 9,
+                     .sync_recent_ms = 10,
+                     .write_pressure = 11},
+          .voter = VoterRequest{.cluster = ClusterId{12}, .voter = kB, .allows_early_election = true},
+          .lease_ask = LeaseRequest{.number = 13, .holds_lease = true},
+          .skips_syncs = true};
+}
+
+Answer sample_answer_with_health() {
+  return {.checks_process = true,
+          .symptoms = {{Symptom::Kind::excluded, kA, kB, 1}},
+          .sync_median_ms = 2,
+          .write_pressure = 3,
+          .common_protocol = kCopiesProtocol,
+          .expiring_elsewhere = 5};
+}
+
+ClusterMap sample_map_with_copies() {
+  ClusterMap map = sample_map();
+  map.revision = 301;
+  map.least_protocol = kCopiesProtocol;
+  map.copies = {
+      .replicas = 4, .minimum = 2, .wanted_minimum = 3, .raised_from = 1, .former_replicas = 10, .former_minimums = 6};
+  return map;
+}
+
 }  // namespace dht::wire

@@ -1,13 +1,13 @@
 # Tests that read the bytes of releases, and build their examples. libdht/doc/contributing.md says how to record a release.
-recorded_releases = ['0.2.0', '0.3.0']
+recorded_releases = ['0.2.0', '0.3.0', '0.4.0']
 # The folders with data directories and an export, and the protocol of each cluster.
-recorded_clusters = {'0.2.0': '2', '0.3.0': '2', '0.3.0/raised': '3'}
+recorded_clusters = {'0.2.0': '2', '0.3.0': '2', '0.3.0/raised': '3', '0.4.0': '2', '0.4.0/raised': '4'}
 
 if builds_apps and not many_threads_only
   compatibility_exe = executable('compatibility',
-    files('control_samples.cc', 'next_version_test.cc', 'samples.cc', 'wire_test.cc'),
-    include_directories: dht_src, cpp_args: [light_test_args, '-Werror=switch'],
-    dependencies: [doctest_main_dep, dht_dep, dht_gnutls_dep, fmt_dep], override_options: in_units)
+    files('control_samples.cc', 'next_version_test.cc', 'samples.cc', 'server_samples.cc', 'wire_test.cc'),
+    include_directories: server_include, cpp_args: [light_test_args, '-Werror=switch'],
+    dependencies: [doctest_main_dep, dht_server_dep, dht_gnutls_dep, fmt_dep], override_options: in_units)
   test('next_version', compatibility_exe, args: '--source-file=*/next_version_test.cc', suite: 'compatibility')
 
   foreach release : recorded_releases
@@ -47,11 +47,14 @@ frozen_programs = {
   '0.3.0': {'expiry_counter_lock': [dht_dep], 'callbacks': [dht_dep], 'four_parts': [dht_dep],
             'small_server': [dht_server_dep]}
            + (has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {}),
+  '0.4.0': has_tls ? {'manual_library': [dht_server_dep, dht_rocksdb_dep, dht_gnutls_dep]} : {},
 }
 frozen_class_tests = {
   '0.2.0': ['rate_limiter', 'session_store', 'leader_election', 'job_queue'],
   '0.3.0': ['live_config', 'service_registry', 'manual_testing'],
+  '0.4.0': ['coroutine_service', 'manual_testing'],
 }
+fs = import('fs')
 
 # Each of these has a `main`, so they cannot share a unity file.
 foreach release, programs : frozen_programs
@@ -60,9 +63,13 @@ foreach release, programs : frozen_programs
     foreach needed : libraries
       has_libraries = has_libraries and needed.found()
     endforeach
-    if has_libraries
-      frozen_exe = executable(name + '_' + release.underscorify(), release / 'examples' / name + '.cc',
-                              dependencies: libraries, override_options: frozen_options)
+    source = release / 'examples' / name + '.cc'
+    present = meson.project_source_root() / 'examples' / name + '.cc'
+    # The test of an example that has not changed stands for its copy.
+    is_tested = builds_examples and fs.exists(present) and fs.hash(present, 'sha256') == fs.hash(source, 'sha256')
+    if has_libraries and not is_tested
+      frozen_exe = executable(name + '_' + release.underscorify(), source, dependencies: libraries,
+                              override_options: frozen_options)
       # The present example may run at the same time, and uses the same relative path.
       test(name + '_' + release, frozen_exe, workdir: meson.current_build_dir(), suite: 'compatibility', timeout: 60)
     endif

@@ -1,5 +1,6 @@
 """Records the bytes of a release, in a new folder beside this file. The folder has the version of dhtd as its name.
-Its subfolder `raised` has the data of a second cluster, whose protocol and disk format were raised.
+Its subfolder `raised` has the data of a second cluster, whose protocol and disk format were raised by a
+change of the copies.
 
     python3 -B tests/compatibility/record.py build/release
 """
@@ -76,6 +77,9 @@ class Recorder:
         self.put_in_database(node, ["SET", string, "other"], ["GET", string])
         self.put_in_database(node, ["HSET", hash_, "name", "Berta"], ["HGETALL", hash_])
         self.put_in_database(node, ["SADD", set_, "green"], ["SMEMBERS", set_])
+        scores = prefix.decode() + "scores"
+        self.put_in_database(node, ["ZADD", scores, "1798156800000", "a", "-1.5", "b", "-inf", "c", "-1.5", ""],
+                             ["ZRANGE", scores, "0", "-1", "WITHSCORES"])
 
 
 def archived(member):
@@ -89,7 +93,8 @@ def record_cluster(servers, dht, folder, raises_protocol):
     recorder = Recorder()
     nodes = start_durable_cluster(servers, "--partitions=8", host=RECORDED_HOST)
     if raises_protocol:
-        subprocess.run([dht, "raise-protocol", "--server", f"{nodes[0].host}:{nodes[0].port}"], check=True)
+        server = f"{nodes[0].host}:{nodes[0].port}"
+        subprocess.run([dht, "set-copies", "--replicas=3", "--min-copies=2", "--server", server], check=True)
     recorder.put_each_kind(nodes[0], b"table/")
     # A restart moves these entries into RocksDB's table files. Later entries stay in its write-ahead log.
     for node in nodes:

@@ -10,6 +10,7 @@
 #include <dht/peer_protocol.h>
 
 #include "base/edit.h"
+#include "base/sorted_set.h"
 #include "codec/fixed.h"
 #include "map/map_difference.h"
 #include "message_fields.h"
@@ -17,6 +18,7 @@
 #include "wire/client.h"
 #include "wire/fragment.h"
 #include "wire/query.h"
+#include "wire/reply_cost.h"
 #include "wire/stream.h"
 #include "wire/watch.h"
 
@@ -222,9 +224,11 @@ void add_messages(WireSamples& all, MessageType type) {
           sample_of(decode_call,
                     {.node = {.id = NodeId{71}}, .protocol = 72, .keeps_protocol = true, .wanted_protocol = 73}),
           Lane::control);
+      add("call.health", sample_of(decode_call, sample_call_with_health()), Lane::control);
       break;
     case MessageType::answer:
       add("answer", sample_of(decode_answer, sample_answer()), Lane::control);
+      add("answer.health", sample_of(decode_answer, sample_answer_with_health()), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;
     case MessageType::poll:
@@ -375,6 +379,12 @@ void add_maps(WireSamples& all) {
   ClusterMap raised = before;
   raised.least_protocol = kWatchProtocol;
   all["map.least_protocol"] = sample_of(decode_cluster_map, raised);
+  const ClusterMap with_copies = sample_map_with_copies();
+  all["map.copies"] = sample_of(decode_cluster_map, with_copies);
+  all["map.copies.digest"] = numbers({cluster::digest_of(with_copies)});
+  all["map.copies.difference"] = {cluster::encode_difference(before, with_copies), [=](std::string_view bytes) {
+                                    CHECK((cluster::apply_difference(before, bytes) == with_copies));
+                                  }};
   all["map.digests"] = numbers({cluster::digest_of(before), cluster::digest_of(after)});
 }
 
@@ -433,6 +443,19 @@ void add_enumerations(WireSamples& all) {
         numbers({put_fields, put_absent_fields, erase_fields, add_to_field, add_float_to_field, add_members,
                  erase_members, pop_members, append, overwrite, find_fields, find_members});
   }
+  {
+    using enum base::SortedSetEdit;
+    all["enum.SortedSetEdit"] = numbers({put, erase, find, erase_scores, erase_ranks, pop_ranks});
+  }
+  {
+    using enum base::ScoreOptions::Bit;
+    all["enum.ScoreOptions"] =
+        numbers({only_absent, only_present, only_greater, only_less, counts_changes, increments});
+  }
+  {
+    using enum Symptom::Kind;
+    all["enum.Symptom"] = numbers({slow_disk, broken_link, small_frames_only, stalled_copies, excluded});
+  }
   all["enum.MemberCondition"] = numbers({MemberCondition::normal, MemberCondition::silent});
   all["enum.Precondition"] = numbers({Precondition::Kind::absent});
   all["enum.Returns"] = numbers({TransactionStep::Returns::value_before});
@@ -459,6 +482,8 @@ WireSamples all_samples() {
   add_maps(all);
   add_hashes(all);
   add_enumerations(all);
+  add_server_samples(all);
+  all["reply.cost"] = numbers({ReplyCost{.touched_bytes = 71, .wait = 72ms}.pack()});
   all["fragments"] = sample_fragments();
   return all;
 }

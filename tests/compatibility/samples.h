@@ -21,7 +21,7 @@ using WireSamples = std::map<std::string, WireSample>;
 
 WireSamples all_samples();
 
-// All fields of these values are set.
+// These values have all fields of release 0.2.0.
 
 Hello sample_hello();
 ClusterMap sample_map();
@@ -29,5 +29,14 @@ ClusterMap sample_map();
 ClusterMap sample_later_map();
 Call sample_call();
 Answer sample_answer();
+
+// These have the later fields.
+
+Call sample_call_with_health();
+Answer sample_answer_with_health();
+ClusterMap sample_map_with_copies();
+
+/// The queries that servers send each other, and their edits of sorted sets.
+void add_server_samples(WireSamples& all);
 
 }  // namespace dht::wire
