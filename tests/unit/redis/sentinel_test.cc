@@ -91,7 +91,8 @@ TEST_CASE("every token gets the announcements, and only an operator can forge on
   ServiceOver<dht::testing::FakeTable> server{.options = kWithTokens};
   CHECK(server.wire.ask("AUTH shop\nSUBSCRIBE +switch-master").ends_with(":1\r\n"));
   RedisWire other(server.service);
-  CHECK(other.ask("AUTH write\nPUBLISH +switch-master x").starts_with("+OK\r\n-NOPERM"));
+  const std::string refusal = other.ask("AUTH write\nPUBLISH +switch-master x");
+  CHECK((refusal.starts_with("+OK\r\n-NOPERM") && refusal.ends_with("needs the role operate.\r\n")));
   CHECK(other.ask("AUTH operate\nPUBLISH +switch-master y") == "+OK\r\n:1\r\n");
   CHECK(server.wire.receive() == resp_command({"message", "+switch-master", "y"}));
 }

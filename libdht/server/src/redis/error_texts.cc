@@ -65,8 +65,10 @@ std::string message_error_text(std::error_code error) {
     return "TRYAGAIN the command was not carried out: this node cannot reach all members. GET /dht/status on the HTTP "
            "port tells why.";
   }
-  if (error == Errc::access_denied)
-    return "NOPERM the command was not carried out: a channel is outside the token's prefix.";
+  if (error == Errc::access_denied) {
+    return "NOPERM the command was not carried out: a channel is outside the token's prefix, or the message is for "
+           "+switch-master, which needs the role operate.";
+  }
   if (error == Errc::too_large)
     return limit_text(
         "a channel has at most 1 KiB, a message --max-value-bytes, and the channels of one node in PUBSUB 8 "
