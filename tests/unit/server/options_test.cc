@@ -246,6 +246,8 @@ TEST_CASE("a file of options may begin with a byte order mark, and names no furt
 TEST_CASE("a list that is given several times has all items") {
   CHECK(parse({"--join", "a:1", "--join", "b:1,c:1"}).options.value().join == "a:1,b:1,c:1");
   CHECK(parse({"--allowed-hosts", "a", "--allowed-hosts", "b"}).options.value().allowed_hosts == "a,b");
+  const std::vector<std::string> names{"a", "b", "c"};
+  CHECK(parse({"--sentinel-names", "a,b", "--sentinel-names", "c"}).options.value().sentinel_names == names);
 }
 
 TEST_CASE("bad usage is exit code 2 and a message on stderr") {

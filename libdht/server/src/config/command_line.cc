@@ -262,7 +262,9 @@ void CommandLineParser::add_redis() {
       ->check(check_advertised);
   add("--sentinel-names", sentinel_names_, "LIST",
       "Names of masters, with commas, for Sentinel clients that ask for a list,\n"
-      "as redis-py does. Other clients may use any name (default: mymaster)");
+      "as redis-py does. Other clients may use any name (default: mymaster)")
+      ->delimiter(',')
+      ->multi_option_policy(CLI::MultiOptionPolicy::Join);
   app_.add_flag("--lua", options_.lua, "Let clients run Lua scripts. Give it to all nodes");
   add("--redis-exec", redis_exec_, "MODE",
       "What EXEC does with keys of several hash slots. by-slot: one transaction\nfor each slot. one-slot: refuse "
