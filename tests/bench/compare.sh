@@ -5,7 +5,8 @@
 #   sh tests/bench/compare.sh [--brief] [--pairs N] [--plot FILE.svg] [--dhtd FILE] [--redis-server FILE] [PART...]
 #
 # Parts: single forwarded copies connections threads idle start durable disk peers large cluster tail move growth
-# eviction redis redis-cluster hashes scripts pubsub ends tls. Without PART all of them run, which takes more than half an hour.
+# eviction redis redis-cluster hashes scripts pubsub ends tls client.
+# Without PART all of them run, which takes more than half an hour.
 # --dhtd names a dhtd that is built already, by an absolute path or one from the root of the repository.
 # --redis-server names another server to compare with, such as valkey-server.
 #
@@ -25,5 +26,5 @@ case " $*" in
   *" --dhtd"*) ;;
   *) ninja -C $build apps/dhtd/dhtd >/dev/null ;;
 esac
-ninja -C $build tests/bench/bench_ruler tests/bench/bench_mixed_load >/dev/null
+ninja -C $build tests/bench/bench_ruler tests/bench/bench_mixed_load tests/bench/bench_client >/dev/null
 exec python3 tests/bench/compare/compare.py $build "$@"
