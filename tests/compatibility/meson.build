@@ -66,7 +66,7 @@ foreach release, programs : frozen_programs
     source = release / 'examples' / name + '.cc'
     present = meson.project_source_root() / 'examples' / name + '.cc'
     # The test of an example that has not changed stands for its copy.
-    is_tested = builds_examples and fs.exists(present) and fs.hash(present, 'sha256') == fs.hash(source, 'sha256')
+    is_tested = builds_examples and fs.exists(present) and fs.read(present) == fs.read(source)
     if has_libraries and not is_tested
       frozen_exe = executable(name + '_' + release.underscorify(), source, dependencies: libraries,
                               override_options: frozen_options)
