@@ -103,6 +103,11 @@ class CommandLineParser {
     };
     return option->type_name(type)->transform(CLI::Validator(normalize, ""));
   }
+  /// Adds a list with commas. The option may be repeated.
+  template <typename Value>
+  CLI::Option* add_list(const std::string& names, Value& value, std::string_view description) {
+    return add(names, value, "LIST", description)->delimiter(',')->multi_option_policy(CLI::MultiOptionPolicy::Join);
+  }
   dht::ServerOptions collect() const;
   dht::CommandLineHelp help() const;
 
@@ -260,11 +265,9 @@ void CommandLineParser::add_redis() {
   add("--advertise-redis", options_.advertise_redis, "HOST:PORT",
       "Address of this node that Sentinel clients are given (default: --advertise)")
       ->check(check_advertised);
-  add("--sentinel-names", sentinel_names_, "LIST",
-      "Names of masters, with commas, for Sentinel clients that ask for a list,\n"
-      "as redis-py does. Other clients may use any name (default: mymaster)")
-      ->delimiter(',')
-      ->multi_option_policy(CLI::MultiOptionPolicy::Join);
+  add_list("--sentinel-names", sentinel_names_,
+           "Names of masters, with commas, for Sentinel clients that ask for a list,\n"
+           "as redis-py does. Other clients may use any name (default: mymaster)");
   app_.add_flag("--lua", options_.lua, "Let clients run Lua scripts. Give it to all nodes");
   add("--redis-exec", redis_exec_, "MODE",
       "What EXEC does with keys of several hash slots. by-slot: one transaction\nfor each slot. one-slot: refuse "
@@ -324,12 +327,10 @@ void CommandLineParser::add_limits() {
       "Memory for the recent changes of watched prefixes, from which watches\n"
       "resume (default: {}M; at most a tenth of --max-memory)",
       options_.watch_history_bytes >> 20);
-  add("--index-prefix", index_prefixes_, "LIST",
-      "Index the keys with these prefixes in memory, so that their listings and\n"
-      "watches read no other entries. For few keys beside many. Separated by\n"
-      "commas, at most 16; give all nodes the same")
-      ->delimiter(',')
-      ->multi_option_policy(CLI::MultiOptionPolicy::Join);
+  add_list("--index-prefix", index_prefixes_,
+           "Index the keys with these prefixes in memory, so that their listings and\n"
+           "watches read no other entries. For few keys beside many. Separated by\n"
+           "commas, at most 16; give all nodes the same");
   add("--when-full", when_full_, "WHAT",
       "What members do at --max-memory, fixed at bootstrap. refuse: refuse puts\n"
       "(507). evict: evict entries not used recently, also locks; not with\n"
@@ -369,11 +370,9 @@ void CommandLineParser::add_log() {
   add("--slow", slow_, "TIME", "Log requests that take longer, such as 100ms (default: none)")->check(check_time);
   app_.add_flag("--log-slow-keys", options_.logs_slow_keys,
                 "With --slow, also log the key. Keys can be secrets, such as session ids");
-  add("--audit-prefix", audit_prefixes_, "LIST",
-      "Log each write and delete of a key with one of these prefixes, with key,\n"
-      "token, address and result. Separated by commas; give all nodes the same")
-      ->delimiter(',')
-      ->multi_option_policy(CLI::MultiOptionPolicy::Join)
+  add_list("--audit-prefix", audit_prefixes_,
+           "Log each write and delete of a key with one of these prefixes, with key,\n"
+           "token, address and result. Separated by commas; give all nodes the same")
       ->check(check_audit_prefix);
   add("--log-level", log_level_, "LEVEL", "Lowest level on stderr: debug, info, warning, error (default: info)")
       ->check(CLI::IsMember({"debug", "info", "warning", "error"}).description(""));
