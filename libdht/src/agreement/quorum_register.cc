@@ -13,6 +13,7 @@ namespace {
 // pause doubles with each failure, up to 256 ms, because a cluster without a leader must not wait longer.
 constexpr Duration kFirstPause = std::chrono::milliseconds{4};
 constexpr unsigned kMostDoublings = 6;
+constexpr Duration kLongestPause = kFirstPause * (1 << kMostDoublings);
 
 Duration random_pause(unsigned failures, std::uint64_t random) {
   const Duration longest = kFirstPause * (1 << std::min(failures, kMostDoublings));
@@ -102,6 +103,7 @@ void QuorumRegister::submit(bool election, PaxosRound::Change change, RegisterOp
 
 void QuorumRegister::begin_operation() {
   failures_ = 0;
+  yields_above_ = current().is_election() ? std::optional(acceptor_.state().promised) : std::nullopt;
   deadline_ = scheduler_.call_later(kPatience + extra_patience_,
                                     [this] { end_operation(current().given_up(known_, Errc::not_applied)); });
   begin_round();
@@ -180,7 +182,13 @@ void QuorumRegister::try_again() {
 
 void QuorumRegister::end_pause() {
   pause_.reset();
-  begin_round();
+  // Let a rival finish, because a winner that is outbid between its phases must wait for a whole lease. Do it only
+  // once, because the rival may be unable to win.
+  const wire::Ballot& promised = acceptor_.state().promised;
+  const bool has_rival = yields_above_ && promised > *yields_above_ && promised.node != self_;
+  if (!has_rival) return begin_round();
+  yields_above_.reset();
+  pause_ = scheduler_.call_later(kLongestPause, [this] { end_pause(); });
 }
 
 void QuorumRegister::end_operation(RegisterOutcome outcome) {

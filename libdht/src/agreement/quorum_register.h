@@ -108,6 +108,8 @@ class QuorumRegister final {
   Revision round_known_ = 0;
   bool sending_ = false;
   unsigned failures_ = 0;
+  /// This voter's promise when the running election began. Not set after the election has yielded to a rival.
+  std::optional<wire::Ballot> yields_above_;
   std::unique_ptr<Scheduler::Timer> pause_;
   std::unique_ptr<Scheduler::Timer> deadline_;
 
