@@ -1,5 +1,7 @@
 // A majority of the voters is lost, and an operator recovers the cluster by force at a survivor.
+#include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -46,6 +48,34 @@ struct Recovered {
   static constexpr int kKeys = 60;
   Cluster cluster{durable(3)};
 };
+
+std::size_t count_entries(const SimulatedDisk& disk) {
+  std::size_t count = 0;
+  for (const auto& [partition, entries] : disk.entries())
+    count += entries.size();
+  return count;
+}
+
+ClusterOptions single_copies(std::uint64_t seed) {
+  ClusterOptions options = durable(3, seed);
+  options.node.replicas = 1;
+  return options;
+}
+
+/// Fills the cluster, and lets the node's disk hang until its partitions have moved. Returns how many entries it had.
+std::size_t drain_with_hanging_disk(Cluster& cluster, std::size_t node) {
+  put_all(cluster, 0, 60, "a");
+  const std::size_t stored = count_entries(cluster.disk(node));
+  REQUIRE(stored > 0);
+  cluster.disk(node).hang();
+  const NodeId id = cluster.node(node).id();
+  const auto is_drained = [&] {
+    return std::ranges::count(cluster.node(node).map()->partitions, id, &PartitionRecord::primary) == 0;
+  };
+  REQUIRE(cluster.run_until(is_drained, 30s));
+  cluster.run_for(1s);
+  return stored;
+}
 
 }  // namespace
 
@@ -168,6 +198,37 @@ TEST_CASE("members with a newer map than the recovered one come back as new memb
   REQUIRE_FALSE(cluster.join_and_wait(newcomer, 2));
   REQUIRE(cluster.run_until([&] { return is_whole(cluster); }, 30s));
   CHECK(found(cluster, 2, 60, "a") == 60 - unknown);
+}
+
+TEST_CASE("a node drops moved partitions when its map is on disk") {
+  Cluster cluster(single_copies(1));
+  const std::size_t stored = drain_with_hanging_disk(cluster, 2);
+  CHECK(count_entries(cluster.disk(2)) == stored);
+  cluster.disk(2).resume();
+  CHECK(cluster.run_until([&] { return count_entries(cluster.disk(2)) == 0; }, 100ms));
+}
+
+TEST_CASE("a forced recovery finds each copy of the stored map, although newer maps had moved them") {
+  // Without their copies, node 0 would serve partitions in their first epoch empty, and node 2 would serve none.
+  for (const std::size_t sick : {0U, 2U}) {
+    for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+      CAPTURE(sick);
+      CAPTURE(seed);
+      Cluster cluster(single_copies(seed));
+      drain_with_hanging_disk(cluster, sick);
+      for (const std::size_t i : {0U, 1U, 2U})
+        cluster.crash(i);
+      cluster.disk(sick).resume();
+      cluster.restart(sick);
+      cluster.run_for(5s);
+      const auto recovery = cluster.recover(sick);
+      REQUIRE(cluster.run_until([&] { return recovery.is_done() && cluster.node(sick).is_ready(); }, 30s));
+      for (const std::size_t i : {std::size_t{1}, 2 - sick})
+        cluster.restart(i);
+      REQUIRE(cluster.run_until([&] { return is_whole(cluster); }, 30s));
+      CHECK(found(cluster, sick, 60, "a") == 60);
+    }
+  }
 }
 
 }  // namespace dht::testing

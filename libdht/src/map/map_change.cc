@@ -275,6 +275,10 @@ bool is_as_begun(const PartitionRecord& record) noexcept {
   return (record.epoch - record.empty_from) % kUnknownChanges == 0;
 }
 
+bool is_recovered_after(const PartitionRecord& recovered, const PartitionRecord& known) noexcept {
+  return recovered.primary_term % kUnknownChanges > known.epoch % kUnknownChanges;
+}
+
 Version floor_above(const PartitionRecord& lost, std::uint64_t wall_ms) {
   constexpr std::uint64_t kMinuteMs = 60'000;
   const Version above =

@@ -119,6 +119,9 @@ ClusterMap recover_cluster(const ClusterMap& base, ClusterId cluster, NodeId sur
 /// as changes.
 bool is_as_begun(const PartitionRecord& record) noexcept;
 
+/// True if `recovered` was recovered by force from a later state of the partition than `known`.
+bool is_recovered_after(const PartitionRecord& recovered, const PartitionRecord& known) noexcept;
+
 /// Returns a version greater than every version in a lost copy of the partition: one minute above both `wall_ms` and
 /// the old floor. One minute is enough, because a node whose clock is further ahead than that cannot join.
 Version floor_above(const PartitionRecord& lost, std::uint64_t wall_ms);

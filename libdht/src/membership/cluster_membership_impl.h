@@ -16,6 +16,7 @@
 #include <dht/membership.h>
 
 #include "membership/bootstrap/cluster_search.h"
+#include "membership/cluster_membership.h"
 #include "membership/copy_requests.h"
 #include "membership/drivers/heartbeats.h"
 #include "membership/drivers/leader_driver.h"
@@ -33,7 +34,7 @@
 
 namespace dht::cluster {
 
-class ClusterMembership final : public Membership {
+class ClusterMembership final : public StoredMapMembership {
  public:
   ClusterMembership(MemberOptions options, Scheduler& scheduler, Transport& transport)
       : member_(std::move(options), scheduler, transport),
@@ -95,6 +96,14 @@ class ClusterMembership final : public Membership {
 
   void report_within(Duration time) override {
     on_strand([this, time] { heartbeats_.send_within(time); });
+  }
+
+  void when_map_is_stored(Function<void()> then) override {
+    on_strand([this, then = std::move(then)]() mutable {
+      member_.store().when_durable([this, then = std::move(then)]() mutable {
+        member_.data().notify([then = std::move(then)](MembershipCallbacks&) mutable { then(); });
+      });
+    });
   }
 
   void heard_of(ClusterId cluster, Revision revision) override {

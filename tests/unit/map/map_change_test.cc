@@ -392,6 +392,18 @@ TEST_CASE("a forced recovery keeps all primaries and backups, and raises revisio
   }
 }
 
+TEST_CASE("a recovered record is later only than the records before its base, also after another recovery") {
+  const ClusterMap base = without_majority();
+  const ClusterMap once = recover_cluster(base, {88}, {2}, kWallMs);
+  for (const ClusterMap& recovered : {once, recover_cluster(once, {99}, {2}, kWallMs)}) {
+    for (const Epoch epoch : {base.partitions[0].epoch - 1, base.partitions[0].epoch, base.partitions[0].epoch + 1}) {
+      PartitionRecord known = base.partitions[0];
+      known.epoch = epoch;
+      CHECK(is_recovered_after(recovered.partitions[0], known) == (epoch < base.partitions[0].epoch));
+    }
+  }
+}
+
 TEST_CASE("is_as_begun() is true until the first new primary term, not counting that of a forced recovery") {
   MapChange change(recover_cluster(found_cluster({77}, {}, {1}, "a", {"a", 1}, true), {88}, {1}, kWallMs));
   CHECK(is_as_begun(change.map().partitions[0]));

@@ -122,7 +122,9 @@ bool MajorityLossRecovery::names_missing_partitions(const ClusterMap& map) const
   const SharedList<PartitionRecord>& known = member_.map()->partitions;
   return !std::equal(known.begin(), known.end(), map.partitions.begin(), map.partitions.end(),
                      [self](const PartitionRecord& ours, const PartitionRecord& theirs) {
-                       return theirs.primary != self || ours.is_held_by(self) || ours.has_learner(self);
+                       // A learner's copy is complete only if this learner has then become the primary.
+                       const bool has_learned = ours.has_learner(self) && is_recovered_after(theirs, ours);
+                       return theirs.primary != self || ours.is_held_by(self) || has_learned;
                      });
 }
 

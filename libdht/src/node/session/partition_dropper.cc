@@ -23,6 +23,11 @@ void PartitionDropper::drop(ClusterId cluster, PartitionId partition) {
   if (dropped) end(name);
 }
 
+void PartitionDropper::drop_after_barrier(ClusterId cluster, PartitionId partition) {
+  if (!barrier_) return drop(cluster, partition);
+  barrier_([this, cluster, partition] { drop(cluster, partition); });
+}
+
 void PartitionDropper::close_quietly(ClusterId cluster, PartitionId partition,
                                      std::unique_ptr<PartitionStorage> storage) {
   to_close_.emplace_back(Name{cluster, partition}, std::move(storage));

@@ -155,7 +155,8 @@ std::unique_ptr<Replica> PartitionTable::give_up(PartitionId partition, Partitio
 void PartitionTable::close_and_drop(PartitionId partition, std::unique_ptr<Replica> replica) {
   if (!replica) return;
   replica.reset();
-  parts_.drops.drop(id_, partition);
+  // Otherwise a crash could keep the drop but lose its map, and a forced recovery would expect the partition here.
+  parts_.drops.drop_after_barrier(id_, partition);
 }
 
 /// Destroys each replica after the unlock, because the replica's destructor waits for handlers that need the lock.
