@@ -89,7 +89,8 @@ endif
 
 # Most of the time of a compilation goes into headers, so most targets are compiled several files at a time. libdht
 # itself is not, so that a change of one file compiles only that file. `-Dunity=on` overrides this.
-in_units = get_option('unity') == 'off' ? ['unity=on', 'unity_size=8'] : []
+# With Meson 1.0 the size must not divide the number of files of a part of dht-server.
+in_units = get_option('unity') == 'off' ? ['unity=on', 'unity_size=7'] : []
 
 # For code that would take longer to optimize fully than the optimizer saves.
 lightly_optimized = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []

@@ -1,9 +1,12 @@
 #!/bin/sh
 # Builds the libraries as a user does by default: each file of libdht by itself, and the others in small units.
 #
-#   sh tests/structure/check_files.sh BUILD_DIRECTORY
+#   sh tests/structure/check_files.sh BUILD_DIRECTORY [NINJA_OPTION...]
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
-[ -f "$1/build.ninja" ] ||
-  meson setup "$1" "$root" --buildtype=plain -Dwerror=true -Dapps=false -Dtests=false -Dexamples=false
-ninja -C "$1" -j "$(nproc)"
+build=$1
+shift
+[ -f "$build/build.ninja" ] ||
+  meson setup "$build" "$root" --buildtype=plain -Dwerror=true -Dapps=false -Dtests=false -Dexamples=false
+ninja -C "$build" build.ninja
+ninja -C "$build" -j "$(nproc)" "$@"

@@ -15,4 +15,7 @@ endif
 if get_option('all_checks')
   test('files', sh, args: [files('check_files.sh'), meson.current_build_dir() / 'by_file'], suite: 'files',
        timeout: 3600, priority: 10)
+  # A dry run of the same build finds a missing rule in seconds.
+  test('default_build_rules', sh, args: [files('check_files.sh'), meson.current_build_dir() / 'dry_run', '-n'],
+       suite: 'structure', timeout: 120)
 endif
