@@ -53,7 +53,8 @@ class KeptAfterFork {
   static void* operator new(std::size_t bytes) { return ::operator new (bytes, std::align_val_t{alignof(Self)}); }
   /// Called only if the constructor throws.
   static void operator delete(void* memory) noexcept { ::operator delete (memory, std::align_val_t{alignof(Self)}); }
-  static void operator delete(KeptAfterFork* object, std::destroying_delete_t /*tag*/) noexcept {
+  /// Always inlined, because otherwise GCC without optimization warns that `object` is not the start of the memory.
+  [[gnu::always_inline]] static void operator delete(KeptAfterFork* object, std::destroying_delete_t /*tag*/) noexcept {
     if (object->is_inherited()) return;
     Self* const self = static_cast<Self*>(object);
     self->~Self();
