@@ -4,6 +4,10 @@ sim_parts = files('campaign.cc', 'options.cc', 'outcome.cc', 'replay.cc', 'worke
 sim = executable('sim', sim_parts + files('main.cc'), dependencies: [dht_testing_dep, fmt_dep], override_options: in_units)
 is_sanitized = get_option('b_sanitize') != 'none'
 test('sim_campaign', sim, args: ['--runs', is_sanitized ? '30' : '200'], suite: 'sim', timeout: 600)
+# These found a learner that was added twice, and a storage that was taken from a busy replica.
+foreach seed : is_sanitized ? [] : ['665171713528', '665171704366']
+  test('sim_seed_' + seed, sim, args: ['--first', seed, '--runs', '1'], suite: 'sim', timeout: 120)
+endforeach
 # Above 16 members, nodes ask only samples, and only the voters store claims.
 test('sim_large', sim, args: ['--nodes', '24', '--runs', is_sanitized ? '1' : '10'], suite: 'sim', timeout: 300)
 if get_option('all_checks')

@@ -23,12 +23,19 @@ void FoundingCopy::start(Function<void()> done) {
 /// `finish_copy` then continues with the next partition.
 void FoundingCopy::copy_next() {
   while (partition_ < table_.size()) {
-    PartitionStorage* const from = left_.table().with_slot(partition_, [this](PartitionSlot& slot) {
+    bool is_busy = false;
+    PartitionStorage* const from = left_.table().with_slot(partition_, [&](PartitionSlot& slot) {
       // The replica may still be primary: the leave may be confirmed before the map with the hand-over comes.
-      if (slot.has_role(replica::Role::primary)) RetainedCopies::keep(slot);
+      const bool is_primary = slot.has_role(replica::Role::primary);
+      is_busy = is_primary && !slot.replica->is_idle();
+      if (is_primary && !is_busy) RetainedCopies::keep(slot);
       clock_ = slot.kept ? slot.kept_clock : 0;
       return slot.kept.get();
     });
+    if (is_busy) {  // a storage call has begun after the drain
+      timer_ = strand_.call_later(kLookAgain, [this] { copy_next(); });
+      return;
+    }
     if (from == nullptr) {
       begin_serving(nullptr);
       continue;
