@@ -37,7 +37,18 @@ void ListCall::go_on() {
     if (!question) return;
     ask(*question);
   }
-  parts_.strand.post([self = shared_from_this()] { self->go_on(); });
+  go_on_later();
+}
+
+void ListCall::go_on_later() {
+  parts_.operations.post(parts_.strand, [self = shared_from_this()](std::error_code error) {
+    if (!error) return self->go_on();
+    {
+      const base::Lock lock(self->mutex_);
+      if (std::exchange(self->is_over_, true)) return;
+    }
+    self->finish(error, {});
+  });
 }
 
 void ListCall::ask(const Listing::Question& question) {
@@ -61,9 +72,12 @@ void ListCall::on_answer(PartitionId partition, std::error_code error, request::
     is_over_ = outcome.has_value();
     if (!outcome && std::exchange(is_asking_, true)) return;
   }
-  if (!outcome) return go_on();
+  outcome ? finish(outcome->error, std::move(outcome->page)) : go_on();
+}
+
+void ListCall::finish(std::error_code error, TablePage page) {
   --parts_.calls;
-  std::exchange(handler_, nullptr)(outcome->error, std::move(outcome->page));
+  std::exchange(handler_, nullptr)(error, std::move(page));
 }
 
 }  // namespace dht::node

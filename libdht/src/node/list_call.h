@@ -27,13 +27,14 @@ class ListCall final : public std::enable_shared_from_this<ListCall> {
   ListCall(const Parts& parts, std::shared_ptr<ClusterSession> session, Listing listing, const ListOptions& options,
            TablePageHandler handler);
 
-  /// The handler may be called inside this call.
-  void start() { go_on(); }
+  /// Call one of these to begin. The handler may be called inside the call.
+  void go_on();
+  void go_on_later();
 
  private:
-  void go_on();
   void ask(const Listing::Question& question);
   void on_answer(PartitionId partition, std::error_code error, request::PartitionPage part);
+  void finish(std::error_code error, TablePage page);
 
   const Parts parts_;
   const std::shared_ptr<ClusterSession> session_;

@@ -87,14 +87,14 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
   std::error_code error = check_node();
   if (!error && (!listing || options.prefix.size() > options_.max_key_bytes)) error = Errc::invalid_argument;
   if (error || listing->is_empty()) {
-    auto refuse = [handler = std::move(handler), error]() mutable { handler(error, {}); };
-    must_defer ? strand_.post(std::move(refuse)) : refuse();
+    auto refuse = [handler = std::move(handler), error](std::error_code) mutable { handler(error, {}); };
+    must_defer ? operations_.post(strand_, std::move(refuse)) : refuse({});
     return 0;
   }
   const auto call = std::make_shared<node::ListCall>(
       node::ListCall::Parts{strand_, operations_, list_calls_, options_.max_requests_in_flight / 8 + 1}, session,
       *std::move(listing), options, std::move(handler));
-  must_defer ? strand_.post([call] { call->start(); }) : call->start();
+  must_defer ? call->go_on_later() : call->go_on();
   return 0;
 }
 

@@ -37,7 +37,8 @@ bool Node::Impl::is_ready(const ClusterMap& map) const {
 
 void Node::Impl::set_copies(CopyCounts counts, StatusHandler handler) {
   if (!has_cluster_ || takes_clients()) return membership_->set_copies(counts, std::move(handler));
-  strand_.post([handler = std::move(handler)]() mutable { handler({Errc::no_cluster, kHasLeft}); });
+  operations_.post(strand_,
+                   [handler = std::move(handler)](std::error_code) mutable { handler({Errc::no_cluster, kHasLeft}); });
 }
 
 NodeStatus Node::Impl::status() const {

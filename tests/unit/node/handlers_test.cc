@@ -9,6 +9,7 @@
 #include <string>
 #include <system_error>
 #include <thread>
+#include <vector>
 
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
@@ -62,12 +63,36 @@ TEST_CASE("a chain of handlers that ignores errors runs to its end while its nod
   std::function<void()> next;
   {
     Node node{{.listen = "localhost:0", .partitions = 4}};
-    next = [&] {
-      if (++links < 200'000) node.get("key", [&](std::error_code, std::optional<Entry>) { next(); });
-    };
+    SUBCASE("gets") {
+      next = [&] {
+        if (++links < 200'000) node.get("key", [&](std::error_code, std::optional<Entry>) { next(); });
+      };
+    }
+    SUBCASE("pages of a listing") {
+      next = [&] {
+        if (++links < 200'000) node.list(0, {}, [&](std::error_code, const TablePage&) { next(); });
+      };
+    }
+    SUBCASE("pages that are refused") {
+      next = [&] {
+        if (++links < 200'000) node.list(1, {}, [&](std::error_code, const TablePage&) { next(); });
+      };
+    }
     next();  // returns after some links; the node's thread goes on with the others
   }
   CHECK(links == 200'000);
+}
+
+TEST_CASE("a listing that waits for its next turn fails when its node is destroyed") {
+  asio::io_context never_runs;
+  std::vector<std::error_code> answers;
+  {
+    Node node{never_runs, {.listen = "localhost:0", .partitions = 1024}};
+    node.list(0, {}, [&](std::error_code error, const TablePage&) { answers.push_back(error); });
+    REQUIRE(answers.empty());
+  }
+  REQUIRE(answers.size() == 1);
+  CHECK(answers.front() == Errc::stopped);
 }
 
 /// Checks that every kind of blocking call fails with `would_deadlock` on this thread.

@@ -1,5 +1,5 @@
 // Operation: one request of a client of this node, or of this node's own join. It exists until it is answered.
-// RequestOperation is the operation for each kind of request. A call of a watch is one that is never routed.
+// RequestOperation is the operation for each kind of request. See also `OperationTable::add_call`.
 //
 // Thread rule: `OperationTable` guards the operations under way.
 #pragma once

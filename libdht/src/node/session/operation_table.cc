@@ -1,16 +1,46 @@
 #include "node/session/operation_table.h"
 
 #include <algorithm>
+#include <memory>
 #include <tuple>
+#include <utility>
 
 #include "base/assert.h"
+#include "base/handler_scope.h"
 
 namespace dht::node {
 namespace {
 
 constexpr std::size_t kReservedTogether = 128;
 
+class UnroutedCall final : public Operation {
+ public:
+  explicit UnroutedCall(Function<void(std::error_code)> on_end)
+      : Operation({.origin = request::Traits::Origin::watch}, {}), on_end_(std::move(on_end)) {}
+  void fail(std::error_code error) override { on_end_(error); }
+
+ private:
+  Function<void(std::error_code)> on_end_;
+};
+
 }  // namespace
+
+bool OperationTable::add_call(OperationId id, Instant deadline, Function<void(std::error_code)> on_error) {
+  OperationPtr call = std::make_unique<UnroutedCall>(std::move(on_error));
+  call->id = id;
+  call->deadline = deadline;
+  if (add(call)) return true;
+  base::HandlerScope::give([refused = std::move(call)] { refused->fail(Errc::stopped); });
+  return false;
+}
+
+void OperationTable::post(Scheduler& strand, Function<void(std::error_code)> task) {
+  const OperationId id = next_id();
+  if (!add_call(id, strand.now() + kLongestTime, std::move(task))) return;
+  strand.post([this, id] {
+    if (const OperationPtr call = take(id)) call->fail({});
+  });
+}
 
 OperationId OperationTable::next_id() noexcept {
   std::atomic<OperationId>& next = ids_[base::stripe_of_this_thread()].next;

@@ -48,6 +48,12 @@ class OperationTable {
     visitor(insert(stripe, operation));
     return true;
   }
+  /// Adds a call that is never routed, so that it can be cancelled, and ends when the node stops. `on_error` runs on
+  /// any thread. Returns false if the table is closed; `on_error` gets Errc::stopped then.
+  bool add_call(OperationId id, Instant deadline, Function<void(std::error_code)> on_error);
+  /// Posts a task that owes a user an answer. A closed strand drops its tasks, so `task` gets Errc::stopped if the node
+  /// stops first.
+  void post(Scheduler& strand, Function<void(std::error_code)> task);
   /// Removes and returns the operation. Returns null if the operation has already ended.
   OperationPtr take(OperationId id) {
     return take(id, [](const Operation&) { return true; });

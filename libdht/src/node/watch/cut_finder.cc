@@ -90,9 +90,9 @@ class CutFinder final : public std::enable_shared_from_this<CutFinder> {
 
 void find_cut(const WatchParts& parts, CutHandler handler) {
   auto shared = std::make_shared<CutHandler>(std::move(handler));
-  const OperationId call = parts.begin_call(parts.operations.next_id(), parts.strand.now() + 4 * kHoldDeadline,
-                                            [shared](std::error_code error) { (*shared)(error, {}); });
-  if (call == 0) return;
+  const OperationId call = parts.operations.next_id();
+  const auto on_error = [shared](std::error_code error) { (*shared)(error, {}); };
+  if (!parts.operations.add_call(call, parts.strand.now() + 4 * kHoldDeadline, on_error)) return;
   parts.strand.post([&parts, call, shared] { std::make_shared<CutFinder>(parts, call, shared)->start(); });
 }
 

@@ -1,6 +1,6 @@
 // WatchParts: what the classes for watches get from their node. They run on the strand, and need no lock.
 //
-// Thread rule: the strand, except `begin_call`.
+// Thread rule: the strand.
 #pragma once
 
 #include <functional>
@@ -17,23 +17,6 @@ struct WatchParts {
   OperationTable& operations;
   Membership& membership;
   std::function<std::shared_ptr<ClusterSession>()> current_session;
-
-  /// Adds a call to the node's operations, so that it can be cancelled, and ends when the node stops. `on_error` runs
-  /// on any thread. Returns zero if the node has stopped; `on_error` was called then.
-  OperationId begin_call(OperationId id, Instant deadline, replica::DoneHandler on_error) const {
-    struct Call final : Operation {
-      explicit Call(replica::DoneHandler handler)
-          : Operation({.origin = request::Traits::Origin::watch}, {}), on_error(std::move(handler)) {}
-      void fail(std::error_code error) override { on_error(error); }
-      replica::DoneHandler on_error;
-    };
-    OperationPtr operation = std::make_unique<Call>(std::move(on_error));
-    operation->id = id;
-    operation->deadline = deadline;
-    if (operations.add(operation)) return id;
-    operation->fail(Errc::stopped);
-    return 0;
-  }
 
   /// Returns a handler for any thread, which passes its arguments to `handler` in a task of the strand.
   auto on_strand(auto handler) const {

@@ -71,7 +71,7 @@ OperationId WatchService::read(const ChangeQuery& query, ChangePageHandler handl
     parts_.strand.post(later(id, &WatchService::forget));
     (*handler)(error, {});
   };
-  if (parts_.begin_call(id, deadline, on_error) == 0) return 0;
+  if (!parts_.operations.add_call(id, deadline, on_error)) return 0;
   parts_.strand.post([this, call = std::move(call)]() mutable { begin(std::move(call)); });
   return id;
 }
