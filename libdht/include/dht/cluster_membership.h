@@ -42,6 +42,7 @@ class MembershipDecorator : public Membership {
   ClusterTime cluster_time(Instant now) const override { return inner_->cluster_time(now); }
   void report_within(Duration time) override { inner_->report_within(time); }
   void heard_of(ClusterId cluster, Revision revision) override { inner_->heard_of(cluster, revision); }
+  void when_map_is_stored(Function<void()> then) override { inner_->when_map_is_stored(std::move(then)); }
   void join(std::vector<NamedAddress> peers, JoinGoal goal, StatusHandler handler) override {
     inner_->join(std::move(peers), goal, std::move(handler));
   }

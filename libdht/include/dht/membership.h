@@ -307,6 +307,9 @@ class Membership {
   virtual void report_within(Duration time) = 0;
   /// Called when another node has a map with this revision. If this node's map is older, asks for the newer map.
   virtual void heard_of(ClusterId cluster, Revision revision) = 0;
+  /// Calls `then` on the node's scheduler when each map that the node has got so far is on disk, or a newer one. Never
+  /// calls it after `stop`. A node with durable storage drops a partition that has moved away only then.
+  virtual void when_map_is_stored(Function<void()> then) { then(); }
 
   // Requests of the node's user. `Node` describes these methods and their errors.
 

@@ -371,8 +371,7 @@ void ClusterMembership::on_push(const wire::Call& call, LeaderDriver::Answerer a
   member_.data().when_applied([answer = std::move(answer)]() mutable { answer({}); });
 }
 
-std::unique_ptr<StoredMapMembership> make_cluster_membership(MemberOptions options, Scheduler& scheduler,
-                                                             Transport& transport) {
+std::unique_ptr<Membership> make_cluster_membership(MemberOptions options, Scheduler& scheduler, Transport& transport) {
   return std::make_unique<ClusterMembership>(std::move(options), scheduler, transport);
 }
 

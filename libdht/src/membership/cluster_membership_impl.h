@@ -34,7 +34,7 @@
 
 namespace dht::cluster {
 
-class ClusterMembership final : public StoredMapMembership {
+class ClusterMembership final : public Membership {
  public:
   ClusterMembership(MemberOptions options, Scheduler& scheduler, Transport& transport)
       : member_(std::move(options), scheduler, transport),

@@ -81,8 +81,8 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   replace_session(make_session(map));
   membership_->origin().is_restored ? current()->follower().restore() : current()->follower().begin_empty_table();
   // Only now, because `restore` follows the stored map, and the membership takes no calls before its start.
-  if (own_membership_ && parts_.storage->is_durable())
-    drops_.set_barrier([this](Function<void()> then) { own_membership_->when_map_is_stored(std::move(then)); });
+  if (parts_.storage->is_durable())
+    drops_.set_barrier([this](Function<void()> then) { membership_->when_map_is_stored(std::move(then)); });
   update_broker();
   parts_.transport->start({id_, map->cluster, address_}, *this);
   membership_->start(*this);
@@ -94,7 +94,7 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   own_.start();
 }
 
-std::unique_ptr<cluster::StoredMapMembership> Node::Impl::make_membership() {
+std::unique_ptr<Membership> Node::Impl::make_membership() {
   cluster::MemberOptions options =
       node::member_options(options_, id_, address_, *parts_.storage, *parts_.partitioner, past_);
   if (own_control_) {

@@ -133,7 +133,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   bool limits_copies(Instant now) const override { return copies_.is_at_rate_limit(now); }
   void hold(ClusterId cluster, request::Hold request, node::PartitionHold::Handler handler) override;
 
-  std::unique_ptr<cluster::StoredMapMembership> make_membership();
+  std::unique_ptr<Membership> make_membership();
   SessionPtr current() const { return session_.load(); }
   /// Makes `next` the current session, and returns the former one. Call this under `sessions_mutex_`.
   SessionPtr replace_session(SessionPtr next);
@@ -180,7 +180,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::atomic<std::size_t> list_calls_ = 0;
   node::OperationTable operations_;
   node::CopyThrottle copies_;
-  std::unique_ptr<cluster::StoredMapMembership> own_membership_;
+  std::unique_ptr<Membership> own_membership_;
   Membership* const membership_;
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
   node::WatchService watches_{watch_parts_, journal_bytes() / 4, options_.max_memory_bytes};
