@@ -69,6 +69,17 @@ TEST_CASE_FIXTURE(Fixture, "peers of a crashed process notice at once, those of 
   CHECK(b.send(a.peer(), "x").error == Errc::stopped);
 }
 
+TEST_CASE_FIXTURE(Fixture, "a probe breaks an idle connection only if its other end has crashed") {
+  exchange();
+  network.probe_idle_connections();
+  timeline.run_until_idle();
+  CHECK(a.log.empty());
+  network.crash(b.address(), MemoryNetwork::Crash::machine);
+  network.probe_idle_connections();
+  timeline.run_until_idle();
+  CHECK(a.log == Log{"broken to b"});
+}
+
 TEST_CASE_FIXTURE(Fixture, "a machine that came back knows nothing of its predecessor's connections") {
   exchange();
   network.crash(b.address(), MemoryNetwork::Crash::machine);

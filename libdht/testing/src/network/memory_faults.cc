@@ -103,6 +103,20 @@ void MemorySwitch::break_connections(const Address& a, const Address& b) {
     break_up(connections_.at(id), Errc::outcome_unknown);
 }
 
+void MemorySwitch::probe_idle_connections() {
+  std::vector<LinkId> half_open;
+  for (auto& [id, connection] : connections_) {
+    // The last packets of an end that has closed are still on their way.
+    const auto has_crashed = [&ends = connection](Side side) {
+      return ends.at(side).transport == nullptr && !ends.at(other(side)).incoming.ended;
+    };
+    if (connection.phase == Connection::Phase::open && (has_crashed(Side::opener) || has_crashed(Side::acceptor)))
+      half_open.push_back(id);
+  }
+  for (const LinkId id : half_open)
+    break_up(connections_.at(id), Errc::outcome_unknown);
+}
+
 std::vector<LinkId> MemorySwitch::between(const Address& a, const Address& b) {
   std::vector<LinkId> links;
   std::ranges::set_intersection(by_opener_[a], by_acceptor_[b], std::back_inserter(links));

@@ -41,6 +41,7 @@ void MemoryNetwork::hang_name(const Address& name) { switch_->slow_name(name, Me
 void MemoryNetwork::heal(const Address& a, const Address& b) { switch_->heal(a, b); }
 void MemoryNetwork::heal() { switch_->heal(); }
 void MemoryNetwork::break_connections(const Address& a, const Address& b) { switch_->break_connections(a, b); }
+void MemoryNetwork::probe_idle_connections() { switch_->probe_idle_connections(); }
 void MemoryNetwork::set_latency(Duration min, Duration max) { switch_->set_latency(min, max); }
 void MemoryNetwork::set_filter(FrameFilter filter) { switch_->set_filter(std::move(filter)); }
 

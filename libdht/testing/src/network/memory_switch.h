@@ -55,6 +55,7 @@ class MemorySwitch {
   void heal(const Address& a, const Address& b);
   void heal();
   void break_connections(const Address& a, const Address& b);
+  void probe_idle_connections();
   void set_latency(Duration min, Duration max);
   void set_filter(FrameFilter filter);
 

@@ -92,6 +92,8 @@ class MemoryNetwork {
   void heal();
   /// Breaks the connections between `a` and `b` at once. Frames on their way are lost. New connections may be opened.
   void break_connections(const Address& a, const Address& b);
+  /// Breaks each connection with a crashed machine at one end, as TCP's keep-alive probes would after some seconds.
+  void probe_idle_connections();
   void set_latency(Duration min, Duration max);
   /// Shows every frame to `filter`, so that a test can watch them or cause a fault at a chosen message. An empty filter
   /// removes the former one.
