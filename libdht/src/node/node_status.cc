@@ -37,8 +37,9 @@ bool Node::Impl::is_ready(const ClusterMap& map) const {
 
 void Node::Impl::set_copies(CopyCounts counts, StatusHandler handler) {
   if (!has_cluster_ || takes_clients()) return membership_->set_copies(counts, std::move(handler));
-  operations_.post(strand_,
-                   [handler = std::move(handler)](std::error_code) mutable { handler({Errc::no_cluster, kHasLeft}); });
+  operations_.post(strand_, [handler = std::move(handler)](std::error_code) mutable {
+    handler({Errc::no_cluster, kHasLeft});
+  });
 }
 
 NodeStatus Node::Impl::status() const {

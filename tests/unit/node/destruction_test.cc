@@ -1,7 +1,9 @@
-// What becomes of a member's entries when its Node is destroyed.
+// What becomes of a member's entries and calls when its Node is destroyed.
 #include <chrono>
 #include <mutex>
 #include <string>
+#include <system_error>
+#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -72,6 +74,21 @@ TEST_CASE("a node whose loop has stopped does not wait for ever to leave") {
     loop.run();
   }
   CHECK(warnings.text.ends_with("It could not leave: its scheduler does not run any more"));
+}
+
+TEST_CASE("a listing that waits for its next turn fails when its node is destroyed") {
+  asio::io_context never_runs;
+  AsioScheduler scheduler{never_runs};
+  const auto transport = make_tcp_transport({&never_runs}, {.listen = Address{"127.0.0.1", 0}});
+  std::vector<std::error_code> answers;
+  {
+    Node node{{.advertise = to_string(transport->listening().value_or(Address{})), .partitions = 1024},
+              {.scheduler = &scheduler, .transport = transport.get()}};
+    node.list(0, {}, [&](std::error_code error, const TablePage&) { answers.push_back(error); });
+    REQUIRE(answers.empty());
+  }
+  REQUIRE(answers.size() == 1);
+  CHECK(answers.front() == Errc::stopped);
 }
 
 TEST_CASE("waiting for a node that finds no cluster throws") {

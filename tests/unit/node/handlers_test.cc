@@ -9,7 +9,6 @@
 #include <string>
 #include <system_error>
 #include <thread>
-#include <vector>
 
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
@@ -81,18 +80,6 @@ TEST_CASE("a chain of handlers that ignores errors runs to its end while its nod
     next();  // returns after some links; the node's thread goes on with the others
   }
   CHECK(links == 200'000);
-}
-
-TEST_CASE("a listing that waits for its next turn fails when its node is destroyed") {
-  asio::io_context never_runs;
-  std::vector<std::error_code> answers;
-  {
-    Node node{never_runs, {.listen = "localhost:0", .partitions = 1024}};
-    node.list(0, {}, [&](std::error_code error, const TablePage&) { answers.push_back(error); });
-    REQUIRE(answers.empty());
-  }
-  REQUIRE(answers.size() == 1);
-  CHECK(answers.front() == Errc::stopped);
 }
 
 /// Checks that every kind of blocking call fails with `would_deadlock` on this thread.

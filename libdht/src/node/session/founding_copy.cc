@@ -32,7 +32,7 @@ void FoundingCopy::copy_next() {
       clock_ = slot.kept ? slot.kept_clock : 0;
       return slot.kept.get();
     });
-    if (is_busy) {  // a storage call has begun after the drain
+    if (is_busy) {
       timer_ = strand_.call_later(kLookAgain, [this] { copy_next(); });
       return;
     }
