@@ -303,6 +303,32 @@ TEST_CASE("a member that stepped aside serves and votes again as soon as it has 
   CHECK(found(cluster, 2, 100, "a") == 100);
 }
 
+TEST_CASE("a member that stops in order stays a backup, also of a new primary with slow syncs") {
+  for (const std::size_t stopping : {0U, 2U}) {
+    CAPTURE(stopping);
+    Cluster cluster(durable(3));
+    put_all(cluster, 0, 200, "a");
+    cluster.disk(1).slow_down(150ms);
+    stop_in_order(cluster, stopping);
+    cluster.run_for(1s);
+    for (const PartitionRecord& record : cluster.node(1).map()->partitions)
+      CHECK(record.holders() == 2);
+  }
+}
+
+TEST_CASE("a member that stops waits at most two leases for a new primary") {
+  Cluster cluster(durable(3));
+  put_all(cluster, 0, 200, "a");
+  cluster.network().set_filter([stopping = cluster.address(2)](const Address&, const Address& to, Lane lane, Frame) {
+    return to != stopping || lane != Lane::request;
+  });
+  const PendingStatus aside = cluster.step_aside(2);
+  cluster.run_for(1900ms);
+  CHECK_FALSE(aside.is_done());
+  REQUIRE(cluster.run_until([&] { return aside.is_done(); }, 400ms));
+  CHECK_FALSE(aside.status());
+}
+
 TEST_CASE("all members are stopped in order, and the last one's disk is lost: the others have all entries") {
   Cluster cluster(durable(3));
   put_all(cluster, 0, 200, "a");

@@ -152,6 +152,12 @@ class MembershipCallbacks {
   /// its former cluster.
   virtual void on_standing_alone() {}
 
+  /// Called when a node that steps aside has handed over `partitions`. Calls `done` when their new primaries serve, or
+  /// after `patience`.
+  virtual void await_takeovers(std::vector<PartitionId> /*partitions*/, Duration /*patience*/, Function<void()> done) {
+    done();
+  }
+
   /// Called when a node without a cluster enters the cluster of `map`. The partitions that the map assigns to the node
   /// begin empty.
   virtual void enter(ClusterMapPtr /*map*/) {}

@@ -113,6 +113,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void abandon_join(Function<void()> done) override;
   void stand_alone(ClusterMapPtr alone, StatusHandler done) override;
   void on_standing_alone() override;
+  void await_takeovers(std::vector<PartitionId> partitions, Duration patience, Function<void()> done) override;
   void enter(ClusterMapPtr map) override;
   void on_lease() override;
   void on_unusable(std::string sentence, bool may_start_again) override;

@@ -10,6 +10,7 @@
 #include "base/transaction_run.h"
 #include "node/list_call.h"
 #include "node/node_impl.h"
+#include "node/session/takeover_wait.h"
 
 namespace dht {
 namespace {
@@ -96,6 +97,11 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
       *std::move(listing), options, std::move(handler));
   must_defer ? call->go_on_later() : call->go_on();
   return 0;
+}
+
+void Node::Impl::await_takeovers(std::vector<PartitionId> partitions, Duration patience, Function<void()> done) {
+  node::await_takeovers({strand_, operations_, current(), options_.max_requests_in_flight / 8 + 1},
+                        std::move(partitions), strand_.now() + patience, std::move(done));
 }
 
 OperationId Node::Impl::read_changes(const ChangeQuery& query, ChangePageHandler handler) {

@@ -1,6 +1,7 @@
 #include "membership/join/leave_procedure.h"
 
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -25,6 +26,7 @@ void LeaveProcedure::start(StatusHandler done) {
 
 void LeaveProcedure::start_stepping_aside(StatusHandler done) {
   comes_back_ = true;
+  before_hand_over_ = member_.map();
   begin(std::move(done));
 }
 
@@ -75,7 +77,7 @@ void LeaveProcedure::ask_to_go() {
 void LeaveProcedure::on_answer(const wire::Answer& answer) {
   if (answer.error == Errc::stopped) return end({Errc::stopped, answer.message});
   if (answer.map) member_.adopt(answer.map);
-  if (comes_back_ && !answer.error) return say_goodbye();
+  if (comes_back_ && !answer.error) return await_takeovers();
   // Even after an error the node may have left, if only the answer was lost. Then the map lacks this node.
   const bool is_out = member_.map()->find(member_.id()) == nullptr;
   if (answer.error && !is_out) {
@@ -91,6 +93,25 @@ void LeaveProcedure::on_removed() {
     return stand_alone(parts_, [this](Status status) { end(std::move(status)); });
   parts_.heartbeats.give_lease_back();
   std::exchange(done_, nullptr)({});
+}
+
+/// A new primary must learn that this node has every change. Otherwise it drops this backup at the goodbye.
+void LeaveProcedure::await_takeovers() {
+  const ClusterMapPtr before = std::exchange(before_hand_over_, nullptr);
+  const ClusterMapPtr map = member_.map();
+  std::vector<PartitionId> handed_over;
+  for (PartitionId p = 0; p < map->partitions.size(); ++p) {
+    const PartitionRecord& record = map->partitions[p];
+    const bool can_serve = !is_down(*map, record.primary) && !map->is_short(record);
+    if (before->partitions[p].primary == member_.id() && record.has_backup(member_.id()) && can_serve)
+      handed_over.push_back(p);
+  }
+  if (handed_over.empty()) return say_goodbye();
+  member_.data().notify(
+      [partitions = std::move(handed_over), patience = 2 * member_.lease(),
+       done = member_.data().on_control([this] { say_goodbye(); })](MembershipCallbacks& node) mutable {
+        node.await_takeovers(std::move(partitions), patience, std::move(done));
+      });
 }
 
 /// Gives back the lease, so that no other node has to wait until it ends. If the call fails, the others wait that long.

@@ -30,6 +30,7 @@ class LeaveProcedure {
   void ask_to_go();
   void on_answer(const wire::Answer& answer);
   void on_removed();
+  void await_takeovers();
   void say_goodbye();
   void end(Status status);
 
@@ -39,6 +40,7 @@ class LeaveProcedure {
   bool comes_back_ = false;
   bool founds_cluster_ = true;
   StatusHandler done_;
+  ClusterMapPtr before_hand_over_;
   Instant last_progress_{};
   Revision last_revision_ = 0;
 };
