@@ -115,6 +115,7 @@ struct FullMembershipCallbacks : MinimalMembershipCallbacks {
   void on_leader_answer(Duration) override;
   bool is_table_whole() const override;
   void on_standing_alone() override;
+  void await_takeovers(std::vector<PartitionId>, Duration, Function<void()> done) override;
   void enter(ClusterMapPtr) override;
   void on_unusable(std::string, bool) override;
   std::vector<NodeId> unresponsive_peers() override;
@@ -129,6 +130,7 @@ struct MinimalMembership : Membership {
   bool may_serve(Instant now) const override;
   void report_within(Duration time) override;
   void heard_of(ClusterId cluster, Revision revision) override;
+  void when_map_is_stored(Function<void()> then) override;
   void join(std::vector<NamedAddress> peers, JoinGoal goal, StatusHandler handler) override;
   void leave(StatusHandler handler) override;
   void leave_for_good(StatusHandler handler) override;
