@@ -316,17 +316,36 @@ TEST_CASE("a member that stops in order stays a backup, also of a new primary wi
   }
 }
 
-TEST_CASE("a member that stops waits at most two leases for a new primary") {
+TEST_CASE("a member that stops waits at most a lease for a new primary") {
   Cluster cluster(durable(3));
   put_all(cluster, 0, 200, "a");
   cluster.network().set_filter([stopping = cluster.address(2)](const Address&, const Address& to, Lane lane, Frame) {
     return to != stopping || lane != Lane::request;
   });
   const PendingStatus aside = cluster.step_aside(2);
-  cluster.run_for(1900ms);
+  cluster.run_for(900ms);
   CHECK_FALSE(aside.is_done());
   REQUIRE(cluster.run_until([&] { return aside.is_done(); }, 400ms));
   CHECK_FALSE(aside.status());
+}
+
+TEST_CASE("a member that waits for a new primary is answered when it ends or its disk fails") {
+  ClusterOptions options = durable(3);
+  options.group_commit = true;
+  Cluster cluster(std::move(options));
+  cluster.disk(1).slow_down(400ms);
+  const PendingStatus aside = cluster.step_aside(2);
+  cluster.run_for(200ms);
+  REQUIRE(cluster.node(2).status().serving.empty());
+  REQUIRE_FALSE(aside.is_done());
+  SUBCASE("it ends") { cluster.stop(2); }
+  SUBCASE("its disk fails") {
+    cluster.disk(2).fail_next_sync();
+    for (int i = 0; i < 32; ++i)
+      cluster.table(0).put("key" + std::to_string(i), "a", [](std::error_code, WriteResult) {});
+  }
+  REQUIRE(cluster.run_until([&] { return aside.is_done(); }, 100ms));
+  CHECK(aside.status().code == Errc::stopped);
 }
 
 TEST_CASE("all members are stopped in order, and the last one's disk is lost: the others have all entries") {

@@ -40,6 +40,7 @@ void ClusterMembership::fall_silent() {
   heartbeats_.give_up();
   member_.stop();
   tick_timer_.reset();
+  finish(aside_handlers_, {Errc::stopped, "this node has stopped serving, as if it had crashed"});
 }
 
 void ClusterMembership::begin() {

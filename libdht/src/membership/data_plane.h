@@ -65,6 +65,7 @@ class DataPlane {
 
   /// Drops all that waits for the node, now and later.
   void fall_silent();
+  bool is_silent() const noexcept { return is_silent_; }
   /// Calls the users' handlers that still wait. Later ones are called at once.
   void stop();
 

@@ -100,8 +100,9 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
 }
 
 void Node::Impl::await_takeovers(std::vector<PartitionId> partitions, Duration patience, Function<void()> done) {
-  node::await_takeovers({strand_, operations_, current(), options_.max_requests_in_flight / 8 + 1},
-                        std::move(partitions), strand_.now() + patience, std::move(done));
+  const std::size_t window = std::min<std::size_t>(node::kWidestWindow, options_.max_requests_in_flight / 8 + 1);
+  node::await_takeovers({strand_, operations_, current(), window}, std::move(partitions), strand_.now() + patience,
+                        std::move(done));
 }
 
 OperationId Node::Impl::read_changes(const ChangeQuery& query, ChangePageHandler handler) {

@@ -1,5 +1,6 @@
 #include "membership/join/leave_procedure.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -13,6 +14,7 @@ namespace dht::cluster {
 namespace {
 
 constexpr Duration kLookAgain = std::chrono::milliseconds(50);
+constexpr Duration kLongestTakeover = std::chrono::seconds(5);
 
 }  // namespace
 
@@ -26,7 +28,10 @@ void LeaveProcedure::start(StatusHandler done) {
 
 void LeaveProcedure::start_stepping_aside(StatusHandler done) {
   comes_back_ = true;
-  before_hand_over_ = member_.map();
+  const ClusterMapPtr map = member_.map();
+  for (PartitionId p = 0; p < map->partitions.size(); ++p) {
+    if (map->partitions[p].primary == member_.id()) led_.insert(p);
+  }
   begin(std::move(done));
 }
 
@@ -97,26 +102,28 @@ void LeaveProcedure::on_removed() {
 
 /// A new primary must learn that this node has every change. Otherwise it drops this backup at the goodbye.
 void LeaveProcedure::await_takeovers() {
-  const ClusterMapPtr before = std::exchange(before_hand_over_, nullptr);
+  // First, so that this node is not elected meanwhile. After a lease it is marked down anyway.
+  parts_.heartbeats.give_lease_back();
+  const Duration patience = std::min(member_.lease(), kLongestTakeover);
   const ClusterMapPtr map = member_.map();
   std::vector<PartitionId> handed_over;
   for (PartitionId p = 0; p < map->partitions.size(); ++p) {
     const PartitionRecord& record = map->partitions[p];
     const bool can_serve = !is_down(*map, record.primary) && !map->is_short(record);
-    if (before->partitions[p].primary == member_.id() && record.has_backup(member_.id()) && can_serve)
-      handed_over.push_back(p);
+    if (led_.contains(p) && record.has_backup(member_.id()) && can_serve) handed_over.push_back(p);
   }
   if (handed_over.empty()) return say_goodbye();
+  auto done = member_.data().on_control([this] {
+    if (!member_.data().is_silent()) say_goodbye();
+  });
   member_.data().notify(
-      [partitions = std::move(handed_over), patience = 2 * member_.lease(),
-       done = member_.data().on_control([this] { say_goodbye(); })](MembershipCallbacks& node) mutable {
-        node.await_takeovers(std::move(partitions), patience, std::move(done));
+      [handed_over = std::move(handed_over), patience, done = std::move(done)](MembershipCallbacks& node) mutable {
+        node.await_takeovers(std::move(handed_over), patience, std::move(done));
       });
 }
 
-/// Gives back the lease, so that no other node has to wait until it ends. If the call fails, the others wait that long.
+/// Lets the others go on before this node's lease has ended. If the call fails, they wait that long.
 void LeaveProcedure::say_goodbye() {
-  parts_.heartbeats.give_lease_back();
   wire::Call call = member_.make_call(wire::CallKind::goodbye);
   call.boot = member_.boot();
   member_.ask_leader(member_.map(), std::move(call), member_.lease(), [this](const wire::Answer& answer) {

@@ -5,6 +5,8 @@
 // Thread rule: the membership's strand.
 #pragma once
 
+#include <set>
+
 #include <dht/membership.h>
 
 #include "membership/drivers/membership_parts.h"
@@ -40,7 +42,7 @@ class LeaveProcedure {
   bool comes_back_ = false;
   bool founds_cluster_ = true;
   StatusHandler done_;
-  ClusterMapPtr before_hand_over_;
+  std::set<PartitionId> led_;  ///< this node was their primary at an attempt to step aside
   Instant last_progress_{};
   Revision last_revision_ = 0;
 };

@@ -15,14 +15,15 @@ class TakeoverWait final : public std::enable_shared_from_this<TakeoverWait> {
       : parts_(std::move(parts)), unasked_(std::move(partitions)), deadline_(deadline), done_(std::move(done)) {}
 
   void go_on() {
-    if (parts_.strand.now() >= deadline_) unasked_.clear();
+    const std::shared_ptr<ClusterSession> session = parts_.session.lock();
+    if (!session || parts_.strand.now() >= deadline_) unasked_.clear();
     for (; !unasked_.empty() && in_flight_ < parts_.most_in_flight; unasked_.pop_back())
-      ask(unasked_.back());
+      ask(*session, unasked_.back());
     if (in_flight_ == 0) parts_.strand.post(std::move(done_));
   }
 
  private:
-  void ask(PartitionId partition) {
+  void ask(ClusterSession& session, PartitionId partition) {
     const request::ListPartition count{.page_bytes = 1, .page_entries = 1, .with_values = false, .only_counts = true};
     auto on_answer = [self = shared_from_this()](std::error_code, const request::PartitionPage&) {
       self->parts_.strand.post([self] {
@@ -31,7 +32,7 @@ class TakeoverWait final : public std::enable_shared_from_this<TakeoverWait> {
       });
     };
     ++in_flight_;
-    parts_.session->requests().begin(
+    session.requests().begin(
         make_operation(count, std::move(on_answer), parts_.operations.next_id(), deadline_, partition));
   }
 

@@ -14,7 +14,7 @@ namespace dht::node {
 struct TakeoverParts {
   Scheduler& strand;
   OperationTable& operations;
-  std::shared_ptr<ClusterSession> session;
+  std::weak_ptr<ClusterSession> session;  ///< weak, because a posted task may outlive the node
   std::size_t most_in_flight = 1;
 };
 
