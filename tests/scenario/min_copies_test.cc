@@ -168,6 +168,16 @@ TEST_CASE_FIXTURE(ShortPartition,
   CHECK(scenario::read(cluster, bystander, "key") == "safe");
 }
 
+TEST_CASE_FIXTURE(ShortPartition, "a member in memory keeps the last copy when the minimum is lowered") {
+  lose_primary();
+  cluster.resume(last_backup);
+  REQUIRE(cluster.run_until([&] { return !scenario::is_down(cluster, bystander, last_backup); }, 1min));
+  REQUIRE_FALSE(outcome_of(cluster, cluster.set_copies(bystander, {.min_copies = 1})));
+  cluster.run_for(1s);
+  REQUIRE_FALSE(forget_primary());
+  CHECK(scenario::read(cluster, bystander, "key") == "safe");
+}
+
 TEST_CASE("a cluster with a minimum serves nothing before it has enough members, and keeps what they bring") {
   Cluster cluster(three_copies(1, 2));
   cluster.run_for(2s);

@@ -39,8 +39,10 @@ bool RetainedCopies::retain(Replica& replica, const ClusterMap& map, ReplicaActi
   const bool has_primary = !cluster::is_down(map, record.primary);
   const bool is_old = may_have_old_copies_ && replica.role() == replica::Role::learner;
   const bool is_wanted = is_old || is_about_to_stop_ || keeps_what_it_loses_ || !has_primary;
-  const bool is_kept =
-      cluster::must_keep_copy(map, replica.partition(), table_.self()) || (is_wanted && table_.is_durable());
+  // Also in memory, and after the minimum was lowered: a force-removal may reopen the partition from this copy.
+  const bool may_be_last = is_old && !has_primary;
+  const bool is_kept = may_be_last || cluster::must_keep_copy(map, replica.partition(), table_.self()) ||
+                       (is_wanted && table_.is_durable());
   if (!is_kept || !replica.usable_at()) return false;
   replica.keep_without_role(effects);
   may_have_old_copies_ = true;
