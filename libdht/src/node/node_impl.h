@@ -188,9 +188,10 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   node::EditFallback edit_fallback_{{strand_, operations_, options_.max_value_bytes,
                                      std::bind_front(&Impl::transact, this),
                                      std::bind_front(&Impl::route_in_current_session, this)}};
-  const std::shared_ptr<pubsub::ClusterBroker> broker_ = std::make_shared<pubsub::ClusterBroker>(
-      pubsub::ClusterBroker::Parts{id_, strand_, *parts_.transport, *request_memory_, metrics_,
-                                   options_.max_value_bytes, options_.log, [this] { wake_housekeeping(); }});
+  const std::shared_ptr<pubsub::ClusterBroker> broker_ =
+      std::make_shared<pubsub::ClusterBroker>(pubsub::ClusterBroker::Parts{
+          id_, strand_, *parts_.transport, *request_memory_, metrics_, options_.max_value_bytes, options_.log,
+          [this] { wake_housekeeping(); }, [this] { return membership_->may_serve(strand_.now()); }});
 
   mutable std::mutex sessions_mutex_;
   base::StripedPointer<node::ClusterSession> session_;

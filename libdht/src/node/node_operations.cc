@@ -134,7 +134,7 @@ void Node::Impl::run_housekeeping() {
     const auto is_former = [this](const node::Operation& one) { return one.in_cluster == former_->cluster(); };
     if (!needs_former_ && !operations_.has(is_former)) forget_former();
   }
-  broker_->run(membership_->may_serve(now));
+  broker_->run();
   const Instant wake_at = session->tick(now);
   // Set the flag before looking for work. A thread that adds work later finds the flag set and wakes this function.
   housekeeping_sleeps_ = true;

@@ -41,7 +41,7 @@ void ClusterBroker::publish(Message message, std::chrono::milliseconds deadline,
   ++parts_.metrics.published_messages;
   Outbox::Publication publication{std::move(shared), deadline_after(deadline), std::move(handler), std::move(memory)};
   is_used_ ? outbox_.add(std::move(publication), effects) : deferred_.push_back(std::move(publication));
-  if (!members_.empty() || !is_used_) parts_.wake();
+  if (!members_.empty() || !is_used_ || outbox_.needs_run()) parts_.wake();
 }
 
 void ClusterBroker::subscribe(const std::shared_ptr<Inbox>& inbox, std::span<const Topic> topics,
@@ -161,11 +161,12 @@ void ClusterBroker::set_view(ClusterMapPtr map, const std::set<NodeId>& excluded
     std::erase_if(received_, [this](const auto& item) { return map_->find(item.first) == nullptr; });
 }
 
-void ClusterBroker::run(bool holds_lease) {
+void ClusterBroker::run() {
   Effects effects;
   const std::lock_guard lock(mutex_);
   if (is_stopped_ || !map_) return;
   const Instant now = parts_.scheduler.now();
+  const bool holds_lease = parts_.holds_lease();
   if (holds_lease) lease_held_at_ = now;
   lease_lost_at_ = holds_lease ? std::nullopt : std::optional(lease_lost_at_.value_or(now));
   is_isolated_ = !has_departed_ && now - lease_lost_at_.value_or(now) >

@@ -35,7 +35,8 @@ class ClusterBroker final : public Broker {
     NodeMetrics& metrics;
     std::size_t max_payload_bytes;
     LogSink log;
-    std::function<void()> wake;  ///< makes the node call `run` soon; called under the broker's lock
+    std::function<void()> wake;         ///< makes the node call `run` soon; called under the broker's lock
+    std::function<bool()> holds_lease;  ///< called under the broker's lock
   };
 
   explicit ClusterBroker(Parts parts) : parts_(std::move(parts)) {}
@@ -49,7 +50,7 @@ class ClusterBroker final : public Broker {
   /// Call this whenever one of them changes. `map` is null while the node has no cluster.
   void set_view(ClusterMapPtr map, const std::set<NodeId>& excluded);
   /// Call this at least once a second, and often while `needs_run`.
-  void run(bool holds_lease);
+  void run();
   bool needs_run() const;
   /// See `MembershipCallbacks::unresponsive_peers`. A link between members without partitions has no other traffic.
   void add_unresponsive_peers(Instant now, std::set<NodeId>& peers) const;
@@ -111,7 +112,8 @@ class ClusterBroker final : public Broker {
   std::vector<Peer> members_;  ///< the others that get messages
 
   SubscriberTable subscribers_;
-  Outbox outbox_{parts_.transport, subscribers_};
+  /// Without a lease this node may be marked down, and then a new subscriber does not ask it for its position.
+  Outbox outbox_{parts_.transport, subscribers_, [this] { return expects_stop_ || parts_.holds_lease(); }};
   std::vector<Outbox::Publication> deferred_;  ///< while `is_starting`
   std::map<NodeId, StreamPosition> received_;
   /// True once `received_` has a position of every member, so that a later gap shows.

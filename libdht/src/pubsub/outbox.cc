@@ -86,7 +86,7 @@ void Outbox::fail_all(std::error_code error, Effects& effects) {
 
 bool Outbox::needs_run() const noexcept {
   const auto lags = [last = position().number](const auto& item) { return item.second.acknowledged < last; };
-  return !in_flight_.empty() || std::ranges::any_of(members_, lags);
+  return !in_flight_.empty() || !waiting_.empty() || std::ranges::any_of(members_, lags);
 }
 
 void Outbox::add_members_silent_since(Instant time, std::set<NodeId>& members) const {
@@ -107,7 +107,7 @@ void Outbox::advance(Effects& effects) {
       recent_receivers_ = std::max(in_flight_.front().receivers, recent_receivers_ - recent_receivers_ / 8);
       in_flight_.pop_front();
       ++finished_;
-    } else if (!waiting_.empty() && in_flight_bytes_ < kWindowBytes) {
+    } else if (!waiting_.empty() && in_flight_bytes_ < kWindowBytes && may_begin_()) {
       Publication& next = in_flight_.emplace_back(std::move(waiting_.front()));
       waiting_.pop_front();
       next.receivers = subscribers_.deliver(next.message, effects);

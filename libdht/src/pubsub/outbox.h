@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -39,9 +40,9 @@ class Outbox {
     std::size_t window_bytes = 0;  ///< what it counts for while it is in flight
   };
 
-  /// The arguments must outlive the outbox. A message reaches `subscribers` when it is first sent.
-  Outbox(Transport& transport, SubscriberTable& subscribers) noexcept
-      : transport_(transport), subscribers_(subscribers) {}
+  /// The arguments must outlive the outbox. A message is first sent when `may_begin()`, and then reaches `subscribers`.
+  Outbox(Transport& transport, SubscriberTable& subscribers, std::function<bool()> may_begin) noexcept
+      : transport_(transport), subscribers_(subscribers), may_begin_(std::move(may_begin)) {}
 
   /// Call this only while no message waits.
   void begin_stream(std::uint64_t id);
@@ -75,6 +76,7 @@ class Outbox {
 
   Transport& transport_;
   SubscriberTable& subscribers_;
+  const std::function<bool()> may_begin_;
   std::map<NodeId, Member> members_;
   std::uint64_t map_revision_ = 0;         ///< `members_` are those of this map
   std::uint64_t newest_map_revision_ = 0;  ///< the highest in an acknowledgement
