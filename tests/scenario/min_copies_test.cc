@@ -169,10 +169,20 @@ TEST_CASE_FIXTURE(ShortPartition,
 }
 
 TEST_CASE_FIXTURE(ShortPartition, "a member in memory keeps the last copy when the minimum is lowered") {
+  const auto bring_back = [&] {
+    cluster.resume(last_backup);
+    REQUIRE(cluster.run_until([&] { return !scenario::is_down(cluster, bystander, last_backup); }, 1min));
+  };
+  const auto lower = [&] { REQUIRE_FALSE(outcome_of(cluster, cluster.set_copies(bystander, {.min_copies = 1}))); };
   lose_primary();
-  cluster.resume(last_backup);
-  REQUIRE(cluster.run_until([&] { return !scenario::is_down(cluster, bystander, last_backup); }, 1min));
-  REQUIRE_FALSE(outcome_of(cluster, cluster.set_copies(bystander, {.min_copies = 1})));
+  SUBCASE("after its return") {
+    bring_back();
+    lower();
+  }
+  SUBCASE("before its return") {
+    lower();
+    bring_back();
+  }
   cluster.run_for(1s);
   REQUIRE_FALSE(forget_primary());
   CHECK(scenario::read(cluster, bystander, "key") == "safe");

@@ -141,7 +141,7 @@ void ForgetRequests::judge(const LeaderContext& context) {
     std::string missing;
     forget.is_due = std::ranges::all_of(forget.orphans, [](const auto& item) { return item.second.learners.empty(); });
     for (const NodeRecord& node : context.map->nodes) {
-      // A joining node has no old copies yet. A member in memory keeps only those of short partitions.
+      // A joining node has no old copies yet. A member in memory keeps some only if there was a minimum.
       const bool keeps_copies = node.is_durable || has_had_minimum(*context.map);
       const bool may_have_copies = keeps_copies && node.state != NodeState::joining;
       if (alone == 0 || !may_have_copies || forget.names(node.id)) continue;

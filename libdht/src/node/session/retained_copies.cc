@@ -40,7 +40,7 @@ bool RetainedCopies::retain(Replica& replica, const ClusterMap& map, ReplicaActi
   const bool is_old = may_have_old_copies_ && replica.role() == replica::Role::learner;
   const bool is_wanted = is_old || is_about_to_stop_ || keeps_what_it_loses_ || !has_primary;
   // Also in memory, and after the minimum was lowered: a force-removal may reopen the partition from this copy.
-  const bool may_be_last = is_old && !has_primary;
+  const bool may_be_last = !has_primary && cluster::has_had_minimum(map);
   const bool is_kept = may_be_last || cluster::must_keep_copy(map, replica.partition(), table_.self()) ||
                        (is_wanted && table_.is_durable());
   if (!is_kept || !replica.usable_at()) return false;
