@@ -302,6 +302,7 @@ class Membership {
   /// The node calls only this method and `map` before `start`.
   virtual MembershipOrigin origin() const { return {}; }
   /// True if the node holds its lease at the time `now`. The node may then answer requests that came before `now`.
+  /// Runs under locks of the node, so it must not block or call the node.
   virtual bool may_serve(Instant now) const = 0;
   /// Returns the time of the node's cluster at the moment `now`. The default is for clusters whose partitions never
   /// move: each node then has a time of its own.

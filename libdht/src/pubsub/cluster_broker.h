@@ -113,7 +113,7 @@ class ClusterBroker final : public Broker {
 
   SubscriberTable subscribers_;
   /// Without a lease this node may be marked down, and then a new subscriber does not ask it for its position.
-  Outbox outbox_{parts_.transport, subscribers_, [this] { return expects_stop_ || parts_.holds_lease(); }};
+  Outbox outbox_{parts_.transport, subscribers_, [this] { return has_departed_ || parts_.holds_lease(); }};
   std::vector<Outbox::Publication> deferred_;  ///< while `is_starting`
   std::map<NodeId, StreamPosition> received_;
   /// True once `received_` has a position of every member, so that a later gap shows.

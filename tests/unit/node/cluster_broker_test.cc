@@ -59,6 +59,7 @@ TEST_CASE_FIXTURE(BrokerOfTwo,
 TEST_CASE_FIXTURE(BrokerOfTwo, "a publisher without a lease does not trust its map, in which the others are down") {
   set_other(NodeState::down, {});
   holds_lease = false;
+  broker.expect_stop(true);  // no leader has confirmed it
   publish(1000ms);
   CHECK_FALSE(answer);
   CHECK(broker.needs_run());
