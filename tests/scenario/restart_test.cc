@@ -348,6 +348,19 @@ TEST_CASE("a member that waits for a new primary is answered when it ends or its
   CHECK(aside.status().code == Errc::stopped);
 }
 
+TEST_CASE("a leave is answered at whatever moment the disk fails") {
+  for (std::chrono::milliseconds moment = 0ms; moment < 400ms; moment += 10ms) {
+    CAPTURE(moment.count());
+    ClusterOptions options = durable(2);
+    options.group_commit = true;
+    Cluster cluster(std::move(options));
+    const PendingStatus leave = cluster.leave(1);
+    cluster.run_for(moment);
+    cluster.disk(1).fail_next_sync();
+    CHECK(cluster.run_until([&] { return leave.is_done(); }, 10s));
+  }
+}
+
 TEST_CASE("all members are stopped in order, and the last one's disk is lost: the others have all entries") {
   Cluster cluster(durable(3));
   put_all(cluster, 0, 200, "a");

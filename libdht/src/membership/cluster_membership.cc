@@ -34,13 +34,17 @@ void ClusterMembership::stop() {
 }
 
 void ClusterMembership::fall_silent() {
+  end_as_crashed("this node has stopped serving, because its storage has failed");
+}
+
+void ClusterMembership::end_as_crashed(const std::string& sentence) {
   is_silent_ = true;
   search_.stop();
   leader_.stop_leading();
   heartbeats_.give_up();
   member_.stop();
   tick_timer_.reset();
-  finish(aside_handlers_, {Errc::stopped, "this node has stopped serving, as if it had crashed"});
+  end_requests({Errc::stopped, sentence});
 }
 
 void ClusterMembership::begin() {
@@ -139,8 +143,7 @@ void ClusterMembership::renew(const ClusterMapPtr& map, const std::string& reaso
 
 void ClusterMembership::end_unusable(std::string sentence, bool may_start_again) {
   member_.log(LogLevel::error, sentence);
-  fall_silent();
-  end_requests({Errc::stopped, sentence});
+  end_as_crashed(sentence);
   member_.data().notify([sentence = std::move(sentence), may_start_again](MembershipCallbacks& node) {
     node.on_unusable(sentence, may_start_again);
   });

@@ -166,6 +166,7 @@ class ClusterMembership final : public Membership {
   void renew(const ClusterMapPtr& map, const std::string& reason);
   /// Stops serving and sending until this process ends: the process cannot use its data directory.
   void end_unusable(std::string sentence, bool may_start_again);
+  void end_as_crashed(const std::string& sentence);
   void on_superseded();
   MembershipParts parts() { return {member_, voter_, leader_, heartbeats_}; }
 
