@@ -26,6 +26,8 @@ Lifecycle::Lifecycle(OperationRecorder& recorder, Workload& workload, const Stor
       trace_(trace),
       deadline_(setting.deadline),
       is_durable_(setting.durable),
+      lease_(*setting.node.lease),
+      steps_wall_clocks_(setting.faults.contains(Fault::wall_clock)),
       join_entries_(recorder, storage_watch, seed),
       planned_(world_.timeline()) {
   world_.on_unusable([this](std::size_t place) {
@@ -220,6 +222,13 @@ void Lifecycle::note_lost_time(std::size_t place) {
   has_lost_time_ = has_lost_time_ || !is_known;
   recorder_.ledger().allow_ends(world_.timeline().now(),
                                 [&](std::string_view key) { return !is_known || Workload::is_luggage(key); });
+  const ClusterMapPtr map = world_.newest_map();
+  if (!is_durable_ || !steps_wall_clocks_ || !map || map->voters != std::vector{world_.id(place)}) return;
+  // The only voter leads again by its own wall clock. Until their leases end, the others write by the former time.
+  has_lost_time_ = true;
+  planned_.after(2 * lease_, [this, since = world_.timeline().now()] {
+    recorder_.ledger().allow_ends(since, [](std::string_view) { return true; });
+  });
 }
 
 void Lifecycle::restart(std::size_t place) {

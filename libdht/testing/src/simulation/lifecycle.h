@@ -84,6 +84,8 @@ class Lifecycle {
   const Trace& trace_;
   const std::chrono::milliseconds deadline_;
   const bool is_durable_;
+  const Duration lease_;
+  const bool steps_wall_clocks_;
   JoinEntries join_entries_;
   std::map<std::size_t, std::size_t> hosts_;     ///< by place of the joining node
   std::map<std::size_t, unsigned> going_aside_;  ///< by place: the incarnation that steps aside
