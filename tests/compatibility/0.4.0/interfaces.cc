@@ -130,7 +130,6 @@ struct MinimalMembership : Membership {
   bool may_serve(Instant now) const override;
   void report_within(Duration time) override;
   void heard_of(ClusterId cluster, Revision revision) override;
-  void when_map_is_stored(Function<void()> then) override;
   void join(std::vector<NamedAddress> peers, JoinGoal goal, StatusHandler handler) override;
   void leave(StatusHandler handler) override;
   void leave_for_good(StatusHandler handler) override;
@@ -149,6 +148,7 @@ struct FullMembership : MinimalMembership {
   MembershipOrigin origin() const override;
   void raise_protocol(StatusHandler handler) override;
   void set_copies(CopyCounts, StatusHandler handler) override;
+  void when_map_is_stored(Function<void()> then) override;
 };
 
 struct MinimalMembershipDecorator : MembershipDecorator {
