@@ -11,8 +11,9 @@ endforeach
 # Above 16 members, nodes ask only samples, and only the voters store claims.
 test('sim_large', sim, args: ['--nodes', '24', '--runs', is_sanitized ? '1' : '10'], suite: 'sim', timeout: 300)
 if get_option('all_checks')
+  # It is the likeliest to fail, so it runs first and shows each failed seed at once.
   test('sim_campaign_long', sh, args: [files('fresh_campaign.sh'), sim, '20000'], suite: 'campaign', timeout: 0,
-       is_parallel: false, priority: -10)
+       is_parallel: false, priority: 30, verbose: true)
   test('sim_large_long', sim, args: ['--nodes', '24', '--first', '11', '--runs', '30'], suite: 'campaign', timeout: 300)
   foreach seed : ['1008', '1038']
     test('sim_hundred_' + seed, sim, args: ['--nodes', '100', '--first', seed, '--runs', '1'], suite: 'campaign',
