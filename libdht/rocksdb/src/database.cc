@@ -71,7 +71,7 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
   exclusive_use_.emplace(directory_);
   const std::optional<std::uint64_t> synced = read_sync_file(directory_);
   if (state == DirectoryState::used && synced) check_whole(directory_, *synced, tuning);
-  block_cache_ = rocksdb::NewLRUCache(static_cast<std::size_t>(options.cache_bytes));
+  block_cache_ = make_block_cache(options.cache_bytes);
   rocksdb::Options made = writing_options(options, tuning, failure_, block_cache_);
   made.env = files_.get();
   made.listeners.push_back(compaction_writes_);

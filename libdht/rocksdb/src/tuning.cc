@@ -1,6 +1,7 @@
 #include "tuning.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstdarg>
 #include <limits>
 #include <utility>
@@ -10,6 +11,7 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
+#include <sys/resource.h>
 
 #include "layout.h"
 #include "rocksdb_version.h"
@@ -22,6 +24,21 @@ constexpr int kFileOpeningThreads = 1;
 /// RocksDB stops all writes at either of these.
 constexpr int kMostLevel0Files = 24;
 constexpr std::uint64_t kMostPendingCompactionBytes = std::uint64_t{256} << 30;
+/// The least sizes of a shard. Each shard of a cache evicts by itself, so small ones evict while others have room.
+constexpr std::uint64_t kLeastBytesOfShard = std::uint64_t{16} << 20;
+constexpr std::uint64_t kLeastFilesOfShard = 512;
+
+/// Returns the logarithm of the number of shards, which is at most RocksDB's default of 64.
+int shard_bits(std::uint64_t capacity, std::uint64_t least_of_shard) noexcept {
+  return std::min(static_cast<int>(std::bit_width(capacity / least_of_shard / 2)), 6);
+}
+
+int open_table_files(const RocksdbOptions& options) noexcept {
+  if (options.max_open_files != 0) return options.max_open_files;
+  rlimit limit{};
+  ::getrlimit(RLIMIT_NOFILE, &limit);
+  return static_cast<int>(std::clamp<rlim_t>(limit.rlim_cur / 4, 20, kMostOpenTableFiles));
+}
 
 /// Treats a failed flush or compaction as a failure of the whole storage. Confirmed writes are still in the log, but
 /// the storage cannot go on. There is one exception: a compaction that finds no disk space has changed nothing, and
@@ -81,7 +98,13 @@ void set_table(rocksdb::Options& made, std::shared_ptr<rocksdb::Cache> block_cac
   // many reads.
   table.cache_index_and_filter_blocks = true;
   table.cache_index_and_filter_blocks_with_high_priority = true;
-  table.pin_l0_filter_and_index_blocks_in_cache = true;
+  // With small entries the filter of a file has megabytes. In blocks of 4 KiB, a miss of the cache stays cheap.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.metadata_cache_options.top_level_index_pinning = rocksdb::PinningTier::kAll;
+  table.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kFlushedAndSimilar;
+  // Files of release 0.4.0 and earlier have each in one piece, which a read must never have to load.
+  table.metadata_cache_options.unpartitioned_pinning = rocksdb::PinningTier::kAll;
   table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   table.format_version = 5;
   made.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
@@ -127,6 +150,10 @@ std::uint32_t write_pressure_at(std::uint64_t level0_files, std::uint64_t pendin
                                              pressure(pending_compaction_bytes, kMostPendingCompactionBytes)));
 }
 
+std::shared_ptr<rocksdb::Cache> make_block_cache(std::uint64_t bytes) {
+  return rocksdb::NewLRUCache(static_cast<std::size_t>(bytes), shard_bits(bytes, kLeastBytesOfShard));
+}
+
 rocksdb::Options looking_options(const Tuning& tuning) {
   rocksdb::Options made;
   made.env = tuning.env;
@@ -161,7 +188,8 @@ rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tu
   // Table files go to the disk in small steps, one after the other, so that a sync of the log waits behind little.
   made.writable_file_max_buffer_size = made.bytes_per_sync = std::uint64_t{256} << 10;
   made.strict_bytes_per_sync = true;
-  made.max_open_files = options.max_open_files;
+  made.max_open_files = open_table_files(options);
+  made.table_cache_numshardbits = shard_bits(static_cast<std::uint64_t>(made.max_open_files), kLeastFilesOfShard);
   made.max_file_opening_threads = kFileOpeningThreads;
   made.skip_stats_update_on_db_open = true;
   made.avoid_unnecessary_blocking_io = true;

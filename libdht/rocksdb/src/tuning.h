@@ -34,7 +34,7 @@ struct Tuning {
 };
 
 /// The part of the cache that may hold single entries: at most half, and nothing of the first 4 % of the data's size.
-/// Indexes and filters take up to 2 %, and each read loads them again if other blocks displace them.
+/// Indexes and filters take up to 2 %, and a read needs further blocks from the disk if they are displaced.
 constexpr std::uint64_t entry_cache_bytes(std::uint64_t cache_bytes, std::uint64_t data_bytes) noexcept {
   return std::min(cache_bytes / 2, cache_bytes - std::min(cache_bytes, data_bytes / 25));
 }
@@ -42,6 +42,7 @@ constexpr std::uint64_t entry_cache_bytes(std::uint64_t cache_bytes, std::uint64
 /// See `Storage::write_pressure`. The arguments are the two measures of RocksDB's compaction debt.
 std::uint32_t write_pressure_at(std::uint64_t level0_files, std::uint64_t pending_compaction_bytes) noexcept;
 
+std::shared_ptr<rocksdb::Cache> make_block_cache(std::uint64_t bytes);
 /// Returns options to open a database for writing. `failure` gets background failures, and must outlive the database.
 rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
                                  std::shared_ptr<rocksdb::Cache> block_cache);

@@ -58,6 +58,10 @@ class Node:
     def written_bytes(self) -> int:
         return self._written_by_ended + self._proc_field("io", "write_bytes")
 
+    def read_bytes(self) -> int:
+        """Of the present process, also from the system's cache."""
+        return self._proc_field("io", "rchar")
+
     def peak_memory_bytes(self) -> int:
         return self._proc_field("status", "VmHWM") * 1024
 

@@ -12,9 +12,13 @@ and are four fifths of the bytes. The load and the overwrites use values of 1 kB
 The rates of "load alone" are subtracted from the bytes of later steps. The data is kept in TMPDIR, which must be on a
 disk and have room for five times the largest size.
 
+Then one node gets millions of entries of 16 bytes, and is read with several sizes of --cache. --gigabytes or
+--millions without a number leaves its part out.
+
 The exit code is 1 after a wrong value, a failed request that no kill explains, a node that ends by itself or badly,
 memory over twice the default --cache, a catch-up of over three times the missed bytes, a node that writes over twice
-its data after a join, bytes that grow faster than the data, or a missed target of --pace.
+its data after a join, bytes that grow faster than the data, a read of a small entry that takes over 32 KiB, or a missed
+target of --pace.
 """
 import contextlib
 import signal
@@ -29,6 +33,7 @@ from load import Load
 from pace import pace
 from report import Figures, Verdict, print_heading, report_growth
 from settings import MB, Settings, parse_settings
+from small_entries import run_small_entries
 from steps import STEPS, fill
 from table import Table
 
@@ -88,6 +93,7 @@ def main() -> int:
     verdict.context = ""
     if len(results) > 1:
         report_growth(results, verdict)
+    run_small_entries(settings.dhtd, settings.millions, verdict)
     print("", *(f"FAILED: {failure}" for failure in verdict.failures), sep="\n")
     print(f"{len(verdict.failures)} checks have failed." if verdict.failures else "All checks have passed.")
     return 1 if verdict.failures else 0

@@ -12,6 +12,7 @@ MISSED_BYTES = 24 * MB
 
 # Each node gets several write buffers of data, so it flushes and compacts.
 BRIEF_GIGABYTES = 0.15
+BRIEF_MILLIONS = 0.5
 BRIEF_RETURN_PATIENCE_SECONDS = 8
 # The lease is long, because compilers may run beside the nodes.
 BRIEF_OPTIONS = ("--cache=8M", "--lease=4000", f"--return-patience={BRIEF_RETURN_PATIENCE_SECONDS}")
@@ -22,6 +23,7 @@ class Settings:
     dhtd: Path
     dht: Path
     gigabytes: Sequence[float]
+    millions: Sequence[float]
     steps: Sequence[str]
     is_brief: bool
     has_large_values: bool
@@ -45,20 +47,24 @@ def parse_settings(description: str, steps: Sequence[str]) -> Settings:
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("dhtd", type=Path)
     parser.add_argument("dht", type=Path)
-    parser.add_argument("--gigabytes", type=float, nargs="+", metavar="GB",
+    parser.add_argument("--gigabytes", type=float, nargs="*", metavar="GB",
                         help=f"sizes of the table, without copies (default: 0.5 5; with --brief: {BRIEF_GIGABYTES})")
+    parser.add_argument("--millions", type=float, nargs="*", metavar="N",
+                        help=f"numbers of entries of 16 bytes (default: 3 30; with --brief: {BRIEF_MILLIONS})")
     parser.add_argument("--brief", action="store_true", help="a small cache, a long lease, and no verdict on times")
     parser.add_argument("--small-values", action="store_true", help="only values of 1 kB: five times the entries")
     parser.add_argument("--steps", nargs="*", choices=steps, default=steps, help="steps after the fill (default: all)")
     parser.add_argument("--pace", action="store_true", help="also compare a join without load and a join under load")
     parser.add_argument("--logs", type=Path, metavar="DIR", help="keep the logs of the nodes in this directory")
     options = parser.parse_args()
-    gigabytes = sorted(set(options.gigabytes or ([BRIEF_GIGABYTES] if options.brief else [0.5, 5])))
-    if gigabytes[0] < 0.01:
-        parser.error("--gigabytes must be at least 0.01")
+    usual_gigabytes, usual_millions = ([BRIEF_GIGABYTES], [BRIEF_MILLIONS]) if options.brief else ([0.5, 5], [3, 30])
+    gigabytes = sorted(set(usual_gigabytes if options.gigabytes is None else options.gigabytes))
+    millions = sorted(set(usual_millions if options.millions is None else options.millions))
+    if min(gigabytes + millions, default=0) < 0.01:
+        parser.error("--gigabytes and --millions need at least one size, and each must be at least 0.01")
     chosen = [step for step in steps if step in options.steps] + (["pace"] if options.pace else [])
     if options.brief:
         # --brief does not wait for the compactions after the absence, and they must not count for the join.
         chosen.sort(key=lambda step: step in ("absence", "export", "pace"))
-    return Settings(options.dhtd, options.dht, gigabytes, chosen, options.brief, not options.small_values,
-                    options.logs)
+    return Settings(options.dhtd, options.dht, gigabytes, millions, chosen, options.brief,
+                    not options.small_values, options.logs)

@@ -49,6 +49,7 @@ class ReadableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
   IOStatus Read(std::uint64_t offset, std::size_t bytes, const IOOptions& options, Slice* result, char* scratch,
                 IODebugContext* debug) const override {
     const IOStatus status = files_.before(Action::read, path_);
+    files_.was_read(bytes);
     return status.ok() ? target()->Read(offset, bytes, options, result, scratch, debug) : status;
   }
 

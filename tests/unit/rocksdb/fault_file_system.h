@@ -6,6 +6,7 @@
 // Thread rule: may be used from any thread.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <cstdint>
 #include <map>
@@ -42,6 +43,8 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   /// Waits until more than `count` files were deleted. Returns false if that takes too long.
   bool await_deletion_beyond(std::uint64_t count);
   std::uint64_t written_bytes() const;
+  /// How many bytes were read from table files.
+  std::uint64_t read_bytes() const { return read_bytes_; }
   std::uint64_t created_table_files() const;
   /// Waits until more than `count` table files were created. Returns false if that takes too long.
   bool await_table_files_beyond(std::uint64_t count);
@@ -56,6 +59,7 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus before(Action action, const std::string& path);
   void appended(const std::string& path, std::uint64_t bytes);
   void synced(const std::string& path);
+  void was_read(std::uint64_t bytes) { read_bytes_ += bytes; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* made,
@@ -91,6 +95,7 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   std::uint64_t syncs_ = 0;
   std::uint64_t deletions_ = 0;
   std::uint64_t written_bytes_ = 0;
+  std::atomic<std::uint64_t> read_bytes_ = 0;
   std::uint64_t created_table_files_ = 0;
   bool frozen_ = false;
   std::map<std::string, Written> written_;

@@ -14,6 +14,7 @@ if dht_rocksdb_dep.found()
       'reclaim_policy_test.cc',
       'rocksdb_checks_test.cc',
       'size_test.cc',
+      'small_entries_test.cc',
       'system_test.cc',
       'thread_sanitizer.cc',
       'waiting_test.cc',

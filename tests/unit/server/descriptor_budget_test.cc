@@ -13,7 +13,15 @@ TEST_CASE("with many descriptors clients get what --max-connections says") {
   REQUIRE(budget);
   CHECK(budget->clients == 10'000);
   CHECK(budget->peers == 6000);
-  CHECK(budget->table_files == 256);
+}
+
+TEST_CASE("table files get the descriptors that no connection needs") {
+  const auto table_files = [](std::size_t limit, std::size_t max_connections) {
+    return divide_descriptors(limit, {.is_durable = true, .max_connections = max_connections})->table_files;
+  };
+  CHECK(table_files(65'536, 10'000) == 49'454);
+  CHECK(table_files(16'384, 1000) == 9302);
+  CHECK(table_files(1'000'000'000, 10'000) == 65'536);
 }
 
 TEST_CASE("with few descriptors clients get what the node does not need") {
@@ -38,7 +46,7 @@ TEST_CASE("the smallest limit leaves something for everybody, and the shares nev
         REQUIRE(budget->clients >= 16);
         REQUIRE(budget->clients + 1 >= clients_before);  // shares are rounded
         REQUIRE((budget->table_files >= 20) == is_durable);
-        REQUIRE(budget->clients + budget->spare + budget->table_files + 6 * threads < limit);
+        REQUIRE(budget->clients + budget->spare + budget->table_files + budget->peers + 6 * threads < limit);
         clients_before = budget->clients;
       }
     }

@@ -33,8 +33,9 @@ struct RocksdbOptions {
   /// two.
   unsigned read_threads = kDefaultReadThreads;
   /// The most table files that stay open at a time, at least 20. The storage needs about 40 more file descriptors, for
-  /// the log and for files that it is writing.
-  int max_open_files = 256;
+  /// the log and for files that it is writing. Zero: a quarter of what the process may open (ulimit -n). A table file
+  /// has up to 64 MiB, and a read of a closed one first loads its index and filter.
+  int max_open_files = 0;
   /// Gets a line when no file descriptor is free. Reads and writes then wait until some are free. Also gets a warning
   /// if disk space cannot be reserved.
   LogSink log{};

@@ -19,8 +19,8 @@ constexpr std::size_t kSpare = 16;
 constexpr std::size_t kStorageOwn = 40;
 /// RocksDB accepts no lower limit of open table files.
 constexpr std::size_t kLeastTableFiles = 20;
-/// More open files help little: each has 64 MiB, and RocksDB opens a closed file again when it reads an entry there.
-constexpr std::size_t kMostTableFiles = 256;
+/// Up to this number, table files come before the connections of clients.
+constexpr std::size_t kReservedTableFiles = 256;
 
 /// Two members have up to six connections: each opens one for each of the three lanes. Guest connections are extra.
 constexpr std::size_t kEachMember = 6;
@@ -45,13 +45,14 @@ std::optional<DescriptorBudget> divide_descriptors(std::size_t limit, const Desc
   if (limit < least_descriptors(needs)) return std::nullopt;
   const std::size_t rest = limit - own_descriptors(needs);
   std::size_t storage = 0;
-  if (needs.is_durable) storage = std::clamp(rest / 4, kStorageOwn + kLeastTableFiles, kStorageOwn + kMostTableFiles);
+  if (needs.is_durable)
+    storage = std::clamp(rest / 4, kStorageOwn + kLeastTableFiles, kStorageOwn + kReservedTableFiles);
   const std::size_t members = std::clamp(rest / 4, kLeastMembers * kEachMember, kReservedMembers * kEachMember);
   const std::size_t clients = std::min(needs.max_connections, rest - storage - members);
-  return DescriptorBudget{.clients = clients,
-                          .spare = kSpare,
-                          .table_files = needs.is_durable ? storage - kStorageOwn : 0,
-                          .peers = std::min(rest - storage - clients, kMostMembers * kEachMember)};
+  const std::size_t peers = std::min(rest - storage - clients, kMostMembers * kEachMember);
+  const std::size_t table_files =
+      needs.is_durable ? std::min<std::size_t>(rest - clients - peers - kStorageOwn, dht::kMostOpenTableFiles) : 0;
+  return DescriptorBudget{.clients = clients, .spare = kSpare, .table_files = table_files, .peers = peers};
 }
 
 }  // namespace dhtd

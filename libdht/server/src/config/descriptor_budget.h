@@ -28,10 +28,11 @@ struct DescriptorBudget {
 /// Divides `limit` descriptors. Returns nullopt if `limit` is less than `least_descriptors`.
 ///
 /// 1. The process, its threads and the spare connections get the descriptors that they need.
-/// 2. A durable storage gets a quarter of the descriptors that are left, but no more than RocksDB can use.
+/// 2. A durable storage gets a quarter of the descriptors that are left, but no more than 256 table files need.
 /// 3. Connections of other members get another quarter, but no more than a hundred members need.
 /// 4. Clients get the others, but no more than `max_connections`.
 /// 5. Connections of members also get any descriptors that remain, up to a total that is enough for 1000 members.
+/// 6. Table files get the rest, because a read of a closed file first loads its index and filter.
 std::optional<DescriptorBudget> divide_descriptors(std::size_t limit, const DescriptorNeeds& needs) noexcept;
 
 /// Returns the lowest limit of descriptors with which the node works.
