@@ -108,7 +108,7 @@ TEST_CASE_FIXTURE(WithLua, "a command in a script cannot multiply a large string
             "over a limit"));
 }
 
-TEST_CASE_FIXTURE(WithLua, "a script that starts over too often fails alone in its transaction") {
+TEST_CASE_FIXTURE(WithLua, "a script that starts over too often fails its transaction") {
   for (int i = 0; i < 200; ++i)
     table.put("{c}" + std::to_string(i), std::to_string(i + 1));
   wire.ask("MULTI\nSET {c}w 1");
@@ -117,7 +117,67 @@ TEST_CASE_FIXTURE(WithLua, "a script that starts over too often fails alone in i
       "end",
       "{c}");
   const std::string replies = ask({"EXEC"});
-  CHECK((replies.starts_with("*2\r\n+OK\r\n-ERR") && has(replies, "started over 100 times")));
+  CHECK((replies.starts_with("*2\r\n-ERR") && has(replies, "started over 100 times")));
+  CHECK_FALSE(table.get("{c}w"));
+}
+
+TEST_CASE_FIXTURE(WithLua, "a script that the server stops fails the whole transaction of its slot") {
+  lua.time_of_reading = 20ms;
+  const std::pair<const char*, const char*> kStopped[] = {{"at most 1 s", "while true do end"},
+                                                          {"64 MiB", "string.rep('x', 2^30)"},
+                                                          {"nested too deeply", "local t = {} t[1] = t return t"},
+                                                          {"CROSSSLOT", "redis.call('get', 'other')"}};
+  for (const auto& [cause, script] : kStopped) {
+    wire.ask("MULTI\nDECRBY {t}from 10");
+    eval("redis.call('incrby', KEYS[1], 10) " + std::string(script), "{t}to");
+    wire.ask("SET {t}done 1");
+    const std::string replies = ask({"EXEC"});
+    const std::string error = replies.substr(4, replies.find('\n', 4) - 3);
+    CHECK_MESSAGE(has(error, cause), error);
+    CHECK(replies == "*3\r\n" + error + error + error);
+    CHECK(table.size() == 0);
+  }
+}
+
+TEST_CASE_FIXTURE(WithLua, "a script that misses its deadline fails its transaction, which may be sent again") {
+  wire.ask("MULTI\nDECRBY {t}from 10");
+  eval("for i = 1, 1e6 do end return redis.call('incrby', KEYS[1], 10)", "{t}to");
+  lua.holds_tasks = true;
+  wire.send(resp_command({"EXEC"}));
+  CHECK(wire.receive().empty());
+  REQUIRE(lua.held_tasks.size() == 1);
+  service.now = [] { return dht::Instant{1min}; };
+  lua.holds_tasks = false;
+  lua.held_tasks.front()();
+  CHECK(replies_of(wire).starts_with("*2\r\n-TRYAGAIN"));
+  CHECK(table.size() == 0);
+}
+
+TEST_CASE_FIXTURE(WithLua, "after a write in another slot, a stopped script gives no error that invites a retry") {
+  lua.time_of_reading = 20ms;
+  wire.ask("MULTI\nSET other 1\nDECRBY {t}from 10");
+  eval("while true do end", "{t}to");
+  const std::string replies = ask({"EXEC"});
+  CHECK((replies.starts_with("*3\r\n-OUTCOMEUNKNOWN") && has(replies, "at most 1 s")));
+  CHECK(table.get("other"));
+  CHECK(table.size() == 1);
+}
+
+TEST_CASE_FIXTURE(WithLua, "an error of the script itself leaves the rest of its transaction, as in Redis") {
+  for (const char* script : {"error('no')", "return redis.error_reply('TRYAGAIN no')", "syntax error"}) {
+    wire.ask("MULTI\nSET {t}done 1");
+    eval(script, "{t}to");
+    CHECK(ask({"EXEC"}).starts_with("*2\r\n+OK\r\n-"));
+    CHECK(ask({"DEL", "{t}done"}) == ":1\r\n");
+  }
+}
+
+TEST_CASE_FIXTURE(WithLua, "a script that becomes slow does not repeat the earlier ones of its transaction") {
+  wire.ask("MULTI");
+  for (int i = 0; i < 3; ++i)
+    eval("for i = 1, 2e6 do end return redis.call('incr', KEYS[1])");
+  CHECK(ask({"EXEC"}) == "*3\r\n:1\r\n:2\r\n:3\r\n");
+  CHECK(lua.slow_tasks == 3);
 }
 
 TEST_CASE_FIXTURE(WithLua, "a stopped server begins no script") {

@@ -58,6 +58,10 @@ std::string error_text_after_changes(std::error_code error) {
   return std::string(kDoneInPart) + cause_of(error);
 }
 
+std::string stop_text_after_changes(std::string_view stop_text) {
+  return fmt::format("{}one hash slot is unchanged, because its script got this error: {}", kDoneInPart, stop_text);
+}
+
 std::string message_error_text(std::error_code error) {
   if (error == Errc::outcome_unknown)
     return "OUTCOMEUNKNOWN the message may have reached only some subscribers: a member did not answer in time.";

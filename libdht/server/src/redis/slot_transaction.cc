@@ -141,16 +141,24 @@ SlotTransaction::Progress SlotTransaction::decide_next() {
   return choose_steps();
 }
 
-ScriptPace SlotTransaction::script_pace() const { return added_[decision_->next].command->script->pace(); }
+ScriptRun& SlotTransaction::present_script() const { return *added_[decision_->next].command->script; }
+
+ScriptPace SlotTransaction::script_pace() const { return present_script().pace(); }
+
+const std::string& SlotTransaction::stop_text() const { return present_script().stop_text(); }
 
 SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter, RedisService& service,
                                                       dht::Duration time_left) {
   TranslatedCommand& command = *added_[decision_->next].command;
+  const ScriptPace pace = script_pace();
   std::optional<EntryCopies> used = command.script->attempt(interpreter, service, decision_->copies, time_left);
   if (!used) {
+    // A script that has only become slow needs no further keys, so the earlier commands need not run again.
+    if (script_pace() != pace) return Progress::needs_interpreter;
     prepare_reads();
     return Progress::send_again;
   }
+  if (!stop_text().empty()) return Progress::script_stopped;
   std::string& reply = command.script->outcome().reply;
   script_reply_bytes_ += reply.size();
   decision_->computed.add(reply.size());

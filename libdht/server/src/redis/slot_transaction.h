@@ -40,7 +40,16 @@ struct TranslatedCommand {
 
 class SlotTransaction {
  public:
-  enum class Progress { send_again, deciding, needs_interpreter, done, watched_key_changed, too_large, failed };
+  enum class Progress {
+    send_again,
+    deciding,
+    needs_interpreter,
+    done,
+    watched_key_changed,
+    too_large,
+    script_stopped,
+    failed
+  };
 
   /// `watched` and the added commands must outlive this object, and must not move.
   SlotTransaction(const WatchedVersions& watched, std::size_t max_value_bytes) noexcept;
@@ -60,6 +69,8 @@ class SlotTransaction {
   // Call these after `needs_interpreter`.
   ScriptPace script_pace() const;
   Progress run_script(Interpreter& interpreter, RedisService& service, dht::Duration time_left);
+  /// Call this after `script_stopped`. Nothing was written, because the other commands may rely on the script.
+  const std::string& stop_text() const;
   /// The size of the replies of its scripts.
   std::size_t script_reply_bytes() const noexcept { return script_reply_bytes_; }
   /// True after `done` if one of the steps was not a read. A skipped step counts, too.
@@ -74,6 +85,7 @@ class SlotTransaction {
   struct Decision;
 
   std::set<std::string_view> keys() const;
+  ScriptRun& present_script() const;
   void prepare_reads();
   Progress begin_decision(std::vector<dht::StepResult> read);
   /// Moves on to the command after the present one, whose `decided` is set if it needs that.

@@ -207,6 +207,7 @@ void ScriptRun::note_pace(ScriptEnd end, bool was_long) const noexcept {
 std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisService& service,
                                               const EntryCopies& entries, dht::Duration time_left) {
   outcome_ = {};
+  stop_text_.clear();
   messages_.clear();
   Attempt attempt(*this, service, entries);
   const Arguments words = request_.words.get();
@@ -228,15 +229,16 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
   if (end != ScriptEnd::malformed) outcome_.reply = std::string();
   if (attempt.has_found_keys()) {
     if (++restarts_ < kMostRestarts) return std::nullopt;
-    outcome_.reply = error_reply(aborted_text("it has started over 100 times for keys that KEYS does not name"));
+    stop_text_ = aborted_text("it has started over 100 times for keys that KEYS does not name");
   } else if (pace_ != ScriptPace::slow && (end == ScriptEnd::out_of_time || end == ScriptEnd::out_of_memory)) {
     pace_ = ScriptPace::slow;
     return std::nullopt;
   } else if (end == ScriptEnd::past_deadline) {
-    outcome_.reply = error_reply(kLateScript);
+    stop_text_ = kLateScript;
   } else if (end != ScriptEnd::malformed) {
-    outcome_.reply = error_reply(end == ScriptEnd::stopped_by_host ? attempt.abort_text : aborted_text(limit_of(end)));
+    stop_text_ = end == ScriptEnd::stopped_by_host ? attempt.abort_text : aborted_text(limit_of(end));
   }
+  if (!stop_text_.empty()) outcome_.reply = error_reply(stop_text_);
   return EntryCopies(service.limits.max_value_bytes);
 }
 

@@ -76,6 +76,8 @@ class ScriptRun {
   // The results of the last attempt.
   ScriptOutcome& outcome() noexcept { return outcome_; }
   std::vector<dht::pubsub::Message>& messages() noexcept { return messages_; }
+  /// The error if the server has stopped the script. Empty after a reply or an error of the script itself.
+  const std::string& stop_text() const noexcept { return stop_text_; }
 
  private:
   class Attempt;
@@ -88,6 +90,7 @@ class ScriptRun {
   ScriptPace pace_;
   unsigned restarts_ = 0;  ///< for further keys
   ScriptOutcome outcome_;
+  std::string stop_text_;
   std::vector<dht::pubsub::Message> messages_;
 };
 
