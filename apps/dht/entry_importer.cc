@@ -76,10 +76,11 @@ void EntryImporter::send_batch(std::span<PendingEntry> pending, std::int64_t now
   std::string target = "/batch";
   add_database(target, call_);
   try {
-    client_.send(
-        {.method = "POST", .target = std::move(target), .body = batch, .take_body = [&](std::string_view piece) {
-           lines.feed(piece, take_line);
-         }});
+    client_.send({.method = "POST",
+                  .target = std::move(target),
+                  .body = batch,
+                  .is_repeatable = true,
+                  .take_body = [&](std::string_view piece) { lines.feed(piece, take_line); }});
   } catch (const CommandError& error) {
     if (error.http_status() != 413 || answers > 0) throw;
     // The batch is larger than the node's --max-batch-bytes.

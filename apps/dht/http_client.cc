@@ -202,6 +202,8 @@ NodeAnswer HttpClient::send_once(const NodeRequest& request, bool& has_passed_on
     curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
   }
   if (request.method != "GET") {
+    // libcurl silently sends a request again if a reused connection ends without an answer.
+    curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, request.is_repeatable ? 0L : 1L);
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
     curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));

@@ -31,6 +31,8 @@ struct NodeRequest {
   std::string_view body{};
   std::string extra_header{};  ///< a further header field, or empty
   double wait_s = 0;           ///< how long the node may be silent in addition to the timeout
+  /// True if the request may be applied twice. A GET always may.
+  bool is_repeatable = false;
   /// If set, gets the body of a successful answer in pieces, and `NodeAnswer::body` stays empty. May throw.
   std::function<void(std::string_view)> take_body{};
 };

@@ -1,17 +1,55 @@
 """Several nodes in --server, and a further node under the authority of the others."""
+import contextlib
 import os
+import socket
+import socketserver
 import subprocess
+import threading
 import unittest
 from unittest import mock
 
-from tool_case import BAD_USAGE, DHTD, NOWHERE, UNAVAILABLE, ToolTest, address
+from harness import HOST
+from tool_case import BAD_USAGE, DHTD, NOWHERE, OUTCOME_UNKNOWN, UNAVAILABLE, ToolTest, address
 
 
 def list_of(*nodes):
     return ",".join(map(address, nodes))
 
 
+class LossyProxy(socketserver.ThreadingTCPServer):
+    """Passes short requests on to a node. After any other method than GET it ends the connection without the answer."""
+    daemon_threads = True
+
+    def __init__(self, node):
+        super().__init__((HOST, 0), None)
+        self.address = f"{HOST}:{self.server_address[1]}"
+        self.changes = []
+        self._port = node.port
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, request, _client_address):
+        with socket.create_connection((HOST, self._port)) as node, contextlib.suppress(ConnectionError):
+            while message := request.recv(65536):
+                node.sendall(message)
+                answer = node.recv(65536)
+                if not message.startswith(b"GET"):
+                    self.changes.append(message)
+                    return
+                request.sendall(answer)
+
+
 class ServersTest(ToolTest):
+
+    def test_a_change_whose_answer_is_lost_is_sent_once(self):
+        a, b = self.cluster(2)
+        proxy = self.enterContext(LossyProxy(a))
+        self.addCleanup(proxy.shutdown)
+        for command in (["add", "count", "1"], ["put", "key", "value"], ["del", "key"], ["raise-protocol"]):
+            with self.subTest(command):
+                proxy.changes.clear()
+                self.dht(list_of(proxy.address, b), *command, code=OUTCOME_UNKNOWN, says="may have carried out")
+                self.assertEqual(len(proxy.changes), 1)
+        self.assertEqual(self.entries(b), {b"count\t1"})
 
     def test_watches_go_on_at_another_node(self):
         a, b, c = self.cluster(3)
