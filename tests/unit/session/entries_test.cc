@@ -22,6 +22,42 @@ TEST_CASE("ExpirySweep: an entry is erased after its expiry, although nobody rea
   CHECK(one.metrics.expired == 1);
 }
 
+TEST_CASE("ExpirySweep: a pass that takes many time slices ends, and the node then rests") {
+  constexpr int kPartitions = 64;
+  SessionBench one(1, even_map(1, kPartitions));
+  one.scheduler.run_for(10s);
+  int expiring = 0;
+  SUBCASE("without entries") {}
+  SUBCASE("with an expiry in each millisecond") { expiring = 1000; }
+  for (int i = 1; i <= expiring; ++i)
+    one.put(std::to_string(i), "v", {.ttl = std::chrono::milliseconds(i)});
+  // Virtual time stands still during work, so let each visit of a partition take time.
+  int visits = 0;
+  one.membership.on_check = [&] {
+    ++visits;
+    one.scheduler.run_for(100us);
+  };
+  Duration pause{};
+  for (const Instant end = one.scheduler.now() + 5s; one.scheduler.now() < end;)
+    pause = one.tick_after(pause);
+  CHECK(pause == 1s);
+  CHECK(one.metrics.expired == expiring);
+  CHECK(visits >= kPartitions);
+  CHECK(visits <= (expiring == 0 ? 1 : 12) * kPartitions);
+}
+
+TEST_CASE("ExpirySweep: a pass misses no entry that is written behind its hand") {
+  SessionBench one(1, even_map(1, 64));
+  one.scheduler.run_for(10s);
+  one.membership.on_check = [&] { one.scheduler.run_for(100us); };
+  Duration pause = one.tick_after(0ms);
+  REQUIRE(pause < 100ms);
+  one.put(one.key_in(1), "v", {.ttl = 1ms});
+  for (int tick = 0; tick < 20; ++tick)
+    pause = one.tick_after(pause);
+  CHECK(one.entries_in(1) == 0);
+}
+
 TEST_CASE("Evictor: entries go until the memory fits") {
   constexpr std::uint64_t kLimitBytes = 1 << 20;
   ClusterMap map = even_map(1, 1);

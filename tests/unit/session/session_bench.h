@@ -1,6 +1,7 @@
 // SessionBench: one ClusterSession without a node. The test plays its membership, its network and its housekeeping.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -55,7 +56,10 @@ struct RecordingTransport final : Transport {
 };
 
 struct LeaseSwitch final : Membership {
-  bool may_serve(Instant /*now*/) const override { return holds_lease; }
+  bool may_serve(Instant /*now*/) const override {
+    if (on_check) on_check();
+    return holds_lease;
+  }
   void start(MembershipCallbacks&) override {}
   void fall_silent() override {}
   void stop() override {}
@@ -74,6 +78,7 @@ struct LeaseSwitch final : Membership {
   void on_broken(const Peer&, ConnectionId, std::error_code) override {}
 
   bool holds_lease = true;
+  std::function<void()> on_check;
 };
 
 struct SessionBench final : node::SessionHost {

@@ -23,23 +23,25 @@ Duration ExpirySweep::run(Instant now) {
     return std::min<Duration>(std::chrono::milliseconds(std::min<std::uint64_t>(next_ms - now_ms, 1000)),
                               kLongestSweepInterval);
   };
-  if (const Duration quiet = time_until(next_expiry_ms_); quiet > Duration{0}) return quiet;
-  has_waiting_reads_ = false;
-  // `look_again` resets `next_expiry_ms_` to zero if an entry or a waiting read becomes due earlier.
-  next_expiry_ms_ = PartitionStorage::kNeverExpires;
-  std::uint64_t next_ms = PartitionStorage::kNeverExpires;
-  for (PartitionId count = 0; count < table_.size(); ++count) {
+  if (pass_.partitions_left == 0) {
+    if (const Duration quiet = time_until(next_expiry_ms_); quiet > Duration{0}) return quiet;
+    has_waiting_reads_ = false;
+    // `look_again` resets `next_expiry_ms_` to zero if an entry or a waiting read becomes due earlier.
+    next_expiry_ms_ = PartitionStorage::kNeverExpires;
+    pass_ = {.partitions_left = table_.size(), .began_ms = now_ms};
+  }
+  while (pass_.partitions_left > 0) {
+    --pass_.partitions_left;
     hand_ = (hand_ + 1) % table_.size();
-    while (run_in(hand_, now, next_ms)) {
+    while (run_in(hand_, now, pass_.next_ms)) {
       // Release the lock after each part, so that clients need not wait.
     }
-    if (table_.now() - now < kLongestSweep) continue;
-    next_ms = 0;
-    break;
+    if (pass_.partitions_left > 0 && table_.now() - now >= kLongestSweep) return Duration{0};
   }
   std::uint64_t expected = PartitionStorage::kNeverExpires;
-  next_expiry_ms_.compare_exchange_strong(expected, next_ms);
-  return time_until(next_ms);
+  next_expiry_ms_.compare_exchange_strong(expected, pass_.next_ms);
+  // Only a backlog begins the next pass at once. Otherwise a trickle of expiries would keep long passes going.
+  return pass_.next_ms <= pass_.began_ms ? Duration{0} : time_until(std::max(pass_.next_ms, now_ms + 1));
 }
 
 bool ExpirySweep::run_in(PartitionId partition, Instant now, std::uint64_t& next_ms) {

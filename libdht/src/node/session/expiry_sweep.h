@@ -24,6 +24,13 @@ class ExpirySweep {
   }
 
  private:
+  /// One visit of each partition. It may take many calls of `run`.
+  struct Pass {
+    PartitionId partitions_left = 0;
+    std::uint64_t began_ms = 0;
+    std::uint64_t next_ms = PartitionStorage::kNeverExpires;  ///< the earliest expiry in the visited partitions
+  };
+
   /// Ends one part of the expired entries of one partition. Returns true if there are more. Lowers `next_ms` to the end
   /// of the partition's next entry.
   bool run_in(PartitionId partition, Instant now, std::uint64_t& next_ms);
@@ -31,6 +38,7 @@ class ExpirySweep {
   PartitionTable& table_;
   SessionHost& host_;
   PartitionId hand_ = 0;
+  Pass pass_;
   /// Before this cluster time no entry of this node's primaries ends; zero if that is not known.
   std::atomic<std::uint64_t> next_expiry_ms_ = 0;
   std::atomic<bool> has_waiting_reads_ = false;
