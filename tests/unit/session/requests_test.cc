@@ -42,6 +42,27 @@ TEST_CASE("RequestRouter: a parked write runs when the node serves again") {
   CHECK(one.entries_in(0) == 1);
 }
 
+TEST_CASE("RequestRouter: parked operations that time out leave no memory behind, and the others still run") {
+  SessionBench one(1, even_map(2, 2), {.request_memory_bytes = 100'000});
+  const auto places = [&] {
+    return one.session.table().with_slot(0,
+                                         [](node::PartitionSlot& slot) { return slot.parked.operations.capacity(); });
+  };
+  one.session.table().pause();
+  const auto patient = one.put(one.key_in(0), "v", {.deadline = 1min});
+  for (int round = 0; round < 2; ++round) {
+    for (int i = 0; i < 100; ++i)
+      one.put(one.key_in(0), "v", {.deadline = 50ms});
+    one.tick_after(1s);
+    CHECK(places() > 100);
+    CHECK(one.operations.take_expired(one.scheduler.now()).size() == 100);
+    one.tick_after(1s);
+    CHECK(places() == 1);
+  }
+  one.session.resume();
+  CHECK(has_succeeded(patient));
+}
+
 TEST_CASE("RequestRouter: the parked operations of a retired session go on in the current one") {
   SessionBench one(1, even_map(2, 2));
   one.session.table().pause();

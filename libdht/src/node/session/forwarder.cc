@@ -211,7 +211,7 @@ OperationId Forwarder::on_wrong_node(const wire::ReplyHeader& header) {
   const bool waits_for_map = table_.with_slot(partition, [&](PartitionSlot& slot) {
     known = slot.revision;
     if (header.revision <= known || table_.is_retired() || table_.is_detached()) return false;
-    slot.parked.operations.push_back(id);
+    table_.park(slot, id);
     return true;
   });
   if (!waits_for_map && known > sent_by) return id;  // this node got a newer map after it sent the operation

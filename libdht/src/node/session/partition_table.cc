@@ -176,6 +176,16 @@ void PartitionTable::resume() {
   rerun_all_parked();
 }
 
+void PartitionTable::forget_parked(Function<bool(OperationId)> has_ended) {
+  if (!has_parked_operations_.exchange(false)) return;
+  for_each_slot([&](PartitionId, PartitionSlot& slot) {
+    std::vector<OperationId>& ids = slot.parked.operations;
+    std::erase_if(ids, [&](OperationId id) { return has_ended(id); });
+    if (2 * ids.size() < ids.capacity()) ids.shrink_to_fit();
+    if (!ids.empty()) has_parked_operations_ = true;
+  });
+}
+
 void PartitionTable::rerun_all_parked() {
   for (PartitionId partition = 0; partition < size_; ++partition)
     rerun_parked(partition);

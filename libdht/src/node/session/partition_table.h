@@ -169,6 +169,13 @@ class PartitionTable final : public replica::ReplicaRunner {
   }
   void step_primaries(PrimaryStep run);
   void rerun(Parked parked) { runner_.rerun(std::move(parked)); }
+  /// Call this under the slot's lock.
+  void park(PartitionSlot& slot, OperationId id) {
+    slot.parked.operations.push_back(id);
+    has_parked_operations_ = true;
+  }
+  /// Removes the parked operations for which `has_ended` is true. During an outage nothing else removes them.
+  void forget_parked(Function<bool(OperationId)> has_ended);
 
   bool serves(const PartitionSlot& slot, Instant now) const;
   /// Like `serves`, but also true for a short partition.
@@ -245,6 +252,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   std::atomic<bool> is_detached_ = false;
   std::atomic<bool> is_retired_ = false;
   std::atomic<bool> notes_written_keys_ = false;
+  std::atomic<bool> has_parked_operations_ = false;
   base::StripedPointer<const ClusterMap> map_;
 };
 

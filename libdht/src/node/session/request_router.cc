@@ -92,7 +92,7 @@ void RequestRouter::route(OperationId id) {
   const auto find_primary = [&](PartitionSlot& slot) {
     remote = remote_primary(slot);
     is_parked = !remote && !table_.is_retired() && !table_.is_detached();
-    if (is_parked) slot.parked.operations.push_back(id);
+    if (is_parked) table_.park(slot, id);
   };
   if (with_primary(parts_, partition, serve, find_primary)) return;
   if (is_parked) {

@@ -145,6 +145,10 @@ Instant ClusterSession::tick(Instant now) {
     if (const auto news = parts_.memory.news()) log_(news->level, news->line);
     next_sweep_ = now + kSweepInterval;
   }
+  if (now >= next_parked_check_) {
+    table_.forget_parked([this](OperationId id) { return !parts_.operations.visit(id, [](Operation&) {}); });
+    next_parked_check_ = now + kIdleInterval;
+  }
   const Instant end = table_.now();
   return end + (until_expiry == Duration{0} ? std::clamp(end - now, kShortestPause, kHouseInterval)
                                             : std::clamp(until_expiry, kSweepInterval, kIdleInterval));

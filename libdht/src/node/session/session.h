@@ -137,6 +137,7 @@ class ClusterSession final : private EffectRunner {
       table_, {forwarder_, copies_, retained_, parts_.storage, parts_.drops, parts_.membership, parts_.host, log_}};
   JoinSource join_source_{table_, parts_.scheduler};
   Instant next_sweep_{};
+  Instant next_parked_check_{};
   Instant next_expiry_run_{};
   std::unique_ptr<Scheduler::Timer> drain_timer_;
 
