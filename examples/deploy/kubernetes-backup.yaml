@@ -1,6 +1,13 @@
 # A daily backup of the cluster of kubernetes.yaml. CI cannot run it, because it has no Kubernetes.
 #
-#   BACKUP=$(dhtd make-token $CREDENTIALS/tokens backup operate)     # then repeat "create secret" of kubernetes.yaml
+# Add a token where you have made the cluster's credentials. The file "tokens" there must have the tokens of all other
+# clients, because it replaces the nodes' file:
+#
+#   CREDENTIALS=~/dhtd-credentials
+#   grep -v '^#' $CREDENTIALS/tokens && BACKUP=$(dhtd make-token $CREDENTIALS/tokens backup operate)
+#
+# Repeat "create secret" of kubernetes.yaml, and then:
+#
 #   kubectl create secret generic dht-backup --from-literal=token=$BACKUP --from-file=$CREDENTIALS/authority.pem
 #   kubectl apply -f examples/deploy/kubernetes-backup.yaml
 #   kubectl create job dht-backup-now --from=cronjob/dht-backup
@@ -15,7 +22,8 @@ spec:
   accessModes: [ReadWriteOnce]
   resources:
     requests:
-      # Room for nine backups: seven old ones, the new one, and its temporary file.
+      # Room for ten backups: seven old ones, the new one, its temporary file, and an old one that a killed run
+      # has not deleted yet.
       storage: 100Gi
 ---
 apiVersion: batch/v1

@@ -35,10 +35,30 @@ def cron_job_command():
     return [sys.argv[2], *container["command"][1:]], {item["name"]: item["value"] for item in container["env"]}
 
 
+def add_token(recipe, dhtd, home):
+    """Runs the lines of the recipe that make its token, and returns the token."""
+    lines = re.findall(r"^#   (CREDENTIALS=.*|.*make-token.*)", (RECIPES / recipe).read_text(encoding="utf-8"), re.M)
+    environment = {"HOME": str(home), "PATH": f"{pathlib.Path(dhtd).resolve().parent}:{os.environ['PATH']}"}
+    script = "\n".join(["exec 3>&1 >/dev/null", *lines, 'printf %s "$BACKUP" >&3'])
+    return subprocess.check_output(["sh", "-c", script], env=environment)
+
+
+def check_other_tokens_stay(recipe, dhtd, home):
+    tokens = home / "dhtd-credentials/tokens"
+    tokens.parent.mkdir(parents=True)
+    require(not add_token(recipe, dhtd, home) and not tokens.exists(), f"{recipe} begins a new file of tokens")
+    subprocess.check_output([dhtd, "make-token", tokens, "admin", "operate"])
+    require(add_token(recipe, dhtd, home).startswith(b"dht_"), f"{recipe} makes no token")
+    names = re.findall(r"^\w+", tokens.read_text(encoding="utf-8"), re.M)
+    require(names == ["admin", "backup"], f"{recipe} leaves the tokens {names}")
+
+
 def main():
     dhtd = sys.argv[1]
     with Servers(dhtd) as servers:
         root = servers.directory
+        for recipe in ("dht-backup.service", "kubernetes-backup.yaml"):
+            check_other_tokens_stay(recipe, dhtd, root / "homes" / recipe)
         etc = root / "etc/dhtd"
         subprocess.run([dhtd, "make-certificate", etc], check=True)
         subprocess.run([dhtd, "make-secret", etc / "secret"], check=True)

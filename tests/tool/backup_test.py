@@ -38,6 +38,12 @@ class BackupTest(ToolTest):
         self.dht(node, "backup", str(damaged), code=BAD_FILE)
         self.assertEqual(self.files(), before)
 
+    def test_the_file_of_a_killed_run_is_deleted_before_the_next_run_needs_its_room(self):
+        backup = self.backup(self.node())
+        backup.with_name(backup.name + ".partial-abcdef").touch()
+        self.backup(NOWHERE, "--timeout=0", code=UNAVAILABLE, says="none was deleted")
+        self.assertEqual(self.files(), {backup})
+
     def test_a_much_smaller_backup_replaces_nothing_until_it_is_forced(self):
         node = self.node()
         self.fill(node, 10)

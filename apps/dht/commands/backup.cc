@@ -120,7 +120,6 @@ std::string rotate(const Invocation& call, BackupDirectory& directory, const std
         "with 'dht import'. Otherwise add --force, or move the large backups away.",
         counted(backup.entries, "entry", "entries"), largest->path.string(), largest->entries);
   }
-  directory.remove_partial_files();
   move_dips_to_the_end(older, backup);
   for (; call.keep != 0 && older.size() >= call.keep; older.pop_back()) {
     directory.remove(older.back().path);
@@ -134,6 +133,7 @@ std::string rotate(const Invocation& call, BackupDirectory& directory, const std
 void run_backup(const Invocation& call) {
   const Stopwatch time;
   BackupDirectory directory(call.file);
+  directory.remove_partial_files();  // the new backup may need their room
   const NewBackup backup = make_backup(call, directory);
   if (!call.quiet) print_notice(fmt::format("Backed up {} in {:.1f} s.", backup.summary, time.seconds()));
   if (!backup.is_consistent) {
