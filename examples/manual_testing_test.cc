@@ -120,6 +120,17 @@ TEST_CASE("a cluster works with the program's own parts") {
   CHECK(cluster.node(2).map()->settings.partitioner == "tenant-v1");
 }
 
+TEST_CASE("simulated runs are clean with the program's own storage") {
+  const auto use_my_storage = [](const dht::testing::NewProcess& process) {
+    if (process.disk == nullptr) process.parts.storage = std::make_unique<MyStorage>();
+    return std::shared_ptr<void>();
+  };
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    const auto report = dht::testing::simulate({.seed = seed, .nodes = 3, .on_new_process = use_my_storage});
+    CHECK_MESSAGE(report.ending == dht::testing::Ending::clean, report.property << ": " << report.reason);
+  }
+}
+
 /// Counts the calls of `get`.
 class CountingTable final : public dht::TableDecorator {
  public:

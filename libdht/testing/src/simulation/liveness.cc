@@ -70,14 +70,11 @@ class LivenessRun {
       log_watch_.watch(process);
       std::shared_ptr<Storage> memory = plan_.in_memory.contains(process.node) ? make_memory_storage() : nullptr;
       if (memory) process.parts.storage = memory.get();
-      // Members are destroyed from the last to the first, and each may use the earlier ones.
-      struct Parts {
-        std::shared_ptr<void> memory;
-        std::shared_ptr<void> of_user;
-        std::shared_ptr<void> watched;
-      };
-      return std::make_shared<Parts>(
-          Parts{memory, of_user ? of_user(process) : nullptr, storage_watch_.watch(process)});
+      // The second is destroyed first, and may use the storage.
+      using Kept = std::pair<std::shared_ptr<void>, std::shared_ptr<void>>;
+      auto kept = std::make_shared<Kept>(memory, of_user ? of_user(process) : nullptr);
+      storage_watch_.watch(process);
+      return kept;
     };
   }
 

@@ -24,13 +24,13 @@ constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
 
-/// Combines the user's hook with the watches. The StorageWatch is destroyed first, since it may use the user's storage.
+/// Combines the user's hook with the watches.
 ProcessHook hook_of(const SimulationOptions& options, StorageWatch& storage_watch, LogWatch& log_watch) {
   return [hook = options.on_new_process, &storage_watch, &log_watch](const NewProcess& process) {
     log_watch.watch(process);
-    using Kept = std::pair<std::shared_ptr<void>, std::shared_ptr<void>>;
     auto of_user = hook ? hook(process) : nullptr;
-    return std::make_shared<Kept>(std::move(of_user), storage_watch.watch(process));
+    storage_watch.watch(process);
+    return of_user;
   };
 }
 

@@ -55,28 +55,27 @@ class StorageWatch::WatchedPartition final : public PartitionStorage {
 
 class StorageWatch::WatchedStorage final : public Storage {
  public:
-  WatchedStorage(Storage& inner, NodeEntries& room) : inner_(inner), room_(room) {}
+  WatchedStorage(NodeStorage inner, NodeEntries& room) : inner_(std::move(inner)), room_(room) {}
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId& name, const PartitionOptions& options) override {
-    return std::make_unique<WatchedPartition>(inner_.open(name, options), room_[{name.cluster, name.partition}]);
+    return std::make_unique<WatchedPartition>(inner_->open(name, options), room_[{name.cluster, name.partition}]);
   }
-  std::uint64_t memory_bytes() const noexcept override { return inner_.memory_bytes(); }
-  bool is_durable() const noexcept override { return inner_.is_durable(); }
-  std::vector<StoredPartitionId> stored() const override { return inner_.stored(); }
-  bool is_full() const noexcept override { return inner_.is_full(); }
-  bool syncs_answers() const noexcept override { return inner_.syncs_answers(); }
-  void on_failure(Function<void(std::string)> handler) override { inner_.on_failure(std::move(handler)); }
+  std::uint64_t memory_bytes() const noexcept override { return inner_->memory_bytes(); }
+  bool is_durable() const noexcept override { return inner_->is_durable(); }
+  std::vector<StoredPartitionId> stored() const override { return inner_->stored(); }
+  bool is_full() const noexcept override { return inner_->is_full(); }
+  bool syncs_answers() const noexcept override { return inner_->syncs_answers(); }
+  void on_failure(Function<void(std::string)> handler) override { inner_->on_failure(std::move(handler)); }
 
  private:
-  Storage& inner_;
+  NodeStorage inner_;  ///< may be the only owner
   NodeEntries& room_;
 };
 
-std::shared_ptr<void> StorageWatch::watch(const NewProcess& process) {
+void StorageWatch::watch(const NewProcess& process) {
   NodeEntries& room = rooms_[process.node];
   room = process.disk != nullptr ? process.disk->entries() : NodeEntries{};
-  auto watched = std::make_shared<WatchedStorage>(*process.parts.storage, room);
-  process.parts.storage = watched.get();
-  return watched;
+  NodeStorage& storage = process.parts.storage;
+  storage = std::make_unique<WatchedStorage>(storage ? std::move(storage) : make_memory_storage(), room);
 }
 
 bool StorageWatch::is_marked(std::size_t place, const std::string& key, Version version, ClusterId copy_of) const {

@@ -30,8 +30,8 @@ class StorageWatch {
   /// By cluster and partition, as the storage names them.
   using NodeEntries = std::map<std::pair<ClusterId, PartitionId>, PartitionEntries>;
 
-  /// Replaces the storage of a new process by a watched one. The result must live as long as ProcessHook says.
-  std::shared_ptr<void> watch(const NewProcess& process);
+  /// Wraps the storage of a new process. The node owns the wrapper.
+  void watch(const NewProcess& process);
 
   /// Whether the node has this version, marked as a copy of `copy_of`. A node whose join has failed marks the entries
   /// that the cluster had acknowledged. Its next join must bring only the other entries.

@@ -58,6 +58,28 @@ TEST_CASE("without faults every run is clean, and its clients do work") {
   }
 }
 
+TEST_CASE("a storage that the hook gives away lives as long as its node") {
+  for (const std::optional<testing::FrozenFault> frozen :
+       {std::optional<testing::FrozenFault>(), std::optional(testing::FrozenFault::none)}) {
+    int given = 0;
+    const auto give_storage = [&given](const testing::NewProcess& process) {
+      if (process.disk != nullptr) return std::shared_ptr<void>();
+      const std::shared_ptr<Storage> storage = make_memory_storage();
+      // Without a storage a node makes its own.
+      process.parts.storage = ++given % 2 == 1 ? NodeStorage(storage) : NodeStorage();
+      return std::shared_ptr<void>(nullptr, [left = std::weak_ptr(storage)](void*) { CHECK(left.expired()); });
+    };
+    for (std::uint64_t seed = 1; given == 0; ++seed) {
+      REQUIRE(seed < 20);
+      testing::SimulationOptions options{.seed = seed, .faults = FaultSet{}, .sizes = testing::RunSizes::small};
+      options.frozen_fault = frozen;
+      options.on_new_process = give_storage;
+      const SimulationReport report = simulate(options);
+      CHECK_MESSAGE(report.ending == Ending::clean, report.reason);
+    }
+  }
+}
+
 TEST_CASE("a liveness run without a fault is clean, and its probes do work") {
   for (std::uint64_t seed = 1; seed <= testing::seeds(5); ++seed) {
     CAPTURE(seed);
