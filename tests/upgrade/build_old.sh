@@ -27,7 +27,8 @@ build() {
     { [ -z "$client" ] || add_client; } &&
     meson setup "$directory/objects" "$directory/source" --buildtype=plain -Doptimization=0 -Dwarning_level=0 \
       -Dunity=on -Dunity_size=200 -Dtests=false -Dtesting_library=false -Dexamples=false -Dbench=disabled \
-      -Drocksdb=enabled -Dtls=disabled -Djemalloc=disabled --native-file="$root/tests/gcc.ini" &&
+      -Drocksdb=enabled -Dtls=disabled -Djemalloc=disabled --native-file="$root/tests/gcc.ini" \
+      -Dcpp_args="'-fmacro-prefix-map=$(realpath -- "$directory")/='" &&
     ninja -C "$directory/objects" -j "$(nproc)" apps/dhtd/dhtd ${client:+line_client} &&
     { [ -z "$client" ] || mv "$directory/objects/line_client" "$client"; } &&
     mv "$directory/objects/apps/dhtd/dhtd" "$dhtd"

@@ -6,20 +6,13 @@ import subprocess
 import time
 
 import processes
-from clients import HttpClient
 from harness import PATIENCE, require, wait_for
 from helpers import now_s, say
-from rolling import FIRST_PROTOCOL, LEASE_S, old_cluster
+from rolling import COPIES_PROTOCOL, FIRST_PROTOCOL, LEASE_S, old_cluster, set_copies
 from users import LibraryUser
 
-COPIES_PROTOCOL = 4
 # Longer than the wait for an early election. With the time since the last question it is shorter than a lease.
 PAUSE_S = 0.5 * LEASE_S
-
-
-def set_copies(node, expected):
-    with contextlib.closing(HttpClient(node)) as client:
-        return client.request("POST", "/dht/set-copies?replicas=3&min=2", expected=(expected,))[2]
 
 
 def pause(node):

@@ -1,9 +1,9 @@
-"""Upgrades a cluster of the previous release node by node under load, fails over while the versions are mixed, and
+"""Upgrades a cluster of an earlier release node by node under load, fails over while the versions are mixed, and
 goes back. Redis clients and the Client of each version use strings, hashes, sets, a database and pub/sub in each mix.
-The new nodes also serve sorted sets and scripts.
+The nodes that know sorted sets and scripts also serve these.
 
-With protocol 3 the old cluster raises its protocol first, and watches run all the time. With protocol 2 the upgrade
-must keep this protocol, and a mixed cluster raises it in the end.
+With protocol 3 the old cluster raises its protocol first, and watches run all the time. With protocol 4 it also has a
+minimum of two copies. With protocol 2 the upgrade must keep this protocol, and a mixed cluster raises it in the end.
 """
 import argparse
 import itertools
@@ -11,7 +11,7 @@ import itertools
 from clients import OutcomeUnknownError, RefusedError
 from harness import require
 from helpers import say
-from rolling import FIRST_PROTOCOL, WATCH_PROTOCOL, old_cluster
+from rolling import COPIES_PROTOCOL, FIRST_PROTOCOL, WATCH_PROTOCOL, old_cluster, set_copies
 from shared_keys import SharedKeys
 from sorted_sets import SortedSets
 from users import all_users, library_users
@@ -49,15 +49,22 @@ class Features:
         self._subscribers = all_users(clients, cluster.nodes)
         self._channels = (f"channel-{number}" for number in itertools.count())
         self._watchers = None
+        self._protocol = FIRST_PROTOCOL
+
+    def raise_copies(self):
+        say(set_copies(self._cluster.nodes[0], expected=200))
+        self._protocol = COPIES_PROTOCOL
+        self._cluster.wait_until_safe()
 
     def start_watches(self):
         say("raise the protocol with a watch")
+        self._protocol = max(self._protocol, WATCH_PROTOCOL)
         # The history of changes is in memory, so a primary that returns with its disk may reset a watch.
         self._watchers = Watchers(self._cluster.nodes, library_users(self._clients, self._cluster.nodes),
                                   may_reset=self._on_disk)
 
     def check(self):
-        self._cluster.wait_for_protocol(WATCH_PROTOCOL if self._watchers else FIRST_PROTOCOL)
+        self._cluster.wait_for_protocol(self._protocol)
         self._keys.wait_for_answers()
         self._sorted_sets.check()
         require(any(self._delivers_messages() for _ in range(PUBLISH_ATTEMPTS)), "pub/sub fails each time")
@@ -80,12 +87,14 @@ def main():
     for name in "old_dhtd", "old_client", "new_dhtd", "new_client":
         parser.add_argument(name)
     parser.add_argument("storage", choices=["memory", "disk"])
-    parser.add_argument("protocol", type=int, choices=[FIRST_PROTOCOL, WATCH_PROTOCOL])
+    parser.add_argument("protocol", type=int, choices=[FIRST_PROTOCOL, WATCH_PROTOCOL, COPIES_PROTOCOL])
     arguments = parser.parse_args()
     on_disk = arguments.storage == "disk"
     with old_cluster(arguments.old_dhtd, arguments.new_dhtd, on_disk) as cluster, cluster.under_load():
         features = Features(cluster, {"old": arguments.old_client, "new": arguments.new_client}, on_disk)
-        if arguments.protocol == WATCH_PROTOCOL:
+        if arguments.protocol == COPIES_PROTOCOL:
+            features.raise_copies()
+        if arguments.protocol >= WATCH_PROTOCOL:
             features.start_watches()
         features.check()
         cluster.upgrade_and_go_back(check_mix=features.check)

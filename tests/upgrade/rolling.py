@@ -1,9 +1,12 @@
 """Takes a cluster of three under load through all mixes of an old and a new version."""
 import contextlib
+import functools
 import os
 import re
+import subprocess
 
 import processes
+from clients import HttpClient
 from harness import free_ports, require, wait_for
 from helpers import say
 from probe import Probe, is_steady
@@ -14,9 +17,25 @@ LEASE_S = 2
 PARTITIONS = 64
 CLIENT_PAUSE_S = 0.05
 MISUNDERSTANDING = re.compile(r".*(malformed|versions? .*of the protocol|reads format|[Dd]amaged).*")
-FIRST_PROTOCOL, WATCH_PROTOCOL = 2, 3
-# The old versions would refuse to start with these.
-NEW_OPTIONS = ("--lua",)
+FIRST_PROTOCOL, WATCH_PROTOCOL, COPIES_PROTOCOL = 2, 3, 4
+
+
+@functools.cache
+def has_lua(program):
+    """True from release 0.4.0 on, which also has sorted sets."""
+    return "--lua" in subprocess.check_output([program, "--help"], text=True)
+
+
+def start_node(node, program):
+    common_options = node.options
+    node.options = [*common_options, *(["--lua"] if has_lua(program) else [])]
+    node.start(program)
+    node.options = common_options
+
+
+def set_copies(node, expected):
+    with contextlib.closing(HttpClient(node)) as client:
+        return client.request("POST", "/dht/set-copies?replicas=3&min=2", expected=(expected,))[2]
 
 
 class Cluster:
@@ -49,10 +68,7 @@ class Cluster:
         self.start(node, version)
 
     def start(self, node, version):
-        common_options = node.options
-        node.options = [*common_options, *(NEW_OPTIONS if version == "new" else ())]
-        node.start(self.programs[version])
-        node.options = common_options
+        start_node(node, self.programs[version])
         self.wait_until_safe()
 
     def wait_until_safe(self):
@@ -107,7 +123,7 @@ def old_cluster(old_dhtd, new_dhtd, on_disk):
     with processes.running([("127.0.0.1", port) for port in free_ports(3)], "abc") as nodes:
         processes.configure(nodes, LEASE_S * 1000, PARTITIONS, on_disk)
         for node in nodes:
-            node.start(old_dhtd)
+            start_node(node, old_dhtd)
         cluster = Cluster(nodes, {"old": old_dhtd, "new": new_dhtd})
         cluster.wait_until_safe()
         yield cluster

@@ -1,10 +1,11 @@
-"""Sorted sets and Lua scripts in a cluster whose old nodes know neither."""
+"""Sorted sets and Lua scripts in a cluster whose old nodes may know neither."""
 import contextlib
 import http.client
 import itertools
 
 from clients import TIMEOUT_S, OutcomeUnknownError, RedisClient, RefusedError
 from harness import http_get, require, wait_for
+from rolling import has_lua
 
 # The stored form of a sorted set in which "anna" has the score 1.5.
 LOOKALIKE = b"\xffdht-scores/zset\x04anna\x08" + bytes.fromhex("000000000000f83f 418a2fb1")
@@ -45,10 +46,10 @@ class SortedSets:
             value = wait_for(f"{node} has the value that looks like a sorted set",
                              lambda node=node: http_get(node.port, "/kv/lookalike", node.host))
             require(value == LOOKALIKE, f"{node} reads {value} instead of {LOOKALIKE}")
-            if node.program == self._cluster.programs["new"]:
-                self._check_new_node(node)
+            if has_lua(node.program):
+                self._check_commands(node)
 
-    def _check_new_node(self, node):
+    def _check_commands(self, node):
         score = next(self._scores)
         with contextlib.closing(RedisClient(node)) as client:
             require(answer(client, "ZSCORE", "lookalike", "anna") == b"1.5", "the value is not in the stored form")
