@@ -27,6 +27,10 @@ if cpp.get_id() == 'gcc'
   add_project_arguments('-Wno-subobject-linkage', language: 'cpp')
 endif
 
+# Unity files name their sources by absolute paths. Without these in the objects, a cache serves clones in any folder.
+add_project_arguments(cpp.get_supported_arguments('-fmacro-prefix-map=' + meson.project_source_root() + '/='),
+                      language: 'cpp')
+
 # A project that has libdht as a subproject gets only the libraries, unless it asks for more.
 is_wanted = {'true': true, 'false': false, 'auto': not meson.is_subproject()}
 builds_apps = is_wanted[get_option('apps')]
@@ -92,10 +96,12 @@ endif
 # With Meson 1.0 the size must not divide the number of files of a part of dht-server.
 in_units = get_option('unity') == 'off' ? ['unity=on', 'unity_size=7'] : []
 
-# For code that would take longer to optimize fully than the optimizer saves.
+# For code off the path of a request. It compiles in two thirds of the time.
 lightly_optimized = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
 # For code that a sanitized test runs only briefly, such as a command line.
 rarely_run = get_option('b_sanitize') == 'none' ? lightly_optimized : ['optimization=0']
+# For CLI11, which runs once. This level compiles as fast as none.
+barely_optimized = rarely_run == ['optimization=1'] ? ['optimization=g'] : rarely_run
 
 # For code that parses input. The fuzz targets link the same objects as the tests.
 fuzzed = get_option('fuzz') ? ['-fsanitize=fuzzer-no-link'] : []

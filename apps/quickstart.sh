@@ -50,34 +50,38 @@ set_up_build() {
   if [ ! -f "$build/build.ninja" ]; then
     echo "Setting up $build"
     mkdir -p "$build"
-    # Files are compiled many at a time, which takes a third of the work.
-    meson setup "$build" "$root" --buildtype=release -Dunity=on -Dunity_size=40 -Dtests=false -Dexamples=false \
-      >"$build/setup.log" 2>&1 ||
+    # Files are compiled many at a time, which takes a third of the work. A private Asio is only for other programs.
+    # The compiler is a sixth faster without warnings, and with a heap of 1 GiB before it collects garbage.
+    CXXFLAGS="${CXXFLAGS:-} -w --param=ggc-min-heapsize=1048576" meson setup "$build" "$root" --buildtype=release \
+      -Dunity=on -Dunity_size=64 -Dprivate_asio=false -Dtests=false -Dexamples=false >"$build/setup.log" 2>&1 ||
       { tail -n 20 "$build/setup.log" >&2; fail "meson failed; its output is in $build/setup.log"; }
   fi
 }
 
 build_dhtd() {
+  rm -f "$build/build.log"
+  show_progress &
+  progress_pid=$!
   set_up_build
-  echo 'Building dhtd and dht (two to four minutes the first time)'
-  ninja -C "$build" apps/dhtd/dhtd apps/dht/dht >"$build/build.log" 2>&1 &
-  ninja_pid=$!
-  show_progress
-  wait "$ninja_pid" || { tail -n 40 "$build/build.log" >&2; fail "the build failed; its output is in $build/build.log"; }
+  # A compiler may need 1.5 GiB.
+  jobs=$(awk -v cores="$(nproc)" '/^MemAvailable:/ { n = int($2 / 1572864); print (n > cores ? cores : n < 1 ? 1 : n) }' \
+    /proc/meminfo)
+  # The build takes 4 to 10 minutes of CPU time, and its longest step up to one.
+  echo "Building dhtd and dht on $jobs core(s). The first time this takes" \
+    "$(((jobs + 3) / jobs)) to $((9 / jobs + 2)) minutes."
+  ninja -C "$build" -j "$jobs" apps/dhtd/dhtd apps/dht/dht >"$build/build.log" 2>&1 ||
+    { tail -n 40 "$build/build.log" >&2; fail "the build failed; its output is in $build/build.log"; }
+  kill "$progress_pid"
 }
 
-# Says how far ninja is, whenever another fifth of the steps is done.
+# Prints a line every 20 seconds, until it is killed or this script has ended.
 show_progress() {
-  said=0
-  while kill -0 "$ninja_pid" 2>/dev/null; do
-    sleep 1
-    step=$(sed -n 's/^\[\([0-9]*\)\/\([0-9]*\)\].*/\1 \2/p' "$build/build.log" | tail -n 1)
-    [ -n "$step" ] || continue
-    done_steps=${step% *} all_steps=${step#* }
-    fifths=$((done_steps * 5 / all_steps))
-    [ "$fifths" -gt "$said" ] || continue
-    said=$fifths
-    echo "  $done_steps of $all_steps steps"
+  seconds=0
+  while sleep 1 >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
+    seconds=$((seconds + 1))
+    [ $((seconds % 20)) -eq 0 ] || continue
+    steps=$(sed -n 's/^\[\([0-9]*\)\/\([0-9]*\)\].*/\1 of \2 steps are done/p' "$build/build.log" 2>/dev/null | tail -n 1)
+    echo "  after $seconds s: ${steps:-still working}"
   done
 }
 

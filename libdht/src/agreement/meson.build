@@ -7,4 +7,4 @@ dht_agreement_sources = files(
   'round.cc',
 )
 dht_agreement_lib = static_library('dht_agreement', dht_agreement_sources,
-  include_directories: [dht_include, dht_src], dependencies: [fmt_dep])
+  include_directories: [dht_include, dht_src], dependencies: [fmt_dep], override_options: lightly_optimized)

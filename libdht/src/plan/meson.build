@@ -6,4 +6,4 @@ dht_plan_sources = files(
   'spread_pairs.cc',
 )
 dht_plan_lib = static_library('dht_plan', dht_plan_sources,
-  include_directories: [dht_include, dht_src], dependencies: [fmt_dep])
+  include_directories: [dht_include, dht_src], dependencies: [fmt_dep], override_options: lightly_optimized)
