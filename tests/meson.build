@@ -1,6 +1,6 @@
 # Tests take longer to compile than to run. So they have little optimization, and assertions that compile to few
 # instructions.
-doctest_args = ['-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS', '-O1']
+doctest_args = ['-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS', {'0': '-O0', '1': '-O1'}.get(get_option('optimization'), '-Og')]
 # They use the library's inner classes, and so its Asio. The examples and tests/consumer use the program's.
 doctest_dep = declare_dependency(dependencies: [doctest_header_dep, asio_dep], compile_args: doctest_args)
 doctest_main = static_library('doctest_main', 'doctest_main.cc', dependencies: doctest_dep, cpp_args: '-O0')
@@ -8,10 +8,10 @@ doctest_main_dep = declare_dependency(link_with: doctest_main, dependencies: doc
 
 # For tests that spend little time in their own code. The optimizer doubles the time to compile them.
 light_test_args = ['-O0']
-# The linker keeps the first copy of each template, and the library is much slower with those of such a test. Under a
-# sanitizer that matters, so there the library's objects come first.
+# The linker keeps the first copy of each template, and the library is much slower with those of such a test. So the
+# library's objects come first.
 optimized_objects = []
-if get_option('b_sanitize') != 'none' and get_option('default_library') == 'static'
+if get_option('optimization') != '0' and get_option('default_library') == 'static'
   foreach part : dht_parts
     optimized_objects += part.extract_all_objects(recursive: false)
   endforeach

@@ -51,7 +51,7 @@ provide_newest_libraries() {
 packages="$packages_to_build $packages_to_test"
 for step in "$@"; do
   case $step in
-    asan | asan_long | fuzz | fuzz_long | planted) more=$packages_for_clang ;;
+    asan | asan_long | asan_processes | dev | fuzz | fuzz_long | planted) more=$packages_for_clang ;;
     benchmarks) more=$packages_to_load ;;
     chaos) more=$packages_to_break ;;
     debian13) more=$packages_to_bootstrap ;;

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds and runs the tests, and installs the Debian packages that they need.
 #
-#   sh tests/run.sh               the tests of the library and the programs
+#   sh tests/run.sh               a first check: unit tests, scenarios, a short campaign, some real processes
 #   sh tests/run.sh all           all that must hold before a change is accepted
 #   sh tests/run.sh prerelease    the checks that are too slow for each change
 #   sh tests/run.sh --help        the single steps

@@ -68,7 +68,8 @@ if builds_apps
 
   # Tests that check times, or have very short leases, run alone: they could fail on a busy machine.
   alone = ['crash', 'failover', 'join', 'large_value'] + durable_names
-  # tests/run.sh leaves these to its step `long`.
+  # The steps `basic` and `long` of tests/run.sh take these.
+  basic_names = ['one_node', 'http_input', 'join', 'leave', 'durable']
   long_names = ['descriptors', 'disk_trouble', 'durable_storm', 'full_disk', 'kill_all', 'large_value', 'maintenance',
                 'power_cut']
   # Under the thread sanitizer these take minutes. `storm` and `leave` have joins and leaves, too.
@@ -77,7 +78,7 @@ if builds_apps
   endif
   foreach name : integration_names
     test('integration_' + name, integration_exe, args: '--source-file=*/' + name + '_test.cc', depends: dhtd_exe,
-         suite: ['integration', 'threads', name in long_names ? ['long'] : []],
+         suite: ['integration', 'threads', name in basic_names ? ['basic'] : [], name in long_names ? ['long'] : []],
          is_parallel: not (is_timed and name in alone), timeout: 120,
          env: integration_env + {'DHT_TEST_LOGS': meson.current_build_dir() / 'logs' / name})
   endforeach
@@ -96,7 +97,7 @@ if builds_apps
   foreach name : durable_names
     # One of these tests is enough for the thread sanitizer, since all of them run the same code.
     test('integration_' + name, integration_exe, args: '--source-file=*/' + name + '_test.cc', depends: durable_depends,
-         suite: ['integration', name == 'durable' ? ['threads'] : [], name in long_names ? ['long'] : []],
+         suite: ['integration', name == 'durable' ? ['basic', 'threads'] : [], name in long_names ? ['long'] : []],
          is_parallel: not (is_timed and name in alone), timeout: 180,
          env: durable_env + {'DHT_TEST_LOGS': meson.current_build_dir() / 'logs' / name})
   endforeach

@@ -77,6 +77,10 @@ class StepTest(unittest.TestCase):
     def test_each_test_has_one_step(self):
         for build, suites, name in [(steps.RELEASE, {"a new suite"}, "basic"),
                                     (steps.RELEASE, {"integration", "long"}, "long"),
+                                    (steps.RELEASE, {"integration", "basic"}, "basic"),
+                                    (steps.RELEASE, {"integration"}, "integration"),
+                                    (steps.ASAN, {"integration", "basic"}, "asan_processes"),
+                                    (steps.ASAN, {"sim", "basic"}, "asan"),
                                     (steps.ASAN, {"integration", "long"}, "asan_long"), (steps.ASAN, {"fuzz"}, "fuzz"),
                                     (steps.TSAN, {"unit", "threads"}, "tsan"),
                                     (steps.TSAN, {"long", "threads"}, "tsan_long")]:

@@ -2,7 +2,7 @@
 import dataclasses
 
 # All builds compile many files together, which takes half the time.
-COMMON = ("-Dwerror=true", "-Dunity=on", "-Dunity_size=40", "-Dtests=true")
+COMMON = ("-Dwerror=true", "-Dunity=on", "-Dunity_size=64", "-Dtests=true")
 # -O1: as the sanitizers' manuals recommend. -g1, below: a report needs no more than line numbers.
 SANITIZED = (*COMMON, "--buildtype=plain", "-Doptimization=1", "-Dexamples=false", "-Dbench=disabled",
              "-Dprivate_asio=false")
@@ -38,41 +38,50 @@ class Step:
     build: Build = RELEASE
     # Tests outside this suite are not run.
     within: str | None = None
-    # Replaces the step's name as the name of its suite.
-    suite: str | None = None
+    # These replace the step's name as the name of its suite.
+    suites: tuple[str, ...] = ()
 
 
-BASIC = Step("basic", "g++, warnings as errors: the tests, the examples and a program against the installed library")
+BASIC = Step("basic", "g++, warnings as errors: unit tests, scenarios, a short campaign, and some real processes")
 BENCHMARKS = Step("benchmarks", "the benchmarks of real processes, briefly, one at a time")
 
 EACH_CHANGE = (
     BASIC,
-    Step("long", "long tests of real processes and disks"),
-    Step("planted", "each planted bug must be found, with its expected finding"),
+    Step("sim", "more seeds of the simulator, large clusters, and the register of the voters"),
+    Step("integration", "real processes that crash, fail over, stop and restart"),
+    Step("tool", "the command dht, against real nodes"),
+    Step("examples", "the examples"),
+    Step("compatibility", "the recorded bytes and the frozen examples of each release"),
     Step("lint", "clang-format on all files; clang-tidy, shellcheck, ruff, eslint and mypy on new ones"),
     Step("manual", "the quickstart, the commands of the README and the tutorial, and the API reference"),
     Step("deploy", "the recipes in examples/deploy, the metrics, and restarts behind HAProxy"),
     Step("redis", "answers compared with redis-server, and real Redis clients"),
     Step("security", "credentials, attacks and overload, on real nodes"),
     Step("ui", "the page at /ui/ in Chromium"),
-    Step("chaos", "broken links, disks and processes in real clusters"),
     Step("upgrade", "a cluster of the last release, upgraded node by node"),
-    Step("package", "programs with the installed static libraries; as root, a cluster from the Debian package"),
-    Step("asan", "the tests under the address and undefined behaviour sanitizers, built by clang", ASAN),
+    Step("package", "programs with the installed static libraries; as root, a cluster from the Debian package",
+         suites=("package", "consumer")),
+    Step("asan", "unit tests, scenarios and the simulator under the address and undefined behaviour sanitizers", ASAN),
     Step("fuzz", "each fuzz target, for a fixed number of inputs", ASAN),
     Step("tsan", "the tests with several threads, under the thread sanitizer", TSAN, within="threads"),
 )
 BEFORE_A_RELEASE = (
     Step("campaign", "long campaigns of the simulator"),
+    Step("long", "long tests of real processes and disks"),
+    Step("chaos", "broken links, disks and processes in real clusters"),
+    Step("planted", "each planted bug must be found, with its expected finding"),
     Step("fuzz_long", "each fuzz target for a minute, with a new seed", ASAN),
     Step("files", "each file of libdht compiles by itself, as in a build with default options"),
     Step("subproject", "libdht as a Meson subproject and by FetchContent, built by clang; the shared libraries"),
     Step("pgo", "the profile-guided Debian package; as root, a cluster from it"),
     Step("debian13", "as root, the quickstart in a bare Debian 13"),
     Step("rocksdb", "the durable storage with other versions of RocksDB; needs micromamba"),
-    Step("upgrade_oldest", "a cluster of 0.2.0, upgraded node by node"),
-    Step("asan_long", "the long tests and scenarios, as in the step asan", ASAN, suite="long"),
-    Step("tsan_long", "the long tests with several threads, as in the step tsan", TSAN, within="threads", suite="long"),
+    Step("upgrade_older", "clusters of 0.2.0 and 0.3.0, upgraded node by node"),
+    Step("asan_long", "the long tests and scenarios, as in the step asan", ASAN, suites=("long",)),
+    Step("asan_processes", "dhtd and dht as real processes, as in the step asan", ASAN,
+         suites=("integration", "tool", "compatibility")),
+    Step("tsan_long", "the long tests with several threads, as in the step tsan", TSAN, within="threads",
+         suites=("long",)),
     Step("headers", "each public header compiles by itself"),
     Step("bench", "each microbenchmark, briefly"),
     BENCHMARKS,
@@ -82,13 +91,15 @@ GROUPS = {"all": EACH_CHANGE, "prerelease": BEFORE_A_RELEASE}
 
 # The tests of these suites run real processes, and mostly wait for them.
 WAITING_SUITES = frozenset({"integration", "tool", "deploy", "redis", "security", "ui", "chaos", "upgrade",
-                            "upgrade_oldest", "debian"})
+                            "upgrade_older", "debian"})
 
 
 def step_of(build: Build, suites: frozenset[str]) -> Step | None:
     """Returns the one step that runs a test, so a test with a new suite cannot be forgotten."""
-    first, *others = (step for step in STEPS if step.build == build)
-    step = next((step for step in others if (step.suite or step.name) in suites), first)
+    of_build = [step for step in STEPS if step.build == build]
+    named = [step for step in of_build if not suites.isdisjoint(step.suites or [step.name])]
+    # The suite "long" takes a test out of any other step.
+    step = min(named, key=lambda step: "long" not in (step.name, *step.suites), default=of_build[0])
     return step if step.within is None or step.within in suites else None
 
 

@@ -3,7 +3,10 @@
 sim_parts = files('campaign.cc', 'options.cc', 'outcome.cc', 'replay.cc', 'worker.cc')
 sim = executable('sim', sim_parts + files('main.cc'), dependencies: [dht_testing_dep, fmt_dep], override_options: in_units)
 is_sanitized = get_option('b_sanitize') != 'none'
-test('sim_campaign', sim, args: ['--runs', is_sanitized ? '30' : '200'], suite: 'sim', timeout: 600)
+test('sim_campaign', sim, args: ['--runs', '30'], suite: ['sim', 'basic'], timeout: 600)
+if not is_sanitized
+  test('sim_campaign_more', sim, args: ['--first', '31', '--runs', '170'], suite: 'sim', timeout: 600)
+endif
 # These found a learner that was added twice, and a storage that was taken from a busy replica.
 foreach seed : is_sanitized ? [] : ['665171713528', '665171704366']
   test('sim_seed_' + seed, sim, args: ['--first', seed, '--runs', '1'], suite: 'sim', timeout: 120)

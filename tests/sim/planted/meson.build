@@ -4,6 +4,9 @@
 # those of a shared copy of the library. So no program is linked for a bug, and the library contains nothing of it.
 bug_files = run_command(sh, '-c', 'cd "$0" && ls *.bug', meson.current_source_dir(), check: true).stdout().split()
 
+# Building all bugs takes minutes, so each change only shows that they can still be planted.
+test('planted_bugs_apply', python, args: ['-B', files('check_bugs.py'), meson.project_source_root()], suite: 'sim')
+
 # A function can be replaced only if the compiler has not inlined it, so the folders with bugs are compiled once more.
 replaceable = ['-fsemantic-interposition']
 replaceable_options = ['optimization=1', 'unity=on', 'unity_size=40']

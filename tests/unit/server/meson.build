@@ -3,8 +3,6 @@ if not builds_apps
   subdir_done()
 endif
 
-openapi_file = meson.project_source_root() / 'libdht' / 'doc' / 'openapi.json'
-
 # The system's RocksDB is not instrumented, so the thread sanitizer would report false races.
 uses_rocksdb = dht_rocksdb_dep.found() and not many_threads_only
 unit_server = executable('unit_server',
@@ -48,9 +46,9 @@ unit_server = executable('unit_server',
     'watched_socket_test.cc',
     'web_pages_test.cc',
   ),
-  cpp_args: [light_test_args, coroutine_test_args, '-DDHT_OPENAPI_FILE="@0@"'.format(openapi_file),
-             uses_rocksdb ? ['-DDHT_HAS_ROCKSDB'] : []],
+  cpp_args: [light_test_args, coroutine_test_args, uses_rocksdb ? ['-DDHT_HAS_ROCKSDB'] : []],
   include_directories: server_include,
   dependencies: [doctest_main_dep, dht_server_dep, dht_rocksdb_dep, dht_testing_dep, dhtd_log_dep, server_uses],
   objects: optimized_objects, override_options: in_units)
-test('unit_server', unit_server, suite: ['unit', 'threads'], timeout: 120)
+test('unit_server', unit_server, suite: ['unit', 'threads'], timeout: 120,
+     workdir: meson.project_source_root())

@@ -28,7 +28,7 @@ constexpr std::pair<http::Method, std::string_view> kMethodNames[] = {{http::Met
                                                                       {http::Method::del, "delete"}};
 
 Json read_description() {
-  std::ifstream file(DHT_OPENAPI_FILE);
+  std::ifstream file("libdht/doc/openapi.json");  // run the test in the repository's root
   REQUIRE(file.is_open());
   return Json::parse(file);
 }
