@@ -53,7 +53,8 @@ set_up_build() {
     # Files are compiled many at a time, which takes a third of the work. A private Asio is only for other programs.
     # The compiler is a sixth faster without warnings, and with a heap of 1 GiB before it collects garbage.
     CXXFLAGS="${CXXFLAGS:-} -w --param=ggc-min-heapsize=1048576" meson setup "$build" "$root" --buildtype=release \
-      -Dunity=on -Dunity_size=64 -Dprivate_asio=false -Dtests=false -Dexamples=false >"$build/setup.log" 2>&1 ||
+      -Dunity=on -Dunity_size=100 -Dprivate_asio=false -Db_staticpic=false -Dtests=false -Dexamples=false \
+      >"$build/setup.log" 2>&1 ||
       { tail -n 20 "$build/setup.log" >&2; fail "meson failed; its output is in $build/setup.log"; }
   fi
 }

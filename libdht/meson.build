@@ -2,7 +2,7 @@ subdir('include/dht')
 dht_include = include_directories('include')
 dht_src = include_directories('src')
 
-# One convenience library per folder; the order is the direction of the includes. They are joined to one libdht.
+# Most folders are a convenience library; the order is the direction of the includes. They are joined to one libdht.
 subdir('src/base')
 subdir('src/codec')
 # The messages of a Client, and what else it needs of the next folders.
@@ -29,6 +29,10 @@ subdir('src/lease')
 subdir('src/plan')
 subdir('src/leader')
 subdir('src/membership')
+# These folders decide what the cluster does, and are off the path of a request. They share most of their headers.
+dht_control_lib = static_library('dht_control',
+  dht_agreement_sources, dht_lease_sources, dht_plan_sources, dht_leader_sources, dht_membership_sources,
+  include_directories: [dht_include, dht_src], dependencies: [fmt_dep], override_options: lightly_optimized)
 subdir('src/replica')
 subdir('src/storage')
 subdir('src/pubsub')
@@ -49,9 +53,9 @@ installed_library = {'version': meson.project_version(), 'soversion': abi_versio
 program_rpath = get_option('default_library') == 'static' ? '' : get_option('prefix') / get_option('libdir')
 
 dht_client_parts = [dht_base_lib, dht_codec_lib, dht_client_protocol_lib, dht_client_lib, dht_coordination_lib]
-dht_node_parts = [dht_map_node_lib, dht_wire_node_lib, dht_agreement_lib, dht_lease_lib, dht_plan_lib, dht_leader_lib,
-                  dht_membership_lib, dht_replica_lib, dht_storage_lib, dht_pubsub_node_lib, dht_net_lib, dht_node_lib,
-                  dht_client_server_lib]
+# The linker keeps the first copy of an inline function, so the part with little optimization comes last.
+dht_node_parts = [dht_node_lib, dht_net_lib, dht_replica_lib, dht_storage_lib, dht_pubsub_node_lib, dht_map_node_lib,
+                  dht_wire_node_lib, dht_client_server_lib, dht_control_lib]
 # The classes of dht/asio.h run on the program's io_context, so they are compiled once more, with Asio's real name. A
 # program that does not use them links none of this. The internal classes of this copy need other names.
 if get_option('private_asio')

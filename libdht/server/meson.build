@@ -205,17 +205,9 @@ server_includes_of = []
 foreach used : server_uses
   server_includes_of += used.partial_dependency(compile_args: true, includes: true)
 endforeach
-# These two parts take long to optimize, and their speed does not matter.
-server_parts = [static_library('server_command_line',
-  'src/config/command_line.cc', 'src/config/flag_checks.cc', 'src/config/option_sources.cc',
-  'src/config/option_values.cc',
-  include_directories: server_include, cpp_args: version_args, dependencies: server_includes_of,
-  override_options: barely_optimized + in_units)]
-server_parts += static_library('server_operations', server_operations_sources,
-  include_directories: server_include, cpp_args: [version_args, fuzzed], dependencies: server_includes_of,
-  override_options: rarely_run + in_units)
-foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources + server_common_sources,
-                         'runtime': server_runtime_sources}
+server_parts = []
+foreach name, sources : {'runtime': server_runtime_sources, 'http': server_http_sources,
+                         'redis': server_redis_sources + server_common_sources}
   server_parts += static_library('server_' + name, sources, include_directories: server_include,
                                  cpp_args: [version_args, name == 'runtime' ? [] : fuzzed],
                                  dependencies: server_includes_of, override_options: in_units)
@@ -242,6 +234,16 @@ endif
 server_parts += static_library('server_lua', server_lua_sources, 'src/lua/script_threads.cc',
   include_directories: server_include, cpp_args: [fuzzed, lua_args], override_options: in_units,
   dependencies: [server_includes_of, lua_dep.partial_dependency(compile_args: true, includes: true)])
+# These two parts take long to optimize, and their speed does not matter. They come last, because the linker keeps the
+# first copy of an inline function.
+server_parts += static_library('server_operations', server_operations_sources,
+  include_directories: server_include, cpp_args: [version_args, fuzzed], dependencies: server_includes_of,
+  override_options: rarely_run + in_units)
+server_parts += static_library('server_command_line',
+  'src/config/command_line.cc', 'src/config/flag_checks.cc', 'src/config/option_sources.cc',
+  'src/config/option_values.cc',
+  include_directories: server_include, cpp_args: version_args, dependencies: server_includes_of,
+  override_options: barely_optimized + in_units)
 server_links_dep = declare_dependency(dependencies: [cpp.find_library('dl', required: false), crypto_dep, fmt_dep, llhttp_dep, threads_dep])
 dht_server_lib = library('dht-server', link_whole: server_parts, link_with: [dht_lib, dht_gnutls_lib],
                          dependencies: server_links_dep, kwargs: installed_library)

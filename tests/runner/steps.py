@@ -2,7 +2,7 @@
 import dataclasses
 
 # All builds compile many files together, which takes half the time.
-COMMON = ("-Dwerror=true", "-Dunity=on", "-Dunity_size=64", "-Dtests=true")
+COMMON = ("-Dwerror=true", "-Dunity=on", "-Dunity_size=100", "-Dtests=true")
 # -O1: as the sanitizers' manuals recommend. -g1, below: a report needs no more than line numbers.
 SANITIZED = (*COMMON, "--buildtype=plain", "-Doptimization=1", "-Dexamples=false", "-Dbench=disabled",
              "-Dprivate_asio=false")

@@ -23,5 +23,3 @@ dht_leader_sources = files(
   'step_aside.cc',
   'waiting_calls.cc',
 )
-dht_leader_lib = static_library('dht_leader', dht_leader_sources,
-  include_directories: [dht_include, dht_src], dependencies: [fmt_dep], override_options: lightly_optimized)

@@ -6,5 +6,3 @@ dht_lease_sources = files(
   'rules.cc',
   'election_timer.cc',
 )
-dht_lease_lib = static_library('dht_lease', dht_lease_sources,
-  include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

@@ -33,5 +33,3 @@ dht_membership_sources = files(
   'recovery/roll_call.cc',
   'recovery/roll_call_verdict.cc',
 )
-dht_membership_lib = static_library('dht_membership', dht_membership_sources,
-  include_directories: [dht_include, dht_src], dependencies: [fmt_dep], override_options: lightly_optimized)

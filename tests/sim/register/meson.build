@@ -10,8 +10,7 @@ register_world = static_library('register_world',
   include_directories: [dht_include, dht_src, dht_testing_include], dependencies: [fmt_dep], override_options: in_units)
 register_world_dep = declare_dependency(
   include_directories: [include_directories('.'), dht_include, dht_src, dht_testing_include],
-  link_with: [register_world, dht_testing_lib, dht_agreement_lib, dht_wire_lib, dht_map_lib, dht_codec_lib,
-              dht_base_lib],
+  link_with: [register_world, dht_testing_lib, dht_lib],
   dependencies: [fmt_dep])
 
 test('register_history', executable('register_history', 'register_history_test.cc',

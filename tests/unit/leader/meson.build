@@ -18,8 +18,7 @@ unit_leader = executable('unit_leader',
     'leader_world.cc',
   ),
   include_directories: [dht_include, dht_src, dht_testing_include],
-  link_with: [dht_testing_lib, dht_leader_lib, dht_plan_lib, dht_lease_lib, dht_agreement_lib, dht_wire_lib,
-              dht_map_lib, dht_codec_lib, dht_base_lib],
+  link_with: [dht_testing_lib, dht_lib],
   dependencies: [doctest_main_dep, fmt_dep], override_options: in_units)
 # Its random tests take long under sanitizers.
 test('unit_leader', unit_leader, suite: 'unit', timeout: 150)

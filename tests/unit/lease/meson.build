@@ -11,6 +11,6 @@ unit_lease = executable('unit_lease',
     'election_timer_test.cc',
   ),
   include_directories: [dht_include, dht_src],
-  link_with: [dht_lease_lib, dht_agreement_lib, dht_wire_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
+  link_with: [dht_lib],
   dependencies: [doctest_main_dep, fmt_dep], override_options: in_units)
 test('unit_lease', unit_lease, suite: 'unit')

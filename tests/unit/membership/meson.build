@@ -15,7 +15,6 @@ unit_membership = executable('unit_membership',
   ),
   cpp_args: light_test_args,
   include_directories: [dht_include, dht_src, dht_testing_include],
-  link_with: [dht_testing_lib, dht_membership_lib, dht_leader_lib, dht_plan_lib, dht_lease_lib, dht_agreement_lib,
-              dht_wire_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
+  link_with: [dht_testing_lib, dht_lib],
   dependencies: [doctest_main_dep, fmt_dep], objects: optimized_objects, override_options: in_units)
 test('unit_membership', unit_membership, suite: 'unit')

@@ -3,6 +3,6 @@ unit_plan = executable('unit_plan',
   files(
     'layout_test.cc', 'spread_pairs_test.cc',
   ),
-  include_directories: [dht_include, dht_src], link_with: [dht_plan_lib, dht_map_lib, dht_codec_lib, dht_base_lib],
+  include_directories: [dht_include, dht_src], link_with: [dht_lib],
   dependencies: [doctest_main_dep, fmt_dep], override_options: in_units)
 test('unit_plan', unit_plan, suite: 'unit')
