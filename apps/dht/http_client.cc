@@ -31,8 +31,19 @@ struct Transfer {
   NodeAnswer answer{};
   Stopwatch silence{};
   curl_off_t sent_bytes = 0;
+  unsigned sends = 0;  ///< counted only for a request that must not be repeated
+  bool has_whole_header = false;
   std::exception_ptr failure{};
 };
+
+/// libcurl takes an answer that is cut off within its header for a whole one.
+std::size_t on_header_line(char* bytes, std::size_t /*one*/, std::size_t size, void* state) {
+  Transfer& transfer = *static_cast<Transfer*>(state);
+  curl_easy_getinfo(transfer.curl, CURLINFO_RESPONSE_CODE, &transfer.answer.status);
+  const std::string_view line(bytes, size);
+  if (transfer.answer.status >= 200 && (line == "\r\n" || line == "\n")) transfer.has_whole_header = true;
+  return size;
+}
 
 std::size_t on_body(char* bytes, std::size_t, std::size_t size, void* state) {
   Transfer& transfer = *static_cast<Transfer*>(state);
@@ -60,12 +71,22 @@ int on_progress(void* state, curl_off_t, curl_off_t, curl_off_t, curl_off_t sent
   return transfer.silence.seconds() > transfer.max_silence_s ? 1 : 0;
 }
 
+/// libcurl silently sends a request again if a reused connection ends without an answer. A new connection for each
+/// request would prevent that, too, but behind a load balancer it may lead to another node.
+int allow_one_send(void* state, char* /*address*/, char* /*own_address*/, int /*port*/, int /*own_port*/) {
+  return ++static_cast<Transfer*>(state)->sends == 1 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+}
+
 /// Returns the value of a field of the last answer, without quotes; empty if the answer has no such field.
 std::string field_of(CURL* curl, const char* name) {
   curl_header* field = nullptr;
   std::string value = curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &field) == CURLHE_OK ? field->value : "";
   std::erase(value, '"');
   return value;
+}
+
+const char* reason_of(CURLcode code) {
+  return code == CURLE_ABORTED_BY_CALLBACK ? "--timeout is over" : curl_easy_strerror(code);
 }
 
 ExitCode exit_code_of(long status, std::string_view error) {
@@ -192,6 +213,8 @@ NodeAnswer HttpClient::send_once(const NodeRequest& request, bool& has_passed_on
   curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L);
   curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, detail);
   curl_easy_setopt(curl, CURLOPT_HTTPHEADER, fields.get());
+  curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, on_header_line);
+  curl_easy_setopt(curl, CURLOPT_HEADERDATA, &transfer);
   curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);
   curl_easy_setopt(curl, CURLOPT_WRITEDATA, &transfer);
   curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
@@ -201,9 +224,11 @@ NodeAnswer HttpClient::send_once(const NodeRequest& request, bool& has_passed_on
     curl_easy_setopt(curl, CURLOPT_CAINFO, server_.tls_authority_file.c_str());
     curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
   }
+  if (request.method != "GET" && !request.is_repeatable) {
+    curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, allow_one_send);
+    curl_easy_setopt(curl, CURLOPT_PREREQDATA, &transfer);
+  }
   if (request.method != "GET") {
-    // libcurl silently sends a request again if a reused connection ends without an answer.
-    curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, request.is_repeatable ? 0L : 1L);
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
     curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
@@ -211,8 +236,11 @@ NodeAnswer HttpClient::send_once(const NodeRequest& request, bool& has_passed_on
   // The options point to local variables. The reset keeps the connection.
   const std::unique_ptr<CURL, decltype(&curl_easy_reset)> reset_options(curl, curl_easy_reset);
 
-  const CURLcode code = curl_easy_perform(curl);
+  CURLcode code = curl_easy_perform(curl);
+  if (code == CURLE_OK && !transfer.has_whole_header) code = CURLE_GOT_NOTHING;
   if (transfer.failure) std::rethrow_exception(transfer.failure);
+  // After the first send, the error of a further connection must not pass for "nothing was sent".
+  if (code != CURLE_OK && transfer.sends > 0) throw unknown_outcome(transfer.sends > 1 ? CURLE_GOT_NOTHING : code);
   if (code != CURLE_OK) throw describe_failure(code, detail, request);
   NodeAnswer& answer = transfer.answer;
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer.status);
@@ -235,7 +263,7 @@ CommandError HttpClient::describe_failure(CURLcode code, const char* detail, con
     return {ExitCode::unavailable,
             fmt::format("No TLS connection to {} ({}). If the node has no TLS, give its address as http://{}.", node,
                         detail, node)};
-  const char* const reason = code == CURLE_ABORTED_BY_CALLBACK ? "--timeout is over" : curl_easy_strerror(code);
+  const char* const reason = reason_of(code);
   long sent_bytes = 0;
   curl_easy_getinfo(curl_.get(), CURLINFO_REQUEST_SIZE, &sent_bytes);
   if (sent_bytes == 0)
@@ -247,7 +275,13 @@ CommandError HttpClient::describe_failure(CURLcode code, const char* detail, con
             silence + " The node has stopped, or the output was not read within the node's --idle-timeout."};
   if (request.method == "GET")
     return {ExitCode::unavailable, silence + " Try again, or name another node with --server."};
-  return {ExitCode::outcome_unknown, silence + " The node may have carried out the request, or may still do so."};
+  return unknown_outcome(code);
+}
+
+CommandError HttpClient::unknown_outcome(CURLcode code) const {
+  return {ExitCode::outcome_unknown,
+          fmt::format("No complete answer from {} ({}). The node may have carried out the request, or may still do so.",
+                      server_.address, reason_of(code))};
 }
 
 Json HttpClient::get_json(std::string target) {

@@ -63,6 +63,7 @@ class HttpClient {
   std::string probe(const std::string& address);
   NodeAnswer send_once(const NodeRequest& request, bool& has_passed_on, double timeout_s);
   CommandError describe_failure(CURLcode code, const char* detail, const NodeRequest& request) const;
+  CommandError unknown_outcome(CURLcode code) const;
 
   ServerOptions server_;  ///< `address` is the node in use, and the first of `nodes` is tried next
   bool has_node_ = server_.nodes.empty();

@@ -19,21 +19,23 @@ def list_of(*nodes):
 class LossyProxy(socketserver.ThreadingTCPServer):
     """Passes short requests on to a node. After any other method than GET it ends the connection without the answer."""
     daemon_threads = True
+    passed_bytes = 0
 
     def __init__(self, node):
         super().__init__((HOST, 0), None)
         self.address = f"{HOST}:{self.server_address[1]}"
-        self.changes = []
+        self.changes = []  # for each one, the number of earlier requests on its connection
         self._port = node.port
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def finish_request(self, request, _client_address):
         with socket.create_connection((HOST, self._port)) as node, contextlib.suppress(ConnectionError):
-            while message := request.recv(65536):
+            for earlier, message in enumerate(iter(lambda: request.recv(65536), b"")):
                 node.sendall(message)
                 answer = node.recv(65536)
                 if not message.startswith(b"GET"):
-                    self.changes.append(message)
+                    self.changes.append(earlier)
+                    request.sendall(answer[:self.passed_bytes])
                     return
                 request.sendall(answer)
 
@@ -48,8 +50,11 @@ class ServersTest(ToolTest):
             with self.subTest(command):
                 proxy.changes.clear()
                 self.dht(list_of(proxy.address, b), *command, code=OUTCOME_UNKNOWN, says="may have carried out")
-                self.assertEqual(len(proxy.changes), 1)
-        self.assertEqual(self.entries(b), {b"count\t1"})
+                # Behind a load balancer, only the connection of the probe leads to the probed node.
+                self.assertEqual(proxy.changes, [1])
+        proxy.passed_bytes = len("HTTP/1.1 200 OK\r\n")
+        self.dht(proxy.address, "add", "count", "1", code=OUTCOME_UNKNOWN)
+        self.assertEqual(self.entries(b), {b"count\t2"})
 
     def test_watches_go_on_at_another_node(self):
         a, b, c = self.cluster(3)
