@@ -54,8 +54,7 @@ WireSample script_query(std::string bytes, redis::ScriptQuestion::Kind kind, std
           }};
 }
 
-WireSample script_outcome() {
-  const redis::ScriptOutcome outcome{Errc::conflict, ":1\r\n", true, true, true, {{"written"}, {"erased", true}}};
+WireSample script_outcome(const redis::ScriptOutcome& outcome) {
   return {redis::encode_script_outcome(outcome), [](std::string_view bytes) {
             const auto decoded = redis::decode_script_outcome(bytes);
             REQUIRE(decoded);
@@ -86,7 +85,9 @@ void add_server_samples(WireSamples& all) {
   all["query.script.run"] = query_to_run(script);
   all["query.script.load"] = script_query(redis::encode_load_question(*script), load, "return 1");
   all["query.script.flush"] = script_query(redis::encode_flush_question(), flush, "");
-  all["query_reply.script"] = script_outcome();
+  all["query_reply.script"] =
+      script_outcome({Errc::conflict, ":1\r\n", true, true, true, {{"written"}, {"erased", true}}});
+  all["query_reply.script.stopped"] = script_outcome({.reply = "-ERR\r\n", .was_stopped = true});
   add_sorted_set(all);
 }
 

@@ -163,6 +163,38 @@ TEST_CASE_FIXTURE(WithLua, "after a write in another slot, a stopped script give
   CHECK(table.size() == 1);
 }
 
+TEST_CASE_FIXTURE(WithLua, "a script that the server refuses to begin fails the whole EXEC") {
+  wire.ask("MULTI\nDECRBY {t}from 10\nSET other 1");
+  std::string_view cause;
+  SUBCASE("its text is too long") {
+    eval(std::string(300'000, ' '), "{t}to");
+    cause = "at most 256 KiB";
+  }
+  SUBCASE("its keys are in two slots") {
+    ask({"EVAL", "return 1", "2", "{t}to", "other"});
+    cause = "CROSSSLOT";
+  }
+  SUBCASE("Lua is off") {
+    service.lua = nullptr;
+    eval("return 1", "{t}to");
+    cause = "Lua is off";
+  }
+  const std::string replies = ask({"EXEC"});
+  CHECK((replies.starts_with("*3\r\n-") && has(replies, cause)));
+  CHECK(table.size() == 0);
+}
+
+TEST_CASE_FIXTURE(WithLua, "a stopped script without KEYS ends its EXEC, and the error tells of earlier writes") {
+  lua.time_of_reading = 20ms;
+  for (const bool writes_before : {false, true}) {
+    wire.ask(writes_before ? "MULTI\nSET {t}before 1" : "MULTI\nGET {t}before");
+    ask({"EVAL", "redis.call('set', '{t}to', 1) while true do end", "0"});
+    wire.ask("SET {t}after 1");
+    CHECK(ask({"EXEC"}).starts_with(writes_before ? "*3\r\n-OUTCOMEUNKNOWN" : "*3\r\n-ERR the script was stopped"));
+    CHECK(table.size() == (writes_before ? 1 : 0));
+  }
+}
+
 TEST_CASE_FIXTURE(WithLua, "an error of the script itself leaves the rest of its transaction, as in Redis") {
   for (const char* script : {"error('no')", "return redis.error_reply('TRYAGAIN no')", "syntax error"}) {
     wire.ask("MULTI\nSET {t}done 1");

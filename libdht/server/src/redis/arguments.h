@@ -42,6 +42,11 @@ struct CommandError : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
+/// A script that Redis would run, but this server does not. Its EXEC must not run without it.
+struct RefusedScript : CommandError {
+  using CommandError::CommandError;
+};
+
 // Clients compare these texts, so they are the same as in Redis.
 inline constexpr const char* kSyntaxError = "ERR syntax error";
 inline constexpr const char* kNotAnInteger = "ERR value is not an integer or out of range";

@@ -58,8 +58,9 @@ std::string error_text_after_changes(std::error_code error) {
   return std::string(kDoneInPart) + cause_of(error);
 }
 
-std::string stop_text_after_changes(std::string_view stop_text) {
-  return fmt::format("{}one hash slot is unchanged, because its script got this error: {}", kDoneInPart, stop_text);
+std::string stop_text_after_changes(std::string_view stop_reply) {
+  return fmt::format("{}the part of the EXEC that has a stopped script was not applied. The error of that part: {}",
+                     kDoneInPart, stop_reply.substr(1, stop_reply.find('\r') - 1));
 }
 
 std::string message_error_text(std::error_code error) {

@@ -19,8 +19,8 @@ std::string error_text(std::error_code error);
 std::string error_text(std::error_code error, const ClusterAdmin& admin);
 /// Like `error_text`, for a command that may have changed some hash slots before the error.
 std::string error_text_after_changes(std::error_code error);
-/// The error of an EXEC that has changed some hash slots, and none in which a script was stopped with `stop_text`.
-std::string stop_text_after_changes(std::string_view stop_text);
+/// The error of an EXEC of which one part has written, and another has a stopped script with this error reply.
+std::string stop_text_after_changes(std::string_view stop_reply);
 /// Like `error_text`, for pub/sub.
 std::string message_error_text(std::error_code error);
 

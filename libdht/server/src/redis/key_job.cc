@@ -138,7 +138,7 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
         fail(dht::Errc::too_large);
         break;
       case SlotTransaction::Progress::script_stopped:
-        fail(dht::Errc::not_applied, {}, transaction.stop_text());
+        fail(dht::Errc::not_applied, {}, transaction.stop_reply());
         break;
       case SlotTransaction::Progress::deciding:
       case SlotTransaction::Progress::failed:
@@ -164,11 +164,11 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   }
 
   /// An unknown outcome replaces other errors, because it forbids the client to repeat the command.
-  void fail(std::error_code error, std::string_view limit = {}, std::string_view stop_text = {}) {
+  void fail(std::error_code error, std::string_view limit = {}, std::string_view stop_reply = {}) {
     if (result_.error && error != dht::Errc::outcome_unknown) return;
     result_.error = error;
     result_.limit = limit;
-    result_.stop_text = stop_text;
+    result_.stop_reply = stop_reply;
   }
 
   void finish() {
@@ -233,7 +233,8 @@ std::string_view KeyJob::exceeded_limit(const JobContext& context) {
 std::string JobResult::to_reply(const ClusterAdmin& admin) && {
   if (!error) return std::move(replies);
   if (has_written && is_only_reply_dropped) return error_reply(dropped_reply_text(error));
-  if (!stop_text.empty()) return error_reply(has_written ? stop_text_after_changes(stop_text) : stop_text);
+  if (!stop_reply.empty())
+    return has_written ? error_reply(stop_text_after_changes(stop_reply)) : std::move(stop_reply);
   if (!limit.empty()) return error_reply(limit_text(limit, has_written));
   return error_reply(has_written ? error_text_after_changes(error) : error_text(error, admin));
 }

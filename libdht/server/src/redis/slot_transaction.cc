@@ -145,7 +145,7 @@ ScriptRun& SlotTransaction::present_script() const { return *added_[decision_->n
 
 ScriptPace SlotTransaction::script_pace() const { return present_script().pace(); }
 
-const std::string& SlotTransaction::stop_text() const { return present_script().stop_text(); }
+const std::string& SlotTransaction::stop_reply() const { return present_script().outcome().reply; }
 
 SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter, RedisService& service,
                                                       dht::Duration time_left) {
@@ -158,7 +158,7 @@ SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter, 
     prepare_reads();
     return Progress::send_again;
   }
-  if (!stop_text().empty()) return Progress::script_stopped;
+  if (command.script->outcome().was_stopped) return Progress::script_stopped;
   std::string& reply = command.script->outcome().reply;
   script_reply_bytes_ += reply.size();
   decision_->computed.add(reply.size());

@@ -69,8 +69,8 @@ class SlotTransaction {
   // Call these after `needs_interpreter`.
   ScriptPace script_pace() const;
   Progress run_script(Interpreter& interpreter, RedisService& service, dht::Duration time_left);
-  /// Call this after `script_stopped`. Nothing was written, because the other commands may rely on the script.
-  const std::string& stop_text() const;
+  /// The script's reply after `script_stopped`. Nothing was written, because the other commands may rely on the script.
+  const std::string& stop_reply() const;
   /// The size of the replies of its scripts.
   std::size_t script_reply_bytes() const noexcept { return script_reply_bytes_; }
   /// True after `done` if one of the steps was not a read. A skipped step counts, too.

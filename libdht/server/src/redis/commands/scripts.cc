@@ -16,11 +16,11 @@
 namespace dhtd::redis {
 namespace {
 
-CommandError without_lua(RedisService& service, const std::string& sha1) {
+RefusedScript without_lua(RedisService& service, const std::string& sha1) {
   service.unsupported.note_script(sha1);
-  return CommandError("ERR unknown script " + sha1 +
-                      ": Lua is off, so nothing was changed. Start all nodes of dhtd with --lua. Without it only the "
-                      "scripts of the libraries that its scripts.md lists are run.");
+  return RefusedScript("ERR unknown script " + sha1 +
+                       ": Lua is off, so nothing was changed. Start all nodes of dhtd with --lua. Without it only the "
+                       "scripts of the libraries that its scripts.md lists are run.");
 }
 
 /// With Lua only the very text of a library counts as known, because a similar one may differ in its errors.
@@ -81,7 +81,7 @@ Translation translate_known(const KeyCall& call) {
     throw CommandError("ERR the script was not run: it needs a key and " + std::to_string(script->least_values) +
                        " further arguments");
   }
-  if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
+  if (slots_of(call).is_several()) throw RefusedScript(kCrossSlot);
   return script->translate({call, keys, values});
 }
 
@@ -93,8 +93,8 @@ std::optional<ScriptRequest> lua_request(const CommandCall& call) {
   if (is_read_only && script->shebang_bytes != 0 && !script->is_read_only)
     throw CommandError("ERR Can not execute a script with write flag using *_ro command.");
   const Arguments keys = key_arguments(call.command, call.arguments);
-  if (keys.size() > dht::kMaxTransactionSteps) throw CommandError(limit_text("a script uses at most 1024 keys"));
-  if (slots_of(call).is_several()) throw CommandError(cross_slot_script_text(call.database));
+  if (keys.size() > dht::kMaxTransactionSteps) throw RefusedScript(limit_text("a script uses at most 1024 keys"));
+  if (slots_of(call).is_several()) throw RefusedScript(cross_slot_script_text(call.database));
   for (const std::string_view key : keys) {
     if (!key.empty()) check_key(call.service.limits, call.database, key);
   }

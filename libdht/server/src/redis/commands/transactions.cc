@@ -40,6 +40,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     for (; next < queued_.items.size() && prepared_bytes_ <= kMostPreparedBytes;) {
       const QueuedCommands::Item& item = queued_.items[next++];
       prepare(call_.with(*item.command, item.arguments.get()));
+      if (!refusal_.empty()) return context_.host.post([self = shared_from_this()] { self->fail(self->refusal_); });
       if (queued_.items.size() > kMostPreparedAtOnce && !context_.host.has_time())
         return context_.host.post([self = shared_from_this(), next] { self->start(next); });
     }
@@ -105,6 +106,8 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     call.command.answer(call, out);
     prepared_bytes_ += reply.size();
     add(fixed_reply(std::move(reply)));
+  } catch (const RefusedScript& error) {
+    refusal_ = error_reply(error.what());
   } catch (const CommandError& error) {
     add(fixed_reply(error_reply(error.what())));
   }
@@ -228,6 +231,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   std::vector<std::shared_ptr<ScriptRun>> scripts_;  ///< those with keys
   std::size_t missing_replies_ = 0;
   std::size_t prepared_bytes_ = 0;
+  std::string refusal_;  ///< the reply of a RefusedScript
   JobResult result_;
 };
 

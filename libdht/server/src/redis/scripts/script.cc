@@ -45,7 +45,7 @@ bool parse_shebang(std::string_view line) {
 
 Script::Script(std::string digest, std::string_view source, const KnownScript* equivalent)
     : sha1(std::move(digest)), known(equivalent) {
-  if (source.size() > kMaxScriptBytes) throw CommandError(limit_text("a script has at most 256 KiB"));
+  if (source.size() > kMaxScriptBytes) throw RefusedScript(limit_text("a script has at most 256 KiB"));
   text = source;
   if (!source.starts_with("#!")) return;
   shebang_bytes = source.find('\n');

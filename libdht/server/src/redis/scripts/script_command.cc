@@ -14,6 +14,8 @@ namespace {
 constexpr std::size_t kUncountedReplyBytes = std::size_t{64} * 1024;
 
 JobResult result_of(listener::MemoryShare& memory, ScriptOutcome outcome) {
+  if (outcome.was_stopped && !outcome.error)
+    return {.error = dht::Errc::not_applied, .stop_reply = std::move(outcome.reply)};
   const std::size_t bytes = outcome.reply.size();
   if (bytes > kUncountedReplyBytes) {
     if (!memory.collect(bytes)) outcome.error = dht::Errc::overloaded;

@@ -28,7 +28,7 @@ enum : std::uint8_t {
 }  // namespace question_tag
 
 namespace outcome_tag {
-enum : std::uint8_t { error = 1, reply, has_written, was_refused, written_key, erased_key, is_malformed };
+enum : std::uint8_t { error = 1, reply, has_written, was_refused, written_key, erased_key, is_malformed, was_stopped };
 }  // namespace outcome_tag
 
 dht::wire::TaggedWriter begin_question(ScriptQuestion::Kind kind, const Script* script) {
@@ -107,6 +107,7 @@ std::string encode_script_outcome(const ScriptOutcome& outcome) {
   out.put_bool(outcome_tag::is_malformed, outcome.is_malformed);
   for (const auto& [key, is_erased] : outcome.changes)
     out.put_bytes(is_erased ? outcome_tag::erased_key : outcome_tag::written_key, key);
+  if (outcome.was_stopped) out.put_bool(outcome_tag::was_stopped, true);
   return std::move(out).take();
 }
 
@@ -120,6 +121,7 @@ std::optional<ScriptOutcome> decode_script_outcome(std::string_view bytes) {
     if (tag == outcome_tag::has_written) outcome.has_written = in.boolean();
     if (tag == outcome_tag::was_refused) outcome.was_refused = in.boolean();
     if (tag == outcome_tag::is_malformed) outcome.is_malformed = in.boolean();
+    if (tag == outcome_tag::was_stopped) outcome.was_stopped = in.boolean();
     if (tag == outcome_tag::written_key || tag == outcome_tag::erased_key)
       outcome.changes.push_back({in.string(), tag == outcome_tag::erased_key});
   }

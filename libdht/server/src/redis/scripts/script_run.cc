@@ -207,7 +207,6 @@ void ScriptRun::note_pace(ScriptEnd end, bool was_long) const noexcept {
 std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisService& service,
                                               const EntryCopies& entries, dht::Duration time_left) {
   outcome_ = {};
-  stop_text_.clear();
   messages_.clear();
   Attempt attempt(*this, service, entries);
   const Arguments words = request_.words.get();
@@ -229,16 +228,16 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
   if (end != ScriptEnd::malformed) outcome_.reply = std::string();
   if (attempt.has_found_keys()) {
     if (++restarts_ < kMostRestarts) return std::nullopt;
-    stop_text_ = aborted_text("it has started over 100 times for keys that KEYS does not name");
+    outcome_.reply = error_reply(aborted_text("it has started over 100 times for keys that KEYS does not name"));
   } else if (pace_ != ScriptPace::slow && (end == ScriptEnd::out_of_time || end == ScriptEnd::out_of_memory)) {
     pace_ = ScriptPace::slow;
     return std::nullopt;
   } else if (end == ScriptEnd::past_deadline) {
-    stop_text_ = kLateScript;
+    outcome_.reply = error_reply(kLateScript);
   } else if (end != ScriptEnd::malformed) {
-    stop_text_ = end == ScriptEnd::stopped_by_host ? attempt.abort_text : aborted_text(limit_of(end));
+    outcome_.reply = error_reply(end == ScriptEnd::stopped_by_host ? attempt.abort_text : aborted_text(limit_of(end)));
   }
-  if (!stop_text_.empty()) outcome_.reply = error_reply(stop_text_);
+  outcome_.was_stopped = end != ScriptEnd::malformed;
   return EntryCopies(service.limits.max_value_bytes);
 }
 

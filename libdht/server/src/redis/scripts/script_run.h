@@ -58,6 +58,7 @@ struct ScriptOutcome {
   bool is_malformed = false;
   bool was_refused = false;       ///< a command had a key or channel outside the token's prefix
   std::vector<Change> changes{};  ///< see `ScriptRequest::reports_changes`
+  bool was_stopped = false;       ///< by the server, and not by an error of the script itself
 };
 
 class ScriptRun {
@@ -76,8 +77,6 @@ class ScriptRun {
   // The results of the last attempt.
   ScriptOutcome& outcome() noexcept { return outcome_; }
   std::vector<dht::pubsub::Message>& messages() noexcept { return messages_; }
-  /// The error if the server has stopped the script. Empty after a reply or an error of the script itself.
-  const std::string& stop_text() const noexcept { return stop_text_; }
 
  private:
   class Attempt;
@@ -90,7 +89,6 @@ class ScriptRun {
   ScriptPace pace_;
   unsigned restarts_ = 0;  ///< for further keys
   ScriptOutcome outcome_;
-  std::string stop_text_;
   std::vector<dht::pubsub::Message> messages_;
 };
 
