@@ -36,6 +36,7 @@ if rocksdb_dep.found()
     'src/syncer.cc',
     'src/thread_pool.cc',
     'src/tuning.cc',
+    'src/unpartitioned_files.cc',
   )
   dht_rocksdb_lib = library('dht-rocksdb', dht_rocksdb_sources,
     include_directories: [dht_include, dht_rocksdb_include, dht_src], link_with: dht_lib,

@@ -70,9 +70,10 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
   const DirectoryState state = prepare_directory(directory_);
   exclusive_use_.emplace(directory_);
   const std::optional<std::uint64_t> synced = read_sync_file(directory_);
-  if (state == DirectoryState::used && synced) check_whole(directory_, *synced, tuning);
+  UnpartitionedFiles old_files;
+  if (state == DirectoryState::used && synced) old_files = check_whole(directory_, *synced, tuning);
   block_cache_ = make_block_cache(options.cache_bytes);
-  rocksdb::Options made = writing_options(options, tuning, failure_, block_cache_);
+  rocksdb::Options made = writing_options(options, tuning, failure_, block_cache_, old_files);
   made.env = files_.get();
   made.listeners.push_back(compaction_writes_);
   // Limit the size of a flush, so that several flushes fit into the reserve.

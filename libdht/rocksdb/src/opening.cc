@@ -104,7 +104,7 @@ std::uint64_t mark_in(rocksdb::DB& database, const std::string& directory, FileC
   return *number;
 }
 
-void check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning) {
+UnpartitionedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning) {
   const DirectoryLock lock(directory, *tuning.env);
   const auto files = rocksdb::NewCompositeEnv(with_deletion_guard(tuning.env->GetFileSystem(), KeptFiles::all));
   rocksdb::Options options = looking_options(tuning);
@@ -112,7 +112,7 @@ void check_whole(const std::string& directory, std::uint64_t synced, const Tunin
   const auto open = [&](auto* opened) { return rocksdb::DB::OpenForReadOnly(options, directory, opened); };
   const std::unique_ptr<rocksdb::DB> database = open_with(open, directory, FileChanges::as_they_were);
   const std::uint64_t mark = mark_in(*database, directory, FileChanges::as_they_were);
-  if (mark >= synced) return;
+  if (mark >= synced) return measure_unpartitioned_files(*database);
   throw damaged(
       directory,
       fmt::format("writes that were confirmed cannot be read, because the log ends at sync {}, and not at sync {}",

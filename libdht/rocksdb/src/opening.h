@@ -13,6 +13,7 @@
 #include "file_handle.h"
 #include "open_error.h"
 #include "tuning.h"
+#include "unpartitioned_files.h"
 
 namespace dht::rocks {
 
@@ -39,8 +40,9 @@ class ExclusiveUse {
 std::uint64_t mark_in(rocksdb::DB& database, const std::string& directory, FileChanges kept);
 
 /// Checks the database. Throws OpenError if synced writes are missing or other damage is found. Opens the files only
-/// for reading: opening them for writing would delete everything after the damage.
-void check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning);
+/// for reading: opening them for writing would delete everything after the damage. Returns what the
+/// options for writing depend on.
+UnpartitionedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning);
 
 /// Opens the database for writing. Throws OpenError.
 std::unique_ptr<rocksdb::DB> open_rocks(const std::string& directory, const rocksdb::Options& options);

@@ -6,6 +6,7 @@
 #include <limits>
 #include <utility>
 
+#include <fmt/format.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
@@ -33,11 +34,21 @@ int shard_bits(std::uint64_t capacity, std::uint64_t least_of_shard) noexcept {
   return std::min(static_cast<int>(std::bit_width(capacity / least_of_shard / 2)), 6);
 }
 
-int open_table_files(const RocksdbOptions& options) noexcept {
-  if (options.max_open_files != 0) return options.max_open_files;
+int open_table_files(const RocksdbOptions& options, const Tuning& tuning, const UnpartitionedFiles& old_files) {
   rlimit limit{};
   ::getrlimit(RLIMIT_NOFILE, &limit);
-  return static_cast<int>(std::clamp<rlim_t>(limit.rlim_cur / 4, 20, kMostOpenTableFiles));
+  const auto share =
+      static_cast<int>(std::clamp<rlim_t>(limit.rlim_cur / 4, kLeastOpenTableFiles, kMostOpenTableFiles));
+  const int wanted = options.max_open_files != 0 ? options.max_open_files : share;
+  const int fitting = old_files.fit_open_files(wanted, std::max(options.cache_bytes, tuning.least_pinned_bytes));
+  if (fitting != wanted && options.log) {
+    options.log(LogLevel::warning,
+                fmt::format("reads are slow, because only {} table files can stay open: those that release 0.4.0 or an "
+                            "earlier one wrote need about {} MiB for their indexes and filters. Set --cache to more "
+                            "than that, or replace this node, so that it writes new files",
+                            fitting, (old_files.total_bytes >> 20) + 1));
+  }
+  return fitting;
 }
 
 /// Treats a failed flush or compaction as a failure of the whole storage. Confirmed writes are still in the log, but
@@ -167,7 +178,7 @@ rocksdb::Options looking_options(const Tuning& tuning) {
 }
 
 rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
-                                 std::shared_ptr<rocksdb::Cache> block_cache) {
+                                 std::shared_ptr<rocksdb::Cache> block_cache, const UnpartitionedFiles& old_files) {
   rocksdb::Options made;
   made.env = tuning.env;
   made.write_buffer_size = tuning.write_buffer_bytes;
@@ -188,7 +199,7 @@ rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tu
   // Table files go to the disk in small steps, one after the other, so that a sync of the log waits behind little.
   made.writable_file_max_buffer_size = made.bytes_per_sync = std::uint64_t{256} << 10;
   made.strict_bytes_per_sync = true;
-  made.max_open_files = open_table_files(options);
+  made.max_open_files = open_table_files(options, tuning, old_files);
   made.table_cache_numshardbits = shard_bits(static_cast<std::uint64_t>(made.max_open_files), kLeastFilesOfShard);
   made.max_file_opening_threads = kFileOpeningThreads;
   made.skip_stats_update_on_db_open = true;

@@ -17,6 +17,7 @@
 
 #include "failure.h"
 #include "reclaim_policy.h"
+#include "unpartitioned_files.h"
 
 namespace dht::rocks {
 
@@ -31,10 +32,12 @@ struct Tuning {
   /// Time between two checks of the disk's free space.
   std::chrono::milliseconds check_space_each{1000};
   ReclaimLimits reclaim{};
+  /// UnpartitionedFiles may take the size of the cache, or this if it is more.
+  std::uint64_t least_pinned_bytes = std::uint64_t{128} << 20;
 };
 
 /// The part of the cache that may hold single entries: at most half, and nothing of the first 4 % of the data's size.
-/// Indexes and filters take up to 2 %, and a read needs further blocks from the disk if they are displaced.
+/// That size counts 64 bytes more for each entry, so it covers the indexes and filters of small entries, too.
 constexpr std::uint64_t entry_cache_bytes(std::uint64_t cache_bytes, std::uint64_t data_bytes) noexcept {
   return std::min(cache_bytes / 2, cache_bytes - std::min(cache_bytes, data_bytes / 25));
 }
@@ -45,7 +48,7 @@ std::uint32_t write_pressure_at(std::uint64_t level0_files, std::uint64_t pendin
 std::shared_ptr<rocksdb::Cache> make_block_cache(std::uint64_t bytes);
 /// Returns options to open a database for writing. `failure` gets background failures, and must outlive the database.
 rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
-                                 std::shared_ptr<rocksdb::Cache> block_cache);
+                                 std::shared_ptr<rocksdb::Cache> block_cache, const UnpartitionedFiles& old_files);
 /// Returns options to open a database for reading. No file is changed.
 rocksdb::Options looking_options(const Tuning& tuning);
 

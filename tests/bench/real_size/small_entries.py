@@ -41,7 +41,7 @@ def fill(node: Node, numbers: range) -> None:
 
 def bytes_of_read(node: Node, numbers: Sequence[int], expected: Callable[[int], bytes | None]) -> int:
     before = node.read_bytes()
-    for number, reply in pipeline([node.port], numbers, lambda number: resp.encode("GET", key(number))):
+    for number, reply in pipeline([node.port], numbers, lambda number: bytes(resp.encode("GET", key(number)))):
         require(reply == expected(number), f"GET {key(number)!r} answers {reply!r}")
     return (node.read_bytes() - before) // len(numbers)
 

@@ -3,6 +3,8 @@
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include <rocksdb/filter_policy.h>
@@ -43,6 +45,7 @@ void rewrite_unpartitioned(const Trial& trial) {
   rocksdb::Options options = rocks::looking_options(trial.tuning);
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   options.compression = rocksdb::kNoCompression;
+  options.target_file_size_base = trial.tuning.table_file_bytes;
   rocksdb::CompactRangeOptions all_files;
   all_files.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
   REQUIRE(rocks::open_rocks(trial.options.directory, options)->CompactRange(all_files, nullptr, nullptr).ok());
@@ -82,6 +85,37 @@ TEST_CASE("a read of a small entry takes a few blocks with any cache, also from 
   INFO("files of release 0.4.0");
   rewrite_unpartitioned(trial);
   check_cost_of_reads(trial);
+}
+
+TEST_CASE("the files of release 0.4.0 take bounded memory, and a warning names the cache that they need") {
+  Trial trial;
+  trial.tuning.table_file_bytes = 16 << 10;
+  trial.tuning.least_pinned_bytes = 30'000;
+  trial.options.cache_bytes = 0;
+  std::string warnings;
+  trial.options.log = [&warnings](LogLevel, std::string_view line) { warnings += line; };
+  const auto pinned_bytes = [&trial] {
+    trial.open();
+    for (std::uint64_t i = 0; i < kSmallEntries; i += 100)
+      REQUIRE(get(*trial.partition(), std::to_string(i)).entry);
+    std::uint64_t bytes = 0;
+    REQUIRE(trial.rocks().GetIntProperty(rocksdb::DB::Properties::kBlockCachePinnedUsage, &bytes));
+    trial.close();
+    return bytes;
+  };
+  trial.open();
+  fill_with_small_entries(trial);
+  trial.close();
+  pinned_bytes();
+  CHECK(warnings.empty());
+
+  rewrite_unpartitioned(trial);
+  REQUIRE(table_files(trial.path()).size() > 64);
+  CHECK(pinned_bytes() < 2 * trial.tuning.least_pinned_bytes);  // tiny blocks have much overhead
+  CHECK(std::exchange(warnings, "").find("need about 1 MiB") != std::string::npos);
+  trial.options.cache_bytes = 1 << 20;
+  CHECK(pinned_bytes() > 3 * trial.tuning.least_pinned_bytes);
+  CHECK(warnings.empty());
 }
 
 TEST_CASE("damage to a block of the index or filter of an open file hides no entry") {
