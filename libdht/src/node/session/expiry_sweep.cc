@@ -39,7 +39,8 @@ Duration ExpirySweep::run(Instant now) {
     if (pass_.partitions_left > 0 && table_.now() - now >= kLongestSweep) return Duration{0};
   }
   std::uint64_t expected = PartitionStorage::kNeverExpires;
-  next_expiry_ms_.compare_exchange_strong(expected, pass_.next_ms);
+  if (!next_expiry_ms_.compare_exchange_strong(expected, pass_.next_ms))
+    pass_.next_ms = std::min(pass_.next_ms, now_ms + 1);  // `look_again` was called during the pass
   // Only a backlog begins the next pass at once. Otherwise a trickle of expiries would keep long passes going.
   return pass_.next_ms <= pass_.began_ms ? Duration{0} : time_until(std::max(pass_.next_ms, now_ms + 1));
 }
