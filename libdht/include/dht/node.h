@@ -98,7 +98,7 @@ struct NodeOptions {
   /// The limit for the bytes of keys and values in requests that wait on this node or are on their way to another node.
   /// Further requests fail with Errc::overloaded. A request may be larger if there is no other large one, and requests
   /// of up to 16 KiB may always use an eighth of the limit. If `max_memory_bytes` is set, this limit is at most a tenth
-  /// of it.
+  /// of it. Requests that wait for the storage have the same limit once more.
   std::uint64_t max_request_bytes = kDefaultRequestMemoryBytes;
   /// How long a node may serve or lead without contact to a majority of the voters. If a member is silent for about
   /// this time, the leader marks it as down. Fixed like `partitions`.

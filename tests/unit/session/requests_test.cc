@@ -63,6 +63,25 @@ TEST_CASE("RequestRouter: parked operations that time out leave no memory behind
   CHECK(has_succeeded(patient));
 }
 
+TEST_CASE("Primary: the requests that wait for a hanging disk have a limit, also after their deadlines") {
+  SessionBench one(1, even_map(1, 1), {.is_durable = true, .request_memory_bytes = 100'000});
+  const std::string value(10'000, 'v');
+  for (int outage = 0; outage < 2; ++outage) {
+    one.disk.hang(DiskCalls::all);
+    int waiting = 0;
+    for (int i = 0; i < 100; ++i) {
+      const auto answer = one.put("k", value, {.deadline = 50ms});
+      waiting += answer->has_value() ? 0 : 1;
+      CHECK(answer->value_or(Errc::overloaded) == Errc::overloaded);
+      one.scheduler.run_for(100ms);
+      one.operations.take_expired(one.scheduler.now());
+    }
+    CHECK(waiting == 10);  // the first one did not have to wait for another
+    one.disk.resume();
+    one.scheduler.run_for(1s);
+  }
+}
+
 TEST_CASE("RequestRouter: the parked operations of a retired session go on in the current one") {
   SessionBench one(1, even_map(2, 2));
   one.session.table().pause();

@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t kPrefixScanBytes = 16 * 1024;
 /// A guess at the size of an entry, so that a page of a few entries needs only a short scan.
 constexpr std::size_t kUsualEntryBytes = 256;
+/// About what a waiting request takes beside its keys and values.
+constexpr std::size_t kBytesOfWait = 512;
 
 /// Returns the first position with the same first bits as `position`.
 constexpr ScanCursor first_in_group(ScanCursor position) noexcept {
@@ -59,11 +61,28 @@ std::uint64_t bytes_added_by(std::span<const TransactionStep> steps) noexcept {
   return bytes;
 }
 
+std::size_t bytes_of(std::span<const TransactionStep> steps) noexcept {
+  std::size_t bytes = steps.size_bytes();
+  for (const TransactionStep& step : steps)
+    bytes += step.key.size() + step.value.size() + step.condition.value.size();
+  return bytes;
+}
+
 replica::DoneHandler without_result(request::Handler<request::Merge> handler) {
   return [handler = std::move(handler)](std::error_code error) mutable { handler(error, {}); };
 }
 
 }  // namespace
+
+template <typename Handler>
+bool Primary::reserve_for_wait(std::size_t bytes, Handler& handler) {
+  RequestMemory::Reservation memory = parts_.waiting_memory.take(kBytesOfWait + bytes);
+  if (!memory) return false;
+  handler = [memory = std::move(memory), inner = std::move(handler)](std::error_code error, auto result) mutable {
+    inner(error, std::move(result));
+  };
+  return true;
+}
 
 template <typename Write>
 auto Primary::measure_growth(std::uint64_t added_bytes, Write write) {
@@ -78,6 +97,8 @@ auto Primary::measure_growth(std::uint64_t added_bytes, Write write) {
 std::optional<replica::ReadOutcome> Primary::get(std::string_view key, std::optional<Version> changed_from,
                                                  Duration wait, GetHandler& handler) {
   ++slot_.operations;
+  if (role_.waits_for_storage() && !reserve_for_wait(key.size(), handler))
+    return replica::ReadOutcome{.error = Errc::overloaded};
   replica::ReadRequest request{.key = key, .changed_from = changed_from};
   if (changed_from) {
     request.until_ms = static_cast<std::uint64_t>(now_.since_start / std::chrono::milliseconds(1)) +
@@ -89,6 +110,9 @@ std::optional<replica::ReadOutcome> Primary::get(std::string_view key, std::opti
 std::optional<replica::WriteOutcome> Primary::write(const WriteRequest& request, const WriteOptions& options,
                                                     WriteHandler& handler) {
   ++slot_.operations;
+  if (role_.waits_for_storage() &&
+      !reserve_for_wait(request.key.size() + request.value.size() + options.precondition.value.size(), handler))
+    return replica::WriteOutcome{.error = Errc::overloaded};
   const bool is_put = request.kind == WriteRequest::Kind::put;
   const std::uint64_t added_bytes = is_put ? MemoryLimit::bytes_of_entry(request.key, request.value) : 0;
   if (parts_.memory.may_refuse() && !has_room(added_bytes)) {
@@ -105,6 +129,8 @@ std::optional<replica::TransactionOutcome> Primary::transact(std::span<const Tra
   ++slot_.operations;
   // The node that began the transaction may be of an older release, or may have joined another cluster since.
   if (!table_.share_partition(steps)) return replica::TransactionOutcome{.error = Errc::different_slots};
+  if (role_.waits_for_storage() && !reserve_for_wait(bytes_of(steps), handler))
+    return replica::TransactionOutcome{.error = Errc::overloaded};
   const std::uint64_t added_bytes = bytes_added_by(steps);
   const auto sets_expiry = [](const TransactionStep& step) { return step.action == TransactionStep::Action::expire; };
   const replica::Shortage shortage = parts_.memory.may_refuse()
@@ -173,6 +199,10 @@ void Primary::drop_copies(ClusterId cluster, request::Handler<request::DropCopie
 }
 
 void Primary::list(const request::ListPartition& request, PageHandler handler) {
+  if (role_.waits_for_storage() && !reserve_for_wait(request.prefix.size(), handler)) {
+    return effects_.done.push_back(
+        {[handler = std::move(handler)](std::error_code error) mutable { handler(error, {}); }, Errc::overloaded});
+  }
   // The statistics count expired entries until the sweep erases them. So scan if the sweep is far behind.
   if (request.only_counts && request.prefix.empty() && request.from == 0 &&
       !role_.expiry().may_have_overdue(table_.cluster_time(now_))) {

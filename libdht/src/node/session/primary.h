@@ -27,6 +27,7 @@ class Primary {
     MemoryLimit& memory;
     CopyOrigins& origins;
     SessionHost& host;
+    RequestMemory& waiting_memory;  ///< for the requests that wait for a replica's storage
   };
 
   Primary(const Parts& parts, PartitionSlot& slot, Instant now, ReplicaActions& effects)
@@ -62,6 +63,10 @@ class Primary {
   void drop_copies(ClusterId cluster, request::Handler<request::DropCopies> handler);
 
  private:
+  /// A request that waits for the storage stays in the replica beyond its deadline, for as long as a disk hangs. So its
+  /// handler gets a reservation, which ends with the handler. Returns false if there is no memory left for that.
+  template <typename Handler>
+  bool reserve_for_wait(std::size_t bytes, Handler& handler);
   /// True if this node and the backups have memory for a client's write.
   bool has_room(std::uint64_t added_bytes) const;
   /// `rewrites` is true if the write stores entries again, even if it adds nothing.

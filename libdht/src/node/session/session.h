@@ -116,10 +116,12 @@ class ClusterSession final : private EffectRunner {
   void log_merge_doubts();
 
   const SessionParts parts_;
+  /// Not the node's own budget, which heavy clients keep full. It must outlive the replicas.
+  RequestMemory waiting_memory_{parts_.request_memory.limit_bytes()};
   PartitionTable table_;
   CopyOrigins origins_;
   const LogSink log_ = parts_.log ? parts_.log : [](LogLevel, std::string_view) {};
-  const Primary::Parts primaries_{table_, parts_.scheduler, parts_.memory, origins_, parts_.host};
+  const Primary::Parts primaries_{table_, parts_.scheduler, parts_.memory, origins_, parts_.host, waiting_memory_};
   RetryList retries_{table_, parts_.operations, parts_.host};
   Forwarder forwarder_{
       table_, retries_, {parts_.operations, parts_.transport, parts_.membership, parts_.host, parts_.metrics, log_}};
