@@ -11,7 +11,7 @@ COPY subprojects subprojects
 COPY libdht libdht
 COPY apps apps
 # Files are compiled many at a time, which takes a third of the work.
-RUN meson setup build --buildtype=release -Dunity=on -Dunity_size=40 -Dtests=false -Dexamples=false \
+RUN meson setup build --buildtype=release -Dunity=on -Dunity_size=100 -Dtests=false -Dexamples=false \
       -Dtls=enabled && \
     ninja -C build apps/dhtd/dhtd apps/dht/dht
 

@@ -1,7 +1,7 @@
 # A daily backup of the cluster of kubernetes.yaml. CI cannot run it, because it has no Kubernetes.
 #
-# Add a token where you have made the cluster's credentials. The file "tokens" there must have the tokens of all other
-# clients, because it replaces the nodes' file:
+# Add a token where you have made the cluster's credentials. The file "tokens" there replaces the nodes' file, so
+# check that grep lists all your other clients:
 #
 #   CREDENTIALS=~/dhtd-credentials
 #   grep -v '^#' $CREDENTIALS/tokens && BACKUP=$(dhtd make-token $CREDENTIALS/tokens backup operate)

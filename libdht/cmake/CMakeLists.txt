@@ -21,7 +21,7 @@ if("server" IN_LIST components)
 endif()
 list(REMOVE_DUPLICATES components)
 
-set(options "--prefix=${prefix}" --libdir=lib -Dapps=false -Dexamples=false -Dtests=false -Dunity=on -Dunity_size=40
+set(options "--prefix=${prefix}" --libdir=lib -Dapps=false -Dexamples=false -Dtests=false -Dunity=on -Dunity_size=100
             -Dtesting_library=false -Drocksdb=disabled -Dtls=disabled -Dserver=disabled)
 set(option_of_testing -Dtesting_library=true)
 set(option_of_rocksdb -Drocksdb=enabled)

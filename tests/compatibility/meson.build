@@ -18,10 +18,10 @@ if builds_apps and not many_threads_only
     recorded = meson.current_source_dir() / folder
     name = folder.replace('/', '_')
     test('export_' + name, python, args: ['-B', files('export_test.py'), recorded, dhtd_exe, dht_exe],
-         env: harness_env, suite: 'compatibility', timeout: 120)
+         env: harness_env, suite: ['compatibility', 'processes'], timeout: 120)
     if dht_rocksdb_dep.found()
       test('disk_' + name, python, args: ['-B', files('disk_test.py'), recorded, dhtd_exe, protocol],
-           env: harness_env, suite: 'compatibility', timeout: 120)
+           env: harness_env, suite: ['compatibility', 'processes'], timeout: 120)
     endif
   endforeach
 endif

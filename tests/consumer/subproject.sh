@@ -16,7 +16,7 @@ sed -n "/^    \[wrap-git\]/,/^    dependency_names/{s/^    //; s|= URL|= $url|; 
   >subprojects/libdht.wrap
 
 # The libraries are static by default. The shared libdht is then linked from the same object files.
-meson setup build --buildtype=plain -Dunity=subprojects -Dunity_size=40 --force-fallback-for=libdht
+meson setup build --buildtype=plain -Dunity=subprojects -Dunity_size=100 --force-fallback-for=libdht
 meson test -C build --print-errorlogs program
 meson configure build -Dlibdht:default_library=shared
 ninja -C build

@@ -4,6 +4,7 @@
 #   PYTHONPATH=tests sh tests/docs/quickstart.sh BUILD_DIRECTORY
 #
 # The quickstart sets up its own build, but runs the programs of BUILD_DIRECTORY, which has the same optimization.
+# The step debian13 compiles with the quickstart's own options.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 build=$(realpath -- "$1")

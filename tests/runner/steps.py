@@ -79,7 +79,7 @@ BEFORE_A_RELEASE = (
     Step("upgrade_older", "clusters of 0.2.0 and 0.3.0, upgraded node by node"),
     Step("asan_long", "the long tests and scenarios, as in the step asan", ASAN, suites=("long",)),
     Step("asan_processes", "dhtd and dht as real processes, as in the step asan", ASAN,
-         suites=("integration", "tool", "compatibility")),
+         suites=("integration", "tool", "processes")),
     Step("tsan_long", "the long tests with several threads, as in the step tsan", TSAN, within="threads",
          suites=("long",)),
     Step("headers", "each public header compiles by itself"),

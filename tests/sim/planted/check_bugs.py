@@ -8,7 +8,7 @@ from pathlib import Path
 from bug import Bug
 
 
-def main():
+def main() -> int:
     bugs = [Bug(path) for path in sorted(Path(__file__).parent.glob("*.bug"))]
     for bug in bugs:
         bug.planted_in(Path(sys.argv[1], bug.source))
