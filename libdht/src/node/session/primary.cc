@@ -62,13 +62,14 @@ std::uint64_t bytes_added_by(std::span<const TransactionStep> steps) noexcept {
 }
 
 std::size_t bytes_of(std::span<const TransactionStep> steps) noexcept {
-  std::size_t bytes = steps.size_bytes();
+  base::TransactionSize size;
   for (const TransactionStep& step : steps)
-    bytes += step.key.size() + step.value.size() + step.condition.value.size();
-  return bytes;
+    size.add(step);
+  return steps.size_bytes() + size.bytes();
 }
 
-replica::DoneHandler without_result(request::Handler<request::Merge> handler) {
+template <typename Handler>
+replica::DoneHandler without_result(Handler handler) {
   return [handler = std::move(handler)](std::error_code error) mutable { handler(error, {}); };
 }
 
@@ -199,10 +200,8 @@ void Primary::drop_copies(ClusterId cluster, request::Handler<request::DropCopie
 }
 
 void Primary::list(const request::ListPartition& request, PageHandler handler) {
-  if (role_.waits_for_storage() && !reserve_for_wait(request.prefix.size(), handler)) {
-    return effects_.done.push_back(
-        {[handler = std::move(handler)](std::error_code error) mutable { handler(error, {}); }, Errc::overloaded});
-  }
+  if (role_.waits_for_storage() && !reserve_for_wait(request.prefix.size(), handler))
+    return effects_.done.push_back({without_result(std::move(handler)), Errc::overloaded});
   // The statistics count expired entries until the sweep erases them. So scan if the sweep is far behind.
   if (request.only_counts && request.prefix.empty() && request.from == 0 &&
       !role_.expiry().may_have_overdue(table_.cluster_time(now_))) {
