@@ -47,6 +47,7 @@ class MembershipDecorator : public Membership {
     inner_->join(std::move(peers), goal, std::move(handler));
   }
   void leave(StatusHandler handler) override { inner_->leave(std::move(handler)); }
+  void leave_if_it_fits(StatusHandler handler) override { inner_->leave_if_it_fits(std::move(handler)); }
   void leave_for_good(StatusHandler handler) override { inner_->leave_for_good(std::move(handler)); }
   void step_aside(StatusHandler handler) override { inner_->step_aside(std::move(handler)); }
   void forget(std::string names, StatusHandler handler) override {

@@ -23,5 +23,8 @@ inline constexpr std::size_t kDefaultMaxConnections = 10'000;
 inline constexpr std::size_t kDefaultMaxInFlight = 128;
 inline constexpr std::chrono::seconds kDefaultIdleTimeout{60};
 inline constexpr std::chrono::seconds kDefaultHeaderTimeout{10};
+/// The default of `NodeOptions::weight`. It is not 1, so that a single smaller node can have less.
+inline constexpr std::uint32_t kDefaultWeight = 100;
+inline constexpr std::uint32_t kMostWeight = 10'000;
 
 }  // namespace dht

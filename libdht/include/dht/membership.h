@@ -13,12 +13,15 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <dht/cluster_map.h>
+#include <dht/defaults.h>
 #include <dht/error.h>
 #include <dht/function.h>
 #include <dht/scheduler.h>
+#include <dht/space.h>
 #include <dht/storage.h>
 #include <dht/symptom.h>
 #include <dht/transport.h>
@@ -77,8 +80,29 @@ struct NodeUsage {
   std::uint64_t release = 0;
   std::uint64_t free_disk_bytes = 0;   ///< see `Storage::free_disk_bytes`
   std::uint64_t expiring_entries = 0;  ///< with an expiry, in the partitions of which the node is the primary
+  std::optional<Space> space{};        ///< empty if the node or the leader runs 0.4.0 or an older release
+  std::uint32_t weight = kDefaultWeight;
 
   bool operator==(const NodeUsage&) const = default;
+};
+
+struct PartitionSize {
+  PartitionId partition = 0;
+  std::uint64_t bytes = 0;
+
+  bool operator==(const PartitionSize&) const = default;
+};
+
+/// The sizes of a node's copies (see `footprint_bytes`), from which the leader estimates what fits where.
+struct CopyReport {
+  std::uint32_t held = 0;  ///< the number of copies as primary or backup
+  std::uint64_t held_bytes = 0;
+  std::vector<PartitionSize> largest{};  ///< some held copies that are clearly larger than the average
+  std::uint64_t incoming_bytes = 0;      ///< what has arrived of new copies
+  std::uint64_t given_up = 0;            ///< counts the copies that the node has ended for lack of room
+  std::uint64_t sent_bytes = 0;          ///< `NodeMetrics::copied_bytes`
+
+  bool operator==(const CopyReport&) const = default;
 };
 
 /// A node's report to the leader. Each heartbeat carries one.
@@ -95,6 +119,7 @@ struct NodeReport {
   std::uint64_t sync_pending_ms = 0;  ///< for how long the node's present sync has been pending
   std::uint64_t sync_recent_ms = 0;   ///< the longest wait for a sync within the last two leases
   std::uint32_t write_pressure = 0;   ///< see `Storage::write_pressure`
+  CopyReport copies{};
 
   bool operator==(const NodeReport&) const = default;
 };
@@ -185,6 +210,8 @@ struct MemberStatistics {
   NodeId node{};
   StorageStatistics statistics{};  ///< of the partitions for which the member is the primary
   NodeUsage usage{};
+  /// How much a rebalancing may still copy to the member (see `footprint_bytes`). Empty if there is no known limit.
+  std::optional<std::uint64_t> room_bytes{};
 
   bool operator==(const MemberStatistics&) const = default;
 };
@@ -247,6 +274,9 @@ struct MembershipView {
   std::uint32_t write_pressure = 0;               ///< the highest `Storage::write_pressure` of a member
   std::uint16_t common_protocol = kBaseProtocol;  ///< what all running members speak; zero if not known yet
   std::uint64_t expiring_elsewhere = 0;           ///< those of `entries_elsewhere` that have an expiry
+  std::vector<Warning> warnings{};                ///< the most important first
+  /// The least room of a member below its `Space::rescue_level_bytes`. Empty if the leader knows of no limit.
+  std::optional<std::uint64_t> least_room_bytes{};
 };
 
 /// What a membership has when its node is made.
@@ -326,6 +356,7 @@ class Membership {
   virtual void step_aside(StatusHandler handler) = 0;
   virtual void forget(std::string names, StatusHandler handler) = 0;
   virtual void recover(StatusHandler handler) = 0;
+  virtual void leave_if_it_fits(StatusHandler handler) { leave(std::move(handler)); }
   virtual void fetch_statistics(StatisticsHandler handler) { handler({}, std::make_shared<ClusterStatistics>()); }
   virtual void raise_protocol(StatusHandler handler) {
     handler({std::make_error_code(std::errc::operation_not_supported),

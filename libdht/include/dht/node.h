@@ -152,6 +152,8 @@ struct NodeOptions {
   /// durable storage. It sends its operations and messages to its former cluster, so that the program can finish its
   /// work.
   bool forward_after_last_leave = false;
+  /// This node's share of the partitions, in proportion to the weights of the other members; 1 to kMostWeight.
+  std::uint32_t weight = kDefaultWeight;
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the
@@ -245,6 +247,8 @@ struct NodeStatus {
   std::uint32_t below_minimum = 0;
   std::uint64_t expiring_entries = 0;    ///< those of `statistics` that have an expiry
   std::uint64_t expiring_elsewhere = 0;  ///< those of `entries_elsewhere` that have an expiry
+  std::vector<Warning> warnings{};       ///< of the whole cluster, the most important first
+  Space space{};                         ///< of this node
 };
 
 class Node final : public Table {
@@ -270,7 +274,11 @@ class Node final : public Table {
   /// entries for which it was the primary. If the node is already a cluster of one, `leave` succeeds immediately.
   /// Errors: conflict (a join or `step_aside` is under way), not_applied (there is no leader, or the leave was
   /// interrupted), outcome_unknown (the leader has not answered, so the node may still leave), stopped.
+  /// A copy for which no member has room is dropped, unless it is the last one or the minimum of copies needs it.
   void leave(StatusHandler handler);
+  /// Like `leave`, but drops no copy. Fails with out_of_memory, and the figures, if the other members lack the room.
+  /// A leader of release 0.4.0 makes no such check.
+  void leave_if_it_fits(StatusHandler handler);
   /// Like `leave`, for a process that is about to end. From this call on, even if it fails, the node joins no cluster
   /// (`join` fails with stopped). It also refuses nodes that want to join it, because their entries would be lost. May
   /// be called again.
@@ -279,6 +287,8 @@ class Node final : public Table {
   /// leadership and every partition that another member can take over, but it stays a member. After success the node
   /// only forwards operations and messages, and the process should end. May be called again. Errors: conflict (a join
   /// or leave is under way), not_applied (there is no leader), stopped.
+  /// The node waits for the minimum of copies as long as copies advance. If it gives up, the call succeeds with a
+  /// message that says how many partitions are not served without this node.
   void step_aside(StatusHandler handler);
   /// Removes members that are down. Use this only if an operator accepts the loss of their data. `names` is one name,
   /// or several names with commas. If only these members held a partition, it continues with the newest copy that

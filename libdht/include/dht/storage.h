@@ -117,6 +117,12 @@ struct StorageStatistics {
   }
 };
 
+/// About how much room the entries take without compression. Each has a header, and a place in an index.
+constexpr std::uint64_t footprint_bytes(const StorageStatistics& statistics) noexcept {
+  constexpr std::uint64_t kOverheadBytes = 48;
+  return statistics.bytes + statistics.entries * kOverheadBytes;
+}
+
 /// The result of a read. `entry` is empty if the key does not exist.
 struct StorageReadResult {
   std::error_code error{};
@@ -235,6 +241,16 @@ struct PartitionOptions {
 
 inline constexpr std::uint32_t kMostWritePressure = 1000;
 
+/// How full a durable storage is. Files that exist only during a compaction should change none of the figures.
+struct DiskUsage {
+  std::uint64_t used_bytes = 0;       ///< what the storage takes, with all applied changes and without its reserve
+  std::uint64_t put_level_bytes = 0;  ///< the storage `is_full` above these `used_bytes`
+  std::uint64_t most_bytes = 0;       ///< above these `used_bytes` the storage needs its reserve
+  std::uint64_t total_bytes = 0;      ///< the size of the disk
+
+  bool operator==(const DiskUsage&) const = default;
+};
+
 class Storage {
  public:
   virtual ~Storage() = default;
@@ -276,11 +292,14 @@ class Storage {
   virtual std::error_code raise_format_for(std::uint16_t /*protocol*/) { return raise_format(); }
   /// False if a sync for SyncPurpose::answer does nothing. A cluster with a minimum of copies refuses such a node.
   virtual bool syncs_answers() const noexcept { return true; }
-  /// About how many more bytes of entries fit on the disk; zero if that is not known. Each heartbeat makes this call,
-  /// so it must not wait for a disk.
+  /// About how many more bytes of entries fit on the disk; zero if that is not known, so at least 1 on a full disk.
+  /// Each chunk of a copy may make this call, so it must be cheap.
   virtual std::uint64_t free_disk_bytes() const noexcept { return 0; }
   /// How many bytes the storage can still write while it `is_full`. Renewals of locks may take a quarter of them.
   virtual std::uint64_t reserve_bytes() const noexcept { return std::uint64_t{4} << 20U; }
+  /// Decides which copies this node takes. Without a result `free_disk_bytes` decides, and without that the node has
+  /// room until it `is_full`. Each chunk of a copy makes this call, so it must be cheap.
+  virtual std::optional<DiskUsage> disk_usage() const noexcept { return std::nullopt; }
 };
 
 /// Makes a storage that keeps everything in memory. Every call completes inline. If memory runs out, a call changes

@@ -1,0 +1,60 @@
+// Space: how full a member is, and how far copies may fill it. Warning: a lack of room that an operator should know of.
+//
+// Thread rule: plain values and pure functions.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include <dht/cluster_map.h>
+#include <dht/types.h>
+
+namespace dht {
+
+/// The memory or disk of one member. Each level is a value of `used_bytes`, and zero if there is no known limit.
+struct Space {
+  bool is_on_disk = false;
+  std::uint64_t used_bytes = 0;
+  std::uint64_t total_bytes = 0;      ///< the memory limit, or the size of the disk; zero if there is none or not known
+  std::uint64_t put_level_bytes = 0;  ///< clients' puts are refused above this
+  /// For copies that even out shares, or replace those of a member that leaves. It is below `put_level_bytes`.
+  std::uint64_t rebalance_level_bytes = 0;
+  std::uint64_t repair_level_bytes = 0;  ///< for copies that a failure has cost
+  /// For last copies, the minimum of copies, old copies that catch up, and the entries of a node that joins.
+  std::uint64_t rescue_level_bytes = 0;
+
+  /// How much more the member can store before it refuses puts. Zero also if there is no known limit.
+  std::uint64_t free_bytes() const noexcept { return put_level_bytes > used_bytes ? put_level_bytes - used_bytes : 0; }
+
+  bool operator==(const Space&) const = default;
+};
+
+/// Unlike a Symptom, a warning excludes no member, and does not make the cluster unhealthy.
+struct Warning {
+  enum class Kind : std::uint8_t {
+    puts_refused,  ///< `node` is full, so puts to its partitions are refused
+    /// `count` partitions wait for a copy, because the members lack `missing_bytes` of room.
+    no_room_for_copies,
+    /// The others lack `missing_bytes` of room for the copies of `node`. It is the worst of `count` such members.
+    no_room_for_member_loss,
+    no_room_for_zone_loss,  ///< the same for the zone of `node`, and `count` zones with several members
+    no_room_for_share,      ///< `node` lacks `missing_bytes` of room for `count` copies of its share
+  };
+  static constexpr Kind kLastKind = Kind::no_room_for_share;
+
+  Kind kind = Kind::puts_refused;
+  NodeId node{};
+  std::uint32_t count = 0;
+  std::uint64_t missing_bytes = 0;  ///< of entries without compression; see `footprint_bytes`
+
+  bool operator==(const Warning&) const = default;
+};
+
+/// The name of the enumerator, such as "puts_refused".
+std::string_view to_string(Warning::Kind kind) noexcept;
+
+/// Whole sentences for people, which say what is wrong and what to do. `map` provides the members' names.
+std::string describe(const Warning& warning, const ClusterMap& map);
+
+}  // namespace dht
