@@ -29,8 +29,8 @@ namespace dht::replica {
 
 struct ReplicaOptions {
   std::size_t chunk_bytes = 16 * 1024;  ///< size of the keys and values in one chunk of a scan
-  /// The limit of unacknowledged bytes to one learner. At the limit the primary reads no further chunk for this
-  /// learner. Live writes count, but are never held back. The session limits the sum of all streams to a node.
+  /// The limit of unacknowledged chunks to one learner. Live writes do not count, because they could otherwise stop
+  /// the copy. The session limits the sum of all streams to a node.
   std::size_t window_bytes = 512 * 1024;
   /// The size of one range when a learner's old copy is compared with the primary's entries. Each range has one digest.
   std::size_t range_bytes = 4 * 1024;

@@ -113,11 +113,14 @@ void Followers::send(StreamSender& stream, wire::StreamPiece piece, ReplicaActio
   piece.last_version = copy_.clock.last();
   piece.committed = copy_.committed;
   effects.pieces.push_back({stream.follower(), stream.next_piece(std::move(piece))});
+  if (stream.is_interrupted()) effects.pieces.pop_back();
 }
 
 StreamSender* Followers::on_ack(NodeId follower, const wire::StreamAck& ack, ReplicaActions& effects) {
   StreamSender* stream = find_stream(follower, ack.stream);
   if (stream == nullptr || stream->is_lost() || stream->is_broken() || stream->is_absent()) return nullptr;
+  // A piece may have taken a new connection before the break was known. The learner then refuses it for the gap.
+  if (stream->is_interrupted() && ack.refused && ack.index == 0 && !stream->is_counted()) return nullptr;
   const bool was_level = stream->is_level();
   if (ack.refused || stream->awaits_position() != ack.position.has_value()) {
     lose(*stream, effects);
@@ -125,7 +128,7 @@ StreamSender* Followers::on_ack(NodeId follower, const wire::StreamAck& ack, Rep
   }
   if (ack.position) {
     stream->is_backup() ? bring_level(*stream, *ack.position, effects) : bring_up_to_date(*stream, ack, effects);
-  } else if (!stream->acknowledge(ack.index)) {
+  } else if (!stream->acknowledge(ack.index) || (stream->is_interrupted() && !send_again(*stream, effects))) {
     lose(*stream, effects);
     return nullptr;
   }
@@ -133,6 +136,14 @@ StreamSender* Followers::on_ack(NodeId follower, const wire::StreamAck& ack, Rep
     stream->note_difference(range);
   if (stream->is_level() != was_level) effects.learner_is_level = true;
   return stream;
+}
+
+bool Followers::send_again(StreamSender& stream, ReplicaActions& effects) {
+  if (!stream.can_continue()) return false;
+  const auto& pieces = stream.end_interruption();
+  for (std::size_t i = 0; i < pieces.size(); ++i)
+    effects.pieces.push_back({stream.follower(), pieces[i]});
+  return true;
 }
 
 // Beginning a stream, and losing it.
@@ -223,6 +234,8 @@ std::vector<NodeId> Followers::check_followers(Instant now, Duration patience, R
       stream.is_backup() ? missing.push_back(stream.follower()) : lose(stream, effects);
     } else if (stream.is_broken()) {
       take_up(stream, effects);
+    } else if (auto probe = stream.take_probe()) {
+      effects.pieces.push_back({stream.follower(), *std::move(probe)});
     }
   }
   return missing;

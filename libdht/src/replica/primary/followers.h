@@ -59,8 +59,8 @@ class Followers {
   bool awaits_chunk_acknowledgement() const noexcept;
   /// Reports the learners that are not level as lost.
   void give_up_copies(ReplicaActions& effects);
-  /// Call it when the connection to `follower` breaks, since sent pieces may be lost. Ends the stream to a learner.
-  /// `check_followers` begins the stream to a backup again.
+  /// Call it when the connection to `follower` breaks, since sent pieces may be lost.
+  /// `check_followers` continues the stream, unless a learner has nothing to lose.
   void on_follower_unreachable(NodeId follower, ReplicaActions& effects);
   /// Begins broken streams again. Ends the stream to a learner that makes no progress for twice `patience`.
   /// Returns the backups without progress for `patience`: pass them to `on_backup_down`. Call it regularly while
@@ -81,6 +81,7 @@ class Followers {
 
  private:
   bool is_level(const StreamSender& stream) const noexcept;
+  static bool send_again(StreamSender& stream, ReplicaActions& effects);
   void take_up(StreamSender& stream, ReplicaActions& effects);
   void bring_level(StreamSender& stream, const ReplicaPosition& position, ReplicaActions& effects);
   void bring_up_to_date(StreamSender& stream, const wire::StreamAck& ack, ReplicaActions& effects);

@@ -12,7 +12,10 @@ namespace {
 /// Roughly the memory that a piece takes until it is acknowledged.
 std::size_t weight(const wire::StreamPiece& piece) {
   constexpr std::size_t kPerPiece = 32;
-  return kPerPiece + piece.changes.encoded().size();
+  // The ranges of the digests in flight are sent whole after a broken connection, so the window limits their number.
+  constexpr std::size_t kPerDigest = 128;
+  const std::size_t digests = piece.start == wire::PieceKind::digests ? piece.ranges.size() : 0;
+  return kPerPiece + piece.changes.encoded().size() + digests * kPerDigest;
 }
 
 }  // namespace
@@ -28,6 +31,12 @@ StreamSender StreamSender::to_backup(PartitionId partition, Epoch primary_term, 
   StreamSender stream(backup, {.partition = partition, .term = primary_term}, true);
   stream.state_ = State::broken;
   return stream;
+}
+
+void StreamSender::promote() noexcept {
+  is_backup_ = true;
+  if (is_interrupted()) state_ = State::broken;
+  forget_kept();
 }
 
 bool StreamSender::is_level() const noexcept {
@@ -88,7 +97,25 @@ wire::StreamPiece StreamSender::number(wire::StreamPiece piece) {
   piece.index = ++sent_;
   unacknowledged_.push_back({piece.seq, weight(piece)});
   unacknowledged_bytes_ += unacknowledged_.back().bytes;
+  if (!is_backup_ && chunk_bytes_ != 0) keep(piece);
   return piece;
+}
+
+/// The memory for kept pieces is limited by what a new beginning would cost.
+void StreamSender::keep(const wire::StreamPiece& piece) {
+  constexpr std::uint64_t kLeastKeptBytes = std::uint64_t{1} << 20U;
+  constexpr std::uint64_t kMostKeptBytes = std::uint64_t{64} << 20U;
+  const std::size_t live_bytes = unacknowledged_bytes_ - unacknowledged_chunk_bytes_ - unacknowledged_.back().bytes;
+  if (live_bytes <= std::clamp(chunk_bytes_, kLeastKeptBytes, kMostKeptBytes)) {
+    kept_.push_back(piece);
+  } else {
+    kept_.clear();
+  }
+}
+
+void StreamSender::forget_kept() noexcept {
+  interruption_ = Interruption::none;
+  kept_ = {};
 }
 
 void StreamSender::end_chunk(ScanCursor next) noexcept {
@@ -134,6 +161,8 @@ bool StreamSender::acknowledge(std::uint64_t index) {
     unacknowledged_bytes_ -= unacknowledged_.front().bytes;
     unacknowledged_.pop_front();
   }
+  while (!is_backup_ && kept_.size() > unacknowledged_.size())
+    kept_.pop_front();
   applied_ = std::max(applied_, reached);
   confirm();
   return true;
@@ -144,9 +173,26 @@ void StreamSender::confirm() noexcept {
   if (is_level()) confirmed_ = std::max(confirmed_, applied_);
 }
 
-void StreamSender::break_off() noexcept {
+void StreamSender::break_off() {
   if (is_lost() || is_absent()) return;
-  state_ = is_backup_ ? State::broken : State::lost;
+  if (is_backup_) {
+    state_ = State::broken;
+    return;
+  }
+  // Writes wait for a counted learner, so it gets only one probe.
+  if (!can_continue() || (is_counted() && interruption_ == Interruption::probed)) return lose();
+  if (std::exchange(interruption_, Interruption::needs_probe) != Interruption::none) return;
+  // A lost acknowledgement may have named differing ranges, which the learner does not repeat.
+  for (std::size_t i = 0; i < kept_.size(); ++i) {
+    if (kept_[i].start == wire::PieceKind::digests)
+      differing_.push_back({kept_[i].ranges.front().range.from, kept_[i].ranges.back().range.to});
+  }
+}
+
+std::optional<wire::StreamPiece> StreamSender::take_probe() {
+  if (interruption_ != Interruption::needs_probe) return std::nullopt;
+  interruption_ = Interruption::probed;
+  return wire::StreamPiece{.stream = id_, .index = acknowledged_};
 }
 
 bool StreamSender::is_out_of_patience(Instant now, Duration patience) {

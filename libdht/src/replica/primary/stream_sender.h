@@ -5,6 +5,7 @@
 //   comparing:  like copying, but with digests of ranges; ranges that differ are sent before the scan ends
 //   resuming:   asked --(position acknowledged, missing changes sent)--> level
 //   a learner with an old copy:  asked --(position acknowledged)--> resuming, comparing or copying
+//   a learner with a part:       any state --(connection broken)--> interrupted --(probe answered)--> the same state
 //   a backup:                    any state --(connection broken)--> broken --(tried again)--> asked
 //   a backup with every change:  any state --(its node is down, or long out of reach)--> absent --(in reach)--> broken
 //   any follower:                any state --(refused, long out of reach, or a write while absent)--> lost
@@ -46,7 +47,7 @@ class StreamSender {
 
   bool is_backup() const noexcept { return is_backup_; }
   /// Makes the learner a backup.
-  void promote() noexcept { is_backup_ = true; }
+  void promote() noexcept;
 
   /// True if writes wait for this follower.
   bool is_counted() const noexcept { return is_backup_ || counted_from_ != 0; }
@@ -77,12 +78,13 @@ class StreamSender {
   /// changes.
   void resume_after(Seq seq);
 
-  /// Returns `piece` with its `stream` and `index` set. The caller sends the piece.
+  /// Returns `piece` with its `stream` and `index` set. The caller sends the piece, unless `is_interrupted()`.
   wire::StreamPiece next_piece(wire::StreamPiece piece);
 
-  /// True if the next chunk can be read: no chunk is being read, and fewer than `window_bytes` are unacknowledged.
+  /// True if the next chunk can be read: no chunk is being read, and fewer than `window_bytes` of chunks are in flight.
   bool wants_chunk(std::size_t window_bytes) const noexcept {
-    return is_flowing() && is_copying_ && scan_end_ == 0 && !chunk_under_way_ && unacknowledged_bytes_ < window_bytes &&
+    return is_flowing() && is_copying_ && scan_end_ == 0 && !chunk_under_way_ && !is_interrupted() &&
+           unacknowledged_chunk_bytes_ < window_bytes &&
            (cursor_ != kScanEnd || !differing_.empty() || is_comparison_over());
   }
   /// The bytes of unacknowledged chunks, plus `chunk_bytes` if a chunk is being read. Live writes do not count.
@@ -99,6 +101,7 @@ class StreamSender {
   /// Notes that the last piece is a chunk, and no live write.
   void mark_chunk() noexcept {
     unacknowledged_.back().is_chunk = true;
+    chunk_bytes_ += unacknowledged_.back().bytes;
     unacknowledged_chunk_bytes_ += unacknowledged_.back().bytes;
   }
   /// Undoes `begin_chunk` if the scan has not advanced.
@@ -128,16 +131,32 @@ class StreamSender {
   bool acknowledge(std::uint64_t index);
   /// Loads into the caches what the next piece or acknowledgement will use.
   void fetch_ahead() const noexcept { unacknowledged_.fetch_ahead(); }
-  /// Notes that the connection broke. A learner is then lost, since the primary does not know what the learner has
-  /// applied.
-  void break_off() noexcept;
-  void lose() noexcept { state_ = State::lost; }
+  /// Notes that the connection broke. A learner is interrupted if it has a part of its copy, and otherwise lost.
+  void break_off();
+  /// True while pieces are only kept, until the learner tells where the stream must continue.
+  bool is_interrupted() const noexcept { return interruption_ != Interruption::none; }
+  /// True if the learner has a part of its copy, and all pieces that it may lack are kept.
+  bool can_continue() const noexcept { return chunk_bytes_ != 0 && kept_.size() == unacknowledged_.size(); }
+  /// Returns a piece that the learner takes for a repeated one, and answers with its last acknowledgement. Nullopt
+  /// unless the connection has broken since the last probe.
+  std::optional<wire::StreamPiece> take_probe();
+  /// Call this after an acknowledgement. Returns the pieces to send again.
+  const base::RingQueue<wire::StreamPiece>& end_interruption() noexcept {
+    interruption_ = Interruption::none;
+    return kept_;
+  }
+  void lose() noexcept {
+    state_ = State::lost;
+    forget_kept();
+  }
   void set_absent() noexcept { state_ = State::absent; }
   /// Notes that the absent backup may be back. Call `take_up` next.
   void end_absence() noexcept { state_ = State::broken; }
 
   /// True if acknowledgements are missing or the connection is broken.
-  bool is_waiting() const noexcept { return !is_absent() && (is_broken() || acknowledged_ < sent_); }
+  bool is_waiting() const noexcept {
+    return !is_absent() && (is_broken() || is_interrupted() || acknowledged_ < sent_);
+  }
   /// True if the follower has made no progress for `patience`. If many bytes are on their way, the follower gets more
   /// time. Call it regularly: each call checks for progress since the call before.
   bool is_out_of_patience(Instant now, Duration patience);
@@ -147,6 +166,7 @@ class StreamSender {
 
  private:
   enum class State { asked, flowing, broken, absent, lost };
+  enum class Interruption : std::uint8_t { none, needs_probe, probed };
   struct Sent {
     Seq seq;
     std::size_t bytes;
@@ -158,6 +178,8 @@ class StreamSender {
   void begin_anew();
   wire::StreamPiece number(wire::StreamPiece piece);
   void confirm() noexcept;
+  void keep(const wire::StreamPiece& piece);
+  void forget_kept() noexcept;
 
   NodeId follower_;
   wire::StreamId id_;
@@ -165,6 +187,7 @@ class StreamSender {
   bool is_copying_;  ///< the stream sends a copy; false after `take_up`
   bool has_old_copy_ = false;
   bool is_comparing_ = false;
+  Interruption interruption_ = Interruption::none;
   State state_ = State::flowing;
 
   std::uint64_t sent_ = 0;                ///< index of the last piece sent
@@ -184,6 +207,9 @@ class StreamSender {
 
   std::uint64_t looked_at_ = 0;         ///< `acknowledged_` at the last call of `is_out_of_patience`
   std::optional<Instant> waits_since_;  ///< when the present wait for progress began; empty if there is none
+
+  std::uint64_t chunk_bytes_ = 0;            ///< of all chunks so far
+  base::RingQueue<wire::StreamPiece> kept_;  ///< for a learner: the newest unacknowledged pieces, without a gap
 };
 
 }  // namespace dht::replica
