@@ -98,7 +98,7 @@ struct CopyReport {
   std::uint32_t held = 0;  ///< the number of copies as primary or backup
   std::uint64_t held_bytes = 0;
   std::vector<PartitionSize> largest{};  ///< some held copies that are clearly larger than the average
-  std::uint64_t incoming_bytes = 0;      ///< what has arrived of new copies
+  std::uint64_t incoming_bytes = 0;      ///< of the copies as a learner
   std::uint64_t given_up = 0;            ///< counts the copies that the node has ended for lack of room
   std::uint64_t sent_bytes = 0;          ///< `NodeMetrics::copied_bytes`
 

@@ -5,6 +5,8 @@
 #include <system_error>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include <dht/units.h>
 
 #include "base/letter_case.h"
@@ -103,6 +105,15 @@ std::optional<std::uint64_t> parse_byte_size(std::string_view text) noexcept {
   // A size that is rounded to zero could mean "no limit".
   if (*shift == 0 || bytes >= 0x1p64 || (bytes > 0 && bytes < 1)) return std::nullopt;
   return static_cast<std::uint64_t>(bytes);
+}
+
+std::string format_byte_size(std::uint64_t bytes) {
+  if (bytes < 1024) return fmt::format("{} B", bytes);
+  double size = static_cast<double>(bytes) / 1024;
+  const char* unit = "KMGTPE";
+  for (; size >= 1024; size /= 1024)
+    ++unit;
+  return fmt::format("{:.1f} {}iB", size, *unit);
 }
 
 std::optional<std::chrono::microseconds> parse_duration(std::string_view text,

@@ -10,14 +10,12 @@
 
 #include "leader/protocol_gate.h"
 #include "leader/refusal.h"
+#include "leader/room.h"
 #include "map/copy_rules.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
 namespace {
-
-/// A tenth of a member's memory limit is its reserve; see `NodeOptions::max_memory_bytes`.
-constexpr double kUsableMemory = 0.9;
 
 std::vector<std::string> names_of(const LeaderContext& context, const auto& is_named) {
   std::vector<std::string> names;
@@ -35,32 +33,14 @@ std::optional<wire::Answer> refuse_for_syncs(const LeaderContext& context) {
   return refusal(Errc::incompatible, fmt::format("Nothing was changed: {}.{}", wire::kMinimumNeedsSyncs, advice));
 }
 
-/// Assumes that the share of each member grows by the same factor.
 std::optional<wire::Answer> refuse_for_space(std::uint32_t replicas, const LeaderContext& context) {
   const ClusterMap& map = *context.map;
-  const std::size_t members = count_members(map);
-  const auto before = static_cast<double>(std::min<std::size_t>(map.replicas(), members));
-  const auto after = static_cast<double>(std::min<std::size_t>(replicas, members));
-  if (after <= before || map.settings.when_full == WhenFull::evict) return std::nullopt;
-  double table_bytes = 0;
-  for (const auto& [node, member] : context.members.all())
-    table_bytes += static_cast<double>(member.report.statistics.bytes);
-  const auto lacks_space = [&](const NodeRecord& node, const TrackedMember& member) {
-    const NodeUsage& usage = member.report.usage;
-    if (!is_member(&node)) return false;
-    if (member.report.is_full) return true;
-    if (node.is_durable) {
-      return usage.free_disk_bytes != 0 &&
-             table_bytes * (after - before) / static_cast<double>(members) > static_cast<double>(usage.free_disk_bytes);
-    }
-    return usage.memory_limit_bytes != 0 && static_cast<double>(usage.memory_bytes) * after / before >
-                                                kUsableMemory * static_cast<double>(usage.memory_limit_bytes);
-  };
-  const std::string advice =
-      advice_on("Add members, or give more memory or disk space to these", names_of(context, lacks_space));
-  if (advice.empty()) return std::nullopt;
+  if (replicas <= map.replicas()) return std::nullopt;
+  const std::string figures =
+      RoomSurvey(map, context.members).why_too_small(staying_members(map, context), replicas, map);
+  if (figures.empty()) return std::nullopt;
   return refusal(Errc::out_of_memory,
-                 fmt::format("Nothing was changed: {} copies of each entry would not fit.{}", replicas, advice));
+                 fmt::format("Nothing was changed: {} copies of each entry would not fit. {}.", replicas, figures));
 }
 
 std::optional<wire::Answer> find_copies_obstacle(CopyChanges::Counts counts, const LeaderContext& context) {

@@ -16,6 +16,7 @@ constexpr std::string_view kZoneOfMemory = ",memory";
 }  // namespace
 
 void DisksFirst::apply(const ClusterMap& map, const MemberTracker& tracker, std::vector<ZonedMember>& members) {
+  has_left_out_members_ = false;
   std::set<NodeId> durable;
   for (const ZonedMember& member : members) {
     if (map.is_durable(member.id)) durable.insert(member.id);
@@ -28,6 +29,7 @@ void DisksFirst::apply(const ClusterMap& map, const MemberTracker& tracker, std:
 
   const bool are_too_few = durable.size() < map.replicas();
   if (!are_too_few && too_small_.empty()) {
+    has_left_out_members_ = true;
     std::erase_if(members, [&](const ZonedMember& member) { return !durable.contains(member.id); });
     return;
   }
@@ -40,6 +42,13 @@ void DisksFirst::apply(const ClusterMap& map, const MemberTracker& tracker, std:
       member.zone = map.find(member.id)->name;
     }
   }
+}
+
+bool DisksFirst::note_shortage(const std::vector<ZonedMember>& members) {
+  if (!has_left_out_members_) return false;
+  for (const ZonedMember& member : members)
+    too_small_.insert(member.id);
+  return true;
 }
 
 std::vector<NodeId> prefer_durable_voters(const ClusterMap& map, std::vector<NodeId> candidates) {

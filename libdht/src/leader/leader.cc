@@ -12,6 +12,7 @@
 #include "leader/map_delivery.h"
 #include "leader/member_addresses.h"
 #include "leader/refusal.h"
+#include "leader/room.h"
 #include "leader/step_aside.h"
 #include "map/voters.h"
 
@@ -86,10 +87,11 @@ void Leader::on_abandon(Ticket ticket, NodeId node, Instant now, LeaderActions& 
   advance(now, effects);
 }
 
-void Leader::on_leave(Ticket ticket, NodeId node, Instant now, LeaderActions& effects) {
+void Leader::on_leave(Ticket ticket, NodeId node, Instant now, LeaderActions& effects, bool checks_room) {
   DHT_ASSERT(node != self_);
-  if (TrackedMember* member = members_.find(node); member != nullptr && !member->bytes_at_leave) {
-    member->bytes_at_leave = member->report.statistics.bytes;
+  if (TrackedMember* member = members_.find(node)) {
+    if (!member->bytes_at_leave || is_active(*map_, node)) member->bytes_at_leave = member->report.statistics.bytes;
+    if (std::exchange(member->leave_checks_room, checks_room) != checks_room) moves_.note_room_news();
   }
   leaves_.ask(node, begin_call(CallKind::leave, ticket, node, now, effects));
   advance(now, effects);
@@ -97,7 +99,7 @@ void Leader::on_leave(Ticket ticket, NodeId node, Instant now, LeaderActions& ef
 
 void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects, bool may_grant) {
   advance_clock(now);
-  if (TrackedMember* member = members_.find(call.node.id)) take_report(call, *member);
+  if (TrackedMember* member = members_.find(call.node.id)) take_report(call, *member, now);
   if (forgets_.await_reports()) note_news();
   // A leader without a lease may have been replaced. The error makes the caller look for another leader.
   wire::Answer answer = holds_lease(now) ? wire::Answer{} : no_majority();
@@ -118,11 +120,15 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   answer.eviction_ppm = members_.evicting_backups(call.node.id, *map_);
   answer.entries_elsewhere = members_.entries_besides(call.node.id);
   answer.expiring_elsewhere = members_.expiring_besides(call.node.id);
+  answer.warnings = moves_.warnings();
+  answer.warnings.insert(answer.warnings.end(), outlook_.warnings().begin(), outlook_.warnings().end());
+  std::ranges::stable_sort(answer.warnings, {}, &Warning::kind);
+  answer.least_room_bytes = outlook_.least_room_bytes();
   effects.replies.push_back({ticket, std::move(answer)});
   advance(now, effects);
 }
 
-void Leader::take_report(const wire::Call& call, TrackedMember& member) {
+void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant now) {
   const NodeRecord& listed = *map_->find(call.node.id);
   member.protocol = call.protocol;
   member.keeps_protocol = call.keeps_protocol;
@@ -130,6 +136,11 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member) {
   // Ignore a joining node's report: it is about the node's own cluster.
   if (is_member(&listed)) {
     if (member.acknowledge(call.revision)) note_news();
+    if (!member.reported_at || member.room_doubt.update(member.report, call.report, now, lease_)) {
+      moves_.note_room_news();
+      note_news();
+    }
+    if (listed.state == NodeState::active) outlook_.note_report(call.report);
     if (members_.take_report(member, call.report, call.revision)) note_news();
   } else if (listed.state == NodeState::down) {
     member.take_symptoms(call.report);
@@ -234,6 +245,7 @@ void Leader::on_tick(Instant now, LeaderActions& effects) {
   advance_clock(now);
   update_exclusions(now, effects);
   push_map_again(context(now, effects));
+  outlook_.update(context(now, effects));
   std::uint16_t common = UINT16_MAX;
   for (const NodeRecord& node : map_->nodes) {
     note_condition(node, now);
@@ -254,7 +266,7 @@ void Leader::resign() {
 
 void Leader::resume(Instant now, LeaderActions& effects) {
   advance_clock(now);
-  resigned_ = false;
+  resigned_ = is_departing_ = false;
   note_news();
   advance(now, effects);
 }
@@ -275,6 +287,7 @@ std::vector<NodeId> Leader::successors(Instant now) const {
   const std::set<NodeId> unfit = ineligible(now);
   for (const NodeRecord& node : map_->nodes) {
     if (node.id == self_ || node.state != NodeState::active || unfit.contains(node.id)) continue;
+    if (waiting_.has(CallKind::leave, node.id)) continue;
     if (grants_.is_alive(node.id, now) && !exclusions_.contains(node.id)) nodes.push_back(node.id);
   }
   // Voters come first: any other node needs a change of voters to lead. Among equals, nodes with the newest map come
@@ -301,6 +314,12 @@ ClusterStatistics Leader::statistics(Instant now) const {
   ClusterStatistics result{.operations = operations(now)};
   for (const auto& [node, member] : members_.all())
     result.members.push_back({node, member.report.statistics, member.report.usage});
+  if (!has_limits(*map_, members_)) return result;
+  const RoomSurvey survey(*map_, members_);
+  for (MemberStatistics& member : result.members) {
+    const std::uint64_t room = survey.room(member.node, CopyPurpose::rebalance);
+    if (room != kUnlimitedRoom) member.room_bytes = room;
+  }
   return result;
 }
 
@@ -443,7 +462,7 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
     if (is_member(&node) && (joins || comes_back) && node.id != self_) ineligible.insert(node.id);
   }
   change_voters(at, change);
-  const MoveInputs inputs{grants_, members_, exclusions_, ineligible, at.now};
+  const MoveInputs inputs{grants_, members_, exclusions_, ineligible, at.now, is_departing_ ? self_ : NodeId{}};
   remove_backups_without_copy(at, change);
   fail_over(at, change);
   hand_over_to_backups_ahead(at, change);

@@ -34,6 +34,7 @@
 #include "leader/member_tracker.h"
 #include "leader/move_driver.h"
 #include "leader/protocol_gate.h"
+#include "leader/room_outlook.h"
 #include "leader/waiting_calls.h"
 #include "lease/lease_table.h"
 #include "wire/control.h"
@@ -55,7 +56,7 @@ class Leader {
   void on_activate(Ticket ticket, NodeId node, Instant now, LeaderActions& effects);
   void on_settle(Ticket ticket, NodeId node, Instant now, LeaderActions& effects);
   void on_abandon(Ticket ticket, NodeId node, Instant now, LeaderActions& effects);
-  void on_leave(Ticket ticket, NodeId node, Instant now, LeaderActions& effects);
+  void on_leave(Ticket ticket, NodeId node, Instant now, LeaderActions& effects, bool checks_room = false);
   /// Without `may_grant` the caller gets no lease, but can still prove that it is alive.
   void on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects, bool may_grant = true);
   /// Handles the call of a member that will soon stop and then return.
@@ -86,6 +87,8 @@ class Leader {
   /// Sends maps and orders again if they have had no result. Call this at least every lease::tick_interval.
   void on_tick(Instant now, LeaderActions& effects);
 
+  /// Until `resume`, this node gets no copies, because it is about to leave or stop.
+  void expect_departure() noexcept { is_departing_ = true; }
   /// Stops proposing maps until `resume`, so that another member can lead. A change of voters that has begun is still
   /// completed.
   void resign();
@@ -118,7 +121,7 @@ class Leader {
   void note_news() noexcept { has_news_ = must_check_orders_ = true; }
   LeaderContext context(Instant now, LeaderActions& effects);
   /// Handles the report in a heartbeat.
-  void take_report(const wire::Call& call, TrackedMember& member);
+  void take_report(const wire::Call& call, TrackedMember& member, Instant now);
   LeaderContext begin_call(wire::CallKind kind, Ticket ticket, NodeId node, Instant now, LeaderActions& effects);
   /// True for every node of the map, and for a node that has asked to join.
   bool is_known(NodeId node) const;
@@ -147,6 +150,7 @@ class Leader {
   ClusterMapPtr map_;       ///< the newest chosen map
   ClusterMapPtr proposal_;  ///< the proposed map, or null
   bool resigned_ = false;
+  bool is_departing_ = false;
   bool has_news_ = true;              ///< something has changed since the last proposal; a new one may be due
   bool must_check_orders_ = true;     ///< something has changed since the last orders
   bool is_advance_deferred_ = false;  ///< `advance` was skipped, and must run at `next_advance_`
@@ -165,6 +169,7 @@ class Leader {
   ProtocolGate protocol_;
   CopyChanges copies_;
   MoveDriver moves_;
+  RoomOutlook outlook_;
 };
 
 }  // namespace dht::cluster

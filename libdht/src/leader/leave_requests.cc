@@ -8,6 +8,7 @@
 
 #include "leader/map_delivery.h"
 #include "leader/refusal.h"
+#include "leader/room.h"
 #include "map/copy_rules.h"
 
 namespace dht::cluster {
@@ -34,6 +35,26 @@ std::string why_needed(const ClusterMap& map, NodeId leaving, const LeaderContex
   };
   if (map.copies.minimum == 1 || std::ranges::none_of(map.partitions, is_at_risk)) return {};
   return "it may have the last copy of partitions whose other members are down. Start or forget these members first";
+}
+
+/// Returns the figures if the member has asked for the check, and its copies do not fit. Otherwise empty.
+std::string why_no_room(const ClusterMap& map, NodeId leaving, const LeaderContext& context) {
+  if (!context.members.of(leaving).leave_checks_room.value_or(false) || !holds_any_partition(map, leaving)) return {};
+  // Clients may take the room during the leave. It is cancelled only when nothing moves any more.
+  const auto is_moving = [](const PartitionRecord& record) { return !record.learners.empty(); };
+  if (!is_active(map, leaving) && std::ranges::any_of(map.partitions, is_moving)) return {};
+  std::vector<NodeId> others = staying_members(map, context);
+  std::erase(others, leaving);
+  return RoomSurvey(map, context.members).why_too_small(others, map.replicas(), map);
+}
+
+std::optional<Answer> refuse_leave(const ClusterMap& map, const NodeRecord& node, const LeaderContext& context) {
+  if (const std::string need = why_needed(map, node.id, context); !need.empty())
+    return refusal(Errc::not_applied, fmt::format("{} stays a member: {}", node.name, need));
+  const std::string figures = why_no_room(map, node.id, context);
+  if (figures.empty()) return std::nullopt;
+  return refusal(Errc::out_of_memory,
+                 fmt::format("the copies of {} would not fit on the other members. {}", node.name, figures));
 }
 
 }  // namespace
@@ -80,29 +101,17 @@ void LeaveRequests::begin(const LeaderContext& context, MapChange& change) {
   std::erase_if(queue_, [&](const Leave& leave) {
     const NodeRecord* node = change.map().find(leave.node);
     if (leave.removed_at || node == nullptr) return false;
-    const std::string need = why_needed(change.map(), leave.node, context);
-    if (need.empty()) return false;
-    if (node->state == NodeState::leaving) change.cancel_leave(leave.node);
-    context.waiting.answer(CallKind::leave, leave.node,
-                           refusal(Errc::not_applied, fmt::format("{} stays a member: {}", leave.name, need)),
-                           context.effects);
-    return true;
+    if (std::optional<Answer> refused = refuse_leave(change.map(), *node, context)) {
+      if (node->state == NodeState::leaving) change.cancel_leave(leave.node);
+      context.waiting.answer(CallKind::leave, leave.node, *std::move(refused), context.effects);
+      return true;
+    }
+    if (node->state != NodeState::active || !context.is_alive(leave.node)) return false;
+    const bool awaits_reports = context.members.of(leave.node).leave_checks_room.value_or(false) &&
+                                !context.members.have_reported(staying_members(change.map(), context));
+    if (!awaits_reports) change.begin_leave(leave.node);
+    return false;
   });
-  const auto is_under_way = [&](const Leave& leave) {
-    const NodeRecord* node = change.map().find(leave.node);
-    return !leave.removed_at && node != nullptr && node->state == NodeState::leaving && context.is_alive(leave.node);
-  };
-  if (std::any_of(queue_.begin(), queue_.end(), is_under_way)) return;
-  for (Leave& leave : queue_) {
-    const NodeRecord* node = change.map().find(leave.node);
-    // A leave with `removed_at` is complete. If its node is active, the node has joined again and has not asked to
-    // leave.
-    if (leave.removed_at || node == nullptr || node->state != NodeState::active) continue;
-    if (!context.is_alive(leave.node)) continue;
-    leave.total = primaries_of(change.map(), leave.node);
-    change.begin_leave(leave.node);
-    return;
-  }
 }
 
 void LeaveRequests::remove(const LeaderContext& context, MapChange& change) const {

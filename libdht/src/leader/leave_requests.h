@@ -1,6 +1,6 @@
-// LeaveRequests: the requests of members that want to leave the cluster. One member leaves at a time. It gives its
-// partitions away and is then removed from the map. The leader answers its call when every living member has the map
-// without it.
+// LeaveRequests: the requests of members that want to leave the cluster. They leave together, so that none gets the
+// copies of another. Each gives its partitions away and is then removed from the map. The leader answers its call when
+// every living member has the map without it.
 //
 // Thread rule: none of its own; use one object from one thread at a time.
 #pragma once
@@ -21,7 +21,7 @@ class LeaveRequests {
   /// Takes a newer map. Adds the members that the map lists as leaving. Notes which leaving members it no longer lists.
   void adopt(const ClusterMap& map, Instant now);
 
-  /// Lets the next member leave. Cancels a leave if too few living members could take over the partitions.
+  /// Begins the leaves. Cancels a leave if the others are too few, or fail the check of room that it has asked for.
   void begin(const LeaderContext& context, MapChange& change);
   /// Removes the leaving members that have no partition and no vote any more.
   void remove(const LeaderContext& context, MapChange& change) const;

@@ -83,7 +83,8 @@ void MemberTracker::count_entries(const ClusterMap& map) {
 bool MemberTracker::take_report(TrackedMember& member, NodeReport report, Revision revision) {
   const bool has_settled = std::erase_if(member.released_at, [&](const auto& at) { return at.second <= revision; }) > 0;
   const bool has_news = has_settled || !member.reported_at || member.report.partitions != report.partitions ||
-                        member.report.old_copies != report.old_copies || (report.is_full && !member.report.is_full);
+                        member.report.old_copies != report.old_copies ||
+                        member.report.usage.weight != report.usage.weight || (report.is_full && !member.report.is_full);
   entries_ += report.statistics.entries - member.report.statistics.entries;
   expiring_ += expiring_in(report) - expiring_in(member.report);
   member.report = std::move(report);

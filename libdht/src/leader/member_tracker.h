@@ -15,6 +15,7 @@
 #include <dht/membership.h>
 #include <dht/scheduler.h>
 
+#include "leader/room_doubt.h"
 #include "wire/report.h"
 
 namespace dht::cluster {
@@ -23,7 +24,9 @@ struct TrackedMember {
   /// A request of a member that will soon stop; see step_aside.h.
   struct PlannedRestart {
     std::uint64_t boot = 0;  ///< identifies the process that asks
-    Instant first{};
+    Instant last_progress{};
+    std::uint64_t sent_bytes = 0;  ///< by the primaries of the partitions that need the member
+    std::size_t needed_for = 0;    ///< the number of these partitions
     Instant last{};
   };
   /// The absence of a durable member that may return with its copies; see absence.h.
@@ -40,6 +43,7 @@ struct TrackedMember {
   std::uint16_t protocol = 0;             ///< the newest version that the node speaks; zero before its first heartbeat
   bool keeps_protocol = false;
   bool skips_syncs = false;
+  RoomDoubt room_doubt{};
 
   // Which map the node has.
   Revision acknowledged = 0;
@@ -59,6 +63,7 @@ struct TrackedMember {
   std::map<PartitionId, Revision> released_at{};
 
   // For a node that stops or leaves.
+  std::optional<bool> leave_checks_room{};  ///< empty until the node asks this leader for its leave
   std::optional<PlannedRestart> step_aside{};
   std::optional<Absence> absence{};
   std::optional<std::uint64_t> bytes_at_leave{};  ///< how many bytes the node held when it asked to leave
@@ -89,8 +94,11 @@ class MemberTracker {
   void adopt(const ClusterMap& before, const ClusterMap& map);
 
   /// Stores the member's newer report, which it has made with the map of `revision`. Returns true if it is the first
-  /// report, has news about partitions or old copies, or says that the member has become full.
+  /// report, has news about partitions, old copies or the weight, or says that the member has become full.
   bool take_report(TrackedMember& member, NodeReport report, Revision revision);
+  bool have_reported(const std::vector<NodeId>& nodes) const {
+    return std::ranges::all_of(nodes, [this](NodeId node) { return of(node).reported_at.has_value(); });
+  }
   /// The number of entries of all members except `node`.
   std::uint64_t entries_besides(NodeId node) const { return entries_ - of(node).report.statistics.entries; }
   std::uint64_t expiring_besides(NodeId node) const { return expiring_ - expiring_in(of(node).report); }

@@ -41,7 +41,7 @@ void avoid_broken_links(PartitionId p, const ClusterMap& map, const MoveInputs& 
     if (!is_target(map, node.id, inputs)) continue;
     if (record.is_held_by(node.id)) {
       ++copies;
-    } else if (!is_cut_off(node.id)) {
+    } else if (!is_cut_off(node.id) && !inputs.members.of(node.id).room_doubt.exists()) {
       others.push_back(node.id);
     }
   }
@@ -109,6 +109,12 @@ void MoveDriver::finish(const ClusterMap& chosen, const MoveInputs& inputs, MapC
   std::erase_if(last_orders_,
                 [&](const auto& entry) { return chosen.partitions[entry.first].epoch != entry.second.epoch; });
   std::erase_if(back_offs_, [&](const auto& entry) { return chosen.find(entry.first) == nullptr; });
+  if (!lowered_at_) lowered_at_ = chosen.revision;
+  if (change.map().replicas() < chosen.replicas()) lowered_at_ = chosen.revision + 1;
+  awaits_answers_ = false;
+  awaits_weights_ = std::ranges::any_of(inputs.members.all(), [&](const auto& item) {
+    return !item.second.reported_at && is_target(change.map(), item.first, inputs);
+  });
   if (plan_.update(change.map(), inputs)) is_only_rebalancing_ = false;
   const auto reports = inputs.members.reports_of_primaries(chosen);
   const auto is_being_copied = [&](PartitionId p) {
@@ -176,7 +182,8 @@ void MoveDriver::finish_stopped(const PartitionStatus& at, const MoveInputs& inp
     return;
   }
   std::vector<NodeId> staying;
-  const std::size_t wanted = change.map().replicas() - 1;
+  const std::size_t wanted = std::max<std::size_t>(change.map().replicas() - 1,
+                                                   have_answered(*at.target, inputs) ? 0 : at.record.backups.size());
   // A member that steps aside can stay a backup. It is removed only when a write has to wait for it.
   const auto can_stay = [&](NodeId node) {
     return is_target(change.map(), node, inputs) ||
@@ -240,6 +247,10 @@ void MoveDriver::promote(const PartitionStatus& at, const MoveInputs& inputs, Ma
 void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change) {
   const PartitionRecord record = change.map().partitions[at.partition];
   if (!is_complete(record, *at.target)) return;
+  if (!have_answered(*at.target, inputs)) {
+    awaits_answers_ = true;
+    return;
+  }
   const auto is_there = [&](NodeId node) {
     return is_alive(change.map(), node, inputs) && !inputs.is_stepping_aside(node);
   };
@@ -251,6 +262,28 @@ void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapCh
     if (is_wanted || count_holders(change.map().partitions[at.partition], remains) < change.map().copies.wanted_minimum)
       continue;
     if (is_enough || is_there(backup)) change.remove_backup(at.partition, backup);
+  }
+}
+
+/// A member that has just crashed still counts as alive, and the plan may keep only its copy.
+bool MoveDriver::have_answered(const PartitionHolders& holders, const MoveInputs& inputs) const {
+  const auto has_answered = [&](NodeId node) { return inputs.members.of(node).acknowledged >= lowered_at_; };
+  return has_answered(holders.primary) && std::ranges::all_of(holders.backups, has_answered);
+}
+
+void MoveDriver::warn_of_room(const ClusterMap& map, const AwaitedMembers& awaited) {
+  constexpr std::size_t kMostWarnings = 8;
+  warnings_.clear();
+  Warning missing{Warning::Kind::no_room_for_copies};
+  for (const auto& [p, bytes] : plan_.without_room()) {
+    if (awaited.until(p, map.partitions[p])) continue;
+    ++missing.count;
+    missing.missing_bytes += bytes;
+  }
+  if (missing.count != 0) warnings_.push_back(missing);
+  // While copies are missing, no other share would help.
+  for (const auto& [node, warning] : plan_.too_small()) {
+    if (plan_.without_room().empty() && warnings_.size() < kMostWarnings) warnings_.push_back(warning);
   }
 }
 
@@ -274,6 +307,9 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
     }
   }
   const AwaitedMembers awaited(change.map(), inputs, absence_limits_);
+  warn_of_room(change.map(), awaited);
+  if (const auto time = plan_.retry_at()) retry_by(*time);
+  if (awaits_answers_) retry_by(inputs.now + kBetweenBatches);
   awaits_reports_ = std::ranges::any_of(inputs.members.all(), [&](const auto& item) {
     return item.second.awaited_report && is_alive(change.map(), item.first, inputs);
   });
@@ -317,7 +353,12 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
   }
   const auto has_old_copy = [&](NodeId node) { return inputs.members.of(node).old_copy(p).has_value(); };
   std::stable_partition(wanted.begin(), wanted.end(), has_old_copy);
-  if (awaits_reports_ || awaits_old_copy(p, record.primary, wanted.front(), inputs)) {
+  // The reports tell sizes, room and weights. A missing copy waits only for those of its sender and its receiver.
+  const auto stays = [&](NodeId node) { return is_target(change.map(), node, inputs); };
+  const bool only_evens_out = count_holders(record, stays) > target.backups.size();
+  const bool is_early = (only_evens_out && awaits_weights_) || wanted.front() == inputs.departing ||
+                        !inputs.members.have_reported({record.primary, wanted.front()});
+  if (is_early || awaits_reports_ || awaits_old_copy(p, record.primary, wanted.front(), inputs)) {
     ++moves_left_[wanted.front()];
     retry_by(inputs.now + kFirstBackOff);
     return;
@@ -339,6 +380,7 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
     // A full copy erases the learner's entries first. Below the minimum these may be the only others, so the primary
     // must ask for an old copy, whatever the member has reported.
     change.add_learner(p, node, has_old_copy(node) || is_short);
+    inputs.members.find(node)->room_doubt.note_attempt();
     last_batch_ = inputs.now;
     ++from;
     ++to;
@@ -368,11 +410,12 @@ void MoveDriver::order(const ClusterMap& chosen, const ClusterMap* proposal, con
     if (record.learners.empty() && !is_complete(record, target) && !inputs.is_stepping_aside(record.primary)) continue;
     const PartitionStatus at = look_at(p, report_on(p, reports), inputs, chosen);
     if (at.has_stopped || !at.is_served) continue;
-    const bool is_ready = at.is_direct()
-                              ? !at.level.empty()
-                              : successor_of(at, inputs, chosen) ||
-                                    (target.primary != record.primary && record.learners.empty() &&
-                                     is_target(chosen, target.primary, inputs) && is_complete(record, target));
+    const bool is_ready = at.is_direct() ? !at.level.empty()
+                                         : successor_of(at, inputs, chosen) ||
+                                               (target.primary != record.primary && record.learners.empty() &&
+                                                is_target(chosen, target.primary, inputs) &&
+                                                is_complete(record, target) && have_answered(target, inputs) &&
+                                                !(awaits_weights_ && is_target(chosen, record.primary, inputs)));
     if (!is_ready || (was_ordered(p, record.epoch) && inputs.now - last_orders_[p].at < kOrderAgain)) continue;
     last_orders_[p] = {record.epoch, inputs.now};
     due[record.primary].push_back({p, record.epoch});

@@ -58,6 +58,9 @@ class MoveDriver {
 
   /// For each receiving node: the number of moves that are running or planned, as counted by the last `begin`.
   const std::map<NodeId, std::uint64_t>& moves_left() const noexcept { return moves_left_; }
+  /// Says which copies wait for room, as found by the last `begin`.
+  const std::vector<Warning>& warnings() const noexcept { return warnings_; }
+  void note_room_news() noexcept { plan_.note_room_news(); }
   /// The number of partitions that are not as planned. The driver's work grows with this number.
   std::size_t unsettled() const noexcept { return plan_.unsettled().size(); }
   /// True if the last `finish` and `begin` made only urgent changes. Other changes may wait for the next batch.
@@ -83,9 +86,11 @@ class MoveDriver {
   void finish_stopped(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
   void take_out_lost(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
   void promote(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
-  static void trim(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
+  void trim(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
   void begin_partition(PartitionId partition, const PartitionReport* report, const MoveInputs& inputs,
                        MapChange& change, std::map<NodeId, std::uint32_t>& under_way);
+  bool have_answered(const PartitionHolders& holders, const MoveInputs& inputs) const;
+  void warn_of_room(const ClusterMap& map, const AwaitedMembers& awaited);
   void retry_by(Instant time);
   bool is_held_off(NodeId target, Instant now);
   bool was_ordered(PartitionId partition, Epoch epoch) const;
@@ -99,6 +104,11 @@ class MoveDriver {
   TargetLayout plan_;
   std::map<NodeId, std::uint64_t> moves_left_;
   std::optional<Instant> retry_at_;
+  std::vector<Warning> warnings_;
+  /// The map that has lowered the number of copies, or the leader's first map.
+  std::optional<Revision> lowered_at_;
+  bool awaits_answers_ = false;  ///< surplus copies stay until their partitions' other holders have that map
+  bool awaits_weights_ = false;  ///< a living member has not reported yet, so the planned shares may be wrong
   bool has_begun_ = false;
   bool awaits_reports_ = false;       ///< a living member may have old copies that the plan does not know
   bool is_only_rebalancing_ = false;  ///< true if `replicas` > 1, and no partition that can move now lacks a backup

@@ -24,6 +24,7 @@ struct MoveInputs {
   const Exclusions& exclusions;
   const std::set<NodeId>& ineligible;  ///< active nodes that must not get a partition
   Instant now;
+  NodeId departing{};  ///< the leader, while it waits to hand the leadership over
 
   bool is_stepping_aside(NodeId node) const { return cluster::is_stepping_aside(members.of(node), now); }
 };

@@ -12,7 +12,7 @@ namespace {
 
 /// If a node does not repeat its request for this long, ignore the request: the node no longer wants to stop.
 constexpr Duration kLongest = std::chrono::seconds(30);
-/// How long a member waits for learners before it stops. It waits only for partitions that need it to be served.
+/// How long a member waits for copies that do not advance. It waits only for partitions that need it to be served.
 constexpr Duration kForLearners = std::chrono::seconds(5);
 
 /// True if `node` is the primary and a node in `fit` can take over: a backup or, with `awaits_learners`, a learner.
@@ -31,6 +31,29 @@ bool awaits_minimum(const PartitionRecord& record, NodeId node, const std::set<N
          count_holders(record, [&](NodeId holder) { return fit.contains(holder); }) < minimum;
 }
 
+/// True if the partitions that need `node` have lately become fewer, or their primaries have sent copies.
+bool do_copies_advance(NodeId node, const std::set<NodeId>& fit, const LeaderContext& context) {
+  TrackedMember* const member = context.members.find(node);
+  if (member == nullptr || !member->step_aside) return false;
+  std::set<NodeId> senders;
+  std::size_t needed_for = 0;
+  for (const PartitionRecord& record : context.map->partitions) {
+    if (!can_hand_over(record, node, fit, true) && !awaits_minimum(record, node, fit, *context.map)) continue;
+    ++needed_for;
+    senders.insert(record.primary);
+  }
+  std::uint64_t sent_bytes = 0;
+  for (const NodeId sender : senders)
+    sent_bytes += context.members.of(sender).report.copies.sent_bytes;
+  TrackedMember::PlannedRestart& request = *member->step_aside;
+  if (sent_bytes > request.sent_bytes || needed_for < request.needed_for) request.last_progress = context.now;
+  request.sent_bytes = sent_bytes;
+  request.needed_for = needed_for;
+  // Reports come several times in a lease.
+  const Duration lease = std::chrono::milliseconds(context.map->settings.lease_ms);
+  return context.now - request.last_progress < std::max(kForLearners, 2 * lease);
+}
+
 void answer_with_map(wire::CallKind kind, NodeId node, const LeaderContext& context) {
   wire::Answer done;
   done.map = context.map;
@@ -47,8 +70,7 @@ void answer_ready_to_stop(const LeaderContext& context) {
     if (node.state == NodeState::active && context.is_alive(node.id) && stays) fit.insert(node.id);
   }
   for (const NodeId node : asking) {
-    const auto& request = context.members.of(node).step_aside;
-    const bool awaits_learners = request && context.now - request->first < kForLearners;
+    const bool awaits_learners = do_copies_advance(node, fit, context);
     const auto is_to_go = [&](const PartitionRecord& record) {
       return can_hand_over(record, node, fit, awaits_learners) ||
              (awaits_learners && awaits_minimum(record, node, fit, *context.map));
@@ -63,7 +85,7 @@ void answer_ready_to_stop(const LeaderContext& context) {
 void ask_to_step_aside(TrackedMember& member, std::uint64_t boot, Instant now) {
   if (!member.step_aside) member.step_aside = TrackedMember::PlannedRestart{};
   TrackedMember::PlannedRestart& request = *member.step_aside;
-  if (request.boot != boot || now - request.last >= kLongest) request.first = now;
+  if (request.boot != boot || now - request.last >= kLongest) request.last_progress = now;
   request.boot = boot;
   request.last = now;
 }

@@ -2,7 +2,7 @@
 // leader:
 //
 //   step_aside   The member hands over each partition that a backup can take, and becomes a backup of it. If a
-//                partition would be short without a further copy, the member waits for that copy, for 5 s at most.
+//                partition would be short without a further copy, the member waits as long as copies advance.
 //   goodbye      The member no longer holds a lease. So the leader marks it as down immediately, not after a lease.
 //
 // The leader answers each call when the cluster map shows the result.

@@ -1,8 +1,11 @@
 #include "leader/target_layout.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <utility>
+
+#include "map/copy_rules.h"
 
 namespace dht::cluster {
 
@@ -42,14 +45,127 @@ bool has_no_more(const std::vector<std::vector<PartitionId>>& now,
   return true;
 }
 
+/// True if a holder that the plan leaves out should keep its copy rather than let it go missing.
+bool can_keep_copy(NodeId node, const ClusterMap& map, const MoveInputs& inputs) {
+  if (!is_active(map, node)) return inputs.members.of(node).leave_checks_room.value_or(true);
+  return !inputs.is_stepping_aside(node) && !inputs.exclusions.is_drained(node);
+}
+
+/// Gives the placed copies their roles. If copies are missing, holders that should go may stay.
+PartitionHolders holders_after(const CopyPlacement& at, NodeId planned_primary, const ClusterMap& map,
+                               const MoveInputs& inputs) {
+  const PartitionRecord& record = map.partitions[at.partition];
+  std::vector<NodeId> nodes = at.placed;
+  const auto keep = [&](NodeId node) {
+    if (nodes.size() == at.planned.size() || contains(nodes, node) || !is_alive(map, node, inputs)) return;
+    if (nodes.size() < map.copies.wanted_minimum || can_keep_copy(node, map, inputs)) nodes.push_back(node);
+  };
+  keep(record.primary);
+  std::ranges::for_each(record.backups, keep);
+  if (nodes.empty()) return {record.primary};
+  // A hand-over drops the holders that are no targets, unless the minimum needs them.
+  const bool would_drop = nodes.size() > std::max<std::size_t>(at.placed.size(), map.copies.wanted_minimum);
+  NodeId primary = contains(at.placed, record.primary) ? record.primary : nodes.front();
+  if (contains(nodes, planned_primary)) primary = planned_primary;
+  if (would_drop && contains(nodes, record.primary)) primary = record.primary;
+  std::erase(nodes, primary);
+  std::ranges::sort(nodes);
+  return {primary, std::move(nodes)};
+}
+
 }  // namespace
 
 bool TargetLayout::update(const ClusterMap& map, const MoveInputs& inputs) {
+  note_failures(map);
+  const bool is_new = update_ideal(map, inputs);
+  if (!is_new && inputs.now < next_fit_) return false;
+  fit(map, inputs);
+  if (without_room_.empty() || !disks_first_.note_shortage(members_)) return is_new;
+  update_ideal(map, inputs);
+  fit(map, inputs);
+  return true;
+}
+
+/// A new leader does not know why copies are missing. It assumes a failure if a member is down.
+void TargetLayout::note_failures(const ClusterMap& map) {
+  if (target_.empty()) {
+    if (std::ranges::count(map.nodes, NodeState::down, &NodeRecord::state) == 0) return;
+    for (PartitionId p = 0; p < map.partitions.size(); ++p) {
+      if (map.partitions[p].holders() < map.replicas()) hit_by_failure_.insert(p);
+    }
+    return;
+  }
+  for (const std::size_t changed : map.partitions.differing_indices(last_seen_)) {
+    const auto p = static_cast<PartitionId>(changed);
+    const PartitionRecord& record = map.partitions[p];
+    const auto has_failed = [&](NodeId node) {
+      return !record.is_held_by(node) && (map.find(node) == nullptr || map.find(node)->state != NodeState::leaving);
+    };
+    if (record.holders() >= map.replicas()) {
+      hit_by_failure_.erase(p);
+    } else if (count_holders(last_seen_[p], has_failed) != 0) {
+      hit_by_failure_.insert(p);
+    }
+  }
+}
+
+void TargetLayout::fit(const ClusterMap& map, const MoveInputs& inputs) {
+  next_fit_ = inputs.now + std::chrono::milliseconds(map.settings.lease_ms);
+  for (auto& [p, holders] : std::exchange(ideal_, {}))
+    set_target(p, std::move(holders), map.partitions[p]);
+  without_room_.clear();
+  too_small_.clear();
+  if (unsettled_.empty() || members_.empty() || !has_limits(map, inputs.members)) return;
+  RoomSurvey survey(map, inputs.members);
+  std::vector<CopyPlacement> placements;
+  for (const PartitionId p : unsettled_) {
+    if (!std::ranges::binary_search(silent_, map.partitions[p].primary) &&
+        !std::ranges::binary_search(silent_, target_[p].primary))
+      placements.push_back(placement_of(p, map, inputs, survey));
+  }
+  too_small_ = place_copies(placements, members_, map.copies.wanted_minimum, survey);
+  for (const CopyPlacement& at : placements) {
+    if (std::ranges::is_permutation(at.placed, at.planned)) continue;
+    const PartitionId p = at.partition;
+    if (const std::size_t missing = at.planned.size() - at.placed.size()) without_room_[p] = missing * survey.size(p);
+    ideal_[p] = target_[p];
+    set_target(p, holders_after(at, target_[p].primary, map, inputs), map.partitions[p]);
+  }
+}
+
+CopyPlacement TargetLayout::placement_of(PartitionId p, const ClusterMap& map, const MoveInputs& inputs,
+                                         const RoomSurvey& survey) const {
+  const PartitionRecord& record = map.partitions[p];
+  CopyPlacement at{.partition = p, .planned = everybody(target_[p])};
+  const auto add = [&](NodeId node) {
+    if (std::ranges::binary_search(members_, node, {}, &ZonedMember::id) && !contains(at.present, node))
+      at.present.push_back(node);
+  };
+  add(record.primary);
+  std::ranges::for_each(record.backups, add);
+  std::ranges::for_each(record.learners, add, &LearnerRecord::node);
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    const NodeId node = members_[i].id;
+    if (!old_copies_[i].empty() && inputs.members.of(node).old_copy(p) && survey.may_catch_up(node)) add(node);
+  }
+  const std::size_t living = count_holders(record, [&](NodeId node) { return is_alive(map, node, inputs); });
+  const std::size_t before = hit_by_failure_.contains(p) ? map.replicas() : record.holders();
+  at.lost = minus_or_zero(before, living + record.learners.size());
+  return at;
+}
+
+void TargetLayout::set_target(PartitionId p, PartitionHolders holders, const PartitionRecord& record) {
+  target_[p] = std::move(holders);
+  unsettled_.erase(p);
+  if (!is_settled(p, record)) unsettled_.insert(p);
+}
+
+bool TargetLayout::update_ideal(const ClusterMap& map, const MoveInputs& inputs) {
   std::vector<ZonedMember> members;
   std::vector<NodeId> silent;
   for (const NodeRecord& node : map.nodes) {
     if (is_target(map, node.id, inputs)) {
-      members.push_back({node.id, node.zone_name()});
+      members.push_back({node.id, node.zone_name(), inputs.members.of(node.id).report.usage.weight});
     } else if (node.state != NodeState::joining && !is_alive(map, node.id, inputs)) {
       silent.push_back(node.id);
     }
@@ -72,6 +188,7 @@ bool TargetLayout::update(const ClusterMap& map, const MoveInputs& inputs) {
     add_old_copies(members[i].id, old_copies[i], map, now);
   target_ = plan_layout(std::move(now), members, silent, map.replicas());
   unsettled_.clear();
+  ideal_.clear();
   for (PartitionId p = 0; p < target_.size(); ++p) {
     if (!is_settled(p, map.partitions[p])) unsettled_.insert(unsettled_.end(), p);
   }

@@ -8,6 +8,7 @@ dht_map_sources = files(
   'partition_record.cc',
   'symptom.cc',
   'voters.cc',
+  'warning.cc',
   'zones.cc',
 )
 dht_map_node_lib = static_library('dht_map', dht_map_sources, cpp_args: fuzzed,

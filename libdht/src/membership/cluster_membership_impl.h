@@ -118,6 +118,9 @@ class ClusterMembership final : public Membership {
     take({.kind = Request::Kind::join, .peers = std::move(peers), .goal = goal, .handler = std::move(handler)});
   }
   void leave(StatusHandler handler) override { take({.kind = Request::Kind::leave, .handler = std::move(handler)}); }
+  void leave_if_it_fits(StatusHandler handler) override {
+    take({.kind = Request::Kind::leave_if_it_fits, .handler = std::move(handler)});
+  }
   void leave_for_good(StatusHandler handler) override {
     take({.kind = Request::Kind::leave_for_good, .handler = std::move(handler)});
   }
@@ -177,7 +180,17 @@ class ClusterMembership final : public Membership {
 
   /// A user's request that has not begun yet.
   struct Request {
-    enum class Kind { join, leave, leave_for_good, step_aside, forget, recover, raise_protocol, set_copies };
+    enum class Kind {
+      join,
+      leave,
+      leave_if_it_fits,
+      leave_for_good,
+      step_aside,
+      forget,
+      recover,
+      raise_protocol,
+      set_copies
+    };
     Kind kind = Kind::join;
     std::vector<NamedAddress> peers{};
     JoinGoal goal = JoinGoal::one_peer;

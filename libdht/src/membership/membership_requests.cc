@@ -91,6 +91,7 @@ void ClusterMembership::begin(Request request) {
     case Request::Kind::join:
       return begin_join(std::move(request));
     case Request::Kind::leave:
+    case Request::Kind::leave_if_it_fits:
     case Request::Kind::leave_for_good:
       return begin_leave(std::move(request));
     case Request::Kind::step_aside:
@@ -152,6 +153,8 @@ void ClusterMembership::begin_stepping_aside(Request request) {
     if (stopped_) return;
     if (status) {
       log_failure("handing over", status);
+    } else if (!status.message.empty()) {
+      member_.log(LogLevel::warning, status.message);
     } else {
       log_success("handed over: other members serve the partitions that they have copies of");
     }
@@ -172,6 +175,9 @@ void ClusterMembership::begin_leave(Request request) {
   if (!aside_handlers_.empty()) {
     return request.handler({Errc::conflict, "this node is handing over, to be restarted; wait until that is done"});
   }
+  // A request without the check overrides one that is in flight.
+  const bool checks_room = request.kind == Request::Kind::leave_if_it_fits;
+  if (leave_handlers_.empty() || !checks_room) leave_.set_checks_room(checks_room);
   leave_handlers_.push_back(std::move(request.handler));
   if (leave_handlers_.size() > 1) return;
   leader_.set_closed(true);

@@ -16,6 +16,7 @@ dht_node_sources = files(
   'runtime/readiness_poll.cc',
   'runtime/node_setup.cc',
   'session/admission.cc',
+  'session/copy_gate.cc',
   'session/copy_queue.cc',
   'session/copy_sender.cc',
   'session/evictor.cc',

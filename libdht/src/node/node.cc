@@ -58,6 +58,11 @@ void Node::step_aside(StatusHandler handler) {
   impl_->step_aside(std::move(handler));
 }
 
+void Node::leave_if_it_fits(StatusHandler handler) {
+  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  impl_->leave_if_it_fits(std::move(handler));
+}
+
 void Node::leave_for_good(StatusHandler handler) {
   if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
   impl_->leave_for_good(std::move(handler));

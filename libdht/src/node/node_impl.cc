@@ -173,6 +173,8 @@ void Node::Impl::join(std::string_view peers, JoinGoal goal, StatusHandler handl
 
 void Node::Impl::leave(StatusHandler handler) { membership_->leave(std::move(handler)); }
 
+void Node::Impl::leave_if_it_fits(StatusHandler handler) { membership_->leave_if_it_fits(std::move(handler)); }
+
 void Node::Impl::leave_for_good(StatusHandler handler) {
   broker_->expect_stop(true);
   membership_->leave_for_good(std::move(handler));
@@ -229,6 +231,7 @@ void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) {
 
 NodeReport Node::Impl::report() const {
   NodeReport report = current()->report();
+  report.usage.weight = options_.weight;
   report.usage.release = DHT_RELEASE;
   report.usage.uptime_ms =
       static_cast<std::uint64_t>((parts_.scheduler->now() - started_) / std::chrono::milliseconds(1));

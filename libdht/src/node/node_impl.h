@@ -66,6 +66,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
 
   void join(std::string_view peers, JoinGoal goal, StatusHandler handler);
   void leave(StatusHandler handler);
+  void leave_if_it_fits(StatusHandler handler);
   void leave_for_good(StatusHandler handler);
   void step_aside(StatusHandler handler);
   void forget(std::string name, StatusHandler handler);

@@ -48,6 +48,7 @@ NodeStatus Node::Impl::status() const {
   status.name = options_.name;
   status.id = id_;
   status.address = address_;
+  status.space = memory_.space();
   if (!has_cluster_) {
     status.search = view.search;
     return status;
@@ -122,6 +123,7 @@ NodeStatus Node::Impl::status() const {
   }
   status.ready = is_ready(map);
   status.other_cluster = view.other_cluster;
+  if (is_informed) status.warnings = view.warnings;
   status.symptoms = view.symptoms;
   status.outage = view.outage;
   if (status.outage.empty() && is_informed && lacks_members(map)) status.outage = describe_lack_of_members(map);

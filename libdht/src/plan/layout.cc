@@ -24,7 +24,7 @@ std::vector<PlanIndex> number_zones(const std::vector<ZonedMember>& members) {
 
 /// Applies the rules 1 to 4. A seat is a copy. It costs nothing if the member has this copy already.
 SeatTable choose_holders(const std::vector<PartitionHolders*>& partitions, const std::vector<ZonedMember>& members,
-                         std::size_t copies) {
+                         std::span<const std::uint32_t> weights, std::size_t copies) {
   std::unordered_map<NodeId, PlanIndex> indices;
   for (const ZonedMember& member : members)
     indices.emplace(member.id, static_cast<PlanIndex>(indices.size()));
@@ -43,13 +43,13 @@ SeatTable choose_holders(const std::vector<PartitionHolders*>& partitions, const
     std::ranges::for_each(partition->backups, add_if_member);
     holders.add_partition(candidates, primary);
   }
-  balance_seats(holders, {});
+  balance_seats(holders, weights, {});
   spread_pairs(holders);
   return holders;
 }
 
 /// Applies the rules 5 and 6. A seat is the role of the primary. It costs nothing for the present primary.
-SeatTable choose_primaries(const SeatTable& holders) {
+SeatTable choose_primaries(const SeatTable& holders, std::span<const std::uint32_t> weights) {
   SeatTable primaries(1, std::vector<PlanIndex>(holders.members()), SeatTable::Takers::candidates);
   std::vector<SeatTable::Candidate> candidates;
   for (PlanIndex p = 0; p < holders.partitions(); ++p) {
@@ -61,7 +61,7 @@ SeatTable choose_primaries(const SeatTable& holders) {
     primaries.add_partition(candidates, kNoMember);
   }
   // The members with more copies get the larger shares of primaries. So the numbers of backups are even, too.
-  balance_seats(primaries, holders.loads());
+  balance_seats(primaries, weights, holders.loads());
   return primaries;
 }
 
@@ -78,8 +78,10 @@ std::vector<PartitionHolders> plan_layout(std::vector<PartitionHolders> layout, 
     if (!silent_set.contains(partition.primary)) planned.push_back(&partition);
   }
 
-  const SeatTable holders = choose_holders(planned, members, copies);
-  const SeatTable primaries = choose_primaries(holders);
+  std::vector<std::uint32_t> weights(members.size());
+  std::ranges::transform(members, weights.begin(), &ZonedMember::weight);
+  const SeatTable holders = choose_holders(planned, members, weights, copies);
+  const SeatTable primaries = choose_primaries(holders, weights);
   for (PlanIndex p = 0; p < planned.size(); ++p) {
     auto& [primary, backups] = *planned[p];
     primary = members[primaries.seated(p).front()].id;

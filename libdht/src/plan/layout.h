@@ -20,6 +20,8 @@
 //    differ by one at most. Among such choices, the numbers of backups are as even as possible.
 // 6. As few primaries as possible change, for the chosen holders. Another choice of holders might need fewer changes.
 //
+// With different weights, "even" in the rules 3 and 5 means in proportion to the weights.
+//
 // After all moves of a plan, a new plan changes nothing.
 //
 // Thread rule: a pure function.

@@ -1,5 +1,6 @@
 dht_plan_sources = files(
   'layout.cc',
+  'missing_room.cc',
   'plan.cc',
   'seat_balancer.cc',
   'seat_table.cc',

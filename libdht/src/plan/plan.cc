@@ -21,6 +21,10 @@ void check_distinct(std::vector<NodeId> nodes, const std::string& list) {
 std::vector<PartitionHolders> plan_layout(std::vector<PartitionHolders> layout, std::vector<ZonedMember> members,
                                           std::size_t copies) {
   if (copies == 0) throw std::invalid_argument("a partition needs at least one copy");
+  for (const ZonedMember& member : members) {
+    if (member.weight == 0 || member.weight > kMostWeight)
+      throw std::invalid_argument("a weight must be from 1 to " + std::to_string(kMostWeight));
+  }
   std::vector<NodeId> ids(members.size());
   std::ranges::transform(members, ids.begin(), &ZonedMember::id);
   check_distinct(std::move(ids), "members");

@@ -21,14 +21,17 @@ constexpr Distance kUnreached = std::numeric_limits<Distance>::max();
 
 constexpr Distance step_of(int cost) noexcept { return cost * (Distance{1} << 32) + 1; }
 
-/// The rank of a member's n-th seat is n * `seat_height()` minus the member's priority. So priorities only break ties.
+/// The rank of a member's n-th seat is n times its seat height, minus its priority. So priorities only break ties.
 /// The shares are even when no seat can be passed so that its rank falls.
 using SeatRank = std::int64_t;
 
 class SeatBalancer {
  public:
-  SeatBalancer(SeatTable& table, std::span<const std::uint32_t> priorities)
+  SeatBalancer(SeatTable& table, std::span<const std::uint32_t> weights, std::span<const std::uint32_t> priorities)
       : table_(table), priorities_(priorities), members_(table.members()), order_(table.partitions()) {
+    const SeatRank most_weight = std::ranges::max(weights);
+    for (const std::uint32_t weight : weights)
+      heights_.push_back(least_height() * most_weight / weight);
     std::iota(order_.begin(), order_.end(), PlanIndex{0});
     if (table.seats_each() == 1) return;
     // Shuffle the partitions differently for each number of members. With a fixed order the last partitions would never
@@ -71,12 +74,13 @@ class SeatBalancer {
   /// Members with the same distance, in one list for each zone.
   using Layer = std::vector<std::vector<PlanIndex>>;
 
-  SeatRank seat_height() const { return static_cast<SeatRank>(table_.partitions()) + 1; }
-  /// The rank of the member's last seat.
+  SeatRank least_height() const { return static_cast<SeatRank>(table_.partitions()) + 1; }
+  /// The rank of the member's last seat. A high seat counts from its middle, so that shares are rounded fairly.
   SeatRank last_rank(PlanIndex member) const {
-    return table_.loads()[member] * seat_height() - (priorities_.empty() ? 0 : priorities_[member]);
+    return table_.loads()[member] * heights_[member] - (heights_[member] - least_height()) / 2 -
+           (priorities_.empty() ? 0 : priorities_[member]);
   }
-  SeatRank next_rank(PlanIndex member) const { return last_rank(member) + seat_height(); }
+  SeatRank next_rank(PlanIndex member) const { return last_rank(member) + heights_[member]; }
   bool is_source(PlanIndex member) const { return last_rank(member) >= filter_.lowest_given; }
   bool is_sink(PlanIndex member) const {
     return next_rank(member) <= filter_.highest_taken && members_[member].distance < filter_.shorter_than;
@@ -288,6 +292,7 @@ class SeatBalancer {
 
   SeatTable& table_;
   const std::span<const std::uint32_t> priorities_;
+  std::vector<SeatRank> heights_;  ///< by member, in inverse proportion to the weights
   std::vector<MemberSearch> members_;
   std::vector<PlanIndex> order_;  ///< members give their seats away in this order of the partitions
   PathFilter filter_{};
@@ -302,8 +307,9 @@ class SeatBalancer {
 
 }  // namespace
 
-void balance_seats(SeatTable& table, std::span<const std::uint32_t> priorities) {
-  SeatBalancer(table, priorities).run();
+void balance_seats(SeatTable& table, std::span<const std::uint32_t> weights,
+                   std::span<const std::uint32_t> priorities) {
+  SeatBalancer(table, weights, priorities).run();
 }
 
 }  // namespace dht::cluster

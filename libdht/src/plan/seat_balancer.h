@@ -14,8 +14,9 @@
 
 namespace dht::cluster {
 
+/// The shares follow the `weights`, one for each member.
 /// If the shares cannot be equal, members with a higher priority get the larger shares, whatever this costs.
 /// `priorities` is empty, or has one priority for each member. No priority may exceed the number of partitions.
-void balance_seats(SeatTable& table, std::span<const std::uint32_t> priorities);
+void balance_seats(SeatTable& table, std::span<const std::uint32_t> weights, std::span<const std::uint32_t> priorities);
 
 }  // namespace dht::cluster

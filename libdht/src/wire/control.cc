@@ -9,6 +9,7 @@
 #include "codec/tagged.h"
 #include "map/node_record.h"
 #include "wire/report.h"
+#include "wire/space.h"
 
 namespace dht::wire {
 
@@ -45,6 +46,7 @@ enum : std::uint32_t {
   wanted_protocol,
   min_copies,
   skips_syncs,
+  checks_room,
 };
 }
 namespace answer_tag {
@@ -82,6 +84,8 @@ enum : std::uint32_t {
   write_pressure,
   common_protocol,
   expiring_elsewhere,
+  warning,
+  least_room_bytes,
 };
 }
 namespace hand_over_tag {
@@ -196,6 +200,9 @@ bool read(TaggedReader r, Call& call) {
       case call_tag::min_copies:
         call.requested.min_copies = r.u32();
         break;
+      case call_tag::checks_room:
+        call.checks_room = r.boolean();
+        break;
       case call_tag::skips_syncs:
         call.skips_syncs = r.boolean();
         break;
@@ -298,6 +305,12 @@ bool read(TaggedReader r, Answer& answer) {
       case answer_tag::checks_process:
         answer.checks_process = r.boolean();
         break;
+      case answer_tag::warning:
+        if (!read_warning(r.message(), answer.warnings)) r.fail();
+        break;
+      case answer_tag::least_room_bytes:
+        answer.least_room_bytes = r.u64();
+        break;
       case answer_tag::symptom:
         if (!read_symptom(r.message(), answer.symptoms)) r.fail();
         break;
@@ -355,6 +368,7 @@ std::string encode(const Call& call) {
   if (call.wanted_protocol != 0) w.put_u64(call_tag::wanted_protocol, call.wanted_protocol);
   if (call.requested.min_copies) w.put_u64(call_tag::min_copies, *call.requested.min_copies);
   if (call.skips_syncs) w.put_bool(call_tag::skips_syncs, true);
+  if (call.checks_room) w.put_bool(call_tag::checks_room, true);
   return std::move(w).take();
 }
 
@@ -394,6 +408,9 @@ std::string encode(const Answer& answer) {
   if (answer.common_protocol != 0) w.put_u64(answer_tag::common_protocol, answer.common_protocol);
   if (answer.expiring_elsewhere != 0) w.put_u64(answer_tag::expiring_elsewhere, answer.expiring_elsewhere);
   if (answer.write_pressure != 0) w.put_u64(answer_tag::write_pressure, answer.write_pressure);
+  for (const Warning& warning : answer.warnings)
+    w.put_message(answer_tag::warning, write_warning(warning));
+  if (answer.least_room_bytes) w.put_u64(answer_tag::least_room_bytes, *answer.least_room_bytes);
   return std::move(w).take();
 }
 

@@ -102,6 +102,7 @@ struct Call {
   bool keeps_protocol = false;             ///< see `NodeOptions::keep_protocol`
   std::uint16_t wanted_protocol = 0;
   bool skips_syncs = false;  ///< see `Storage::syncs_answers`
+  bool checks_room = false;  ///< for `leave`: refuse it if the other members lack the room
 };
 
 struct Answer {
@@ -147,6 +148,8 @@ struct Answer {
   std::uint32_t write_pressure = 0;      ///< for `heartbeat`: see MembershipView
   std::uint16_t common_protocol = 0;     ///< the same; zero means no news
   std::uint64_t expiring_elsewhere = 0;  ///< those of `entries_elsewhere` that have an expiry
+  std::vector<Warning> warnings{};       ///< for `heartbeat`: without the full members
+  std::optional<std::uint64_t> least_room_bytes{};  ///< for `heartbeat`: see MembershipView
 };
 
 std::string encode(const Call& call);

@@ -6,6 +6,7 @@ dht_wire_sources = files(
   'map_update.cc',
   'report.cc',
   'requested_settings.cc',
+  'space.cc',
 )
 dht_wire_node_lib = static_library('dht_wire', dht_wire_sources, cpp_args: fuzzed,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])

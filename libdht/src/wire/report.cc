@@ -9,6 +9,7 @@
 
 #include "base/varint.h"
 #include "codec/list.h"
+#include "wire/space.h"
 
 namespace dht::wire {
 
@@ -30,6 +31,7 @@ enum : std::uint32_t {
   sync_pending_ms,
   sync_recent_ms,
   write_pressure,
+  copies,
 };  // never use 5 and 6 again
 }
 namespace symptom_tag {
@@ -55,7 +57,7 @@ namespace learner_tag {
 enum : std::uint32_t { node = 1, since, has_old_copy };
 }
 namespace member_tag {
-enum : std::uint32_t { node = 1, statistics, usage };
+enum : std::uint32_t { node = 1, statistics, usage, room_bytes };
 }
 namespace usage_tag {
 enum : std::uint32_t {
@@ -65,7 +67,9 @@ enum : std::uint32_t {
   memory_limit_bytes,
   release,
   free_disk_bytes,
-  expiring_entries
+  expiring_entries,
+  space,
+  weight
 };
 }
 namespace cluster_statistics_tag {
@@ -262,6 +266,8 @@ TaggedWriter write(const NodeUsage& usage) {
   if (usage.release != 0) w.put_u64(usage_tag::release, usage.release);
   if (usage.free_disk_bytes != 0) w.put_u64(usage_tag::free_disk_bytes, usage.free_disk_bytes);
   if (usage.expiring_entries != 0) w.put_u64(usage_tag::expiring_entries, usage.expiring_entries);
+  if (usage.space) w.put_message(usage_tag::space, write_space(*usage.space));
+  if (usage.weight != kDefaultWeight) w.put_u64(usage_tag::weight, usage.weight);
   return w;
 }
 
@@ -274,6 +280,8 @@ bool read(TaggedReader r, NodeUsage& usage) {
     if (r.tag() == usage_tag::release) usage.release = r.u64();
     if (r.tag() == usage_tag::free_disk_bytes) usage.free_disk_bytes = r.u64();
     if (r.tag() == usage_tag::expiring_entries) usage.expiring_entries = r.u64();
+    if (r.tag() == usage_tag::space && !read_space(r.message(), usage.space.emplace())) r.fail();
+    if (r.tag() == usage_tag::weight) usage.weight = std::clamp(r.u32(), 1U, kMostWeight);
   }
   return r.ok();
 }
@@ -283,6 +291,7 @@ bool read(TaggedReader r, MemberStatistics& member) {
     if (r.tag() == member_tag::node) member.node = r.id<NodeId>();
     if (r.tag() == member_tag::statistics && !read(r.message(), member.statistics)) r.fail();
     if (r.tag() == member_tag::usage && !read(r.message(), member.usage)) r.fail();
+    if (r.tag() == member_tag::room_bytes) member.room_bytes = r.u64();
   }
   return r.ok();
 }
@@ -314,6 +323,7 @@ TaggedWriter write(const NodeReport& report) {
   if (report.sync_pending_ms != 0) w.put_u64(report_tag::sync_pending_ms, capped_ms(report.sync_pending_ms));
   if (report.sync_recent_ms != 0) w.put_u64(report_tag::sync_recent_ms, capped_ms(report.sync_recent_ms));
   if (report.write_pressure != 0) w.put_u64(report_tag::write_pressure, report.write_pressure);
+  if (report.copies != CopyReport{}) w.put_message(report_tag::copies, write_copies(report.copies));
   return w;
 }
 
@@ -349,6 +359,9 @@ bool read(TaggedReader r, NodeReport& report) {
         break;
       case report_tag::write_pressure:
         report.write_pressure = r.u32();
+        break;
+      case report_tag::copies:
+        if (!read_copies(r.message(), report.copies)) r.fail();
         break;
       case report_tag::sync_recent_ms:
         report.sync_recent_ms = r.u32();
@@ -412,6 +425,7 @@ TaggedWriter write(const ClusterStatistics& statistics) {
     one.put_id(member_tag::node, member.node);
     one.put_message(member_tag::statistics, write(member.statistics));
     one.put_message(member_tag::usage, write(member.usage));
+    if (member.room_bytes) one.put_u64(member_tag::room_bytes, *member.room_bytes);
     w.put_message(cluster_statistics_tag::member, one);
   }
   for (const JoinLeaveProgress& operation : statistics.operations)

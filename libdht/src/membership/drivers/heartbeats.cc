@@ -277,6 +277,15 @@ void Heartbeats::update_view(const wire::Answer& answer) {
   view.common_protocol = common_protocol_;
   for (const auto& [node, member] : members)
     view.members.push_back(member);
+  for (const MemberView& member : view.members) {
+    // A cache that is over its limit still takes puts.
+    if (member.is_full && member_.map()->settings.when_full == WhenFull::refuse)
+      view.warnings.push_back({Warning::Kind::puts_refused, member.node});
+  }
+  for (const Warning& warning : answer.warnings) {
+    if (std::ranges::count(view.warnings, warning) == 0) view.warnings.push_back(warning);
+  }
+  view.least_room_bytes = answer.least_room_bytes;
   symptoms_.add_to(view);
   // An exclusion must be in force before the next renewal.
   const bool may_exclude = std::exchange(has_told_symptoms_, !view.symptoms.empty()) || !view.symptoms.empty();

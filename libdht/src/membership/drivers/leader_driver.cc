@@ -166,7 +166,7 @@ void LeaderDriver::dispatch(const wire::Call& call, Ticket ticket, LeaderActions
     case wire::CallKind::abandon:
       return leader_->on_abandon(ticket, call.node.id, now, effects);
     case wire::CallKind::leave:
-      return leader_->on_leave(ticket, call.node.id, now, effects);
+      return leader_->on_leave(ticket, call.node.id, now, effects, call.checks_room);
     case wire::CallKind::heartbeat:
       return leader_->on_heartbeat(ticket, call, now, effects, is_verified(call));
     case wire::CallKind::forget:
@@ -379,13 +379,14 @@ void LeaderDriver::hand_over(StatusHandler done) {
   // If this node does not lead, there is nothing to hand over.
   if (!leader_ || leader_->map()->leader != member_.id()) return done({});
   const Instant now = member_.scheduler().now();
-  // Lead for a moment first, to learn which other members are leaving. They leave first. Otherwise each
-  // leaving leader would hand the leadership to another leaving member.
+  // Lead for a moment first, to learn which other members are leaving. Otherwise each leaving leader
+  // would hand the leadership to another leaving member.
   const bool can_wait = !leader_->is_excluded();
+  leader_->expect_departure();
   if (can_wait && now - leads_since_ < std::min(member_.lease(), kLongestWaitForLeaves)) {
     return member_.later(kTryAgain, [this, done = std::move(done)]() mutable { hand_over(std::move(done)); });
   }
-  if (can_wait && leader_->has_leaves(now)) {
+  if (can_wait && leader_->has_leaves(now) && leader_->successors(now).empty()) {
     return keep_leading({Errc::conflict, "other members are leaving and go first"}, std::move(done));
   }
   leader_->resign();

@@ -8,6 +8,7 @@
 
 #include <dht/error.h>
 
+#include "map/copy_rules.h"
 #include "map/node_roles.h"
 
 namespace dht::cluster {
@@ -15,6 +16,19 @@ namespace {
 
 constexpr Duration kLookAgain = std::chrono::milliseconds(50);
 constexpr Duration kLongestTakeover = std::chrono::seconds(5);
+
+/// Empty if each partition of `self` has its minimum of copies on other members.
+std::string describe_shortage(const ClusterMap& map, NodeId self) {
+  const auto stays = [&](NodeId node) { return node != self && !is_down(map, node); };
+  const auto count = std::ranges::count_if(map.partitions, [&](const PartitionRecord& record) {
+    return record.is_held_by(self) && count_holders(record, stays) < map.copies.minimum;
+  });
+  if (count == 0) return {};
+  return fmt::format(
+      "gave up waiting for other copies: without this node {} partitions have fewer copies than the minimum of {}, "
+      "and are not served. Start this node again soon",
+      count, map.copies.minimum);
+}
 
 }  // namespace
 
@@ -75,6 +89,7 @@ void LeaveProcedure::ask_to_go() {
   const auto kind = comes_back_ ? wire::CallKind::step_aside : wire::CallKind::leave;
   wire::Call call = member_.make_call(kind);
   call.boot = member_.boot();
+  call.checks_room = checks_room_ && !comes_back_;
   member_.ask_leader(member_.map(), std::move(call), member_.options().step_timeout,
                      [this](const wire::Answer& answer) { on_answer(answer); });
 }
@@ -86,6 +101,7 @@ void LeaveProcedure::on_answer(const wire::Answer& answer) {
   // Even after an error the node may have left, if only the answer was lost. Then the map lacks this node.
   const bool is_out = member_.map()->find(member_.id()) == nullptr;
   if (answer.error && !is_out) {
+    if (answer.error == Errc::out_of_memory && !checks_room_) return step();
     if (leader_.is_leading()) return step();  // another node has made this node the leader
     return end({*answer.error, fmt::format("this node is still a member, and nothing is lost: {}", answer.message)});
   }
@@ -106,6 +122,7 @@ void LeaveProcedure::await_takeovers() {
   parts_.heartbeats.give_lease_back();
   const Duration patience = std::min(member_.lease(), kLongestTakeover);
   const ClusterMapPtr map = member_.map();
+  shortage_ = describe_shortage(*map, member_.id());
   std::vector<PartitionId> handed_over;
   for (PartitionId p = 0; p < map->partitions.size(); ++p) {
     const PartitionRecord& record = map->partitions[p];
@@ -128,7 +145,7 @@ void LeaveProcedure::say_goodbye() {
   call.boot = member_.boot();
   member_.ask_leader(member_.map(), std::move(call), member_.lease(), [this](const wire::Answer& answer) {
     if (answer.map) member_.adopt(answer.map);
-    end({});
+    end({{}, shortage_});
   });
 }
 

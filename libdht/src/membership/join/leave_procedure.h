@@ -6,6 +6,7 @@
 #pragma once
 
 #include <set>
+#include <string>
 
 #include <dht/membership.h>
 
@@ -24,6 +25,8 @@ class LeaveProcedure {
   void start_stepping_aside(StatusHandler done);
   /// From now on a leave founds no cluster of one. The node keeps following the map of its former cluster.
   void forgo_own_cluster() noexcept { founds_cluster_ = false; }
+  /// See `wire::Call::checks_room`.
+  void set_checks_room(bool checks) noexcept { checks_room_ = checks; }
 
  private:
   void begin(StatusHandler done);
@@ -40,9 +43,11 @@ class LeaveProcedure {
   LocalMember& member_;
   LeaderDriver& leader_;
   bool comes_back_ = false;
+  bool checks_room_ = false;
   bool founds_cluster_ = true;
   StatusHandler done_;
   std::set<PartitionId> led_;  ///< this node was their primary at an attempt to step aside
+  std::string shortage_;       ///< says which partitions need this node, if it steps aside all the same
   Instant last_progress_{};
   Revision last_revision_ = 0;
 };

@@ -312,6 +312,11 @@ void JoinUpload::mark_scanned(PartitionId source, const StorageScanResult& scann
 void JoinUpload::fail(std::error_code error) {
   if (phase_ == Phase::done) return;
   phase_ = Phase::done;
+  if (error == Errc::out_of_memory) {
+    return end({error,
+                "the cluster has no room for all entries of this node, and keeps those that have arrived. Add an empty "
+                "member or delete entries, and join again"});
+  }
   end({error, fmt::format("copying this node's entries into the cluster failed ({})", error.message())});
 }
 

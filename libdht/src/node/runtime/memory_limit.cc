@@ -9,9 +9,6 @@
 namespace dht::node {
 namespace {
 
-/// The memory of an entry in addition to key and value: its header, the allocator's overhead, and its place in the
-/// index.
-constexpr std::uint64_t kEntryOverhead = 48;
 constexpr double kMillion = 1e6;
 constexpr std::uint64_t kMostBacklogWithoutLimit = 8 * 1024 * 1024;
 constexpr std::uint64_t kLargestEvictionStep = 8 * 1024;
@@ -30,11 +27,41 @@ std::uint64_t MemoryLimit::for_clients(std::uint64_t max_bytes, std::uint64_t la
 }
 
 std::uint64_t MemoryLimit::bytes_of_entry(std::string_view key, std::string_view value) noexcept {
-  return key.size() + value.size() + kEntryOverhead;
+  return footprint_bytes({1, key.size() + value.size()});
 }
 
-std::uint64_t MemoryLimit::bytes_of_entries(const StorageStatistics& entries) noexcept {
-  return entries.bytes + entries.entries * kEntryOverhead;
+Space MemoryLimit::space() const noexcept {
+  // A cache makes room by itself.
+  Space memory = is_cache()
+                     ? Space{.used_bytes = used_bytes(), .total_bytes = max_bytes_, .put_level_bytes = max_bytes_}
+                     : cluster::space_in_memory(used_bytes(), for_clients_, max_bytes_);
+  // Refused puts never take the node above its level. A rest that was too small for a usual put is not free.
+  if (!is_cache() && memory.free_bytes() < std::min<std::uint64_t>(refused_bytes_, for_clients_ / 8))
+    memory.put_level_bytes = std::min(memory.put_level_bytes, memory.used_bytes);
+  if (!storage_.is_durable() && !storage_.is_full()) return memory;
+  const Space disk = disk_space();
+  const auto room = [](const Space& space) { return cluster::room_bytes(space, cluster::CopyPurpose::rebalance); };
+  return storage_.memory_bytes() != 0 && room(memory) < room(disk) ? memory : disk;
+}
+
+Space MemoryLimit::disk_space() const noexcept {
+  const bool is_full = storage_.is_full();
+  if (std::optional<DiskUsage> usage = storage_.disk_usage()) {
+    // A disk can also be full for want of inodes.
+    if (is_full) usage->put_level_bytes = std::min(usage->put_level_bytes, usage->used_bytes);
+    return cluster::space_on_disk(*usage);
+  }
+  const std::uint64_t used = stored_bytes_;
+  const std::uint64_t free = is_full ? 1 : std::min(storage_.free_disk_bytes(), kUnlimitedRoom - used);
+  return free == 0 ? Space{.is_on_disk = true, .used_bytes = used} : cluster::space_on_disk({used, used + free});
+}
+
+bool MemoryLimit::take_room_for_join(std::uint64_t bytes) {
+  if (bytes > cluster::room_bytes(space(), cluster::CopyPurpose::rescue)) return false;
+  const std::lock_guard lock(mutex_);
+  if (bytes > room_for_joins_) return false;
+  room_for_joins_ -= bytes;
+  return true;
 }
 
 std::uint64_t MemoryLimit::eviction_step_bytes() const noexcept {
@@ -51,6 +78,7 @@ bool MemoryLimit::fits_here(std::uint64_t added_bytes) noexcept {
   if (max_bytes_ == 0) return true;
   if (used_bytes() + added_bytes <= limit_for_puts()) return true;
   if (is_cache() && !is_eviction_behind() && added_bytes <= for_clients_) return true;
+  refused_bytes_.store(added_bytes, std::memory_order_relaxed);
   has_refused_.store(true, std::memory_order_relaxed);
   return false;
 }
@@ -77,6 +105,9 @@ void MemoryLimit::set_view(const MembershipView& view, std::size_t members) {
   renewals_.set_size(storage_.reserve_bytes() / 4 / std::max<std::size_t>(members, 1));
   if (!has_full && !storage_.is_full()) renewals_.refill();
   std::lock_guard lock(mutex_);
+  does_leader_plan_room_ = view.least_room_bytes.has_value();
+  // A member gets entries as a primary and as a backup, so each primary takes only a part of the room.
+  room_for_joins_ = (members > 1 ? view.least_room_bytes.value_or(kUnlimitedRoom) : kUnlimitedRoom) / 2;
   evicting_members_ = std::move(evicting);
   full_members_ = std::move(full);
   has_full_members_ = has_full;

@@ -1,9 +1,8 @@
 // MemoryLimit: decides whether there is memory for a client's put, on this node and on the backups. A durable storage
 // itself decides whether its disk has room (`Storage::is_full`). A full disk has the same effect as full memory.
 //
-// Clients may fill only a part of the limit. The rest is a reserve for data that is never refused: new copies,
-// partitions that move to this node, the table of a joining node, and writes of primaries that do not know yet that
-// this node is full.
+// Clients may fill only a part of the limit. The rest is a reserve for repairs, the table of a joining node, and
+// writes of primaries that do not know yet that this node is full.
 //
 // In a cluster that evicts, eviction begins where the reserve begins. Clients' puts are refused only if the node is
 // over its limit and the Evictor is behind, or if they could never fit.
@@ -26,6 +25,7 @@
 #include <dht/storage.h>
 #include <dht/types.h>
 
+#include "map/space_levels.h"
 #include "replica/primary/shortage.h"
 
 namespace dht::node {
@@ -53,7 +53,14 @@ class MemoryLimit {
   bool may_refuse() const noexcept { return may_refuse_.load(std::memory_order_relaxed); }
   /// Returns about how many bytes of memory an entry takes.
   static std::uint64_t bytes_of_entry(std::string_view key, std::string_view value) noexcept;
-  static std::uint64_t bytes_of_entries(const StorageStatistics& entries) noexcept;
+  static std::uint64_t bytes_of_puts(const auto& changes) noexcept {
+    std::uint64_t bytes = 0;
+    for (const auto& change : changes) {
+      if (change.kind == StorageChange::Kind::put)
+        bytes += footprint_bytes({1, change.key.size() + change.value.size()});
+    }
+    return bytes;
+  }
   /// True if this node has room for new entries of `added_bytes`. The size of overwritten entries is not subtracted.
   bool fits_here(std::uint64_t added_bytes) noexcept;
   bool has_full_members() const noexcept { return has_full_members_.load(std::memory_order_relaxed); }
@@ -63,6 +70,16 @@ class MemoryLimit {
 
   /// `members` is the size of the cluster.
   void set_view(const MembershipView& view, std::size_t members = 1);
+
+  // Room for copies.
+
+  /// The memory or the disk, whichever has less room.
+  Space space() const noexcept;
+  /// The size of this node's entries, which stands in for the used bytes of a storage that does not tell them.
+  void set_stored_bytes(std::uint64_t bytes) noexcept { stored_bytes_ = bytes; }
+  bool does_leader_plan_room() const noexcept { return does_leader_plan_room_; }
+  /// True if this node and its backups have room for `bytes` of a joining node's entries, which then count as taken.
+  bool take_room_for_join(std::uint64_t bytes);
 
   // Eviction. In a cluster that does not evict, nothing must be freed.
 
@@ -116,6 +133,7 @@ class MemoryLimit {
   /// Above these bytes puts are refused.
   std::uint64_t limit_for_puts() const noexcept { return when_full_ == WhenFull::evict ? max_bytes_ : for_clients_; }
   bool is_full() const noexcept { return storage_.is_full() || (max_bytes_ != 0 && used_bytes() > limit_for_puts()); }
+  Space disk_space() const noexcept;
   std::optional<LogNotice> news_of_disk();
   std::optional<LogNotice> news_of_memory();
 
@@ -131,12 +149,16 @@ class MemoryLimit {
   std::atomic<WhenFull> when_full_ = WhenFull::refuse;
   std::atomic<bool> is_evicting_ = false;
   std::atomic<std::int64_t> backlog_bytes_ = 0;
+  std::atomic<std::uint64_t> refused_bytes_ = 0;  ///< of the last put that did not fit
+  std::atomic<std::uint64_t> stored_bytes_ = 0;
+  std::atomic<bool> does_leader_plan_room_ = false;
   replica::RenewalBudget renewals_;
   bool told_evicting_ = false;
   bool told_full_ = false;
   bool told_full_disk_ = false;
 
   mutable std::mutex mutex_;
+  std::uint64_t room_for_joins_ = kUnlimitedRoom;  ///< until the next view
   std::vector<NodeId> full_members_;
   std::vector<MemberPart> evicting_members_;
 };

@@ -134,6 +134,9 @@ NodeOptions completed(NodeOptions options, const Address& address, const Partiti
                       const Storage& storage) {
   if (options.name.empty()) options.name = to_string(address);
   check_options(options, options.name);
+  if (options.weight == 0 || options.weight > kMostWeight)
+    throw std::invalid_argument(
+        fmt::format("weight cannot be {}; it must be from 1 to {}", options.weight, kMostWeight));
   if (options.when_full == WhenFull::evict && storage.is_durable()) {
     throw std::invalid_argument(
         "a node that keeps its entries on disk cannot ask for eviction: a delete frees no disk space at once. Start it "

@@ -83,7 +83,7 @@ bool Evictor::evict(Instant now) {
     const double part = part_of(partition, members);
     if (!has_excess(part)) continue;
     const std::uint64_t bytes = table_.with_slot(partition, [](const PartitionSlot& slot) {
-      return slot.replica ? MemoryLimit::bytes_of_entries(slot.replica->statistics()) : 0;
+      return slot.replica ? footprint_bytes(slot.replica->statistics()) : 0;
     });
     excess_bytes += static_cast<double>(bytes) * std::min(part, kLargestPartPerLease);
     check_bytes += static_cast<double>(bytes) * std::max(kCheckedPerExcessByte * part, kLeastTurnsPerLease);
@@ -99,7 +99,7 @@ bool Evictor::evict(Instant now) {
 void Evictor::measure_share(Instant now) {
   if (measured_at_ && now - *measured_at_ < kMeasureInterval) return;
   measured_at_ = now;
-  primary_bytes_ = static_cast<std::int64_t>(MemoryLimit::bytes_of_entries(table_.statistics()));
+  primary_bytes_ = static_cast<std::int64_t>(footprint_bytes(table_.statistics()));
 }
 
 bool Evictor::has_small_share(const ClusterMap& map) const noexcept {
@@ -118,9 +118,7 @@ Evictor::Step Evictor::check_partition(std::int64_t most_bytes, std::uint64_t le
   Step step;
   table_.step(hand_, [&](PartitionSlot& slot, ReplicaActions& effects) {
     if (!table_.serves(slot, now) || slot.as_primary()->waits_for_storage()) return;
-    const auto bytes = [&slot] {
-      return static_cast<std::int64_t>(MemoryLimit::bytes_of_entries(slot.replica->statistics()));
-    };
+    const auto bytes = [&slot] { return static_cast<std::int64_t>(footprint_bytes(slot.replica->statistics())); };
     const std::int64_t before = bytes();
     if (before <= static_cast<std::int64_t>(least_bytes)) return;
     step.eviction = slot.as_primary()->evict(static_cast<std::size_t>(most_bytes), effects);

@@ -11,6 +11,7 @@ namespace dht::node {
 namespace {
 
 constexpr Duration kLookAgain = std::chrono::milliseconds(5);
+constexpr Duration kLongestWaitForRoom = std::chrono::seconds(30);
 
 }  // namespace
 
@@ -32,11 +33,13 @@ void FoundingCopy::copy_next() {
       clock_ = slot.kept ? slot.kept_clock : 0;
       return slot.kept.get();
     });
-    if (is_busy) {
+    const std::uint64_t bytes = from != nullptr ? footprint_bytes(from->statistics()) : 0;
+    if (is_busy || waits_for_room(bytes)) {
       timer_ = strand_.call_later(kLookAgain, [this] { copy_next(); });
       return;
     }
-    if (from == nullptr) {
+    if (from == nullptr || !has_room(bytes, cluster::CopyPurpose::rescue)) {
+      left_out_ += from != nullptr ? 1 : 0;
       begin_serving(nullptr);
       continue;
     }
@@ -46,7 +49,30 @@ void FoundingCopy::copy_next() {
       post([this, error] { finish_copy(error); });
     });
   }
+  if (left_out_ != 0 && log_) {
+    log_(LogLevel::warning,
+         fmt::format("this node keeps no copy of {} partitions of its former cluster, because its disk "
+                     "has no room for them. The cluster's entries are not affected",
+                     left_out_));
+  }
   end();
+}
+
+bool FoundingCopy::has_room(std::uint64_t bytes, cluster::CopyPurpose purpose) const {
+  return !table_.is_durable() || bytes <= cluster::room_bytes(left_.memory().space(), purpose);
+}
+
+/// A disk may lack the room for all entries twice. The copied originals are then dropped early, although a crash before
+/// the end loses their copies. A disk frees the room only after a while.
+bool FoundingCopy::waits_for_room(std::uint64_t bytes) {
+  if (has_room(bytes, cluster::CopyPurpose::rebalance)) {
+    if (bytes != 0) waits_since_.reset();
+    return false;
+  }
+  for (; first_undropped_ < partition_; ++first_undropped_)
+    left_.retained().drop_kept(first_undropped_);
+  if (!waits_since_) waits_since_ = strand_.now();
+  return strand_.now() - *waits_since_ < kLongestWaitForRoom;
 }
 
 void FoundingCopy::finish_copy(std::error_code error) {

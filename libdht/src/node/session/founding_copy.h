@@ -5,6 +5,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <system_error>
 
 #include "node/session/session.h"
@@ -13,7 +14,7 @@ namespace dht::node {
 
 class FoundingCopy {
  public:
-  /// `left` must be drained. Its entries are dropped partition by partition, unless the storage is durable. Both
+  /// `left` must be drained. Its entries are dropped partition by partition, unless they are on a disk with room. Both
   /// sessions must exist until `done` is called or the node ends.
   FoundingCopy(ClusterSession& left, ClusterSession& founded, Scheduler& strand, const LogSink& log)
       : left_(left), table_(founded.table()), strand_(strand), log_(log) {
@@ -25,6 +26,8 @@ class FoundingCopy {
 
  private:
   void copy_next();
+  bool has_room(std::uint64_t bytes, cluster::CopyPurpose purpose) const;
+  bool waits_for_room(std::uint64_t bytes);
   void finish_copy(std::error_code error);
   void begin_serving(std::unique_ptr<PartitionStorage> storage);
   void end();
@@ -37,6 +40,9 @@ class FoundingCopy {
   PartitionId partition_ = 0;             ///< the partition that is being copied
   std::unique_ptr<PartitionStorage> to_;  ///< the storage of the new copy
   Version clock_ = 0;                     ///< the last version that was given in this partition
+  PartitionId first_undropped_ = 0;
+  std::size_t left_out_ = 0;  ///< the number of partitions without room
+  std::optional<Instant> waits_since_;
   std::unique_ptr<Scheduler::Timer> timer_;
 };
 

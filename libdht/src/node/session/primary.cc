@@ -88,9 +88,9 @@ bool Primary::reserve_for_wait(std::size_t bytes, Handler& handler) {
 template <typename Write>
 auto Primary::measure_growth(std::uint64_t added_bytes, Write write) {
   if (added_bytes == 0 || !parts_.memory.is_cache()) return write();
-  const std::uint64_t before = MemoryLimit::bytes_of_entries(slot_.replica->statistics());
+  const std::uint64_t before = footprint_bytes(slot_.replica->statistics());
   auto outcome = write();
-  const std::uint64_t after = MemoryLimit::bytes_of_entries(slot_.replica->statistics());
+  const std::uint64_t after = footprint_bytes(slot_.replica->statistics());
   effects_.grown_bytes += role_.waits_for_storage() ? added_bytes : after - std::min(before, after);
   return outcome;
 }
@@ -191,6 +191,8 @@ void Primary::poll(const wire::GroupPoll& request, request::Handler<request::Pol
 }
 
 void Primary::merge(wire::MergeBatch batch, request::Handler<request::Merge> handler) {
+  if (!parts_.memory.take_room_for_join(MemoryLimit::bytes_of_puts(batch.changes)))
+    return effects_.done.push_back({without_result(std::move(handler)), Errc::out_of_memory});
   parts_.origins.add_from(batch.changes);
   role_.joins().merge(std::move(batch), table_.operation_time(now_), without_result(std::move(handler)), effects_);
 }

@@ -170,6 +170,7 @@ NodeReport ClusterSession::report() {
   const MemoryLimit::Report memory = parts_.memory.report();
   report.is_full = memory.is_full;
   report.eviction_ppm = memory.eviction_ppm;
+  std::vector<PartitionSize> held;
   table_.for_each_slot([&](PartitionId partition, const PartitionSlot& slot) {
     if (!slot.replica) {
       const PartitionRecord& record = map->partitions[partition];
@@ -177,8 +178,14 @@ NodeReport ClusterSession::report() {
         report.partitions.push_back({.partition = partition, .epoch = record.epoch, .lost_backups = {parts_.self}});
       return;
     }
+    const StorageStatistics statistics = slot.replica->statistics();
+    if (slot.replica->role() != replica::Role::learner) {
+      held.push_back({partition, footprint_bytes(statistics)});
+    } else if (map->partitions[partition].has_learner(parts_.self)) {
+      report.copies.incoming_bytes += footprint_bytes(statistics);
+    }
     if (slot.replica->role() == replica::Role::primary) {
-      report.statistics += slot.replica->statistics();
+      report.statistics += statistics;
       report.usage.expiring_entries += slot.replica->expiring_entries();
     }
     if (retained_.is_old_copy(slot, *map, partition))
@@ -191,6 +198,11 @@ NodeReport ClusterSession::report() {
     const auto stalled_ms = (parts_.scheduler.now() - *since) / std::chrono::milliseconds(1);
     report.symptoms.push_back({Symptom::Kind::stalled_copies, parts_.self, {}, static_cast<std::uint64_t>(stalled_ms)});
   }
+  summarize_sizes(std::move(held), report.copies);
+  report.copies.given_up = gate_.given_up();
+  report.copies.sent_bytes = parts_.metrics.copied_bytes;
+  parts_.memory.set_stored_bytes(report.copies.held_bytes + report.copies.incoming_bytes);
+  report.usage.space = parts_.memory.space();
   report.write_pressure = parts_.storage.write_pressure();
   report.usage.memory_bytes = parts_.memory.used_bytes() + parts_.storage.cache_bytes();
   report.usage.free_disk_bytes = parts_.storage.free_disk_bytes();

@@ -76,6 +76,7 @@ class ClusterSession final : private EffectRunner {
   RetainedCopies& retained() noexcept { return retained_; }
   MapFollower& follower() noexcept { return follower_; }
   JoinSource& join_source() noexcept { return join_source_; }
+  const MemoryLimit& memory() const noexcept { return parts_.memory; }
   CopyOrigins& origins() noexcept { return origins_; }
 
   // Frames from peers, except control messages.
@@ -127,7 +128,8 @@ class ClusterSession final : private EffectRunner {
       table_, retries_, {parts_.operations, parts_.transport, parts_.membership, parts_.host, parts_.metrics, log_}};
   RequestRouter requests_{primaries_, forwarder_, retries_, parts_.operations, parts_.request_memory, parts_.admission};
   PeerServer peers_{primaries_, parts_.transport, parts_.membership, parts_.request_memory};
-  ReplicationStreams streams_{table_, origins_, parts_.transport, parts_.host};
+  CopyGate gate_{table_, parts_.memory, parts_.membership};
+  ReplicationStreams streams_{table_, origins_, gate_, parts_.transport, parts_.host};
   CopySender copies_{table_, streams_, parts_.host, parts_.memory, parts_.metrics};
   ExpirySweep expiry_{table_, parts_.host};
   JournalSweep journals_{table_};

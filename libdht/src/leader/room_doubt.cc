@@ -1,0 +1,32 @@
+#include "leader/room_doubt.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace dht::cluster {
+
+bool RoomDoubt::update(const NodeReport& before, const NodeReport& report, Instant now, Duration lease) {
+  constexpr unsigned kMostHalvings = 63;
+  constexpr unsigned kFirstWaitInLeases = 30;
+  constexpr unsigned kMostDoublings = 5;
+  constexpr std::uint64_t kClearPart = 16;
+  const std::uint64_t level = report.usage.space ? report.usage.space->rescue_level_bytes : 0;
+  if (report.copies.given_up > before.copies.given_up && std::exchange(has_tried_again_, false)) {
+    halvings_ = std::min(2 * halvings_ + 1, kMostHalvings);
+    until_ = now + lease * (kFirstWaitInLeases << timeouts_);
+    level_bytes_ = level;
+    held_bytes_ = report.copies.held_bytes;
+    return true;
+  }
+  if (!exists()) return false;
+  held_bytes_ = std::max(held_bytes_, report.copies.held_bytes);
+  const bool has_more_room = (level_bytes_ != 0 && level > level_bytes_ + level_bytes_ / kClearPart) ||
+                             report.copies.held_bytes < held_bytes_ - held_bytes_ / kClearPart ||
+                             report.usage.uptime_ms < before.usage.uptime_ms;
+  if (!has_more_room && now < until_) return false;
+  timeouts_ = has_more_room ? 0 : std::min(timeouts_ + 1, kMostDoublings);
+  halvings_ = 0;
+  return true;
+}
+
+}  // namespace dht::cluster

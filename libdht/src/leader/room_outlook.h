@@ -1,0 +1,34 @@
+// RoomOutlook: what the leader tells all members about room: whether the loss of any one member or zone would fit, and
+// how much a joining node may still bring.
+//
+// Thread rule: that of the Leader.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include <dht/space.h>
+
+#include "leader/leader_context.h"
+
+namespace dht::cluster {
+
+class RoomOutlook {
+ public:
+  /// Call this at each tick. The warnings need a pass over all partitions, so they are renewed less often.
+  void update(const LeaderContext& context);
+  /// Takes a lower figure at once.
+  void note_report(const NodeReport& report);
+
+  const std::vector<Warning>& warnings() const noexcept { return warnings_; }
+  /// See `MembershipView::least_room_bytes`.
+  std::optional<std::uint64_t> least_room_bytes() const noexcept { return least_room_bytes_; }
+
+ private:
+  std::vector<Warning> warnings_;
+  std::optional<std::uint64_t> least_room_bytes_;
+  Instant next_survey_{Duration::min()};
+};
+
+}  // namespace dht::cluster
