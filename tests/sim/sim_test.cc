@@ -53,6 +53,7 @@ TEST_CASE("the kind and the sizes of runs are chosen by name") {
   CHECK(chosen.kind == dht::testing::RunKind::liveness);
   CHECK(chosen.sizes == dht::testing::RunSizes::defaults);
   CHECK(chosen.frozen_fault == dht::testing::FrozenFault::link_cut);
+  CHECK(parse({"--kind", "room"}).options.kind == dht::testing::RunKind::room);
   CHECK(parse({"--kind", "calm"}).complaint == "--kind cannot be calm");
   CHECK(parse({"--sizes", "huge"}).complaint == "--sizes cannot be huge");
   CHECK(parse({"--frozen", "join"}).complaint == "\"join\" is no frozen fault; see --list-faults");

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "lagging_loops.h"
+#include "tcp_backoff.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -71,6 +72,7 @@ LivenessPlan draw_liveness_plan(Dice& dice, const SimulationOptions& options, bo
   LivenessPlan plan;
   Setting& setting = plan.setting;
   setting.is_liveness = true;
+  setting.has_tcp_backoff = draws_tcp_backoff(options.seed);
   const auto any_fault = static_cast<FrozenFault>(dice.below(static_cast<std::size_t>(FrozenFault::dead_loop)));
   Dice loop_dice = LaggingLoops::dice_of(options.seed);
   setting.has_two_loops = loop_dice.percent(LaggingLoops::kPercent) || options.frozen_fault == FrozenFault::dead_loop;
@@ -100,11 +102,11 @@ std::string describe(const LivenessPlan& plan) {
   const auto& moves = setting.node.max_moves_per_node;
   return fmt::format(
       "liveness run with {}: {}{} partitions, {} copies, {} moves at a time; lease {:.3f} s, return patience {:.3f} s; "
-      "latency up to {:.6f} s, sync up to {:.6f} s, a blocked connection breaks after {:.3f} s; drift {} ppm{}",
+      "latency up to {:.6f} s, sync up to {:.6f} s, a blocked connection breaks after {:.3f} s; drift {} ppm{}{}",
       to_string(plan.fault), nodes, *setting.node.partitions, *setting.node.replicas,
       moves ? std::to_string(*moves) : "the default", seconds(plan.lease()), seconds(setting.node.return_patience),
       seconds(setting.network.latency_max), seconds(setting.sync_delay_max), seconds(setting.network.patience),
-      setting.drift, setting.has_two_loops ? "; two loops" : "");
+      setting.drift, setting.has_two_loops ? "; two loops" : "", setting.has_tcp_backoff ? "; growing back-off" : "");
 }
 
 }  // namespace dht::testing::simulation

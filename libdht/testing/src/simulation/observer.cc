@@ -73,9 +73,9 @@ Observer::Observer(World& world, const StorageWatch& storage_watch, const Settin
       on_guest_([](std::size_t) {}) {}
 
 void Observer::start() {
-  world_.cluster().network().set_filter([this](const Address&, const Address&, Lane lane, Frame) {
+  world_.cluster().network().set_filter([this](const Address& from, const Address& to, Lane lane, Frame frame) {
     if (lane == Lane::control) look_soon();
-    return true;
+    return !filter_ || filter_(from, to, lane, frame);
   });
   // Look at a process's map before it ends: perhaps no other node has that map, and the disk may lose it.
   world_.on_end([this](std::size_t place) {

@@ -34,6 +34,8 @@ class Observer {
   void on_cast_out(Function<void(std::size_t)> listener) { on_cast_out_ = std::move(listener); }
   /// `listener` gets each node that is in a cluster with others, but not in the home cluster.
   void on_guest(Function<void(std::size_t)> listener) { on_guest_ = std::move(listener); }
+  /// The observer uses the network's filter, and passes each frame on to this one.
+  void set_filter(MemoryNetwork::FrameFilter filter) { filter_ = std::move(filter); }
   void look();
   const CrashLimits& crash_limits() const noexcept { return crash_limits_; }
 
@@ -70,6 +72,7 @@ class Observer {
   Function<void(const ClusterMapPtr&)> on_new_map_;
   Function<void(std::size_t)> on_cast_out_;
   Function<void(std::size_t)> on_guest_;
+  MemoryNetwork::FrameFilter filter_;
 };
 
 }  // namespace dht::testing::simulation

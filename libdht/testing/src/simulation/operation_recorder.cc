@@ -49,6 +49,7 @@ OperationId OperationRecorder::ask(const Question& question, Answered answered) 
 OperationRecorder::Open OperationRecorder::open(const Question& question, Answered answered) {
   Open open{
       .place = question.place, .operation = question.operation, .answered = std::move(answered), .recorder = lifetime_};
+  open.may_lack_room = question.may_lack_room;
   // A dht::Client gets no allowance: it must never pass on an answer from outside of the home cluster.
   const bool is_there =
       question.place != kRemote && world_.is_running(question.place) && world_.is_at_home(question.place);
@@ -89,6 +90,7 @@ void OperationRecorder::close(Open& open, std::error_code error) {
   if (!end_call(open.place, open.ticket)) return;
   const bool has_no_server = error == Errc::unreachable || error == Errc::conflict || error == Errc::no_cluster;
   if (open.place == kRemote && has_no_server) error = Errc::not_applied;
+  if (open.may_lack_room && error == Errc::out_of_memory) error = Errc::not_applied;
   findings_.add("lawful answers", unlawful(open.operation, error));
   open.operation.outcome = outcome_of(open.operation.kind, error);
   if (is_from_elsewhere(open)) {

@@ -30,9 +30,10 @@ struct Question {
   std::string key{};
   Operation operation{};  ///< what the client asks for, and `by`
   std::chrono::milliseconds deadline{0};
-  std::size_t padding = 0;  ///< bytes that make the value longer; see `padded`
-  bool on_record = true;    ///< written into the key's history
-  Table* remote = nullptr;  ///< the client, if `place` is kRemote
+  std::size_t padding = 0;     ///< bytes that make the value longer; see `padded`
+  bool on_record = true;       ///< written into the key's history
+  Table* remote = nullptr;     ///< the client, if `place` is kRemote
+  bool may_lack_room = false;  ///< Errc::out_of_memory is a lawful answer
 };
 
 class OperationRecorder {
@@ -66,6 +67,7 @@ class OperationRecorder {
     HandlerCalls::Ticket ticket = 0;
     /// The node is paused or has no lease, so it takes the operation later, perhaps outside of the home cluster.
     bool is_taken_later = false;
+    bool may_lack_room = false;
     std::optional<Ledger::Line> line{};
     Operation operation{};
     Answered answered{};

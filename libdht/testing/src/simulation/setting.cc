@@ -268,6 +268,7 @@ std::string describe(const Setting& setting) {
       : setting.moves ? ", moves"
                       : "",
       std::string(setting.has_two_loops ? ", two loops" : "") + (setting.has_old_voters ? ", old voters" : "") +
+          (setting.has_tcp_backoff ? ", growing back-off" : "") +
           (setting.first_minimum > 1 ? fmt::format(", a minimum of {} copies", setting.first_minimum) : ""),
       faults.empty() ? " none" : faults);
 }

@@ -32,8 +32,9 @@ struct Setting {
 
   bool has_two_loops = false;      ///< see LaggingLoops
   bool has_old_voters = false;     ///< see old_election_rule.h
+  bool has_tcp_backoff = false;    ///< see tcp_backoff.h
   bool has_default_sizes = false;  ///< see RunSizes::defaults
-  bool is_liveness = false;        ///< a liveness run, which uses none of the fields from `faults` to `ballast`
+  bool is_liveness = false;        ///< a liveness or room run, which uses no field from `faults` to `ballast`
 
   FaultSet faults{};
   bool moves = false;  ///< the run is about moves: nodes come and go, and few keys are written all the time

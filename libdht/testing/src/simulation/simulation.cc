@@ -13,6 +13,8 @@
 #include "log_watch.h"
 #include "long_outage.h"
 #include "observer.h"
+#include "room/room_run.h"
+#include "tcp_backoff.h"
 #include "verdict.h"
 
 namespace dht::testing {
@@ -20,6 +22,8 @@ namespace simulation {
 namespace {
 
 constexpr unsigned kLivenessPercent = 20;
+/// Of the seeds that would give a small chaos run.
+constexpr unsigned kRoomPercent = 10;
 constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
@@ -111,6 +115,8 @@ SimulationReport simulate_chaos(const SimulationOptions& options, bool has_defau
   Setting setting = draw_setting(dice, options.faults, options.nodes, has_default_sizes);
   setting.group_commit = setting.durable && Dice(options.seed ^ (std::uint64_t{1} << 63U)).percent(kGroupCommitPercent);
   setting.has_two_loops = LaggingLoops::dice_of(options.seed).percent(LaggingLoops::kPercent);
+  // Runs without syncs need short pauses; see `draw_setting`.
+  setting.has_tcp_backoff = draws_tcp_backoff(options.seed) && !setting.faults.contains(Fault::unsynced);
   if (options.trace) options.trace(describe(setting));
   return Run(options, dice, setting).run();
 }
@@ -123,7 +129,12 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   const bool draws_defaults = dice.percent(kDefaultSizesPercent) && may_draw && options.sizes == RunSizes::any;
   const bool has_default_sizes = draws_defaults || options.sizes == RunSizes::defaults;
   const bool is_liveness = draws_liveness || options.kind == RunKind::liveness || options.frozen_fault;
-  return is_liveness ? simulate_liveness(options, has_default_sizes) : simulate_chaos(options, has_default_sizes);
+  if (is_liveness) return simulate_liveness(options, has_default_sizes);
+  // A room run cannot measure every storage that a user's hook may bring.
+  const bool draws_room = dice.percent(kRoomPercent) && may_draw && options.kind == RunKind::any &&
+                          !has_default_sizes && !options.on_new_process;
+  return draws_room || options.kind == RunKind::room ? simulate_room(options)
+                                                     : simulate_chaos(options, has_default_sizes);
 }
 
 }  // namespace

@@ -63,6 +63,8 @@ class StorageWatch::WatchedStorage final : public Storage {
   bool is_durable() const noexcept override { return inner_->is_durable(); }
   std::vector<StoredPartitionId> stored() const override { return inner_->stored(); }
   bool is_full() const noexcept override { return inner_->is_full(); }
+  std::uint64_t free_disk_bytes() const noexcept override { return inner_->free_disk_bytes(); }
+  std::optional<DiskUsage> disk_usage() const noexcept override { return inner_->disk_usage(); }
   bool syncs_answers() const noexcept override { return inner_->syncs_answers(); }
   void on_failure(Function<void(std::string)> handler) override { inner_->on_failure(std::move(handler)); }
 

@@ -65,6 +65,7 @@ class FaultyStorage final : public Storage {
   bool is_full() const noexcept override { return below_->is_full(); }
   bool syncs_answers() const noexcept override { return below_->syncs_answers(); }
   std::uint64_t free_disk_bytes() const noexcept override { return below_->free_disk_bytes(); }
+  std::optional<DiskUsage> disk_usage() const noexcept override { return below_->disk_usage(); }
   void on_failure(Function<void(std::string)> handler) override;
 
  private:

@@ -44,7 +44,7 @@
 //   one process          of two processes with copies of one directory, the second never serves while the first does
 //   progress             after the faults the cluster comes to rest, and every operation on every member succeeds
 //
-// A *liveness run* is the other kind of run. A healthy cluster gets one frozen fault for tens of leases, and sometimes
+// A *liveness run* is the second kind of run. A healthy cluster gets one frozen fault for tens of leases, and sometimes
 // a crash, while probes put and get keys through every member. The properties of maps, answers and histories above
 // hold, and these:
 //
@@ -57,6 +57,16 @@
 //   true symptoms        `NodeStatus::symptoms` names the fault and nothing else, and is empty after healing
 //   no false alarm       without a fault, or with all disks slow, every member keeps its lease and its copies;
 //                        without a fault the watchdog of copies never fires
+//
+// A *room run* has well-filled members with unequal memory limits or disks, and one large partition. Members crash,
+// restart, join and leave, disks shrink, and connections break during copies. In the end there is room again. The
+// properties of maps, answers and histories hold, and these:
+//
+//   copies fit           no copy fills a member above the level for its purpose (dht/space.h), and no disk runs out
+//   rest without room    the map comes to rest, and joins end, even if copies fit nowhere
+//   copies return        when there is room again, each partition gets all its copies
+//   old copies stay      a learner that ends its catch-up keeps its old copy while the partition lacks a copy
+//   whole copies         no map counts on a partial copy, neither as a holder's nor as an old copy
 //
 // In three runs of ten each node has two event loops, as in dhtd: one for its membership and one for its data. They
 // fall behind independently. A member whose data loop stands still is failed over within four leases, or five if it
@@ -82,9 +92,10 @@
 namespace dht::testing {
 
 enum class RunKind : std::uint8_t {
-  any,  ///< a liveness run for one seed in five, unless `faults` or `nodes` is set
+  any,  ///< 20 % liveness runs and 8 % room runs, unless `faults` or `nodes` is set
   chaos,
   liveness,
+  room,  ///< always of small sizes; `any` draws no room run if `on_new_process` is set
 };
 
 enum class RunSizes : std::uint8_t {

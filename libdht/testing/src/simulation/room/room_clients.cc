@@ -1,0 +1,78 @@
+#include "room_clients.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <dht/partitioner.h>
+
+namespace dht::testing::simulation {
+
+RoomClients::RoomClients(OperationRecorder& recorder, const RoomPlan& plan, std::uint64_t seed)
+    : recorder_(recorder), world_(recorder.world()), plan_(plan), dice_(seed), planned_(world_.timeline()) {}
+
+void RoomClients::start() {
+  has_started_ = true;
+  use_small_key();
+}
+
+void RoomClients::use_small_key() {
+  using enum Operation::Kind;
+  const std::string key = dice_.percent(30) ? "{large}small" : fmt::format("small{}", dice_.below(8));
+  recorder_.ask(question(dice_.pick<Operation::Kind>({get, get, put, put, erase}), key), nullptr);
+  planned_.after(dice_.between(Duration{1}, plan_.lease() / 2), [this] { use_small_key(); });
+}
+
+void RoomClients::add_ballast(std::size_t count) {
+  for (std::size_t i = 0; i < count; ++i) {
+    const bool is_large = dice_.below(plan_.spread_entries + plan_.large_entries) < plan_.large_entries;
+    Question put =
+        question(Operation::Kind::put, fmt::format("{}ballast{}", is_large ? "{large}" : "", recorder_.asked()));
+    put.padding = plan_.value_bytes;
+    const Instant begin = world_.timeline().now();
+    if (succeeds(put)) {
+      ballast_[put.key] = {HashSlotPartitioner().partition_of(put.key, *plan_.setting.node.partitions), !has_started_};
+    } else if (world_.timeline().now() - begin > plan_.lease()) {
+      return;
+    }
+  }
+}
+
+bool RoomClients::erase_ballast() {
+  return std::ranges::all_of(recorder_.ledger().histories(), [this](const auto& item) {
+    ballast_.erase(item.first);
+    return succeeds(question(Operation::Kind::erase, item.first));
+  });
+}
+
+void RoomClients::read_all_keys() {
+  for (const auto& [key, history] : recorder_.ledger().histories()) {
+    if (succeeds(question(Operation::Kind::get, key))) continue;
+    return recorder_.findings().add(
+        {Ending::stall, "progress", fmt::format("at rest, and yet a get of {} fails", key), {}});
+  }
+}
+
+Question RoomClients::question(Operation::Kind kind, std::string key) {
+  const std::size_t place = dice_.pick(world_.all(Standing::member));
+  const bool is_put = kind == Operation::Kind::put;
+  return {.place = place,
+          .key = std::move(key),
+          .operation = {.kind = kind,
+                        .value = is_put ? fmt::format("v{}", recorder_.asked()) : "",
+                        .by = "a client on " + world_.name(place)},
+          .deadline = *plan_.setting.node.lease * 5,
+          .may_lack_room = is_put};
+}
+
+bool RoomClients::succeeds(const Question& question) {
+  const auto outcome = std::make_shared<std::optional<Operation::Outcome>>();
+  recorder_.ask(question, [outcome](const Operation& answered) { *outcome = answered.outcome; });
+  world_.cluster().run_until([&] { return outcome->has_value(); }, question.deadline * 2);
+  return *outcome == Operation::Outcome::done;
+}
+
+}  // namespace dht::testing::simulation

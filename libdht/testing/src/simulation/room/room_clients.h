@@ -1,0 +1,57 @@
+// RoomClients: the clients of a room run. One uses a few small keys all the time. The other one writes the *ballast*:
+// large entries that are put once, and erased at most once.
+//
+// Thread rule: that of the timeline.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <string>
+
+#include "../operation_recorder.h"
+#include "../planned_tasks.h"
+#include "room_plan.h"
+
+namespace dht::testing::simulation {
+
+class RoomClients {
+ public:
+  struct BallastEntry {
+    PartitionId partition = 0;
+    bool is_initial = false;  ///< put before `start`, so even an old copy has the entry
+  };
+  using Ballast = std::map<std::string, BallastEntry, std::less<>>;
+
+  RoomClients(OperationRecorder& recorder, const RoomPlan& plan, std::uint64_t seed);
+
+  /// Starts the client of the small keys.
+  void start();
+  void stop() { planned_.clear(); }
+  /// The acknowledged entries that no client has tried to erase.
+  const Ballast& ballast() const noexcept { return ballast_; }
+
+  // These methods run virtual time.
+
+  /// Tries `count` puts. Ends early at a partition that is not served.
+  void add_ballast(std::size_t count);
+  /// Returns false if an erase fails.
+  bool erase_ballast();
+  /// Adds a finding if a get fails.
+  void read_all_keys();
+
+ private:
+  void use_small_key();
+  Question question(Operation::Kind kind, std::string key);
+  bool succeeds(const Question& question);
+
+  OperationRecorder& recorder_;
+  World& world_;
+  const RoomPlan& plan_;
+  Dice dice_;
+  PlannedTasks planned_;
+  Ballast ballast_;
+  bool has_started_ = false;
+};
+
+}  // namespace dht::testing::simulation

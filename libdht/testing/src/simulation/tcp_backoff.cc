@@ -1,0 +1,92 @@
+#include "tcp_backoff.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <utility>
+
+#include <dht/transport.h>
+
+#include "dice.h"
+#include "net/backoff.h"
+
+namespace dht::testing::simulation {
+namespace {
+
+class TcpBackoff final : public Transport, private TransportReceiver {
+ public:
+  TcpBackoff(Transport& inner, Scheduler& scheduler, Duration first_pause)
+      : inner_(inner),
+        scheduler_(scheduler),
+        least_(std::chrono::duration_cast<std::chrono::microseconds>(first_pause)),
+        most_(std::min(least_ * kLargestGrowth, kLongestPause)) {}
+
+  SendResult send(const Peer& peer, Lane lane, Frame frame) override {
+    if (peer.is_guest()) return inner_.send(peer, lane, frame);
+    Attempts& attempts = attempts_[{peer, lane}];
+    if (attempts.connection == 0 && scheduler_.now() < attempts.not_before) return {.error = Errc::unreachable};
+    const SendResult result = inner_.send(peer, lane, frame);
+    if (!result.error && std::exchange(attempts.connection, result.connection) != result.connection)
+      attempts.not_before = scheduler_.now() + least_;
+    return result;
+  }
+
+  void start(const LocalIdentity& identity, TransportReceiver& receiver) override {
+    receiver_ = &receiver;
+    inner_.start(identity, *this);
+  }
+  void set_identity(const LocalIdentity& identity) override { inner_.set_identity(identity); }
+  void set_least_protocol(std::uint16_t version) override { inner_.set_least_protocol(version); }
+  std::uint16_t protocol_of(const Peer& peer, Lane lane) override { return inner_.protocol_of(peer, lane); }
+  std::error_code reply(LinkId link, Frame frame) override { return inner_.reply(link, frame); }
+  bool has_room_for_reply(LinkId link, std::size_t bytes) override { return inner_.has_room_for_reply(link, bytes); }
+  bool is_congested(const Peer& peer, Lane lane) override { return inner_.is_congested(peer, lane); }
+  void disconnect(const Peer& peer) override { inner_.disconnect(peer); }
+  void close_link(LinkId link) override { inner_.close_link(link); }
+  void resolve(const Address& name, ResolveHandler handler) override { inner_.resolve(name, std::move(handler)); }
+  void stop() override { inner_.stop(); }
+
+ private:
+  // As the defaults of TcpTransportOptions.
+  static constexpr int kLargestGrowth = 40;
+  static constexpr std::chrono::microseconds kLongestPause = std::chrono::seconds(2);
+
+  struct Attempts {
+    ConnectionId connection = 0;
+    std::uint32_t failures = 0;
+    Instant not_before{Duration::min()};
+  };
+
+  void on_broken(const Peer& peer, Lane lane, ConnectionId connection, std::error_code reason) override {
+    if (Attempts& attempts = attempts_[{peer, lane}]; attempts.connection == connection) {
+      attempts.connection = 0;
+      attempts.failures = reason == Errc::unreachable || reason == Errc::incompatible ? attempts.failures + 1 : 0;
+      if (attempts.failures != 0)
+        attempts.not_before =
+            scheduler_.now() + net::backoff_delay(attempts.failures, least_, most_, scheduler_.random());
+    }
+    receiver_->on_broken(peer, lane, connection, reason);
+  }
+  void on_request(const LinkInfo& from, Frame frame) override { receiver_->on_request(from, frame); }
+  void on_reply(const Peer& peer, Lane lane, Frame frame) override { receiver_->on_reply(peer, lane, frame); }
+  void on_link_closed(const LinkInfo& link) override { receiver_->on_link_closed(link); }
+
+  Transport& inner_;
+  Scheduler& scheduler_;
+  const std::chrono::microseconds least_;
+  const std::chrono::microseconds most_;
+  TransportReceiver* receiver_ = nullptr;
+  std::map<std::pair<Peer, Lane>, Attempts> attempts_;
+};
+
+}  // namespace
+
+bool draws_tcp_backoff(std::uint64_t seed) { return Dice(seed ^ (std::uint64_t{5} << 59U)).percent(50); }
+
+std::shared_ptr<void> use_tcp_backoff(const NewProcess& process, Duration first_pause) {
+  auto transport = std::make_shared<TcpBackoff>(*process.parts.transport, process.scheduler, first_pause);
+  process.parts.transport = transport.get();
+  return transport;
+}
+
+}  // namespace dht::testing::simulation
