@@ -59,6 +59,7 @@ RoomPlan draw_room_plan(Dice& dice, std::size_t nodes) {
   setting.places = setting.first_members + 1;
   setting.durable = dice.percent(60);
   setting.group_commit = setting.durable && dice.percent(50);
+  if (setting.durable) plan.value_bytes *= 3;  // chunks are larger on disks
   NodeOptions& node = setting.node;
   node.partitions = dice.percent(70) ? 8 : 16;
   const std::size_t drawn = dice.below(100);
