@@ -189,6 +189,19 @@ Answer sample_answer_with_health() {
           .expiring_elsewhere = 5};
 }
 
+Call sample_call_with_room() {
+  return {.node = {.id = kA},
+          .report = {.usage = {.space = Space{true, 1, 2, 3, 4, 5, 6}, .weight = 7},
+                     .copies = {8, 9, {{10, 11}}, 12, 13, 14}},
+          .checks_room = true};
+}
+
+Answer sample_answer_with_room() {
+  return {.statistics = std::make_shared<ClusterStatistics>(ClusterStatistics{{{.node = kA, .room_bytes = 1}}}),
+          .warnings = {{Warning::Kind::no_room_for_share, kB, 2, 3}},
+          .least_room_bytes = 4};
+}
+
 ClusterMap sample_map_with_copies() {
   ClusterMap map = sample_map();
   map.revision = 301;

@@ -225,10 +225,12 @@ void add_messages(WireSamples& all, MessageType type) {
                     {.node = {.id = NodeId{71}}, .protocol = 72, .keeps_protocol = true, .wanted_protocol = 73}),
           Lane::control);
       add("call.health", sample_of(decode_call, sample_call_with_health()), Lane::control);
+      add("call.room", sample_of(decode_call, sample_call_with_room()), Lane::control);
       break;
     case MessageType::answer:
       add("answer", sample_of(decode_answer, sample_answer()), Lane::control);
       add("answer.health", sample_of(decode_answer, sample_answer_with_health()), Lane::control);
+      add("answer.room", sample_of(decode_answer, sample_answer_with_room()), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;
     case MessageType::poll:

@@ -33,7 +33,9 @@ Answer sample_answer();
 // These have the later fields.
 
 Call sample_call_with_health();
+Call sample_call_with_room();
 Answer sample_answer_with_health();
+Answer sample_answer_with_room();
 ClusterMap sample_map_with_copies();
 
 /// The queries that servers send each other, and their edits of sorted sets.

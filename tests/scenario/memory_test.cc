@@ -362,7 +362,7 @@ TEST_CASE("a node with entries can join members whose memory is full, and then t
   CHECK_FALSE(put(cluster, 0, refused, std::string(2000, 'x')));
 }
 
-TEST_CASE("lost copies are replaced even at members that refuse puts because their memory is full") {
+TEST_CASE("lost copies are replaced up to the limit even at members that refuse puts") {
   World world(3, limited(kLimit, 2));
   Cluster& cluster = world.cluster;
   REQUIRE(cluster.run_until([&] { return cluster.node(0).status().under_replicated == 0; }, 10s));
@@ -371,13 +371,12 @@ TEST_CASE("lost copies are replaced even at members that refuse puts because the
   const std::string refused = new_key_at(cluster, 0);
   REQUIRE(put(cluster, 0, refused, std::string(2000, 'x')) == Errc::out_of_memory);
   cluster.crash(2);
-  // Each of the two then has all entries: one and a half times as much as before, and more than its limit.
-  REQUIRE(cluster.run_until(
-      [&] {
-        const dht::NodeStatus status = cluster.node(0).status();
-        return status.healthy == 64 && world.memory(0) > kLimit && world.memory(1) > kLimit;
-      },
-      60s));
+  cluster.run_for(10s);
+  CHECK(cluster.node(0).status().under_replicated > 0);
+  for (const std::size_t node : {0U, 1U}) {
+    CHECK(world.memory(node) > (kForClients + kLimit) / 2);
+    CHECK(world.memory(node) <= kLimit);
+  }
   check_all_there(cluster, 0, taken);
   CHECK(put(cluster, 1, refused, "x") == Errc::out_of_memory);
 }

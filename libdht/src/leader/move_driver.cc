@@ -109,7 +109,6 @@ void MoveDriver::finish(const ClusterMap& chosen, const MoveInputs& inputs, MapC
   std::erase_if(last_orders_,
                 [&](const auto& entry) { return chosen.partitions[entry.first].epoch != entry.second.epoch; });
   std::erase_if(back_offs_, [&](const auto& entry) { return chosen.find(entry.first) == nullptr; });
-  if (!lowered_at_) lowered_at_ = chosen.revision;
   if (change.map().replicas() < chosen.replicas()) lowered_at_ = chosen.revision + 1;
   awaits_answers_ = false;
   awaits_weights_ = std::ranges::any_of(inputs.members.all(), [&](const auto& item) {
@@ -148,6 +147,7 @@ void MoveDriver::finish_partition(const PartitionStatus& at, const MoveInputs& i
   for (const LearnerRecord& learner : at.record.learners) {
     const bool is_lost = at.report != nullptr && contains(at.report->lost, learner);
     if (contains(at.staying, learner)) continue;
+    plan_.note_room_news();  // the target counts on this learner's room
     if (is_lost || !inputs.grants.is_alive(learner.node, inputs.now)) back_off(learner.node, inputs.now);
   }
   const bool is_wanted =
@@ -267,7 +267,10 @@ void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapCh
 
 /// A member that has just crashed still counts as alive, and the plan may keep only its copy.
 bool MoveDriver::have_answered(const PartitionHolders& holders, const MoveInputs& inputs) const {
-  const auto has_answered = [&](NodeId node) { return inputs.members.of(node).acknowledged >= lowered_at_; };
+  const auto has_answered = [&](NodeId node) {
+    const TrackedMember& member = inputs.members.of(node);
+    return member.reported_at && member.acknowledged >= lowered_at_;
+  };
   return has_answered(holders.primary) && std::ranges::all_of(holders.backups, has_answered);
 }
 
@@ -309,7 +312,7 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
   const AwaitedMembers awaited(change.map(), inputs, absence_limits_);
   warn_of_room(change.map(), awaited);
   if (const auto time = plan_.retry_at()) retry_by(*time);
-  if (awaits_answers_) retry_by(inputs.now + kBetweenBatches);
+  if (awaits_answers_) retry_by(inputs.now + kFirstBackOff);
   awaits_reports_ = std::ranges::any_of(inputs.members.all(), [&](const auto& item) {
     return item.second.awaited_report && is_alive(change.map(), item.first, inputs);
   });

@@ -105,8 +105,7 @@ class MoveDriver {
   std::map<NodeId, std::uint64_t> moves_left_;
   std::optional<Instant> retry_at_;
   std::vector<Warning> warnings_;
-  /// The map that has lowered the number of copies, or the leader's first map.
-  std::optional<Revision> lowered_at_;
+  Revision lowered_at_ = 0;      ///< the map in which this leader has lowered the number of copies
   bool awaits_answers_ = false;  ///< surplus copies stay until their partitions' other holders have that map
   bool awaits_weights_ = false;  ///< a living member has not reported yet, so the planned shares may be wrong
   bool has_begun_ = false;

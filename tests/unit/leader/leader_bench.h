@@ -61,6 +61,7 @@ class LeaderBench {
     for (const NodeRecord& node : before->nodes) {
       const NodeRecord* after = map().find(node.id);
       if (node.state != NodeState::joining || after == nullptr || after->state != NodeState::active) continue;
+      if (newcomers_report) heartbeat(node.id.value);
       acknowledge(node.id.value);
     }
     return true;
@@ -282,6 +283,7 @@ class LeaderBench {
   std::vector<std::uint64_t> deaf;               ///< do not hear the answers to their heartbeats
   bool is_confirmed = true;                      ///< the voters confirm the leader as time passes
   bool newcomers_know = true;                    ///< a node that is activated acknowledges that at once
+  bool newcomers_report = true;                  ///< it also sends a heartbeat at once
   bool know_newest_map = false;                  ///< heartbeats name the revision of the newest map
   std::map<std::uint64_t, std::uint64_t> boots;  ///< by node: number of its present process
   ClusterMapPtr proposed;

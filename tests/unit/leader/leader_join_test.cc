@@ -286,6 +286,7 @@ TEST_CASE("a newcomer is answered only when all living members have told whether
   bench.join_fully(3);
   bench.join(4);
   bench.choose_all();
+  bench.newcomers_report = false;
   bench.activate(4);
   bench.choose_all();  // node 4 is a member and has not reported
   const Ticket ticket = bench.join(5);

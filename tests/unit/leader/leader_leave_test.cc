@@ -57,15 +57,16 @@ TEST_CASE("a leave of a node that was removed before is also answered only when 
   CHECK(bench.is_ok(again));  // node 2 is silent and not waited for
 }
 
-TEST_CASE("leaves go one at a time, in the order of their arrival") {
+TEST_CASE("members leave together, and none gets the copies of another") {
   LeaderBench bench(even_map(4, 16));
   const Ticket third = bench.leave(3);
   const Ticket second = bench.leave(2);
   const Ticket fourth = bench.leave(4);
   bench.choose_all();
   CHECK(bench.state(3) == NodeState::leaving);
-  CHECK(bench.state(2) == NodeState::active);
-  CHECK(bench.state(4) == NodeState::active);
+  CHECK(bench.state(2) == NodeState::leaving);
+  CHECK(bench.state(4) == NodeState::leaving);
+  CHECK(learners_of(bench.map(), NodeId{1}) == 12);
   bench.run_moves();
   CHECK(bench.map().nodes.size() == 1);
   CHECK(bench.shares() == std::vector<std::uint64_t>{16});

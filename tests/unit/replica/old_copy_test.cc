@@ -89,6 +89,24 @@ TEST_CASE("an old copy needs digests only if more keys were changed than the pri
   }
 }
 
+TEST_CASE("a comparison goes on after a broken connection, and misses no range of a lost acknowledgement") {
+  Return back(state_at(7, 2));
+  for (int i = 0; i < 40; ++i)
+    back.primary.put("key" + std::to_string(i), std::string(3000, 'v'));
+  back.primary.disk.sync();
+  while (!has(back.settle_some(), wire::PieceKind::digests)) {
+  }
+  for (; !back.primary.pieces.empty(); back.primary.pieces.pop_front())
+    back.learner.on_piece(std::move(back.primary.pieces.front().piece));
+  back.learner.disk.sync();
+  back.learner.acks.clear();
+  back.primary.on_follower_unreachable(kLearner);
+  back.primary.check_followers({}, std::chrono::seconds(1));
+  CHECK_FALSE(has(back.settle(), wire::PieceKind::compare));
+  CHECK(back.is_level());
+  CHECK(back.learner.entries().size() == 43);
+}
+
 TEST_CASE("a learner with another history is compared with the primary") {
   Return back(state_at(7, 2));
   const auto starts = back.settle();

@@ -221,9 +221,29 @@ TEST_CASE("a learner that has acknowledged everything when the scan ends is leve
   CHECK(primary.replica().report().stopped);
 }
 
+TEST_CASE("a copy ends although live writes always fill the window") {
+  Host primary(kSmall);
+  Host learner(kSmall);
+  primary.serve(1);
+  for (int i = 0; i < 50; ++i)
+    primary.put("key" + std::to_string(i), "value");
+  primary.configure({{kLearner, 5}});
+  for (int round = 0; round < 100; ++round) {
+    for (; !primary.pieces.empty(); primary.pieces.pop_front())
+      learner.on_piece(std::move(primary.pieces.front().piece));
+    primary.put("hot", std::string(kSmall.window_bytes, 'v'));
+    for (; !learner.acks.empty(); learner.acks.pop_front())
+      primary.on_ack(kLearner, learner.acks.front());
+  }
+  CHECK(primary.replica().report().level.size() == 1);
+}
+
 TEST_CASE("writes wait for a lost learner that counted, until a newer map no longer names it") {
   Pair pair;
   const auto put = pair.primary.put("a", "1");
+  pair.primary.on_follower_unreachable(kLearner);
+  CHECK(pair.primary.replica().report().level.empty());
+  pair.primary.check_followers({}, std::chrono::seconds(1));  // its one probe fails, too
   pair.primary.on_follower_unreachable(kLearner);
   const auto report = pair.primary.replica().report();
   CHECK(report.level.empty());

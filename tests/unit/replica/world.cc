@@ -135,6 +135,7 @@ void World::break_link() {
 }
 
 void World::add_learner() {
+  primary().check_followers({}, std::chrono::seconds(1));
   const auto report = primary().replica().report();
   const bool is_named = revision_ != 0 && report.lost.empty();
   if (is_named && !chance(2)) return;
@@ -149,6 +150,7 @@ void World::drain() {
     host->disk.slow = false;
     host->disk.error = {};
   }
+  primary().check_followers({}, std::chrono::seconds(1));
   for (int round = 0; round < 3; ++round) {
     for (bool busy = true; busy;) {
       for (const auto& host : hosts_)

@@ -41,10 +41,11 @@ bool same(const VoterReply& a, const VoterReply& b) {
 
 bool same(const Answer& a, const Answer& b) {
   return a.id == b.id && a.error == b.error && a.is_padded == b.is_padded && a.checks_process == b.checks_process &&
-         a.symptoms == b.symptoms && a.sync_median_ms == b.sync_median_ms && a.write_pressure == b.write_pressure &&
-         a.try_later == b.try_later && a.message == b.message && a.drop_copies == b.drop_copies &&
-         same_pointee(a.map, b.map) && a.map_update == b.map_update && a.known_digest == b.known_digest &&
-         a.conditions == b.conditions && a.eviction_ppm == b.eviction_ppm && a.member_claims == b.member_claims &&
+         a.symptoms == b.symptoms && a.warnings == b.warnings && a.least_room_bytes == b.least_room_bytes &&
+         a.sync_median_ms == b.sync_median_ms && a.write_pressure == b.write_pressure && a.try_later == b.try_later &&
+         a.message == b.message && a.drop_copies == b.drop_copies && same_pointee(a.map, b.map) &&
+         a.map_update == b.map_update && a.known_digest == b.known_digest && a.conditions == b.conditions &&
+         a.eviction_ppm == b.eviction_ppm && a.member_claims == b.member_claims &&
          a.entries_elsewhere == b.entries_elsewhere && a.expiring_elsewhere == b.expiring_elsewhere &&
          same_pointee(a.statistics, b.statistics) && a.grant == b.grant && a.who == b.who && a.boot == b.boot &&
          a.remembered == b.remembered && a.claims == b.claims && a.recovers == b.recovers &&
@@ -105,6 +106,8 @@ class Maker {
     if (coin()) answer.conditions = {number(), number(), {{NodeId{number()}, MemberCondition::full}}};
     answer.entries_elsewhere = number();
     answer.expiring_elsewhere = number();
+    if (coin()) answer.warnings = {{Warning::kLastKind, NodeId{number()}, 3, number()}};
+    if (coin()) answer.least_room_bytes = number();
     ClusterStatistics statistics;
     for (std::size_t n = random_() % 4; n > 0; --n) {
       statistics.members.push_back(
@@ -155,6 +158,9 @@ class Maker {
     NodeReport report{.statistics = {.entries = number(), .bytes = number()}, .usage = {number(), number(), number()}};
     report.usage.free_disk_bytes = number();
     report.is_full = coin();
+    if (coin()) report.usage.space = Space{coin(), number(), number(), number(), number(), number(), number()};
+    report.usage.weight = static_cast<std::uint32_t>(1 + random_() % kMostWeight);
+    if (coin()) report.copies = {5, number(), {{7, number()}}, number(), number(), number()};
     report.symptoms = symptoms();
     report.sync_pending_ms = capped_ms(number());
     report.sync_recent_ms = capped_ms(number());

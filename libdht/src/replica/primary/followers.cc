@@ -45,7 +45,7 @@ void Followers::add_to(PartitionReport& report) const {
       if (stream.is_lost()) report.lost_backups.push_back(stream.follower());
     } else if (stream.is_lost()) {
       report.lost.push_back(stream.record());
-    } else if (stream.is_level()) {
+    } else if (stream.is_level() && !stream.is_interrupted()) {
       report.level.push_back(stream.record());
     }
   }
@@ -121,7 +121,7 @@ StreamSender* Followers::on_ack(NodeId follower, const wire::StreamAck& ack, Rep
   if (stream == nullptr || stream->is_lost() || stream->is_broken() || stream->is_absent()) return nullptr;
   // A piece may have taken a new connection before the break was known. The learner then refuses it for the gap.
   if (stream->is_interrupted() && ack.refused && ack.index == 0 && !stream->is_counted()) return nullptr;
-  const bool was_level = stream->is_level();
+  const bool was_level = stream->is_level() && !stream->is_interrupted();
   if (ack.refused || stream->awaits_position() != ack.position.has_value()) {
     lose(*stream, effects);
     return nullptr;
@@ -218,7 +218,7 @@ void Followers::on_follower_unreachable(NodeId follower, ReplicaActions& effects
   for (StreamSender& stream : streams_) {
     if (stream.follower() != follower || stream.is_lost()) continue;
     stream.break_off();
-    if (stream.is_lost()) effects.report_changed = true;
+    if (stream.is_lost() || (stream.is_interrupted() && stream.is_level())) effects.report_changed = true;
   }
 }
 
