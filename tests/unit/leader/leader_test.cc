@@ -200,6 +200,8 @@ TEST_CASE("a resigned leader makes no proposal until it resumes, and names alive
   CHECK_FALSE(bench.is_answered(ticket));
   LeaderActions effects;
   bench.leader.resume(bench.now, effects);
+  bench.proposed = effects.propose;
+  CHECK(bench.proposed != nullptr);
   bench.run_moves();
 }
 
