@@ -78,6 +78,7 @@ class RoomRun {
       };
       use_finite_store(process, plan_.stores[place], {on_growth, on_drop});
       storage_watch_.watch(process);
+      if (is_watching_) watch_.on_start(place);
       return kept;
     };
   }

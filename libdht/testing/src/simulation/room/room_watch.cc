@@ -22,8 +22,8 @@ std::uint64_t allowed_level(const FiniteStore& store, const ClusterMap& map, Par
   const auto holders = [&](NodeState state) {
     return cluster::count_holders(record, [&](NodeId holder) { return map.find(holder)->state == state; });
   };
-  if (learner_with_old_copy(record, node) != nullptr || holders(NodeState::active) < map.copies.wanted_minimum)
-    return store.most_bytes();
+  const bool catches_up = learner_with_old_copy(record, node) != nullptr;
+  if (holders(NodeState::active) < (catches_up ? map.replicas() : map.copies.wanted_minimum)) return store.most_bytes();
   const bool is_repair = record.holders() - holders(NodeState::down) < map.replicas();
   return is_repair || store.is_disk() ? store.limit_bytes : store.limit_bytes - store.limit_bytes / 10;
 }
@@ -40,13 +40,21 @@ void RoomWatch::on_new_map(const ClusterMapPtr& map) {
   }
 }
 
+/// A crash can undo a drop, and bring back a complete copy from the time before the first put.
+void RoomWatch::on_start(std::size_t place) {
+  std::erase_if(begun_empty_, [&](const auto& copy) {
+    return copy.first == place && storage_watch_.of(place, world_.home(), copy.second).empty();
+  });
+}
+
 void RoomWatch::check_whole(std::size_t place, PartitionId partition, const ClusterMap& map) {
   const PartitionRecord& record = map.partitions[partition];
   const StorageWatch::PartitionEntries& entries = storage_watch_.of(place, world_.home(), partition);
   const bool holds = record.is_held_by(world_.id(place));
   const LearnerRecord* const learner = learner_with_old_copy(record, world_.id(place));
   // Each learner of a short partition is asked for an old copy. And a node may drop a copy just after its report.
-  const bool is_old = learner != nullptr && learner->since == map.revision && !map.is_short(record) && !entries.empty();
+  const bool is_old = learner != nullptr && learner->since == map.revision && !map.is_short(record) &&
+                      !entries.empty() && begun_empty_.contains({place, partition});
   if (!holds && !is_old) return;
   for (const auto& [key, entry] : ballast_) {
     if (entry.partition != partition || !(holds || entry.is_initial) || entries.contains(key)) continue;
@@ -77,6 +85,7 @@ void RoomWatch::on_growth(std::size_t place, const StoredPartitionId& name, std:
 
 void RoomWatch::on_drop(std::size_t place, const StoredPartitionId& name, std::string_view state) {
   if (name.cluster != world_.home() || !world_.is_running(place) || !world_.is_at_home(place)) return;
+  begun_empty_.emplace(place, name.partition);
   const auto stored = replica::decode_replica_state(state);
   if (!stored || !stored->patched_from) return;
   const auto needs_copy = [&](const ClusterMapPtr& map) {

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <set>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -22,6 +23,7 @@ class RoomWatch {
       : world_(world), plan_(plan), storage_watch_(storage_watch), ballast_(ballast), findings_(findings) {}
 
   void on_new_map(const ClusterMapPtr& map);
+  void on_start(std::size_t place);
   // See StoreListeners.
   void on_growth(std::size_t place, const StoredPartitionId& name, std::span<const StorageChange> changes,
                  std::uint64_t bytes);
@@ -38,6 +40,7 @@ class RoomWatch {
   const RoomClients::Ballast& ballast_;
   Findings& findings_;
   std::deque<std::pair<Instant, ClusterMapPtr>> maps_;
+  std::set<std::pair<std::size_t, PartitionId>> begun_empty_;  ///< by place; each full copy begins with a drop
 };
 
 }  // namespace dht::testing::simulation
