@@ -146,7 +146,9 @@ CopyPlacement TargetLayout::placement_of(PartitionId p, const ClusterMap& map, c
   std::ranges::for_each(record.learners, add, &LearnerRecord::node);
   for (std::size_t i = 0; i < members_.size(); ++i) {
     const NodeId node = members_[i].id;
-    if (!old_copies_[i].empty() && inputs.members.of(node).old_copy(p) && survey.may_catch_up(node)) add(node);
+    if (old_copies_[i].empty() || !inputs.members.of(node).old_copy(p) || !survey.may_catch_up(node)) continue;
+    // A catch-up that only evens out shares has the lowest level.
+    if (at.present.size() < at.planned.size() || survey.room(node, CopyPurpose::rebalance) != 0) add(node);
   }
   const std::size_t living = count_holders(record, [&](NodeId node) { return is_alive(map, node, inputs); });
   const std::size_t before = hit_by_failure_.contains(p) ? map.replicas() : record.holders();
