@@ -43,7 +43,6 @@ class Replica final : public CopyOwner {
   /// The map revision that added this learner. Zero for a primary, and before the first stream.
   Revision since() const noexcept { return copy_.stream.since; }
   std::optional<ReplicaPosition> usable_at() const noexcept { return copy_.usable_at(); }
-  bool is_complete() const noexcept { return copy_.is_complete; }
   ReplicaPosition position() const noexcept { return copy_.history.position(); }
   StorageStatistics statistics() const { return copy_.storage.statistics(); }
   std::uint64_t expiring_entries() const { return copy_.storage.expiring_entries(); }
@@ -74,11 +73,6 @@ class Replica final : public CopyOwner {
   /// See FollowerRole. A primary refuses all pieces until it is drained, because it still has operations to answer.
   void on_piece(wire::StreamPiece piece, ReplicaActions& effects);
   bool follows(const wire::StreamId& stream) const noexcept { return follower_ && follower_->follows(stream); }
-  bool takes_pieces_of(const wire::StreamId& stream) const noexcept {
-    return follows(stream) && follower_->is_taking();
-  }
-  /// Makes a learner refuse the rest of its stream. It keeps what it has, until a map removes it.
-  void give_up_stream() { follower().stop_taking(); }
 
   /// Loads into the caches what the next operation on `expected.key` will use. If the key is empty, loads what the next
   /// frame of a stream will use. This is only a hint: see PartitionStorage::expect.

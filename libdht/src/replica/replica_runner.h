@@ -12,6 +12,8 @@
 
 namespace dht::replica {
 
+struct PartitionCopy;
+
 /// The replica, as its storage calls see it.
 class CopyOwner {
  public:
@@ -34,6 +36,8 @@ class ReplicaRunner {
   virtual bool has_congested_backup(PartitionId /*partition*/) { return false; }
   /// See `wire::JournalState::is_delta`. Called under the replica's lock.
   virtual bool takes_feed_deltas(NodeId /*follower*/) { return false; }
+  /// False if a learner must end its incomplete copy instead of storing the changes. Called under the replica's lock.
+  virtual bool admits_to_copy(const PartitionCopy& /*copy*/, const wire::Changes& /*changes*/) { return true; }
 
  protected:
   ~ReplicaRunner() = default;

@@ -10,28 +10,43 @@ namespace dht::node {
 
 using cluster::CopyPurpose;
 
-bool CopyGate::admits_to_partial_copy(const Replica& replica, const wire::StreamPiece& piece) {
-  if (!replica.takes_pieces_of(piece.stream)) return true;  // the replica refuses the piece, or begins a new stream
-  const std::uint64_t bytes = MemoryLimit::bytes_of_puts(piece.changes);
+namespace {
+
+/// The map does not say why a copy is missing, so the leader may keep a lower level.
+CopyPurpose purpose_of(const replica::PartitionCopy& copy, const ClusterMap& map, NodeId self) {
+  const PartitionRecord& record = map.partitions[copy.partition];
+  const auto stays = [&](NodeId node) { return node != self && cluster::is_active(map, node); };
+  const auto runs = [&](NodeId node) { return !cluster::is_down(map, node); };
+  const std::size_t needed = copy.usable_at() ? map.replicas() : map.copies.wanted_minimum;
+  if (cluster::count_holders(record, stays) < needed) return CopyPurpose::rescue;
+  return cluster::count_holders(record, runs) < map.replicas() ? CopyPurpose::repair : CopyPurpose::rebalance;
+}
+
+}  // namespace
+
+bool CopyGate::admits(const replica::PartitionCopy& copy, const wire::Changes& changes) {
+  const std::uint64_t bytes = MemoryLimit::bytes_of_puts(changes);
   const Space space = memory_.space();
   if (bytes <= cluster::room_bytes(space, CopyPurpose::rebalance)) return true;
+  const ClusterMapPtr map = table_.map();
   // A leader of release 0.4.0 would repeat the copy for ever, and no leave would end. Only a disk is worth that.
   const bool is_planned = space.is_on_disk || memory_.does_leader_plan_room();
-  if (bytes <= cluster::room_bytes(space, is_planned ? purpose_of(replica) : CopyPurpose::rescue)) return true;
-  ++given_up_;
-  membership_.report_within(Duration::zero());
+  if (bytes <= cluster::room_bytes(space, is_planned ? purpose_of(copy, *map, table_.self()) : CopyPurpose::rescue))
+    return true;
+  if (!may_blame_old_map(copy.stream.since, map->revision)) {
+    ++given_up_;
+    membership_.report_within(Duration::zero());
+  }
   return false;
 }
 
-/// The map does not say why a copy is missing, so the leader may keep a lower level.
-CopyPurpose CopyGate::purpose_of(const Replica& replica) const {
-  const ClusterMapPtr map = table_.map();
-  if (replica.usable_at() || replica.since() > map->revision) return CopyPurpose::rescue;
-  const PartitionRecord& record = map->partitions[replica.partition()];
-  const auto stays = [&](NodeId node) { return cluster::is_active(*map, node); };
-  const auto runs = [&](NodeId node) { return !cluster::is_down(*map, node); };
-  if (cluster::count_holders(record, stays) < map->copies.wanted_minimum) return CopyPurpose::rescue;
-  return cluster::count_holders(record, runs) < map->replicas() ? CopyPurpose::repair : CopyPurpose::rebalance;
+/// A copy can overtake the map that allows it a higher level. The leader should then simply repeat the copy. But if
+/// that map has come and a copy fails again, room is the cause.
+bool CopyGate::may_blame_old_map(Revision since, Revision known) {
+  const Revision awaited = awaited_map_;
+  const bool is_map_missing = since > known && (awaited == 0 || awaited > known);
+  awaited_map_ = is_map_missing ? since : 0;
+  return is_map_missing;
 }
 
 void summarize_sizes(std::vector<PartitionSize> held, CopyReport& report) {

@@ -20,21 +20,20 @@ class CopyGate {
   CopyGate(const PartitionTable& table, const MemoryLimit& memory, Membership& membership)
       : table_(table), memory_(memory), membership_(membership) {}
 
-  /// False if the learner must end its copy. A complete copy takes every piece, because writes wait for it.
-  bool admits(const Replica& replica, const wire::StreamPiece& piece) {
-    return replica.is_complete() || admits_to_partial_copy(replica, piece);
-  }
+  /// False if the learner must end its incomplete copy. Call it just before the changes are stored, because pieces that
+  /// wait for the storage are not among its used bytes.
+  bool admits(const replica::PartitionCopy& copy, const wire::Changes& changes);
   /// See `CopyReport::given_up`.
   std::uint64_t given_up() const noexcept { return given_up_; }
 
  private:
-  bool admits_to_partial_copy(const Replica& replica, const wire::StreamPiece& piece);
-  cluster::CopyPurpose purpose_of(const Replica& replica) const;
+  bool may_blame_old_map(Revision since, Revision known);
 
   const PartitionTable& table_;
   const MemoryLimit& memory_;
   Membership& membership_;
   std::atomic<std::uint64_t> given_up_ = 0;
+  std::atomic<Revision> awaited_map_ = 0;  ///< the map that was missing when the last copy was ended, or zero
 };
 
 /// Sets the fields of `report` that describe the held copies.

@@ -73,6 +73,7 @@ class EffectRunner {
   virtual void rerun(Parked parked) = 0;
   virtual bool has_congested_backup(PartitionId partition) = 0;
   virtual bool takes_feed_deltas(NodeId follower) = 0;
+  virtual bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) = 0;
 
  protected:
   ~EffectRunner() = default;
@@ -156,6 +157,9 @@ class PartitionTable final : public replica::ReplicaRunner {
   void reenter(PartitionId partition, replica::Step run) override;
   bool has_congested_backup(PartitionId partition) override { return runner_.has_congested_backup(partition); }
   bool takes_feed_deltas(NodeId follower) override { return runner_.takes_feed_deltas(follower); }
+  bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) override {
+    return runner_.admits_to_copy(copy, changes);
+  }
   /// Like `step`, but only if this node is the primary.
   void step_primary(PartitionId partition, auto&& run) {
     ReplicaActions effects;

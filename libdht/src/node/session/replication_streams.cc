@@ -79,7 +79,6 @@ bool ReplicationStreams::on_piece(const LinkInfo& from, std::string_view payload
       slot.replica = table_.make_replica(stream.partition);
     if (!slot.replica || table_.is_retired())
       return send_ack(from.link, {.stream = stream, .index = piece->index, .refused = true});
-    if (!gate_.admits(*slot.replica, *piece)) slot.replica->give_up_stream();  // it then refuses the piece
     origins_.add_from(piece->changes);
     slot.replica->on_piece(std::move(*piece), effects);
     // Change `stream_link` only for the stream that the replica follows: a late piece may come from a former primary.

@@ -7,7 +7,6 @@
 #include <set>
 #include <string_view>
 
-#include "node/session/copy_gate.h"
 #include "node/session/copy_origins.h"
 #include "node/session/partition_table.h"
 #include "node/session/session_host.h"
@@ -17,9 +16,8 @@ namespace dht::node {
 
 class ReplicationStreams {
  public:
-  ReplicationStreams(PartitionTable& table, CopyOrigins& origins, CopyGate& gate, Transport& transport,
-                     SessionHost& host)
-      : table_(table), origins_(origins), gate_(gate), transport_(transport), host_(host) {}
+  ReplicationStreams(PartitionTable& table, CopyOrigins& origins, Transport& transport, SessionHost& host)
+      : table_(table), origins_(origins), transport_(transport), host_(host) {}
 
   /// Queues the pieces in `effects`. Call this under the slot's lock.
   void send_pieces(PartitionSlot& slot, ReplicaActions& effects);
@@ -55,7 +53,6 @@ class ReplicationStreams {
 
   PartitionTable& table_;
   CopyOrigins& origins_;
-  CopyGate& gate_;
   Transport& transport_;
   SessionHost& host_;
   std::set<NodeId> silent_followers_;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 
+#include "node/session/copy_gate.h"
 #include "node/session/copy_sender.h"
 #include "node/session/evictor.h"
 #include "node/session/expiry_sweep.h"
@@ -110,6 +111,9 @@ class ClusterSession final : private EffectRunner {
   void rerun(Parked parked) override;
   bool has_congested_backup(PartitionId partition) override { return streams_.has_congested_backup(partition); }
   bool takes_feed_deltas(NodeId follower) override { return streams_.speaks(follower, wire::kGroupPollProtocol); }
+  bool admits_to_copy(const replica::PartitionCopy& copy, const wire::Changes& changes) override {
+    return gate_.admits(copy, changes);
+  }
   void measure_waits(const ReplicaActions& effects);
   void close_malformed(const LinkInfo& from, std::string_view what);
   /// Logs how many conflicts in joins could not be decided for certain, because a clock was wrong. Does nothing while
@@ -129,7 +133,7 @@ class ClusterSession final : private EffectRunner {
   RequestRouter requests_{primaries_, forwarder_, retries_, parts_.operations, parts_.request_memory, parts_.admission};
   PeerServer peers_{primaries_, parts_.transport, parts_.membership, parts_.request_memory};
   CopyGate gate_{table_, parts_.memory, parts_.membership};
-  ReplicationStreams streams_{table_, origins_, gate_, parts_.transport, parts_.host};
+  ReplicationStreams streams_{table_, origins_, parts_.transport, parts_.host};
   CopySender copies_{table_, streams_, parts_.host, parts_.memory, parts_.metrics};
   ExpirySweep expiry_{table_, parts_.host};
   JournalSweep journals_{table_};

@@ -9,6 +9,14 @@
 #include "replica/range_digest.h"
 
 namespace dht::replica {
+namespace {
+
+/// A complete copy takes every piece, because writes wait for it.
+bool lacks_room(const PartitionCopy& copy, const wire::StreamPiece& piece) {
+  return !copy.is_complete && !copy.storage.runner().admits_to_copy(copy, piece.changes);
+}
+
+}  // namespace
 
 void FollowerRole::on_piece(wire::StreamPiece piece, ReplicaActions& effects) {
   const wire::StreamId stream = piece.stream;
@@ -147,6 +155,7 @@ std::optional<StorageWriteResult> FollowerRole::apply_piece(const wire::StreamPi
   const bool says_more = piece.start == wire::PieceKind::copied || piece.start == wire::PieceKind::compare;
   if (!is_news && !says_more) return StorageWriteResult{};
   if (piece.changes.empty() && !copy_.is_durable) return StorageWriteResult{};
+  if (lacks_room(copy_, piece)) return StorageWriteResult{.error = Errc::out_of_memory};
   return await_piece(copy_.storage.apply(ChangeViews(piece.changes), copy_.state_after(piece)));
 }
 
@@ -289,6 +298,7 @@ std::optional<StorageWriteResult> FollowerRole::finish_ranges(RangeJob& job) {
     return StorageWriteResult{};
   }
   const wire::StreamPiece& piece = *followed_.current();
+  if (lacks_room(copy_, piece)) return StorageWriteResult{.error = Errc::out_of_memory};
   std::vector<StorageChange> changes(piece.changes.begin(), piece.changes.end());
   std::set<std::string_view> staying;
   for (const StorageChange& put : changes)

@@ -31,7 +31,6 @@ class FollowerRole {
   bool is_sealed() const noexcept { return sealed_in_ == copy_.epoch; }
   /// Takes no more pieces of the present stream.
   void stop_taking() { followed_.stop_taking(); }
-  bool is_taking() const noexcept { return followed_.is_following(); }
   /// Like `stop_taking`, and also forgets a stream that waits for its beginning.
   void leave_stream();
   /// True if all received pieces are applied.
