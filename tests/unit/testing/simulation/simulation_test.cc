@@ -90,6 +90,14 @@ TEST_CASE("a liveness run without a fault is clean, and its probes do work") {
   }
 }
 
+TEST_CASE("a room run is clean, and its seed repeats it") {
+  const testing::SimulationOptions options{.seed = 2, .kind = testing::RunKind::room};
+  const SimulationReport report = simulate(options);
+  CHECK_MESSAGE(report.ending == Ending::clean, report.reason);
+  CHECK(report.operations > 100);
+  CHECK(report.fingerprint == simulate(options).fingerprint);
+}
+
 TEST_CASE("the log line of the watchdog of copies fails a run without a fault") {
   const auto raise_alarm = [](const testing::NewProcess& process) {
     process.options.log(LogLevel::warning, describe(Symptom{.kind = Symptom::Kind::stalled_copies}, ClusterMap{}));
