@@ -93,7 +93,7 @@ void RoomWatch::on_drop(std::size_t place, const StoredPartitionId& name, std::s
     return node != nullptr && node->state == NodeState::active &&
            map->partitions[name.partition].holders() < map->replicas();
   };
-  if (!std::ranges::all_of(recent_maps(place), needs_copy)) return;
+  if (!needs_copy(world_.cluster().node(place).map()) || !needs_copy(world_.newest_map())) return;
   findings_.add("old copies stay", fmt::format("{} drops its old copy of partition {}, which lacks a copy",
                                                world_.name(place), name.partition));
 }
