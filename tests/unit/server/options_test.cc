@@ -68,6 +68,16 @@ TEST_CASE("the options of durable storage") {
   CHECK(parse({"--help"}).out.find("lost if the machine") != std::string::npos);
 }
 
+TEST_CASE("the weight comes from each source, and has a range") {
+  CHECK(parse({}).options.value().weight == 100);
+  CHECK(parse({"--weight=10000"}).options.value().weight == 10'000);
+  CHECK(parse({}, {{"DHTD_WEIGHT", "1"}}).options.value().weight == 1);
+  const File file("weight = 50\n");
+  CHECK(parse({"--config", file.path()}).options.value().weight == 50);
+  for (const char* bad : {"--weight=0", "--weight=10001", "--weight=-1", "--weight=1.5"})
+    CHECK(parse({bad}).exit_code == 2);
+}
+
 TEST_CASE("indexed prefixes keep their case, and add up") {
   const std::vector<std::string> expected{"Config/", "b:", "c"};
   CHECK(parse({"--index-prefix", "Config/,b:", "--index-prefix", "c"}).options.value().index_prefixes == expected);

@@ -93,6 +93,7 @@ struct ServerOptions {
   bool lua = false;
   std::string advertise_redis{};
   std::vector<std::string> sentinel_names{};
+  std::uint32_t weight = kDefaultWeight;
 };
 
 /// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.

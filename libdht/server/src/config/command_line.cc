@@ -168,6 +168,11 @@ void CommandLineParser::add_identity() {
       "Failure domain of this node: its machine, rack or data centre. Copies\n"
       "and voters are spread over the zones (default: the advertised host)")
       ->check(check_name);
+  add("--weight", options_.weight, "N",
+      "This node's share of the data, in proportion to the weights of the other\n"
+      "members: 1 to {} (default: {})",
+      dht::kMostWeight, options_.weight)
+      ->check(in_range(1, dht::kMostWeight));
   add("--allowed-hosts", options_.allowed_hosts, "LIST",
       "Host names by which browsers and local clients may address this node,\n"
       "besides localhost, IP addresses, the machine's name and the names in\n"

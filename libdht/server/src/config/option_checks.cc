@@ -67,6 +67,7 @@ void check_timeout(std::string_view option, std::chrono::milliseconds time) {
 
 void check_ranges(const dht::ServerOptions& options) {
   check_range("--threads", options.threads, 0U, dht::kMostThreads);
+  check_range("--weight", options.weight, 1U, dht::kMostWeight);
   check_range<std::size_t>("--max-connections", options.max_connections, 1, kMostConnections);
   check_range<std::size_t>("--max-in-flight", options.max_in_flight, 1, kMostInFlight);
   check_range<std::int64_t>("--max-batching-delay", options.max_batching_delay.count(), 0,

@@ -398,6 +398,7 @@ dht::NodeOptions Service::node_options() {
   node.expect = options_.expect;
   node.zone = options_.zone;
   node.former_zone = options_.former_zone;
+  node.weight = options_.weight;
   node.partitions = options_.partitions;
   node.replicas = options_.replicas;
   node.min_copies = options_.min_copies;
