@@ -95,15 +95,40 @@ groups:
         annotations:
           summary: "A thread of {{ $labels.instance }} stood still, and its clients waited. The log names the cause."
 
-      # Puts are refused from 90% of the memory limit on. A cluster that evicts is meant to be full.
+      # Puts are refused when dhtd_space_free_bytes is 0, which leaves a disk the room for a compaction. Nodes of
+      # release 0.4.0 lack that metric. A cluster that evicts is meant to be full.
       - alert: DhtdSpaceLow
         expr: |
-          (dhtd_memory_bytes / (dhtd_memory_limit_bytes > 0) > 0.8 unless on (job) dhtd_evicted_total > 0)
+          (
+            dhtd_space_free_bytes <= 0.15 * (dhtd_space_used_bytes + dhtd_space_free_bytes)
+            or dhtd_memory_bytes / (dhtd_memory_limit_bytes > 0) > 0.8
+          ) unless on (job) dhtd_evicted_total > 0
           or dhtd_storage_free_bytes < 2 ^ 30
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has little memory or disk space left. Make space, or add nodes."
+
+      - alert: DhtdPutsRefused
+        expr: max by (job) (max_over_time(dhtd_warnings{kind="puts_refused"}[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A member of {{ $labels.job }} is full, and refuses puts. 'dht status' names it."
+
+      - alert: DhtdNoRoomForCopies
+        expr: max by (job) (dhtd_partitions_waiting_for_room) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have no room for a copy. Make space, or add nodes."
+
+      - alert: DhtdNoRoomForLoss
+        expr: max by (job) (dhtd_warnings{kind=~"no_room_for_(member|zone)_loss"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has no room to restore the copies of a lost member or zone. See 'dht status'."
 
       - alert: DhtdCredentialsAtRisk
         expr: dhtd_certificate_expiry_timestamp_seconds - time() < 14 * 86400 or dhtd_credentials_refused == 1

@@ -205,12 +205,39 @@ tests:
       - {series: 'dhtd_evicted_total{job="memory-low"}', values: 0+0x20}
       - {series: 'dhtd_storage_free_bytes{job="disk-low"}', values: 1000000000+0x20}
       - {series: 'dhtd_storage_free_bytes{job="compaction"}', values: 2e9 1e9 2e9+0x18}
+      - {series: 'dhtd_storage_free_bytes{job="large-disk-low"}', values: 3e9+0x20}
+      - {series: 'dhtd_space_used_bytes{job="large-disk-low"}', values: 7e9+0x20}
+      - {series: 'dhtd_space_free_bytes{job="large-disk-low"}', values: 1e9+0x20}
+      - {series: 'dhtd_space_used_bytes{job="disk-free"}', values: 6e9+0x20}
+      - {series: 'dhtd_space_free_bytes{job="disk-free"}', values: 2e9+0x20}
+      - {series: 'dhtd_space_used_bytes{job="cache"}', values: 90+0x20}
+      - {series: 'dhtd_space_free_bytes{job="cache"}', values: 10+0x20}
     promql_expr_test:
       - expr: group by (alertname, job) (max_over_time(ALERTS{alertstate="firing"}[1h]))
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="DhtdSpaceLow", job="memory-low"}', value: 1}
           - {labels: '{alertname="DhtdSpaceLow", job="disk-low"}', value: 1}
+          - {labels: '{alertname="DhtdSpaceLow", job="large-disk-low"}', value: 1}
+
+  - name: DhtdPutsRefused, DhtdNoRoomForCopies and DhtdNoRoomForLoss
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_warnings{job="often-full", kind="puts_refused"}', values: 1 0 1 0 1 0 1 0 1 0+0x11}
+      - {series: 'dhtd_warnings{job="once-full", kind="puts_refused"}', values: 0 1 0+0x18}
+      - {series: 'dhtd_partitions_waiting_for_room{job="waiting"}', values: 12+0x20}
+      - {series: 'dhtd_partitions_waiting_for_room{job="restart"}', values: 0 12 12 0+0x17}
+      - {series: 'dhtd_warnings{job="member", kind="no_room_for_member_loss"}', values: 1+0x20}
+      - {series: 'dhtd_warnings{job="zone", kind="no_room_for_zone_loss"}', values: 1+0x20}
+      - {series: 'dhtd_warnings{job="small-node", kind="no_room_for_share"}', values: 1+0x20}
+    promql_expr_test:
+      - expr: group by (alertname, job) (max_over_time(ALERTS{alertstate="firing"}[1h]))
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdPutsRefused", job="often-full"}', value: 1}
+          - {labels: '{alertname="DhtdNoRoomForCopies", job="waiting"}', value: 1}
+          - {labels: '{alertname="DhtdNoRoomForLoss", job="member"}', value: 1}
+          - {labels: '{alertname="DhtdNoRoomForLoss", job="zone"}', value: 1}
 
   - name: DhtdCredentialsAtRisk
     interval: 1m

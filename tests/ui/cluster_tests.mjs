@@ -124,16 +124,20 @@ export function clusterTests() {
     });
   });
 
-  it('names symptoms, an exclusion and an outage, and shows a possible loss as a notice', async (test) => {
+  it('names warnings, symptoms, an exclusion and an outage, and shows a possible loss as a notice', async (test) => {
     const node = await startNode(test);
     await visit(node, async (page) => {
       await shows(page, '#health', 'Healthy');
       const healthy = await node.get('/dht/status');
-      let changes = { possible_loss: 'Later writes may be lost.', symptoms: undefined };
+      let changes = { possible_loss: 'Later writes may be lost.', symptoms: undefined, warnings: undefined };
       await page.route('**/dht/status', (route) => route.fulfill({ json: { ...healthy, ...changes } }));
       await shows(page, '#notice', 'Later writes may be lost.');
       await shows(page, '#health', 'Healthy');
       await checkFitsScreen(page);
+
+      changes = { warnings: Array(3).fill({ kind: 'puts_refused', message: 'b is full.' }) };
+      await shows(page, '#health', 'Healthy · puts are refused');
+      await shows(page, '#notice', 'b is full. The same holds for 2 more members.');
 
       changes = { symptoms: Array(7).fill({ kind: 'slow_disk', message: 'b: sync pending for 3.2 s' }) };
       await shows(page, '#health', 'Slow disk');
@@ -174,12 +178,12 @@ export function clusterTests() {
     });
   });
 
-  it('shows the limit of memory, the version and the vote, and a single latency', async (test) => {
+  it('shows used and free memory, the version and the vote, and a single latency', async (test) => {
     const node = await startNode(test, { 'max-memory': '4M' });
     await node.write({ key: 'large', value: 'v'.repeat(1 << 20) });
     await visit(node, async (page) => {
-      await shows(page, '#member-rows tr', /\d\.\d+\.\d+ · voter.*MiB of 4 MiB$/);
-      assert.match(await page.getAttribute('#member-rows td:last-child .gauge', 'style'), /--share: 2\d\./);
+      await shows(page, '#member-rows tr', /\d\.\d+\.\d+ · voter.*MiB · [\d.]+ MiB free$/);
+      assert.match(await page.getAttribute('#member-rows td:last-child .gauge', 'style'), /--share: 3\d\./);
       await (await fetch(`${node.url}/kv/absent`)).text();
       await eventually(async () => assert.match(await page.getAttribute('#latency .dots', 'd'), /^M/));
       await shows(page, '#requests .legend', /this node 0$/);

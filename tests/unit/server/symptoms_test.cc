@@ -1,4 +1,4 @@
-// Symptoms and outages in `/dht/status`, `/readyz`, `/dht/safe-to-stop`, `/metrics` and error messages.
+// Symptoms, warnings and outages in `/dht/status`, `/readyz`, `/dht/safe-to-stop`, `/metrics` and error messages.
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -55,7 +55,8 @@ struct ThreeMembers : ServerDouble {
     status.members.clear();
     for (const dht::NodeRecord& node : map.nodes) {
       const bool has_lease = status.holds_lease && node.state != dht::NodeState::down;
-      status.members.push_back({.id = node.id, .name = node.name, .state = node.state, .lease = has_lease});
+      status.members.push_back(
+          {.id = node.id, .name = node.name, .zone = node.name, .state = node.state, .lease = has_lease});
     }
     return body_of(exchange(http_request("GET " + path)));
   }
@@ -199,6 +200,39 @@ dhtd_symptoms{kind="small_frames_only"} 0
 dhtd_symptoms{kind="stalled_copies"} 0
 dhtd_symptoms{kind="excluded"} 2
 )"));
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "a warning forbids no stop, but explains a missing copy") {
+  status.warnings = {{dht::Warning::Kind::puts_refused, kMemberB},
+                     {dht::Warning::Kind::no_room_for_copies, {}, 3, 2048}};
+  CHECK(stop_verdict() == "safe");
+  CHECK(fetch("/readyz") == "ready\n");
+  CHECK(fetch_status().at("warnings").at(0).at("node") == "b");
+  CHECK(contains(metrics_text(), "\ndhtd_warnings{kind=\"puts_refused\"} 1\n"));
+  CHECK(contains(metrics_text(), "\ndhtd_partitions_waiting_for_room 3\n"));
+  status.under_replicated = 3;
+  SUBCASE("all members run") {}
+  SUBCASE("a member is down") { mark_down(kMemberC); }
+  CHECK(contains(stop_verdict(), "No member has room for a copy of 3 partitions"));
+  CHECK_FALSE(contains(stop_verdict(), "wait"));
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "the status says that a loss fits only if all members report their limits") {
+  const dht::NodeUsage usage{.space = dht::Space{.used_bytes = 10, .put_level_bytes = 90, .rebalance_level_bytes = 80}};
+  const auto statistics = std::make_shared<dht::ClusterStatistics>();
+  statistics->members = {{kMemberA, {}, usage}, {kMemberB, {}, usage}, {kMemberC, {}, usage}};
+  admin.statistics = statistics;
+  const auto verdict = [&] { return fetch_status().at("room_for_loss").dump(); };
+  CHECK(verdict() == R"({"member":true,"zone":true})");
+  CHECK(fetch_status().at("members").at(2).at("free_bytes") == 80);
+
+  statistics->members.back().usage = {.uptime_ms = 1, .free_disk_bytes = 7};  // as release 0.4.0 reports
+  CHECK(verdict() == R"({"member":null,"zone":null})");
+  CHECK(fetch_status().at("members").at(2).at("used_bytes").is_null());
+  CHECK(fetch_status().at("members").at(2).at("free_bytes") == 7);
+
+  status.warnings = {{dht::Warning::Kind::no_room_for_member_loss, kMemberB, 1, 2048}};
+  CHECK(verdict() == R"({"member":false,"zone":false})");
 }
 
 TEST_CASE("the status cache computes a status only when the kept one is too old") {

@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <dht/node.h>
@@ -24,6 +25,7 @@ class ClusterAdmin {
   virtual ~ClusterAdmin() = default;
   virtual void join(std::string_view peers, dht::JoinGoal goal, dht::StatusHandler handler) = 0;
   virtual void leave(dht::StatusHandler handler) = 0;
+  virtual void leave_if_it_fits(dht::StatusHandler handler) { leave(std::move(handler)); }
   virtual void leave_for_good(dht::StatusHandler handler) = 0;
   virtual void step_aside(dht::StatusHandler handler) = 0;
   virtual void forget(std::string_view name, dht::StatusHandler handler) = 0;

@@ -30,6 +30,17 @@ std::string symptom_message(const dht::NodeStatus& status, const dht::Symptom& s
   return status.map ? dht::describe(symptom, *status.map) : dht::describe(symptom, dht::ClusterMap{});
 }
 
+const dht::Warning* find_warning(const dht::NodeStatus& status, dht::Warning::Kind kind) {
+  const auto found = std::ranges::find(status.warnings, kind, &dht::Warning::kind);
+  return found == status.warnings.end() ? nullptr : &*found;
+}
+
+std::string why_copies_wait(const dht::NodeStatus& status) {
+  const dht::Warning* warning = find_warning(status, dht::Warning::Kind::no_room_for_copies);
+  if (warning == nullptr || status.unserved + status.under_replicated == 0) return {};
+  return dht::describe(*warning, *status.map);
+}
+
 std::string refusal_cause(const dht::NodeStatus& status) {
   if (!status.outage.empty()) return status.outage;
   const dht::Symptom* fault = status.ready ? nullptr : find_own_fault(status);

@@ -1,4 +1,4 @@
-// Reads the symptoms in a node's status, so that all answers of the server name the same cause.
+// Reads the symptoms and warnings in a node's status, so that all answers of the server name the same cause.
 //
 // Thread rule: may be called from any thread.
 #pragma once
@@ -6,6 +6,7 @@
 #include <string>
 
 #include <dht/node.h>
+#include <dht/space.h>
 #include <dht/symptom.h>
 
 #include "admin/cluster_admin.h"
@@ -22,6 +23,12 @@ inline const dht::Symptom* find_exclusion(const dht::NodeStatus& status, dht::No
 
 /// Like `dht::describe`, with the names from the status.
 std::string symptom_message(const dht::NodeStatus& status, const dht::Symptom& symptom);
+
+/// Returns the first warning of this kind; null if there is none.
+const dht::Warning* find_warning(const dht::NodeStatus& status, dht::Warning::Kind kind);
+
+/// Returns the cause and the cure if partitions lack a copy for which no member has room. Otherwise empty.
+std::string why_copies_wait(const dht::NodeStatus& status);
 
 /// Returns sentences that say why this node is not ready: an outage, its exclusion, or a symptom that involves it.
 /// Empty if the node is ready, or knows no such cause.

@@ -31,6 +31,7 @@ class NodeClusterAdmin final : public ClusterAdmin {
     node_.join(peers, goal, std::move(handler));
   }
   void leave(dht::StatusHandler handler) override { node_.leave(std::move(handler)); }
+  void leave_if_it_fits(dht::StatusHandler handler) override { node_.leave_if_it_fits(std::move(handler)); }
   void leave_for_good(dht::StatusHandler handler) override { node_.leave_for_good(std::move(handler)); }
   void step_aside(dht::StatusHandler handler) override { node_.step_aside(std::move(handler)); }
   void forget(std::string_view name, dht::StatusHandler handler) override { node_.forget(name, std::move(handler)); }

@@ -112,6 +112,19 @@ void write_symptoms(PageWriter& page, const MetricsSources& sources) {
       .value(slow_disk == nullptr ? 0.0 : static_cast<double>(slow_disk->duration_ms) / 1000);
 }
 
+void write_warnings(PageWriter& page, const MetricsSources& sources) {
+  using Kind = dht::Warning::Kind;
+  const dht::NodeStatus& status = sources.status;
+  page.gauge("dhtd_warnings", "Warnings of a lack of room, in the whole cluster as this node sees it.");
+  for (int number = 0; number <= static_cast<int>(dht::Warning::kLastKind); ++number) {
+    const auto kind = static_cast<Kind>(number);
+    page.value(std::ranges::count(status.warnings, kind, &dht::Warning::kind), label("kind", to_string(kind)));
+  }
+  const dht::Warning* waiting = find_warning(status, Kind::no_room_for_copies);
+  page.gauge("dhtd_partitions_waiting_for_room", "Partitions that need a copy for which no member has room.")
+      .value(waiting == nullptr ? 0 : waiting->count);
+}
+
 void write_request_counts(PageWriter& page, const RequestMetrics& protocol) {
   for (std::size_t operation = 0; operation < protocol.operations().size(); ++operation) {
     const RequestMetrics::Counts counts = protocol.counts(operation);
@@ -157,6 +170,11 @@ void write_clients(PageWriter& page, const MetricsSources& sources) {
 
 void write_room(PageWriter& page, const MetricsSources& sources) {
   page.gauge("dhtd_entries", "Entries of which this node is the primary.").value(sources.status.statistics.entries);
+  const dht::Space& space = sources.status.space;
+  page.gauge("dhtd_space_used_bytes", "Memory or disk space that this node's copies take.").value(space.used_bytes);
+  if (space.put_level_bytes != 0)
+    page.gauge("dhtd_space_free_bytes", "What this node can still store until it refuses puts.")
+        .value(space.free_bytes());
   page.gauge("dhtd_memory_bytes", "Memory of this node's entries and their index. 0 with --data-dir.")
       .value(sources.memory_bytes);
   page.gauge("dhtd_memory_limit_bytes", "The option --max-memory. 0 if there is no limit.")
@@ -214,7 +232,8 @@ void write_process(PageWriter& page, const MetricsSources& sources) {
 
 std::string metrics_page(const MetricsSources& sources) {
   PageWriter page;
-  for (const auto write : {write_cluster, write_symptoms, write_clients, write_room, write_waits, write_process})
+  for (const auto write :
+       {write_cluster, write_symptoms, write_warnings, write_clients, write_room, write_waits, write_process})
     write(page, sources);
   return page.text();
 }

@@ -46,6 +46,8 @@ const char* const kRecovered =
 const char* const kSingleCopyWarning =
     "Nothing was changed: this would delete all backups, and the loss of any member would then lose entries. To do it, "
     "add force=true (dht: --force).";
+const char* const kForcedLeaveHint =
+    ". To leave anyway, add force=true (dht: --force). Partitions then lack a copy until there is room.";
 const char* const kRaised =
     "The cluster uses protocol version 3 or later: it has watches and consistent exports, and no member can go back to "
     "release 0.2.0.";
@@ -146,10 +148,16 @@ void ClusterHandler::join(const http::Request& request, Responder responder) {
 }
 
 void ClusterHandler::leave(const http::Request& request, Responder responder) {
-  admin_.leave(audited("leave", request, [responder = std::move(responder)](dht::Status status) mutable {
+  auto answer = [responder = std::move(responder)](dht::Status status) mutable {
     if (!status) return responder.send({});
+    if (status.code == dht::Errc::out_of_memory) status.message += kForcedLeaveHint;
     send_failure(responder, describe_cluster_error(status));
-  }));
+  };
+  // For compatibility, this route ignores unknown and malformed parameters.
+  ParameterReader reader(request.query);
+  if (reader.flag("force") && !reader.failure())
+    return admin_.leave(audited("leave (forced)", request, std::move(answer)));
+  admin_.leave_if_it_fits(audited("leave", request, std::move(answer)));
 }
 
 void ClusterHandler::forget(const http::Request& request, Responder responder) {

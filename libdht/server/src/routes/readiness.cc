@@ -86,6 +86,19 @@ std::string why_holder_is_excluded(const dht::NodeStatus& status, const dht::Par
   return {};
 }
 
+std::string advise_on_down_member(const dht::NodeStatus& status, const dht::MemberStatus& member) {
+  const dht::NodeRecord* record = status.map ? status.map->find(member.id) : nullptr;
+  const bool was_in_memory = record != nullptr && !record->is_durable;
+  if (was_in_memory) {
+    return fmt::format(
+        "\"{0}\" is down, and had its entries in memory: remove it (POST /dht/forget?name={0}) if its "
+        "process has ended.",
+        member.name);
+  }
+  return fmt::format("\"{0}\" is down: start it, or remove it (POST /dht/forget?name={0}) if it is lost for good.",
+                     member.name);
+}
+
 }  // namespace
 
 dht::NodeStatus current_status(const ClusterAdmin& admin, const SharedServiceState& state) {
@@ -134,26 +147,19 @@ std::string why_not_safe_to_stop(const dht::NodeStatus& status) {
   if (!status.outage.empty()) return status.outage;
   if (!status.symptoms.empty()) return why_symptoms_forbid_stop(status);
   if (!status.ready) return "This node is not ready: wait until GET /readyz says ready.";
+  const std::string no_room = why_copies_wait(status);
   for (const dht::MemberStatus& member : status.members) {
     if ((member.state == dht::NodeState::active && member.lease) || member.is_dispensable) continue;
-    if (member.state == dht::NodeState::down) {
-      const dht::NodeRecord* record = status.map ? status.map->find(member.id) : nullptr;
-      const bool was_in_memory = record != nullptr && !record->is_durable;
-      if (was_in_memory) {
-        return fmt::format(
-            "\"{0}\" is down, and had its entries in memory: remove it (POST /dht/forget?name={0}) if its "
-            "process has ended.",
-            member.name);
-      }
-      return fmt::format("\"{0}\" is down: start it, or remove it (POST /dht/forget?name={0}) if it is lost for good.",
-                         member.name);
-    }
+    if (member.state == dht::NodeState::down)
+      return advise_on_down_member(status, member) + (no_room.empty() ? "" : " " + no_room);
+    if (!no_room.empty()) break;
     return fmt::format("\"{}\" is {}: wait until this has ended.", member.name,
                        member.state == dht::NodeState::active ? "not answering" : to_string(member.state));
   }
   if (status.unserved + status.under_replicated > 0) {
-    return fmt::format("{} partitions have fewer copies than they should have: wait until they are copied.",
-                       status.unserved + status.under_replicated);
+    return fmt::format("{} partitions have fewer copies than they should have{}",
+                       status.unserved + status.under_replicated,
+                       no_room.empty() ? ": wait until they are copied." : ". " + no_room);
   }
   if (status.moving > 0) {
     return fmt::format("{} partitions are moving to other members: wait until they have moved.", status.moving);
@@ -186,11 +192,12 @@ std::string why_not_applied(const ClusterAdmin& admin, std::uint32_t slot) {
   const dht::PartitionRecord& partition = partition_of(*map, slot);
   const dht::NodeRecord& holder = *map->find(partition.primary);
   if (holder.state != dht::NodeState::down && map->is_short(partition)) {
+    const std::string no_room = why_copies_wait(*admin.recent_status());
     return fmt::format(
         "The request was not carried out and may be sent again: this key has fewer copies than the minimum of {} "
         "(--min-copies). It is served again when another member has a copy. Start any members that are down, and keep "
-        "\"{}\" running.",
-        map->copies.minimum, holder.name);
+        "\"{}\" running.{}",
+        map->copies.minimum, holder.name, no_room.empty() ? "" : " " + no_room);
   }
   if (holder.state != dht::NodeState::down) {
     return "The request was not carried out and may be sent again: no primary took it in time.";

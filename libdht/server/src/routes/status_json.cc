@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -57,6 +58,63 @@ Json symptoms_to_json(const dht::NodeStatus& status) {
     entry["message"] = symptom_message(status, symptom);
   }
   return list;
+}
+
+Json warnings_to_json(const dht::NodeStatus& status) {
+  Json list = Json::array();
+  for (const dht::Warning& warning : status.warnings) {
+    Json& entry = list.emplace_back(Json{{"kind", to_string(warning.kind)}});
+    if (warning.node) entry["node"] = name_of(*status.map, warning.node);
+    entry["count"] = warning.count;
+    entry["missing_bytes"] = warning.missing_bytes;
+    entry["message"] = dht::describe(warning, *status.map);
+  }
+  return list;
+}
+
+/// The lack of a warning means that a loss fits only if the leader knows the limits of all members.
+Json room_for_loss_to_json(const dht::NodeStatus& status, const dht::ClusterStatistics& statistics) {
+  using Kind = dht::Warning::Kind;
+  std::map<std::string, std::size_t> zone_sizes;
+  std::size_t members = 0;
+  bool is_known = find_warning(status, Kind::no_room_for_copies) == nullptr;
+  const dht::Warning* member_loss = find_warning(status, Kind::no_room_for_member_loss);
+  const std::string* warned_zone = nullptr;
+  for (const dht::MemberStatus& member : status.members) {
+    if (!member.lease || member.state != dht::NodeState::active) continue;
+    ++members;
+    ++zone_sizes[member.zone];
+    if (member_loss != nullptr && member_loss->node == member.id) warned_zone = &member.zone;
+    if (statistics_of(member.id, statistics).usage.space.value_or(dht::Space{}).rebalance_level_bytes == 0)
+      is_known = false;
+  }
+  Json json{{"member", nullptr}, {"zone", nullptr}};
+  if (member_loss != nullptr) {
+    json["member"] = false;
+  } else if (is_known && members > 1) {
+    json["member"] = true;
+    if (zone_sizes.size() > 1) json["zone"] = true;
+  }
+  // A zone with one member has no warning of its own.
+  if (find_warning(status, Kind::no_room_for_zone_loss) != nullptr ||
+      (warned_zone != nullptr && zone_sizes[*warned_zone] == 1))
+    json["zone"] = false;
+  return json;
+}
+
+Json space_to_json(const dht::NodeStatus& status, const dht::MemberStatus& member,
+                   const dht::MemberStatistics& reported) {
+  const auto if_known = [](bool is_known, std::uint64_t number) { return is_known ? Json(number) : Json(); };
+  const dht::NodeUsage usage = member.lease ? reported.usage : dht::NodeUsage{};
+  std::optional<dht::Space> space = member.id == status.id ? std::optional(status.space) : usage.space;
+  // Release 0.4.0 reports no space, but its memory and the free bytes of its disk.
+  if (!space && usage.uptime_ms != 0 && !status.map->is_durable(member.id))
+    space = dht::Space{.used_bytes = usage.memory_bytes, .put_level_bytes = usage.memory_limit_bytes / 10 * 9};
+  return {{"weight", if_known(usage.space.has_value(), usage.weight)},
+          {"used_bytes", space ? Json(space->used_bytes) : Json()},
+          {"free_bytes", space ? if_known(space->put_level_bytes != 0, space->free_bytes())
+                               : if_known(usage.free_disk_bytes != 0, usage.free_disk_bytes)},
+          {"room_bytes", if_known(member.lease && reported.room_bytes, reported.room_bytes.value_or(0))}};
 }
 
 /// For each member: the number of partitions in which the member is a learner.
@@ -152,6 +210,8 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
   if (status.search) json["search"] = to_json(*status.search);
   if (!status.other_cluster.empty()) json["other_cluster"] = status.other_cluster;
   json["symptoms"] = symptoms_to_json(status);
+  json["warnings"] = warnings_to_json(status);
+  json["room_for_loss"] = room_for_loss_to_json(status, statistics);
   if (!status.outage.empty()) json["outage"] = status.outage;
   if (const std::string cause = refusal_cause(status); !cause.empty()) json["refusal_cause"] = cause;
   if (!status.possible_loss.empty()) json["possible_loss"] = status.possible_loss;
@@ -171,6 +231,7 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
     Json& entry =
         json["members"].emplace_back(to_json(member, member.id == status.id ? status.statistics : reported.statistics,
                                              member.lease ? reported.usage : dht::NodeUsage{}));
+    entry.update(space_to_json(status, member, reported));
     entry["durable"] = status.map->is_durable(member.id);
     entry["dispensable"] = member.is_dispensable;
     entry["excluded"] = find_exclusion(status, member.id) != nullptr;

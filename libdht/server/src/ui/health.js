@@ -8,6 +8,12 @@ const SYMPTOM_TITLES = {
   stalled_copies: 'Copies stalled',
   excluded: 'Member excluded',
 };
+const WARNING_TITLES = {
+  puts_refused: 'puts are refused',
+  no_room_for_copies: 'no room for copies',
+  no_room_for_member_loss: 'no room to lose a member',
+  no_room_for_zone_loss: 'no room to lose a zone',
+};
 const MOST_SYMPTOMS_SHOWN = 5;
 
 function describeSymptoms(symptoms) {
@@ -16,8 +22,7 @@ function describeSymptoms(symptoms) {
   return shown.join(' ') + (hidden > 0 ? ` ${counted(hidden, 'more symptom')}.` : '');
 }
 
-/** Returns {tone, text, alert} for the worst thing in an answer of /dht/status. */
-export function healthOf(status) {
+function worstFault(status) {
   const { name, search, ready, members, partitions, zones, other_cluster: otherCluster } = status;
   // Behind a load balancer, a node of version 0.2.0 may answer. It reports no symptoms.
   const { symptoms = [], refusal_cause: refusalCause } = status;
@@ -51,4 +56,21 @@ export function healthOf(status) {
   if (moving > 0) return { tone: 'good', text: `Moving ${counted(moving, 'partition')}` };
   if (hasZones && !zones.survives_loss) return { tone: 'warning', text: 'Cannot lose a zone', alert: advice };
   return { tone: 'good', text: 'Healthy' };
+}
+
+/** Returns {tone, text, alert} for the worst thing in an answer of /dht/status. */
+export function healthOf(status) {
+  const health = worstFault(status);
+  const { warnings = [] } = status;
+  const title = WARNING_TITLES[warnings[0]?.kind];
+  if (!title) return health;
+  const tone = health.tone === 'bad' || warnings[0].kind === 'puts_refused' ? 'bad' : 'warning';
+  return { ...health, tone, text: `${health.text} · ${title}` };
+}
+
+/** A possible loss, and the first warning of each kind. A node of version 0.4.0 reports no warnings. */
+export function noticeOf({ possible_loss: possibleLoss, warnings = [] }) {
+  const messages = Array.from(Map.groupBy(warnings, ({ kind }) => kind).values(), ([first, ...others]) =>
+    first.message + (others.length > 0 ? ` The same holds for ${counted(others.length, 'more member')}.` : ''));
+  return [possibleLoss, ...messages].filter(Boolean).join('\n');
 }

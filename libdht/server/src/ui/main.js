@@ -5,7 +5,7 @@ import { keyLink, linkedKey } from './bytes.js';
 import { byId, fill } from './dom.js';
 import { EntryView } from './entry_view.js';
 import { formatClock } from './format.js';
-import { healthOf } from './health.js';
+import { healthOf, noticeOf } from './health.js';
 import { KeyList } from './key_list.js';
 import { memberLabel } from './member_colours.js';
 import { clusterTotal, showMembers } from './members.js';
@@ -60,7 +60,7 @@ async function update() {
   showPartitionCounts(status);
   await updatePartitionBar(status);
   showHealth(healthOf(status));
-  fill(byId('notice'), status.possible_loss ?? '');
+  fill(byId('notice'), noticeOf(status));
   fill(byId('node'), 'This node: ', memberLabel(status.name));
   if (lastAnswer === null) followLink();
   if (!panels.classList.contains('behind')) keyList.refresh(clusterTotal(status, 'entries'));

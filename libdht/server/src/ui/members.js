@@ -22,12 +22,21 @@ function gauge(value, most, ...content) {
   return element('div', { class: 'gauge', '--share': `${Math.min((100 * value) / (most || 1), 100)}%` }, ...content);
 }
 
+function space(member) {
+  // A node of version 0.4.0 tells only the memory.
+  const { used_bytes: used = member.durable ? null : member.memory_bytes, free_bytes: free = null } = member;
+  const usedText = used === null ? UNKNOWN : formatBytes(used);
+  const freeText = free === null ? '' : ` · ${formatBytes(free)} free`;
+  const content = [usedText, element('span', { class: 'optional note' }, freeText)];
+  const cell = used === null || free === null ? element('div', {}, ...content) : gauge(used, used + free, ...content);
+  const place = member.durable ? `on disk, and ${formatBytes(member.memory_bytes)} of cache and buffers` : 'in memory';
+  cell.title = `${usedText}${freeText} ${place}`;
+  return cell;
+}
+
 function row(member, status, mostLoad) {
   const hasFigures = status.has_statistics && member.lease;
   const figure = (classes, content) => element('td', { class: classes }, hasFigures ? content : UNKNOWN);
-  const limit = member.memory_limit_bytes;
-  const limitNote = element('span', { class: 'optional note' }, limit ? ` of ${formatBytes(limit)}` : '');
-  const memory = [formatBytes(member.memory_bytes), limitNote];
   const version = `${member.version || UNKNOWN}${status.voters.includes(member.name) ? ' · voter' : ''}`;
   const waiting = member.waits_for && `waits for ${member.waits_for}`;
   const showsZone = status.zones.list.length > 1 && !member.address.startsWith(`${member.zone}:`);
@@ -43,7 +52,7 @@ function row(member, status, mostLoad) {
     element('td', { class: 'optional note version' }, version),
     figure('optional number', formatCount(member.entries)),
     figure('number', gauge(member.operations_per_s, mostLoad, `${formatRate(member.operations_per_s)}/s`)),
-    figure('number', limit ? gauge(member.memory_bytes, limit, ...memory) : memory[0]),
+    figure('number', space(member)),
   );
 }
 
@@ -61,5 +70,7 @@ export function showMembers(status) {
     totals.push(counted(clusterTotal(status, 'entries'), 'entry', 'entries'));
     totals.push(`${formatBytes(clusterTotal(status, 'bytes'))} of data`);
   }
+  const { room_for_loss: fits = {} } = status;
+  if (fits.member) totals.push(`room to lose a member${fits.zone ? ' or zone' : ''}`);
   fill(byId('member-totals'), totals.join(' · '));
 }

@@ -32,6 +32,10 @@ class FakeAdmin final : public ClusterAdmin {
     join_handlers.push_back(std::move(handler));
   }
   void leave(dht::StatusHandler handler) override { leave_handlers.push_back(std::move(handler)); }
+  void leave_if_it_fits(dht::StatusHandler handler) override {
+    ++checked_leaves;
+    leave(std::move(handler));
+  }
   void leave_for_good(dht::StatusHandler handler) override { last_leave_handlers.push_back(std::move(handler)); }
   void step_aside(dht::StatusHandler handler) override { aside_handlers.push_back(std::move(handler)); }
   void forget(std::string_view name, dht::StatusHandler handler) override {
@@ -56,6 +60,7 @@ class FakeAdmin final : public ClusterAdmin {
   std::vector<dht::JoinGoal> goals;
   std::vector<dht::StatusHandler> join_handlers;
   std::vector<dht::StatusHandler> leave_handlers;
+  int checked_leaves = 0;
   std::vector<dht::StatusHandler> aside_handlers;
   std::vector<dht::StatusHandler> last_leave_handlers;  ///< of leaves for good
   std::vector<std::string> forgotten;
