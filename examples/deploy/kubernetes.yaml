@@ -77,8 +77,9 @@ spec:
     spec:
       # Variables that describe services, such as DHTD_PORT, have the names of dhtd's options.
       enableServiceLinks: false
-      # After SIGTERM a node hands its data over. It gives up by itself after 60 s without progress.
-      terminationGracePeriodSeconds: 600
+      # After SIGTERM a node hands its data over. In a rolling update it also waits until the previous pod has caught
+      # up, and a kill would stop the service. The node gives up by itself when there is no progress.
+      terminationGracePeriodSeconds: 3600
       # Each pod on a machine of its own, if there are enough.
       topologySpreadConstraints:
         - maxSkew: 1

@@ -135,6 +135,11 @@ TEST_CASE("past the stop time-out the end is an error, and the log names the par
     stop.admin.node_status.holds_lease = false;
     expected = "it cannot tell which other members still run";
   }
+  SUBCASE("the others have no room") {
+    stop.admin.node_status.warnings = {{dht::Warning::Kind::no_room_for_copies, {}, 1, 2048}};
+    stop.admin.node_status.statistics = {.entries = 7, .bytes = 700};
+    expected = "no room for about 2.0 KiB of copies. This node is still the primary of 7 entries (700 B).";
+  }
   SUBCASE("some have none") {
     partitions.push_back({.primary = self, .learners = {{.node = dht::NodeId{2}}}});
     partitions.push_back({.primary = self, .backups = {dht::NodeId{3}}});
@@ -189,6 +194,29 @@ TEST_CASE("a stopping node waits while another member that leaves before it make
   for (other.primary = 5; other.primary > 0; --other.primary)
     stop.scheduler.run_for(50s);
   CHECK(stop.ends.empty());
+}
+
+TEST_CASE("a stopping node waits while another primary makes a copy for the minimum, but not for ever") {
+  Stop stop(true, std::nullopt);
+  dht::NodeStatus& status = stop.admin.node_status;
+  const dht::NodeId primary{2};
+  const dht::NodeId learner{3};
+  dht::ClusterMap map;
+  map.copies.minimum = 2;
+  for (const dht::NodeId id : {status.id, primary, learner})
+    map.nodes.push_back({.id = id, .state = dht::NodeState::active});
+  map.partitions.push_back({.primary = primary, .backups = {status.id, learner}});
+  map.partitions.push_back({.primary = primary, .backups = {status.id}, .learners = {{.node = learner}}});
+  status.map = std::make_shared<const dht::ClusterMap>(map);
+  status.holds_lease = true;
+  stop.sequence.begin();
+  stop.scheduler.run_for(10min);
+  CHECK(stop.ends.empty());
+  SUBCASE("the copy stalls") { status.symptoms = {{dht::Symptom::Kind::stalled_copies, primary}}; }
+  SUBCASE("the copy never ends") { stop.scheduler.run_for(50min); }
+  stop.scheduler.run_for(62s);
+  CHECK(stop.ends == std::vector{std::make_error_code(std::errc::timed_out)});
+  CHECK(stop.log.mention("below the minimum of 2 copies, and are not served until they have these copies: 1."));
 }
 
 TEST_CASE("the pause that a low rate makes after a large value is no stall") {

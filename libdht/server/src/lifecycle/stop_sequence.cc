@@ -146,7 +146,7 @@ void StopSequence::drain() {
 
 void StopSequence::watch_progress(dht::Instant last_progress) {
   const dht::Instant now = parts_.scheduler.now();
-  if (progress_.has_advanced(parts_.admin.status(), parts_.copied_bytes())) last_progress = now;
+  if (progress_.has_advanced(parts_.admin.status(), parts_.copied_bytes(), now)) last_progress = now;
   const std::chrono::seconds longest = kLongestStall + parts_.longest_copy_pause;
   if (now - last_progress >= longest) {
     return give_up(fmt::format("not everything was handed over, and there was no progress for {} s", longest.count()));

@@ -4,7 +4,8 @@
 // that says what lacks a copy.
 //
 // A node with a data directory stays a member, because it will be started again. It hands over only partitions of which
-// other members have a copy. If no other member can take over, the server ends without a hand-over.
+// other members have a copy, and waits for the minimum of copies. If no other member can take over, the server ends
+// without a hand-over.
 //
 // Thread rule: used on the scheduler; `cut_short` from any thread. The object must outlive the handlers given to
 // `admin` and the tasks given to the scheduler.
