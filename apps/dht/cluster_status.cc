@@ -12,7 +12,15 @@
 namespace dht_tool {
 namespace {
 
+std::optional<std::uint64_t> number_if_known(const Json& json, const char* field) {
+  if (!json.contains(field) || json.at(field).is_null()) return std::nullopt;
+  return json.at(field).get<std::uint64_t>();
+}
+
 MemberRow to_member(const Json& json) {
+  // A server of version 0.4.0 tells only what members in memory use.
+  const bool uses_memory_bytes =
+      !json.contains("used_bytes") && !json.value("durable", true) && json.at("uptime_ms") != 0;
   return {.name = json.at("name"),
           .id = json.at("id"),
           .address = json.at("address"),
@@ -30,7 +38,11 @@ MemberRow to_member(const Json& json) {
           .bytes = json.at("bytes"),
           .memory_bytes = json.at("memory_bytes"),
           .operations_per_s = json.at("operations_per_s"),
-          .uptime_ms = json.at("uptime_ms")};
+          .uptime_ms = json.at("uptime_ms"),
+          .weight = number_if_known(json, "weight"),
+          .used_bytes = number_if_known(json, uses_memory_bytes ? "memory_bytes" : "used_bytes"),
+          .free_bytes = number_if_known(json, "free_bytes"),
+          .room_bytes = number_if_known(json, "room_bytes")};
 }
 
 }  // namespace
@@ -73,7 +85,25 @@ std::vector<std::string> ClusterStatus::symptoms() const {
   return messages;
 }
 
+std::vector<std::string> ClusterStatus::warnings(std::string_view kind) const {
+  std::vector<std::string> messages;
+  for (const Json& warning : json_.value("warnings", Json::array())) {
+    if (kind.empty() || warning.at("kind").get<std::string>() == kind) messages.push_back(warning.at("message"));
+  }
+  return messages;
+}
+
+std::string ClusterStatus::why_copies_wait() const {
+  const std::vector<std::string> messages = warnings("no_room_for_copies");
+  return messages.empty() || partitions("unserved") + partitions("under_replicated") == 0 ? "" : messages.front();
+}
+
 std::string ClusterStatus::why_not_healthy(std::size_t least_members) const {
+  const std::string no_room = why_copies_wait();
+  return worst_fault(least_members) + (no_room.empty() ? "" : " " + no_room);
+}
+
+std::string ClusterStatus::worst_fault(std::size_t least_members) const {
   if (std::string cause = refusal_cause(); !cause.empty()) return cause;
   if (json_.contains("search")) return json_.at("search").at("summary");
   if (!has_majority()) return fmt::format("\"{}\" has no contact with a majority of the voters.", name());
@@ -102,6 +132,11 @@ std::string ClusterStatus::why_not_healthy(std::size_t least_members) const {
   if (needed.size() < least_members)
     return fmt::format("The cluster has {} of {} members.", needed.size(), least_members);
   return {};
+}
+
+void print_warnings(const std::vector<std::string>& messages) {
+  for (const std::string& message : messages)
+    print_notice("Warning: " + message);
 }
 
 std::string fetch_cluster_id(HttpClient& client) {

@@ -5,7 +5,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "http_client.h"
@@ -33,6 +35,10 @@ struct MemberRow {
   std::uint64_t memory_bytes = 0;
   std::uint64_t operations_per_s = 0;
   std::uint64_t uptime_ms = 0;
+  std::optional<std::uint64_t> weight;
+  std::optional<std::uint64_t> used_bytes;
+  std::optional<std::uint64_t> free_bytes;
+  std::optional<std::uint64_t> room_bytes;
 };
 
 class ClusterStatus {
@@ -56,6 +62,10 @@ class ClusterStatus {
   bool has_majority() const;
   /// The messages of the symptoms, the most important first. A server of version 0.2.0 reports none.
   std::vector<std::string> symptoms() const;
+  /// The messages of the warnings of one kind, or of all. A server of version 0.4.0 reports none.
+  std::vector<std::string> warnings(std::string_view kind = {}) const;
+  /// The cause and the cure if partitions lack a copy for which no member has room. Otherwise empty.
+  std::string why_copies_wait() const;
   /// Why the node refuses requests, if it knows more than that it has no lease. Otherwise empty.
   std::string refusal_cause() const { return json_.value("refusal_cause", ""); }
   /// Returns a sentence, or an empty text if all members with a copy or a vote are active, all copies exist, nothing
@@ -64,12 +74,16 @@ class ClusterStatus {
 
  private:
   explicit ClusterStatus(Json json);
+  std::string worst_fault(std::size_t least_members) const;
 
   Json json_;
   std::vector<MemberRow> members_;
 };
 
 inline const char* newest_release_without(int protocol) noexcept { return protocol > 3 ? "0.3.0" : "0.2.0"; }
+
+/// Prints to the standard error, because scripts read the standard output.
+void print_warnings(const std::vector<std::string>& messages);
 
 /// Returns the id of the node's cluster. A node that leaves its cluster goes on answering, but from another table. So a
 /// command with many requests must compare this id.

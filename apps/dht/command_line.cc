@@ -271,6 +271,7 @@ void ToolParser::add_cluster_commands() {
           "The member's process keeps running, as a cluster of its own: see dhtd's --refuse-after-leave. The leave "
           "continues if dht is interrupted.");
   option("NAME", call_.name, "", "The member (default: the node at --server)");
+  flag("--force", call_.force, "Also if the other members have no room for all copies");
 
   command("forget", run_forget, "Force-remove members that will never return",
           "Entries that have no other copy are lost. The command returns when the missing copies are restored.");
@@ -351,6 +352,9 @@ void ToolParser::add_plan_commands() {
   option(
       "--zone", call_.zone, "NAME",
       "The zone of the new nodes (default: the cluster's zone if it has\nonly one, otherwise a new zone for each node)")
+      ->excludes("PEER");
+  option("--weight", call_.weight, "N", "The --weight of the new nodes (default: 100)")
+      ->check(up_to(dht::kMostWeight))
       ->excludes("PEER");
   json("Print the plan as JSON");
 

@@ -72,6 +72,7 @@ struct Invocation {
   std::string peer;                        ///< HOST:PORT, without a scheme
   bool peer_has_https = false;
   std::string zone;
+  std::uint32_t weight = dht::kDefaultWeight;
   std::optional<std::string> name;
   std::vector<std::string> names;
   std::optional<std::uint32_t> replicas;

@@ -54,15 +54,6 @@ std::string shortened(std::string text, std::size_t most) {
 
 std::string printable(std::string_view bytes) { return dht::escape_as_text(bytes, "\\"); }
 
-std::string format_bytes(std::uint64_t bytes) {
-  if (bytes < 1024) return fmt::format("{} B", bytes);
-  double size = static_cast<double>(bytes) / 1024;
-  const char* unit = "KMGTPE";
-  for (; size >= 1024; size /= 1024)
-    ++unit;
-  return fmt::format("{:.1f} {}iB", size, *unit);
-}
-
 std::string counted(std::uint64_t count, std::string_view singular, std::string_view plural) {
   return fmt::format("{} {}", count, count == 1 ? singular : plural);
 }

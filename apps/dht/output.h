@@ -24,8 +24,6 @@ void print_table(std::string_view alignment, TableRows rows);
 std::string printable(std::string_view bytes);
 /// Cuts UTF-8 after `most` characters, and marks the cut.
 std::string shortened(std::string text, std::size_t most);
-/// Such as "512 B" or "1.5 MiB".
-std::string format_bytes(std::uint64_t bytes);
 /// Such as "1 entry" or "2 entries".
 std::string counted(std::uint64_t count, std::string_view singular, std::string_view plural);
 

@@ -70,8 +70,9 @@ class Symptoms(ToolTest):
         self.status["possible_loss"] = "Later writes may be lost."
         self.assertRegex(self.report(), r"^Healthy\.\nNotice: Later writes may be lost\.\n")
 
-    def test_a_server_that_knows_no_symptoms_can_be_healthy(self):
-        del self.status["symptoms"], self.own["excluded"]
+    def test_a_server_that_knows_no_symptoms_and_no_space_can_be_healthy(self):
+        del self.status["symptoms"], self.own["excluded"], self.status["warnings"], self.status["room_for_loss"]
+        del self.own["weight"], self.own["used_bytes"], self.own["free_bytes"], self.own["room_bytes"]
         self.assertRegex(self.report(), r"^Healthy\.\n")
 
 

@@ -10,6 +10,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <dht/units.h>
+
 #include "activity_report.h"
 #include "commands/commands.h"
 #include "output.h"
@@ -55,7 +57,8 @@ void print_connections(const Json& report) {
     rows.push_back({cell_of(client, "id"), cell_of(client, "address"), cell_of(client, "token"),
                     shortened(cell_of(client, "name"), 40), cell_of(client, "protocol"), client.at("db").dump(),
                     client.at("age_s").dump() + " s", client.at("idle_s").dump() + " s", client.at("requests").dump(),
-                    format_bytes(client.at("bytes")), fmt::format("{:.2f} s", client.at("cpu_ms").get<double>() / 1000),
+                    dht::format_byte_size(client.at("bytes")),
+                    fmt::format("{:.2f} s", client.at("cpu_ms").get<double>() / 1000),
                     cell_of(client, "last_operation")});
   }
   print_table("<<<<<>>>>>><", std::move(rows));

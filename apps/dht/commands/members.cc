@@ -5,6 +5,7 @@
 #include <limits>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -73,14 +74,22 @@ bool is_in_cluster(const ServerOptions& node, const ClusterStatus& status) try {
   return false;
 }
 
+/// A wait for copies that have no room ends only after the operator has acted.
+void warn_once_of_room(const ClusterStatus& status, bool& has_warned) {
+  const std::string no_room = status.why_copies_wait();
+  if (!no_room.empty() && !std::exchange(has_warned, true)) print_notice("\nWarning: " + no_room);
+}
+
 void wait_for_copies(Invocation call) {
   ProgressBar bar("Copying", "partitions", call.quiet);
   call.quiet = true;  // the bar replaces the notices
   std::uint64_t most_missing = 0;
+  bool has_warned = false;
   wait_for_status(call, [&](const ClusterStatus& status) -> std::string {
     const std::uint64_t missing = status.partitions("under_replicated");
     most_missing = std::max(most_missing, missing);
     bar.show(most_missing - missing, most_missing);
+    warn_once_of_room(status, has_warned);
     return missing == 0 && status.json().at("ready") == true
                ? ""
                : "The members are removed, but copies are still missing: see 'dht status'.";
@@ -136,8 +145,10 @@ void run_leave(const Invocation& call) {
                                                       "leave' with the member's own address as --server.",
                                                       node.address, member.name));
   }
-  join_or_leave(sender, node, "/dht/leave", {}, ProgressBar("Leaving", "partitions", call.quiet));
+  join_or_leave(sender, node, call.force ? "/dht/leave?force=true" : "/dht/leave", {},
+                ProgressBar("Leaving", "partitions", call.quiet));
   if (call.quiet) return;
+  if (call.force) print_notice("Copies for which no member had room were dropped, if any: see 'dht status'.");
   print_notice(status.members().size() == 1
                    ? fmt::format("\"{}\" is the only member, and keeps all entries.", member.name)
                    : fmt::format("\"{}\" has handed its data over and left. Its process can be stopped.", member.name));
@@ -183,8 +194,10 @@ void run_set_copies(const Invocation& call) {
   post_with_progress(client, call.server, target, {}, show);
   Invocation without_notices = call;
   without_notices.quiet = true;
+  bool has_warned = false;
   const ClusterStatus after = wait_for_status(without_notices, [&](const ClusterStatus& status) -> std::string {
     show(status);
+    warn_once_of_room(status, has_warned);
     // A copy on a member that is down is replaced only after --return-patience.
     const bool is_waiting =
         status.partitions("moving") == 0 && std::ranges::any_of(status.members(), [](const MemberRow& member) {

@@ -4,11 +4,14 @@
 #include <cstdlib>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
 #include <dht/plan.h>
+#include <dht/storage.h>
+#include <dht/units.h>
 
 #include "cluster_status.h"
 #include "commands/commands.h"
@@ -22,13 +25,33 @@ using dht::PartitionHolders;
 struct PlannedMember {
   std::string name;
   std::string zone;
+  std::uint32_t weight = dht::kDefaultWeight;
+  std::uint64_t room_bytes = dht::kUnlimitedRoom;
   bool leaves = false;
   double bytes_per_partition = 0;  ///< the average of the partitions of which the member is the primary
+  std::uint64_t footprint_per_partition = 0;
   std::uint64_t copies_before = 0;
   std::uint64_t copies_after = 0;
   std::uint64_t new_copies = 0;
   double new_bytes = 0;
+  std::uint64_t new_footprint = 0;
 };
+
+struct PlanResult {
+  std::vector<PlannedMember> members;  ///< the old and the new ones, sorted by name
+  std::vector<std::string> warnings;
+};
+
+PlannedMember to_planned(const MemberRow& member) {
+  const std::uint64_t partitions = std::max<std::uint64_t>(member.primary, 1);
+  return {.name = member.name,
+          .zone = member.zone,
+          .weight = static_cast<std::uint32_t>(member.weight.value_or(dht::kDefaultWeight)),
+          .room_bytes = member.room_bytes.value_or(dht::kUnlimitedRoom),
+          .leaves = member.dispensable,
+          .bytes_per_partition = static_cast<double>(member.bytes) / static_cast<double>(partitions),
+          .footprint_per_partition = dht::footprint_bytes({member.entries, member.bytes}) / partitions};
+}
 
 dht::NodeId to_id(const std::string& hex) { return dht::NodeId{std::strtoull(hex.c_str(), nullptr, 16)}; }
 
@@ -42,21 +65,19 @@ class MovePlan {
   explicit MovePlan(const ServerOptions& server) : client_(server), status_(ClusterStatus::fetch(client_)) {
     if (const std::string fault = status_.why_not_healthy(); !fault.empty())
       throw CommandError(ExitCode::unavailable, "A plan needs a healthy cluster: see 'dht status'. " + fault);
-    for (const MemberRow& member : status_.members()) {
-      const double average = static_cast<double>(member.bytes) / std::max(1.0, static_cast<double>(member.primary));
-      members_[to_id(member.id)] = {.name = member.name, .zone = member.zone, .bytes_per_partition = average};
-    }
+    for (const MemberRow& member : status_.members())
+      members_[to_id(member.id)] = to_planned(member);
   }
 
   const ClusterStatus& status() const noexcept { return status_; }
-  void add(dht::NodeId id, const std::string& name, const std::string& zone) { members_.insert({id, {name, zone}}); }
+  void add(dht::NodeId id, PlannedMember member) { members_.emplace(id, std::move(member)); }
   void remove(const std::string& name) { members_.at(id_of(name)).leaves = true; }
 
-  /// Returns all old and new members, sorted by name. Call it once.
-  std::vector<PlannedMember> compute() {
+  /// Call this once.
+  PlanResult compute() {
     std::vector<dht::ZonedMember> staying;
     for (const auto& [id, member] : members_) {
-      if (!member.leaves) staying.push_back({id, member.zone});
+      if (!member.leaves) staying.push_back({id, member.zone, member.weight});
     }
     if (staying.empty()) throw CommandError(ExitCode::refused, "No member would be left to take the data.");
     if (staying.size() < status_.min_copies()) {
@@ -72,7 +93,10 @@ class MovePlan {
     for (const auto& [id, member] : members_)
       members.push_back(member);
     std::ranges::sort(members, {}, &PlannedMember::name);
-    return members;
+    std::vector<std::string> warnings = check_room(before);
+    for (const std::string& warning : status_.warnings())
+      warnings.push_back(warning);
+    return {std::move(members), std::move(warnings)};
   }
 
  private:
@@ -101,7 +125,32 @@ class MovePlan {
       if (std::ranges::count(old_holders, id) != 0) continue;
       ++member.new_copies;
       member.new_bytes += members_.at(before.primary).bytes_per_partition;
+      member.new_footprint += members_.at(before.primary).footprint_per_partition;
     }
+  }
+
+  /// Returns warnings if the new copies fit nowhere, or not where they are planned.
+  std::vector<std::string> check_room(const std::vector<PartitionHolders>& layout) const {
+    std::vector<std::string> warnings;
+    std::vector<dht::MemberRoom> rooms;
+    for (const auto& [id, member] : members_) {
+      if (!member.leaves) rooms.push_back({id, member.room_bytes});
+      if (member.new_footprint <= member.room_bytes) continue;
+      warnings.push_back(fmt::format(
+          "\"{}\" would take only what fits: it has room for about {} of its {} of new copies.", member.name,
+          dht::format_byte_size(member.room_bytes), dht::format_byte_size(member.new_footprint)));
+    }
+    std::ranges::sort(warnings);
+    std::vector<dht::SizedPartition> partitions;
+    for (const PartitionHolders& holders : layout)
+      partitions.push_back({holders_of(holders), members_.at(holders.primary).footprint_per_partition});
+    const dht::RoomEstimate estimate = dht::missing_room(partitions, std::move(rooms), status_.json().at("replicas"));
+    if (estimate.missing_bytes == 0) return warnings;
+    warnings.insert(warnings.begin(), fmt::format("The copies would not fit: about {} of {} find no room. Add a "
+                                                  "member, give the members more room, or delete entries.",
+                                                  dht::format_byte_size(estimate.missing_bytes),
+                                                  dht::format_byte_size(estimate.needed_bytes)));
+    return warnings;
   }
 
   HttpClient client_;
@@ -109,12 +158,12 @@ class MovePlan {
   std::map<dht::NodeId, PlannedMember> members_;
 };
 
-void print_plan(const std::vector<PlannedMember>& members, bool as_json) {
+void print_plan(const PlanResult& plan, bool as_json) {
   std::uint64_t all_copies = 0;
   std::uint64_t all_bytes = 0;
   Json list = Json::array();
   TableRows rows{{"MEMBER", "ZONE", "COPIES NOW", "COPIES AFTER", "RECEIVES"}};
-  for (const PlannedMember& member : members) {
+  for (const PlannedMember& member : plan.members) {
     const auto bytes = static_cast<std::uint64_t>(member.new_bytes);
     all_copies += member.new_copies;
     all_bytes += bytes;
@@ -125,12 +174,16 @@ void print_plan(const std::vector<PlannedMember>& members, bool as_json) {
                     {"new_copies", member.new_copies},
                     {"new_bytes", bytes}});
     rows.push_back({member.name, member.zone, std::to_string(member.copies_before), std::to_string(member.copies_after),
-                    member.new_copies == 0 ? "-" : format_bytes(bytes)});
+                    member.new_copies == 0 ? "-" : dht::format_byte_size(bytes)});
   }
-  if (as_json) return print_line(Json{{"copies", all_copies}, {"bytes", all_bytes}, {"members", list}}.dump());
+  if (as_json)
+    return print_line(
+        Json{{"copies", all_copies}, {"bytes", all_bytes}, {"members", list}, {"warnings", plan.warnings}}.dump());
   print_line(fmt::format("{} would move, with about {} of keys and values.\n",
-                         counted(all_copies, "copy of a partition", "copies of partitions"), format_bytes(all_bytes)));
+                         counted(all_copies, "copy of a partition", "copies of partitions"),
+                         dht::format_byte_size(all_bytes)));
   print_table("<<>>>", rows);
+  print_warnings(plan.warnings);
 }
 
 void add_new_nodes(MovePlan& plan, const Invocation& call) {
@@ -139,7 +192,7 @@ void add_new_nodes(MovePlan& plan, const Invocation& call) {
       call.zone.empty() && zones.size() == 1 ? zones.front().at("name").get<std::string>() : call.zone;
   for (std::uint32_t number = 1; number <= call.count.value_or(1); ++number) {
     const std::string name = fmt::format("(new-{})", number);
-    plan.add(dht::NodeId{number}, name, zone.empty() ? name : zone);
+    plan.add(dht::NodeId{number}, {.name = name, .zone = zone.empty() ? name : zone, .weight = call.weight});
   }
 }
 
@@ -159,7 +212,7 @@ void run_plan_join(const Invocation& call) {
           fmt::format("\"{}\" is in a cluster with other members. Give the new node as --server, and a member as PEER.",
                       node.name));
     }
-    plan.add(to_id(node.id), node.name, node.zone);
+    plan.add(to_id(node.id), to_planned(node));
   }
   print_plan(plan.compute(), call.json);
 }

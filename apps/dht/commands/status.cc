@@ -1,10 +1,13 @@
 // The commands that describe a cluster: status, where and stop-next.
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include <fmt/format.h>
+
+#include <dht/units.h>
 
 #include "cluster_status.h"
 #include "commands/commands.h"
@@ -20,11 +23,21 @@ std::string describe_state(const ClusterStatus& status, const MemberRow& member)
   return member.state == "active" && !member.lease ? "silent" : member.state;
 }
 
+std::string first_line(const ClusterStatus& status, const std::string& fault) {
+  const std::size_t full = status.warnings("puts_refused").size();
+  if (full == 0) return fault.empty() ? "Healthy." : "Not healthy: " + fault;
+  const std::string refusal = fmt::format("puts are refused: {} full.", counted(full, "member is", "members are"));
+  return fault.empty() ? "Healthy, but " + refusal : fmt::format("Not healthy, and {} {}", refusal, fault);
+}
+
+std::string size_cell(const std::optional<std::uint64_t>& bytes) { return bytes ? dht::format_byte_size(*bytes) : "-"; }
+
 void print_members(const ClusterStatus& status) {
   std::uint64_t all_copies = 0;
   for (const MemberRow& member : status.members())
     all_copies += member.primary + member.backup;
-  TableRows rows{{"MEMBER", "ADDRESS", "ZONE", "STATE", "SHARE", "ENTRIES", "MEMORY", "OPS/S", "WAITS FOR"}};
+  TableRows rows{
+      {"MEMBER", "ADDRESS", "ZONE", "STATE", "SHARE", "ENTRIES", "MEMORY", "OPS/S", "USED", "FREE", "WAITS FOR"}};
   for (const MemberRow& member : status.members()) {
     const auto if_known = [&](const std::string& figure) {
       return member.lease && status.json().at("has_statistics") == true ? figure : "-";
@@ -32,17 +45,25 @@ void print_members(const ClusterStatus& status) {
     const double share = 100.0 * static_cast<double>(member.primary + member.backup) / static_cast<double>(all_copies);
     rows.push_back({member.name, member.address, member.zone, describe_state(status, member),
                     fmt::format("{:.1f}%", share), if_known(std::to_string(member.entries)),
-                    if_known(format_bytes(member.memory_bytes)), if_known(std::to_string(member.operations_per_s)),
-                    member.waits_for.empty() ? "-" : member.waits_for});
+                    if_known(dht::format_byte_size(member.memory_bytes)),
+                    if_known(std::to_string(member.operations_per_s)), size_cell(member.used_bytes),
+                    size_cell(member.free_bytes), member.waits_for.empty() ? "-" : member.waits_for});
   }
-  print_table("<<<<>>>><", rows);
+  print_table("<<<<>>>>>><", rows);
 }
 
-void print_symptoms(const ClusterStatus& status) {
-  const std::vector<std::string> messages = status.symptoms();
-  if (!messages.empty()) print_line("\nSymptoms:");
+void print_section(const char* title, const std::vector<std::string>& messages) {
+  if (!messages.empty()) print_line(fmt::format("\n{}:", title));
   for (const std::string& message : messages)
     print_line("  " + message);
+}
+
+/// A loss that does not fit has a warning.
+void print_room_for_loss(const ClusterStatus& status) {
+  const Json fits = status.json().value("room_for_loss", Json::object());
+  if (fits.empty() || fits.at("member") != true) return;
+  print_line(
+      fmt::format("\nThere is room for the loss of any one member{}.", fits.at("zone") == true ? " or zone" : ""));
 }
 
 /// Tells what works in a cluster that is not healthy, and what another failure would cost.
@@ -105,14 +126,16 @@ void run_status(const Invocation& call) {
   const ClusterStatus status = call.wait.empty() ? ClusterStatus::fetch(client) : wait_for_status(call, obstacle);
   if (call.json) return print_line(status.json().dump());
   const std::string fault = status.why_not_healthy();
-  print_line(fault.empty() ? "Healthy." : "Not healthy: " + fault);
+  print_line(first_line(status, fault));
   if (status.json().contains("possible_loss")) print_line("Notice: " + status.json().value("possible_loss", ""));
   if (status.members().empty()) return;
   print_line(fmt::format("{}, leader {}. {} with {}.\n", counted(status.members().size(), "member", "members"),
                          status.json().at("leader").dump(),
                          counted(status.partitions("total"), "partition", "partitions"), status.describe_copies()));
   print_members(status);
-  print_symptoms(status);
+  print_section("Symptoms", status.symptoms());
+  print_section("Warnings", status.warnings());
+  if (fault.empty()) print_room_for_loss(status);
   print_copies_in_memory(status);
   if (const int protocol = status.json().value("protocol", 2); protocol > 2)
     print_line(fmt::format("\nThe cluster uses protocol version {}: no member can go back to release {}.", protocol,
@@ -170,6 +193,7 @@ void run_stop_next(const Invocation& call) {
   if (call.started_before_s && started_s >= *call.started_before_s)
     throw CommandError(ExitCode::negative_answer,
                        "No member is left to stop: all have started after the time of --started-before.");
+  print_warnings(status.warnings());
   print_line(call.json ? Json{{"name", member.name}, {"address", member.address}, {"zone", member.zone}}.dump()
                        : member.name);
 }

@@ -12,6 +12,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include <dht/units.h>
+
 #include "activity_report.h"
 #include "commands/commands.h"
 #include "file.h"
@@ -52,7 +54,7 @@ ScreenLines heat_table(const Json& report, const char* list, const char* field, 
 ScreenLines value_table(const Json& report) {
   TableRows rows{{"SIZE", "LARGEST VALUES (last minute)"}};
   for (const Json& row : report.at("values"))
-    rows.push_back({format_bytes(row.at("bytes")), key_cell_of(row, "key")});
+    rows.push_back({dht::format_byte_size(row.at("bytes")), key_cell_of(row, "key")});
   return format_table("><", std::move(rows));
 }
 
@@ -60,7 +62,7 @@ ScreenLines usage_table(const Json& list, bool has_clients) {
   TableRows rows{{"REQUESTS/S", "BYTES/S", "CPU", has_clients ? "CLIENTS" : "TOKENS", has_clients ? "TOKEN" : ""}};
   for (const Json& row : list) {
     rows.push_back({rate_cell(row.at("requests_per_s")),
-                    format_bytes(static_cast<std::uint64_t>(row.at("bytes_per_s").get<double>())),
+                    dht::format_byte_size(static_cast<std::uint64_t>(row.at("bytes_per_s").get<double>())),
                     fmt::format("{:.1f}%", row.at("cpu_ms_per_s").get<double>() / 10),
                     has_clients ? client_cell(row) : cell_of(row, "token"), has_clients ? cell_of(row, "token") : ""});
   }

@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include <dht/units.h>
+
 #include "command_error.h"
 #include "output.h"
 
@@ -85,7 +87,8 @@ void EntryFile::take_text(std::string_view text, bool is_last) {
 
 std::string EntryFile::summary() const {
   return fmt::format("{}{} ({})", counted(report().entries, "entry", "entries"),
-                     report().prefix.empty() ? "" : " with the prefix " + report().prefix, format_bytes(bytes_));
+                     report().prefix.empty() ? "" : " with the prefix " + report().prefix,
+                     dht::format_byte_size(bytes_));
 }
 
 }  // namespace dht_tool

@@ -1,0 +1,49 @@
+"""What an operator sees of weights and of a lack of room."""
+import unittest
+
+from harness import resp
+from tool_case import BAD_USAGE, REFUSED, UNAVAILABLE, ToolTest
+
+SMALL = ("--max-memory=8M", "--max-value-bytes=8K")
+
+
+class RoomTest(ToolTest):
+
+    def wait_for_report(self, node, text):
+        self.servers.wait_for(f"the status says: {text}", lambda: text in self.dht(node, "status").decode())
+
+    def test_a_leave_that_does_not_fit_is_announced_and_needs_force(self):
+        a = self.node(*SMALL)
+        b, c = (self.node(*SMALL, join=a) for _ in range(2))
+        self.servers.wait_until_safe([a, b, c])
+        self.wait_for_report(a, "There is room for the loss of any one member.")
+        self.fill(a, 2100, value_bytes=4000)
+        self.wait_for_report(a, "No room for the loss of member")
+        self.assertEqual(self.dht(a, "stop-next", says="Warning: No room").count(b"\n"), 1)
+        self.dht(a, "plan", "leave", c.name, says="would not fit")
+        self.dht(c, "leave", code=REFUSED, says="--force")
+
+        self.dht(c, "leave", "--force")
+        self.wait_for_report(a, "a copy. No member has room")
+        self.dht(a, "stop-next", "--timeout", "0", code=UNAVAILABLE, says="Add a member")
+
+    def test_a_full_member_is_healthy_but_the_first_line_says_that_it_refuses_puts(self):
+        node = self.node(*SMALL)
+        with resp.Connection(node.redis_port) as redis:
+            self.assertTrue(any(isinstance(redis.call("SET", f"k{i}", "v" * 8000), resp.Error) for i in range(2000)))
+        self.wait_for_report(node, "Healthy, but puts are refused")
+        self.assertRegex(self.dht(node, "status", "--wait", "healthy").decode(), r" 7\.\d MiB +0 B +-\n")
+        self.assertIn(b"\ndhtd_space_free_bytes 0\n", node.get("/metrics"))
+
+    def test_a_plan_and_a_join_follow_the_weights(self):
+        a = self.node("--replicas=1", "--weight=150")
+        self.servers.wait_for("the weight is reported", lambda: a.status()["members"][0]["weight"])
+        self.dht(a, "plan", "join", "--weight", "0", code=BAD_USAGE)
+        self.assertEqual(self.json(a, "plan", "join", "--weight", "50")["copies"], 16)
+        self.node("--weight=50", join=a)
+        self.servers.wait_for("the shares follow the weights",
+                              lambda: {m["weight"]: m["primary"] for m in a.status()["members"]} == {150: 48, 50: 16})
+
+
+if __name__ == "__main__":
+    unittest.main()
