@@ -199,7 +199,8 @@ Call sample_call_with_room() {
 Answer sample_answer_with_room() {
   return {.statistics = std::make_shared<ClusterStatistics>(ClusterStatistics{{{.node = kA, .room_bytes = 1}}}),
           .warnings = {{Warning::Kind::no_room_for_share, kB, 2, 3}},
-          .least_room_bytes = 4};
+          .least_room_bytes = 4,
+          .draining = {kC}};
 }
 
 ClusterMap sample_map_with_copies() {

@@ -65,7 +65,8 @@ inline auto fields(const Answer& m) {
                   m.conditions, m.eviction_ppm, m.member_claims, m.entries_elsewhere, m.statistics, m.reply, m.grant,
                   m.cluster_time_ns, m.who, m.boot, m.claims, m.remembered, m.seeker, m.holds_lease, m.has_entries,
                   m.recovers, m.reopened, m.begun_empty, m.checks_process, m.symptoms, m.sync_median_ms,
-                  m.write_pressure, m.common_protocol, m.expiring_elsewhere, m.warnings, m.least_room_bytes);
+                  m.write_pressure, m.common_protocol, m.expiring_elsewhere, m.warnings, m.least_room_bytes,
+                  m.draining);
 }
 
 template <typename T>

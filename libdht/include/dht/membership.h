@@ -277,6 +277,7 @@ struct MembershipView {
   std::vector<Warning> warnings{};                ///< the most important first
   /// The least room of a member below its `Space::rescue_level_bytes`. Empty if the leader knows of no limit.
   std::optional<std::uint64_t> least_room_bytes{};
+  std::vector<NodeId> draining{};  ///< members that are active in the map, but are about to stop or to be excluded
 };
 
 /// What a membership has when its node is made.

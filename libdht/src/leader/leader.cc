@@ -123,6 +123,7 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   answer.warnings = moves_.warnings();
   answer.warnings.insert(answer.warnings.end(), outlook_.warnings().begin(), outlook_.warnings().end());
   std::ranges::stable_sort(answer.warnings, {}, &Warning::kind);
+  answer.draining = draining_;
   answer.least_room_bytes = outlook_.least_room_bytes();
   effects.replies.push_back({ticket, std::move(answer)});
   advance(now, effects);
@@ -246,8 +247,11 @@ void Leader::on_tick(Instant now, LeaderActions& effects) {
   update_exclusions(now, effects);
   push_map_again(context(now, effects));
   outlook_.update(context(now, effects));
+  draining_.clear();
   std::uint16_t common = UINT16_MAX;
   for (const NodeRecord& node : map_->nodes) {
+    const bool is_going = is_stepping_aside(members_.of(node.id), now) || exclusions_.is_drained(node.id);
+    if (is_going && node.state == NodeState::active) draining_.push_back(node.id);
     note_condition(node, now);
     if (node.state != NodeState::down) common = std::min(common, members_.of(node.id).protocol);
   }

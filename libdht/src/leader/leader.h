@@ -170,6 +170,7 @@ class Leader {
   CopyChanges copies_;
   MoveDriver moves_;
   RoomOutlook outlook_;
+  std::vector<NodeId> draining_;  ///< see MembershipView
 };
 
 }  // namespace dht::cluster

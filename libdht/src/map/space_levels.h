@@ -31,7 +31,7 @@ constexpr std::uint64_t room_bytes(const Space& space, CopyPurpose purpose) noex
   return level == 0 ? kUnlimitedRoom : minus_or_zero(level, space.used_bytes);
 }
 
-/// The gap is small, because a member that restarts in memory must be able to take all its copies back.
+/// The gap is small, because a member that restarts in memory takes its copies back only up to this level.
 constexpr std::uint64_t rebalance_level_below(std::uint64_t put_level_bytes) noexcept {
   return put_level_bytes - put_level_bytes / 40;
 }

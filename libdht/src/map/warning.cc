@@ -31,8 +31,10 @@ std::string describe(const Warning& warning, const ClusterMap& map) {
   const auto loss_of = [&](std::string_view what, std::string_view which) {
     const std::string others =
         warning.count < 2 ? "" : fmt::format(" The same holds for {} {}s in all.", warning.count, what);
-    return fmt::format("No room for the loss of {} \"{}\": about {} of copies would not fit on the others.{} {}", what,
-                       which, missing, others, kCure);
+    return fmt::format(
+        "No room for the loss of {} \"{}\": about {} of copies would not fit on the others, or make them refuse "
+        "puts.{} {}",
+        what, which, missing, others, kCure);
   };
   switch (warning.kind) {
     case Warning::Kind::puts_refused:

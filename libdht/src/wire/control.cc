@@ -86,6 +86,7 @@ enum : std::uint32_t {
   expiring_elsewhere,
   warning,
   least_room_bytes,
+  draining,
 };
 }
 namespace hand_over_tag {
@@ -311,6 +312,9 @@ bool read(TaggedReader r, Answer& answer) {
       case answer_tag::least_room_bytes:
         answer.least_room_bytes = r.u64();
         break;
+      case answer_tag::draining:
+        append_id(r, answer.draining);
+        break;
       case answer_tag::symptom:
         if (!read_symptom(r.message(), answer.symptoms)) r.fail();
         break;
@@ -411,6 +415,8 @@ std::string encode(const Answer& answer) {
   for (const Warning& warning : answer.warnings)
     w.put_message(answer_tag::warning, write_warning(warning));
   if (answer.least_room_bytes) w.put_u64(answer_tag::least_room_bytes, *answer.least_room_bytes);
+  for (const NodeId node : answer.draining)
+    w.put_id(answer_tag::draining, node);
   return std::move(w).take();
 }
 

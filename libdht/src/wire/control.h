@@ -150,6 +150,7 @@ struct Answer {
   std::uint64_t expiring_elsewhere = 0;  ///< those of `entries_elsewhere` that have an expiry
   std::vector<Warning> warnings{};       ///< for `heartbeat`: without the full members
   std::optional<std::uint64_t> least_room_bytes{};  ///< for `heartbeat`: see MembershipView
+  std::vector<NodeId> draining{};                   ///< the same
 };
 
 std::string encode(const Call& call);

@@ -100,7 +100,14 @@ TEST_CASE("a comparison goes on after a broken connection, and misses no range o
     back.learner.on_piece(std::move(back.primary.pieces.front().piece));
   back.learner.disk.sync();
   back.learner.acks.clear();
-  back.primary.on_follower_unreachable(kLearner);
+  SUBCASE("the break is known first") { back.primary.on_follower_unreachable(kLearner); }
+  SUBCASE("a write takes a new connection first") {
+    ReplicaActions effects;
+    back.primary.replica().primary()->followers().on_sent(kLearner, 1, effects);
+    back.primary.put("a", "2");
+    back.primary.disk.sync();
+    back.primary.replica().primary()->followers().on_sent(kLearner, 2, effects);
+  }
   back.primary.check_followers({}, std::chrono::seconds(1));
   CHECK_FALSE(has(back.settle(), wire::PieceKind::compare));
   CHECK(back.is_level());

@@ -24,6 +24,12 @@ std::string describe_shortage(const ClusterMap& map, NodeId self) {
     return record.is_held_by(self) && count_holders(record, stays) < map.copies.minimum;
   });
   if (count == 0) return {};
+  if (map.copies.minimum == 1) {
+    return fmt::format(
+        "handed over all but {} partitions, of which no other running member has a copy. They are served when "
+        "this node runs again",
+        count);
+  }
   return fmt::format(
       "gave up waiting for other copies: without this node {} partitions have fewer copies than the minimum of {}, "
       "and are not served. Start this node again soon",

@@ -35,6 +35,7 @@ Space MemoryLimit::space() const noexcept {
   Space memory = is_cache()
                      ? Space{.used_bytes = used_bytes(), .total_bytes = max_bytes_, .put_level_bytes = max_bytes_}
                      : cluster::space_in_memory(used_bytes(), for_clients_, max_bytes_);
+  if (storage_.memory_bytes() == 0 && stored_bytes_ != 0) memory = {};  // the storage tells nothing, so no limit holds
   // Refused puts never take the node above its level. A rest that was too small for a usual put is not free.
   if (!is_cache() && memory.free_bytes() < std::min<std::uint64_t>(refused_bytes_, for_clients_ / 8))
     memory.put_level_bytes = std::min(memory.put_level_bytes, memory.used_bytes);
@@ -54,6 +55,11 @@ Space MemoryLimit::disk_space() const noexcept {
   const std::uint64_t used = stored_bytes_;
   const std::uint64_t free = is_full ? 1 : std::min(storage_.free_disk_bytes(), kUnlimitedRoom - used);
   return free == 0 ? Space{.is_on_disk = true, .used_bytes = used} : cluster::space_on_disk({used, used + free});
+}
+
+bool MemoryLimit::is_draining(NodeId member) const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::count(draining_, member) != 0;
 }
 
 bool MemoryLimit::take_room_for_join(std::uint64_t bytes) {
@@ -76,7 +82,10 @@ bool MemoryLimit::is_eviction_behind() const noexcept {
 bool MemoryLimit::fits_here(std::uint64_t added_bytes) noexcept {
   if (storage_.is_full()) return false;
   if (max_bytes_ == 0) return true;
-  if (used_bytes() + added_bytes <= limit_for_puts()) return true;
+  if (used_bytes() + added_bytes <= limit_for_puts()) {
+    if (refused_bytes_.load(std::memory_order_relaxed) != 0) refused_bytes_ = 0;
+    return true;
+  }
   if (is_cache() && !is_eviction_behind() && added_bytes <= for_clients_) return true;
   refused_bytes_.store(added_bytes, std::memory_order_relaxed);
   has_refused_.store(true, std::memory_order_relaxed);
@@ -106,8 +115,9 @@ void MemoryLimit::set_view(const MembershipView& view, std::size_t members) {
   if (!has_full && !storage_.is_full()) renewals_.refill();
   std::lock_guard lock(mutex_);
   does_leader_plan_room_ = view.least_room_bytes.has_value();
-  // A member gets entries as a primary and as a backup, so each primary takes only a part of the room.
-  room_for_joins_ = (members > 1 ? view.least_room_bytes.value_or(kUnlimitedRoom) : kUnlimitedRoom) / 2;
+  draining_ = view.draining;
+  // All primaries may send to the same backup.
+  room_for_joins_ = members > 1 ? view.least_room_bytes.value_or(kUnlimitedRoom) / members : kUnlimitedRoom;
   evicting_members_ = std::move(evicting);
   full_members_ = std::move(full);
   has_full_members_ = has_full;

@@ -78,6 +78,9 @@ class MemoryLimit {
   /// The size of this node's entries, which stands in for the used bytes of a storage that does not tell them.
   void set_stored_bytes(std::uint64_t bytes) noexcept { stored_bytes_ = bytes; }
   bool does_leader_plan_room() const noexcept { return does_leader_plan_room_; }
+  /// See `MembershipView::draining`.
+  bool is_draining(NodeId member) const;
+  std::uint64_t reserve_bytes() const noexcept { return storage_.reserve_bytes(); }
   /// True if this node and its backups have room for `bytes` of a joining node's entries, which then count as taken.
   bool take_room_for_join(std::uint64_t bytes);
 
@@ -149,7 +152,7 @@ class MemoryLimit {
   std::atomic<WhenFull> when_full_ = WhenFull::refuse;
   std::atomic<bool> is_evicting_ = false;
   std::atomic<std::int64_t> backlog_bytes_ = 0;
-  std::atomic<std::uint64_t> refused_bytes_ = 0;  ///< of the last put that did not fit
+  std::atomic<std::uint64_t> refused_bytes_ = 0;  ///< of the last put, if it did not fit
   std::atomic<std::uint64_t> stored_bytes_ = 0;
   std::atomic<bool> does_leader_plan_room_ = false;
   replica::RenewalBudget renewals_;
@@ -160,6 +163,7 @@ class MemoryLimit {
   mutable std::mutex mutex_;
   std::uint64_t room_for_joins_ = kUnlimitedRoom;  ///< until the next view
   std::vector<NodeId> full_members_;
+  std::vector<NodeId> draining_;
   std::vector<MemberPart> evicting_members_;
 };
 

@@ -62,6 +62,9 @@ class Followers {
   /// Call it when the connection to `follower` breaks, since sent pieces may be lost.
   /// `check_followers` continues the stream, unless a learner has nothing to lose.
   void on_follower_unreachable(NodeId follower, ReplicaActions& effects);
+  /// Call it for each piece to a learner. A new connection may be in use before the end of the old one is known. Its
+  /// acknowledgements must not cover digests whose answers were lost.
+  void on_sent(NodeId follower, std::uint64_t connection, ReplicaActions& effects);
   /// Begins broken streams again. Ends the stream to a learner that makes no progress for twice `patience`.
   /// Returns the backups without progress for `patience`: pass them to `on_backup_down`. Call it regularly while
   /// `awaits_followers()`.

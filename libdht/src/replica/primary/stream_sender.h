@@ -21,6 +21,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include <dht/cluster_map.h>
@@ -133,6 +134,11 @@ class StreamSender {
   void fetch_ahead() const noexcept { unacknowledged_.fetch_ahead(); }
   /// Notes that the connection broke. A learner is interrupted if it has a part of its copy, and otherwise lost.
   void break_off();
+  /// Returns true if an earlier piece took another connection, whose end has not been handled yet.
+  bool note_connection(std::uint64_t connection) noexcept {
+    const std::uint64_t former = std::exchange(connection_, connection);
+    return former != 0 && former != connection && !is_interrupted();
+  }
   /// True while pieces are only kept, until the learner tells where the stream must continue.
   bool is_interrupted() const noexcept { return interruption_ != Interruption::none; }
   /// True if the learner has a part of its copy, and all pieces that it may lack are kept.
@@ -208,6 +214,7 @@ class StreamSender {
   std::uint64_t looked_at_ = 0;         ///< `acknowledged_` at the last call of `is_out_of_patience`
   std::optional<Instant> waits_since_;  ///< when the present wait for progress began; empty if there is none
 
+  std::uint64_t connection_ = 0;
   std::uint64_t chunk_bytes_ = 0;            ///< of all chunks so far
   base::RingQueue<wire::StreamPiece> kept_;  ///< for a learner: the newest unacknowledged pieces, without a gap
 };
