@@ -2,6 +2,7 @@
 #include <cstddef>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <random>
 #include <string>
 #include <string_view>
@@ -43,6 +44,10 @@ class SmallDisk {
     while (file.write(block.data(), static_cast<std::streamsize>(block.size())).flush()) {
     }
     REQUIRE(std::filesystem::space(folder_.path()).available == 0);
+  }
+  void resize(std::size_t mebibytes) const {
+    REQUIRE(mount("dht-test", folder_.path().c_str(), "tmpfs", MS_REMOUNT,
+                  fmt::format("size={}m", mebibytes).c_str()) == 0);
   }
   void make_space() const { std::filesystem::remove(other()); }
 
@@ -131,15 +136,48 @@ TEST_CASE("a node that has filled its disk takes puts again after deletes") {
   const SmallDisk disk;
   if (!disk.is_there()) return;
   TestNode node(disk.node());
-  const Entries entries = put_until_refused(node, "key");
-  CHECK(entries.size() * kValueBytes > 25'000'000);
+  Entries entries = put_until_refused(node, "key");
+  CHECK(entries.size() * kValueBytes > 60'000'000);
   CHECK(difference(node, entries) == "");
   for (const auto& [key, value] : entries)
     node.erase(key);
   // The space of the deleted entries becomes free step by step. Until then some puts are refused again.
+  // The last hundredths may not fit twice, because puts return only somewhat below their level.
+  entries.erase(entries.begin(), std::next(entries.begin(), std::ssize(entries) / 30));
   for (const auto& entry : entries)
     REQUIRE(eventually([&] { return node.http().put(db(entry.first), entry.second).status == 200; }));
   CHECK(difference(node, entries) == "");
+}
+
+TEST_CASE("deleting a part of the entries frees space, even if another program has taken all headroom") {
+  const SmallDisk disk;
+  if (!disk.is_there()) return;
+  TestNode node(disk.node());
+  const Entries entries = put_until_refused(node, "key");
+  node.crash();
+  disk.fill();
+  node.restart();
+  Entries kept;
+  for (std::size_t i = 0; const auto& [key, value] : entries) {
+    if (++i % 3 == 0) {
+      kept[key] = value;
+    } else {
+      node.erase(key);
+    }
+  }
+  CHECK(await_put(node, 200));
+  CHECK(difference(node, kept) == "");
+}
+
+TEST_CASE("a full node takes puts again when its disk is enlarged") {
+  const SmallDisk disk;
+  if (!disk.is_there()) return;
+  disk.resize(32);
+  TestNode node(disk.node());
+  put_until_refused(node, "key");
+  disk.resize(64);
+  CHECK(await_put(node, 200));
+  CHECK(put_until_refused(node, "more").size() * kValueBytes > 20'000'000);
 }
 
 TEST_CASE("puts are refused through every member while the disk of a backup is full") {

@@ -76,9 +76,8 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
   rocksdb::Options made = writing_options(options, tuning, failure_, block_cache_, old_files);
   made.env = files_.get();
   made.listeners.push_back(compaction_writes_);
-  // Limit the size of a flush, so that several flushes fit into the reserve.
-  if (reserve_.bytes() != 0)
-    made.write_buffer_size = std::min<std::uint64_t>(made.write_buffer_size, reserve_.bytes() / 4);
+  made.sst_partitioner_factory = file_boundaries_;
+  if (reserve_.bytes() != 0) fit_to_reserve(made, reserve_.bytes());
   made.create_if_missing = state == DirectoryState::founded;
   rocks_ = open_rocks(directory_, made);
   skip_rocksdb_at_exit_of_child();
@@ -137,12 +136,22 @@ void Database::malformed_entry() {
   failure_.fail(rocksdb::Status::Corruption("the entry is malformed"), "cannot read an entry");
 }
 
+std::uint64_t Database::write_rate() const noexcept {
+  constexpr std::uint64_t kSecondsOfReserve = 16;
+  if (!limits_writes_) return 0;
+  const std::uint64_t rate = write_rate_;
+  return rate == 0 && reserve_.is_short() ? reserve_.bytes() / kSecondsOfReserve : rate;
+}
+
 rocksdb::Status Database::write(rocksdb::WriteBatch& batch) {
+  const std::uint64_t rate = write_rate();
+  if (rate != 0 && !throttle_.admits(WriteThrottle::Clock::now())) return rocksdb::Status::Incomplete();
   rocksdb::WriteOptions options;
   options.no_slowdown = true;
   const WithoutPerfCounters uncounted;
   rocksdb::Status status = rocks_->Write(options, &batch);
   if (status.ok()) {
+    if (rate != 0) throttle_.note_write(batch.GetDataSize(), rate, WriteThrottle::Clock::now());
     progress_.note_write();
   } else if (!status.IsIncomplete()) {
     failure_.fail(status, "cannot write to the log");

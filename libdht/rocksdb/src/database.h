@@ -3,6 +3,7 @@
 // Thread rule: may be used from any thread. Only one thread at a time may call `sync`.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -20,12 +21,14 @@
 #include "descriptor_file_system.h"
 #include "disk_reserve.h"
 #include "failure.h"
+#include "file_boundaries.h"
 #include "layout.h"
 #include "opening.h"
 #include "range_scan.h"
 #include "storage/log_progress.h"
 #include "sync_number_file.h"
 #include "tuning.h"
+#include "write_throttle.h"
 
 namespace dht::rocks {
 
@@ -49,6 +52,7 @@ class Database {
   const DiskReserve& reserve() const noexcept { return reserve_; }
   rocksdb::DB& rocks() noexcept { return *rocks_; }
   CompactionWrites& compaction_writes() noexcept { return *compaction_writes_; }
+  FileBoundaries& file_boundaries() noexcept { return *file_boundaries_; }
   bool syncs_answers() const noexcept { return sync_answers_; }
   void resize_block_cache(std::uint64_t bytes);
   /// Returns all partitions that have entries or a state. Throws OpenError if the database is damaged.
@@ -64,6 +68,10 @@ class Database {
   /// Writes without waiting. Returns Incomplete if nothing was written, because writes must wait for a flush or a
   /// compaction. Other errors are as in `read`. Only OpenBatch calls this, so a write has the number of its batch.
   rocksdb::Status write(rocksdb::WriteBatch& batch);
+  /// Limits the bytes per second of `write`. Zero lifts the limit, except while the reserve is short.
+  void limit_writes(std::uint64_t bytes_per_s) noexcept { write_rate_ = bytes_per_s; }
+  /// Lifts every limit for good, so that the last batch is written when the storage is closed.
+  void end_write_limits() noexcept { limits_writes_ = false; }
   /// Decides whether calls that lack a file descriptor wait or fail. At first they fail. Switch waiting off before the
   /// threads that use the database are stopped.
   void wait_for_descriptors(bool waits) { descriptors_->set_waiting(waits); }
@@ -77,6 +85,7 @@ class Database {
 
  private:
   void open(const RocksdbOptions& options, const Tuning& tuning);
+  std::uint64_t write_rate() const noexcept;
 
   const std::string directory_;
   std::optional<ExclusiveUse> exclusive_use_;
@@ -85,6 +94,7 @@ class Database {
   StorageFailure failure_;
   DiskReserve reserve_;
   const std::shared_ptr<CompactionWrites> compaction_writes_ = std::make_shared<CompactionWrites>();
+  const std::shared_ptr<FileBoundaries> file_boundaries_ = std::make_shared<FileBoundaries>();
   const std::shared_ptr<DescriptorFileSystem> descriptors_;
   const std::unique_ptr<rocksdb::Env> files_;
   std::shared_ptr<rocksdb::Cache> block_cache_;
@@ -92,6 +102,9 @@ class Database {
   std::optional<SyncNumberFile> sync_file_;
   std::uint64_t mark_ = 0;
   storage::LogProgress progress_;
+  std::atomic<std::uint64_t> write_rate_ = 0;
+  std::atomic<bool> limits_writes_ = true;
+  WriteThrottle throttle_;
 };
 
 }  // namespace dht::rocks

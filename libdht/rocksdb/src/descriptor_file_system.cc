@@ -36,7 +36,9 @@ rocksdb::IOStatus DescriptorFileSystem::NewWritableFile(const std::string& path,
                                                         std::unique_ptr<rocksdb::FSWritableFile>* made,
                                                         rocksdb::IODebugContext* debug) {
   const auto open = [&] { return target()->NewWritableFile(path, options, made, debug); };
-  if (path.ends_with(".log")) return open_with_spare(open);
+  // All writes wait while RocksDB creates one of these files.
+  if (path.ends_with(".log") || (path.ends_with(".dbtmp") && path.find("/OPTIONS-") != std::string::npos))
+    return open_with_spare(open);
   return open_waiting([&] {
     refill_spares();
     return open();

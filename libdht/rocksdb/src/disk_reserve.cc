@@ -68,10 +68,8 @@ std::uint64_t reserve_for(std::uint64_t total_bytes, std::uint64_t most) noexcep
   return std::min(total_bytes / 8, most) / (kParts * kBlockBytes) * (kParts * kBlockBytes);
 }
 
-bool lacks_room(bool lacked_room, const DiskSpace& space, std::uint64_t reserve, std::uint64_t missing) noexcept {
-  const std::uint64_t room = space.free_bytes - std::min(space.free_bytes, missing);
-  const unsigned times = lacked_room ? 2 : 1;
-  return room < reserve / 2 * times || space.free_files < kLeastFreeFiles * times;
+bool lacks_files(bool lacked, const DiskSpace& space) noexcept {
+  return space.free_files < kLeastFreeFiles * (lacked ? 2 : 1);
 }
 
 DiskReserve::DiskReserve(std::string directory, std::uint64_t most_bytes, LogSink log)
@@ -83,7 +81,7 @@ DiskReserve::DiskReserve(std::string directory, std::uint64_t most_bytes, LogSin
 bool DiskReserve::free_bytes(std::uint64_t bytes, ReserveUse use) noexcept {
   if (bytes_ == 0) return false;
   const std::lock_guard lock(mutex_);
-  is_full_.store(true, std::memory_order_relaxed);
+  is_short_.store(true, std::memory_order_relaxed);
   for (std::size_t part = use == ReserveUse::compaction ? kParts / 2 : 0; part < kParts; ++part) {
     const std::uint64_t held = size_of(parts_[part]);
     if (held == 0) continue;
@@ -98,18 +96,29 @@ bool DiskReserve::free_bytes(std::uint64_t bytes, ReserveUse use) noexcept {
 bool DiskReserve::free_file() noexcept {
   if (bytes_ == 0) return false;
   const std::lock_guard lock(mutex_);
-  is_full_.store(true, std::memory_order_relaxed);
+  is_short_.store(true, std::memory_order_relaxed);
   return std::ranges::any_of(parts_, [](const std::string& part) { return ::unlink(part.c_str()) == 0; });
 }
 
 void DiskReserve::check() noexcept {
   const std::lock_guard lock(mutex_);
-  const std::optional<DiskSpace> space = bytes_ == 0 ? std::nullopt : space_of(directory_);
-  if (!space) return;
-  const std::uint64_t missing = bytes_ - std::min(bytes_, held_bytes());
-  const bool has_reserve = missing == 0 || fill_up();
-  is_full_.store(!has_reserve || lacks_room(is_full(), *space, bytes_, missing), std::memory_order_relaxed);
-  room_bytes_.store(space->free_bytes - std::min(space->free_bytes, missing + bytes_), std::memory_order_relaxed);
+  if (bytes_ == 0) return;
+  is_short_ = held_bytes() < bytes_ && !fill_up();
+  // The system's free space ignores quotas.
+  is_over_quota_ = is_short_ && space_of(directory_).value_or(DiskSpace{}).free_bytes > bytes_ && !fill_up();
+}
+
+std::optional<DiskSpace> DiskReserve::space() const noexcept {
+  std::optional<DiskSpace> space = space_of(directory_);
+  if (space && is_over_quota_) space->free_bytes = 0;
+  return space;
+}
+
+std::uint64_t DiskReserve::compaction_room_bytes() const noexcept {
+  std::uint64_t room = space().value_or(DiskSpace{}).free_bytes;
+  for (std::size_t part = kParts / 2; part < kParts; ++part)
+    room += size_of(parts_[part]);
+  return room;
 }
 
 std::uint64_t DiskReserve::held_bytes() const noexcept {

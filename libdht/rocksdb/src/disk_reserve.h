@@ -1,4 +1,4 @@
-// DiskReserve: reserves disk space in files of its own, and decides whether the disk has room for clients' puts.
+// DiskReserve: reserves disk space in files of its own.
 //
 // Another program can fill the disk at any moment. If a write then finds no space, it takes space from the reserve
 // (reserve_file_system.h). So erases, the node's own records and compaction work on a full disk. Each write frees only
@@ -13,6 +13,7 @@
 #include <atomic>
 #include <cstdint>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -30,10 +31,8 @@ struct DiskSpace {
 /// Returns the size of the reserve: an eighth of the disk, but at most `most`.
 std::uint64_t reserve_for(std::uint64_t total_bytes, std::uint64_t most) noexcept;
 
-/// True if clients' puts must be refused. This begins when the free space is less than half of the reserve's size. It
-/// ends when the free space is at least the reserve's size. The `missing` bytes, which the reserve lacks, do not count
-/// as free. Puts are also refused while the disk has room for too few new files. `lacked_room` is the previous result.
-bool lacks_room(bool lacked_room, const DiskSpace& space, std::uint64_t reserve, std::uint64_t missing) noexcept;
+/// True if the disk has room for too few new files, so that puts must be refused. `lacked` is the previous result.
+bool lacks_files(bool lacked, const DiskSpace& space) noexcept;
 
 /// The kinds of writes that take space from the reserve.
 enum class ReserveUse : unsigned char {
@@ -43,23 +42,25 @@ enum class ReserveUse : unsigned char {
 
 class DiskReserve {
  public:
-  /// `directory` need not exist yet. If `most_bytes` is 0, there is no reserve, and `is_full` is always false.
+  /// `directory` need not exist yet. If `most_bytes` is 0, there is no reserve.
   /// `log` gets one warning if the reserve cannot be made although the disk has room.
   DiskReserve(std::string directory, std::uint64_t most_bytes, LogSink log = {});
 
   /// The size of the reserve when it is complete.
   std::uint64_t bytes() const noexcept { return bytes_; }
-  /// True if clients' puts must be refused.
-  bool is_full() const noexcept { return is_full_.load(std::memory_order_relaxed); }
-  /// The free space at the last `check`, less the size of the reserve. Zero if there is no reserve.
-  std::uint64_t room_bytes() const noexcept { return room_bytes_.load(std::memory_order_relaxed); }
+  /// True if writes have taken space from the reserve, and `check` could not yet give it back.
+  bool is_short() const noexcept { return is_short_.load(std::memory_order_relaxed); }
+  /// Asks the system. No bytes are free while a quota keeps the reserve short.
+  std::optional<DiskSpace> space() const noexcept;
+  /// The free space, and what a compaction may take from the reserve. Asks the system.
+  std::uint64_t compaction_room_bytes() const noexcept;
 
   /// Frees as much disk space as a write of `bytes` needs, or a part of it. Returns false if the reserve has nothing
   /// left for `use`.
   bool free_bytes(std::uint64_t bytes, ReserveUse use) noexcept;
   /// Deletes one file of the reserve, so that another file can be created. Returns false if no file is left.
   bool free_file() noexcept;
-  /// Checks the free space of the disk, and fills the reserve up as far as there is space. Call this only while the
+  /// Fills the reserve up as far as there is space. Call this only while the
   /// database is open: only then is the directory certainly not used by another process.
   void check() noexcept;
 
@@ -76,8 +77,8 @@ class DiskReserve {
   const std::uint64_t bytes_;
   LogSink log_;       ///< empty after the warning
   std::mutex mutex_;  ///< held while the files are changed
-  std::atomic<bool> is_full_ = false;
-  std::atomic<std::uint64_t> room_bytes_ = 0;
+  std::atomic<bool> is_short_ = false;
+  std::atomic<bool> is_over_quota_ = false;
 };
 
 }  // namespace dht::rocks

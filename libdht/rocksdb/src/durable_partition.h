@@ -42,12 +42,14 @@ struct SharedStorageParts {
   Database& database;
   OpenBatch& batches;
   EntryCacheBudget& entry_caches;
+  DiskMeter& meter;
   DiskSpaceReclaimer& reclaimer;
   Syncer& syncer;
   ThreadPool& writer;
   ThreadPool& readers;
   ThreadPool& scanners;  ///< apart from `readers`, so that a client's read never queues behind the scans of copies
   ThreadPool& counter;   ///< apart from `scanners`, because clients wait for those
+  ThreadPool& watcher;   ///< measures the disk
 };
 
 class DurablePartition : public std::enable_shared_from_this<DurablePartition> {

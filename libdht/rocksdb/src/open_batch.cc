@@ -18,6 +18,11 @@ WriteOutcome OpenBatch::write_if_quick(Number batch) noexcept {
   return bytes < full_bytes_ + kLongWriteBytes ? write_locked(batch) : WriteOutcome::must_wait;
 }
 
+std::size_t OpenBatch::unwritten_bytes() {
+  const std::lock_guard writing(writing_mutex_);
+  return open_bytes_.load(std::memory_order_relaxed) + sealed_.changes.GetDataSize();
+}
+
 WriteOutcome OpenBatch::write_locked(Number batch) noexcept try {
   WriteOutcome outcome = WriteOutcome::done;
   while (outcome == WriteOutcome::done && !is_written(batch))

@@ -84,6 +84,8 @@ class OpenBatch {
   bool is_full() const noexcept { return open_bytes_.load(std::memory_order_relaxed) >= full_bytes_; }
   /// An event loop calls this before `add`, and adds nothing unless the result is `done`. This bounds the memory.
   WriteOutcome make_room() noexcept { return is_full() ? write_if_quick(newest()) : WriteOutcome::done; }
+  /// About the size of the changes that RocksDB does not have yet. Waits for a write that is running.
+  std::size_t unwritten_bytes();
 
  private:
   static constexpr std::size_t kNoRecord = SIZE_MAX;

@@ -136,14 +136,19 @@ void DurablePartition::write(const WriteBatchBuilder& maker, std::size_t changes
   std::string new_state(state);
   OpenBatch::Place place = last_write_;
   if (to_release != nullptr) to_release->unlock();
-  engine_.batches.add(name_, partition_value(maker.statistics(), state), place,
-                      [&maker](rocksdb::WriteBatch& batch) { maker.add_to(batch); });
+  std::size_t bytes = 0;
+  engine_.batches.add(name_, partition_value(maker.statistics(), state), place, [&](rocksdb::WriteBatch& batch) {
+    const std::size_t before = batch.GetDataSize();
+    maker.add_to(batch);
+    bytes = batch.GetDataSize() - before;
+  });
+  if (engine_.meter.note_write(bytes + state.size())) engine_.watcher.wake();
   if (to_release != nullptr) to_release->lock();
   if (engine_.batches.is_written(last_write_.batch)) unwritten_ = 0;
   for (std::size_t i = 0; i < changes; ++i)
     unwritten_ |= bit_of(maker.position_of(i));
   last_write_ = place;
-  engine_.reclaimer.note_write(record_.statistics, maker.statistics());
+  engine_.reclaimer.note_write(record_.statistics, maker.statistics(), maker.overwritten());
   record_ = {maker.statistics(), std::move(new_state)};
   if (known) known_ = std::move(known);
   for (const StorageChange& change : maker.changes()) {
@@ -158,11 +163,14 @@ void DurablePartition::write_drop() {
     // Delete the range only if there are entries, because each deleted range slows later reads a little.
     if (record_.statistics.entries == 0) return;
     batch.DeleteRange(entries_from(name_, 0), entries_end(name_));
+    // Before 8.1, RocksDB ends a file only at a single key. A file with many ranges would make a huge compaction.
+    batch.Delete(entries_from(name_, 0));
+    batch.Delete(entries_end(name_));
     if (next_expiry_ms() != PartitionStorage::kNeverExpires)
       batch.DeleteRange(expiries_from(name_, 0), expiries_from(name_, PartitionStorage::kNeverExpires));
   });
   unwritten_ = ~std::uint64_t{0};
-  engine_.reclaimer.note_write(record_.statistics, {});
+  engine_.reclaimer.note_write(record_.statistics, {}, {});
   record_ = {};
   known_.reset();
   expiry_.note_drop();

@@ -9,6 +9,10 @@ constexpr int kLongestWaitFactor = 6;
 constexpr int kPartialQuietFactor = 3;
 constexpr std::uint64_t kLiveBytesPerDeleted = 10;
 constexpr double kPausePerCompactionTime = 10;
+/// Steady deletions on a nearly full disk keep the compaction running for a fifth of the time.
+constexpr int kRestFactor = 4;
+/// If nothing has changed, a failed compaction is repeated after so many quiet times.
+constexpr int kRetryFactor = 60;
 
 }  // namespace
 
@@ -17,9 +21,10 @@ std::optional<ReclaimPolicy::Reason> ReclaimPolicy::check(const SpaceUsage& usag
     last_deleted_bytes_ = usage.deleted_bytes;
     last_growth_ = now;
   }
+  began_at_ = now;
+  if (usage.needs_steps) return may_succeed(usage, now) ? std::optional(Reason::no_space) : std::nullopt;
   if (now < next_at_) return std::nullopt;
-  // Nobody counts overwritten entries, so a full disk gets one compaction even without deletions.
-  if (usage.is_disk_full && (usage.deleted_bytes != 0 || !has_compacted_)) return Reason::disk_full;
+  if (const std::optional<Reason> reason = check_space(usage, now)) return reason;
   const bool is_enough = usage.deleted_bytes != 0 && usage.deleted_bytes >= limits_.min_bytes;
   if (is_enough && usage.deleted_bytes >= usage.live_bytes) {
     if (!mostly_deleted_since_) mostly_deleted_since_ = now;
@@ -33,11 +38,30 @@ std::optional<ReclaimPolicy::Reason> ReclaimPolicy::check(const SpaceUsage& usag
   return is_due ? std::optional(Reason::partly_deleted) : std::nullopt;
 }
 
+bool ReclaimPolicy::may_succeed(const SpaceUsage& usage, Clock::time_point now) const {
+  if (!failed_with_) return true;
+  const bool has_changed = usage.deleted_bytes != failed_with_->deleted_bytes ||
+                           usage.room_bytes > failed_with_->room_bytes + failed_with_->room_bytes / 16;
+  return now >= (has_changed ? next_at_ : rested_at_ + kRetryFactor * limits_.quiet_time);
+}
+
+std::optional<ReclaimPolicy::Reason> ReclaimPolicy::check_space(const SpaceUsage& usage, Clock::time_point now) const {
+  const std::uint64_t hundredth = usage.live_bytes / 100;
+  // The counts of an earlier process are lost, so a full disk gets one compaction in any case.
+  if (usage.is_disk_full && (usage.deleted_bytes != 0 || usage.overwritten_bytes > hundredth || !has_compacted_))
+    return Reason::disk_full;
+  const std::uint64_t enough = now >= rested_at_ ? hundredth : usage.live_bytes / kLiveBytesPerDeleted;
+  if (usage.is_nearly_full && usage.deleted_bytes > enough) return Reason::nearly_full;
+  return std::nullopt;
+}
+
 void ReclaimPolicy::on_ended(Reason reason, const SpaceUsage& usage, bool has_succeeded, Clock::time_point now) {
   last_deleted_bytes_ = 0;
   mostly_deleted_since_.reset();
   has_compacted_ = has_compacted_ || has_succeeded;
   next_at_ = now + limits_.quiet_time;
+  rested_at_ = now + kRestFactor * (now - began_at_);
+  failed_with_ = reason == Reason::no_space && !has_succeeded ? std::optional(usage) : std::nullopt;
   if (reason != Reason::partly_deleted) return;
   const std::chrono::duration<double> time(static_cast<double>(usage.live_bytes) /
                                            static_cast<double>(limits_.bytes_per_s));

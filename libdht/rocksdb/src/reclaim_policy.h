@@ -4,9 +4,10 @@
 // - when as much was deleted as is left. However long the deletions go on, these compactions together write no more
 //   than was deleted.
 // - when a tenth of that was deleted and the deletions have nearly ended, as after a join. A long pause follows, so
-// these
-//   compactions run for at most a tenth of the time.
-// - when the disk is full and anything was deleted.
+//   these compactions run for at most a tenth of the time.
+// - when the disk is nearly full and a hundredth was deleted, because a repair may wait for the space.
+// - when the disk is full, and anything was deleted or a hundredth was overwritten.
+// - when a compaction of RocksDB does not fit on the disk.
 //
 // Thread rule: use an object from one thread at a time. Pure.
 #pragma once
@@ -28,14 +29,18 @@ struct ReclaimLimits {
 
 struct SpaceUsage {
   std::uint64_t live_bytes = 0;
-  std::uint64_t deleted_bytes = 0;  ///< since the beginning of the last compaction that has succeeded
+  std::uint64_t deleted_bytes = 0;      ///< since the beginning of the last compaction that has succeeded
+  std::uint64_t overwritten_bytes = 0;  ///< likewise
+  std::uint64_t room_bytes = 0;         ///< the disk's capacity less the used bytes
   bool is_disk_full = false;
+  bool is_nearly_full = false;
+  bool needs_steps = false;  ///< RocksDB's compactions are suspended until a stepwise one succeeds
 };
 
 class ReclaimPolicy {
  public:
   using Clock = std::chrono::steady_clock;
-  enum class Reason : unsigned char { mostly_deleted, partly_deleted, disk_full };
+  enum class Reason : unsigned char { mostly_deleted, partly_deleted, disk_full, nearly_full, no_space };
 
   explicit ReclaimPolicy(const ReclaimLimits& limits) noexcept : limits_(limits) {}
 
@@ -45,12 +50,18 @@ class ReclaimPolicy {
   void on_ended(Reason reason, const SpaceUsage& usage, bool has_succeeded, Clock::time_point now);
 
  private:
+  bool may_succeed(const SpaceUsage& usage, Clock::time_point now) const;
+  std::optional<Reason> check_space(const SpaceUsage& usage, Clock::time_point now) const;
+
   ReclaimLimits limits_;
   std::uint64_t last_deleted_bytes_ = 0;
   Clock::time_point last_growth_;  ///< of `deleted_bytes`, by more than a hundredth
   std::optional<Clock::time_point> mostly_deleted_since_;
   Clock::time_point next_at_;
   Clock::time_point next_partial_at_;
+  Clock::time_point began_at_;
+  Clock::time_point rested_at_;            ///< a multiple of the last compaction's duration after its end
+  std::optional<SpaceUsage> failed_with_;  ///< set if the last compaction was stepwise, and has failed
   bool has_compacted_ = false;
 };
 

@@ -44,8 +44,9 @@ class WritableFile final : public rocksdb::FSWritableFileOwnerWrapper {
   IOStatus Append(const Slice& data, const IOOptions& options, IODebugContext* debug) override {
     if (compactions_ != nullptr) compactions_->admit(data.size());
     const ReserveUse use = compactions_ != nullptr ? ReserveUse::compaction : ReserveUse::log_or_flush;
+    const bool may_use_reserve = compactions_ == nullptr || compactions_->may_use_reserve();
     IOStatus status = write_with([&] { return target()->PositionedAppend(data, size_, options, debug); },
-                                 [&] { return reserve_.free_bytes(data.size(), use); });
+                                 [&] { return may_use_reserve && reserve_.free_bytes(data.size(), use); });
     if (status.ok()) size_ += data.size();
     return status;
   }

@@ -71,19 +71,23 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
     : directory_(options.directory),
       cache_limit_bytes_(options.cache_bytes),
       database_(options, tuning),
-      batches_(database_, tuning.write_buffer_bytes / kBatchesInWriteBuffer),
+      batches_(database_, database_.rocks().GetOptions().write_buffer_size / kBatchesInWriteBuffer),
       closed_(database_.read_partitions()),
-      reclaimer_(database_, tuning.reclaim, sum_of(closed_)),
+      meter_(directory_, database_, batches_),
+      options_(database_.rocks()),
+      reclaimer_(database_, meter_, options_, tuning.reclaim, sum_of(closed_)),
       syncer_(database_, batches_),
       writer_(1),
       readers_(std::max(1U, options.read_threads)),
       scanners_(std::max(std::clamp(options.read_threads, 1U, 2U), options.read_threads / 4)),
       counter_(1),
       watcher_(1),
-      engine_{database_, batches_, entry_caches_, reclaimer_, syncer_, writer_, readers_, scanners_, counter_} {
+      engine_{database_, batches_, entry_caches_, meter_,   reclaimer_, syncer_,
+              writer_,   readers_, scanners_,     counter_, watcher_} {
   for (const auto& [name, record] : closed_)
     stored_.push_back(name);
   divide_cache();
+  fit_to_disk();
   watcher_.submit([this, each = tuning.check_space_each] { watch_disk_and_memory(each); });
   database_.wait_for_descriptors(true);
 }
@@ -92,6 +96,7 @@ RocksdbStorage::~RocksdbStorage() {
   DHT_ASSERT(open_.empty());
   on_failure(nullptr);
   database_.wait_for_descriptors(false);
+  database_.end_write_limits();
   writer_.stop();  // its tasks and those of the readers submit to each other
 }
 
@@ -126,8 +131,17 @@ void RocksdbStorage::watch_disk_and_memory(std::chrono::milliseconds each) {
     divide_cache();
     database_.reserve().check();
     batches_.write_all();  // no sync may follow a drop, and a compaction frees only what RocksDB knows of
-    reclaimer_.check(is_full());
+    meter_.measure();
+    fit_to_disk();
+    reclaimer_.check();
   } while (watcher_.pause(each));
+}
+
+void RocksdbStorage::fit_to_disk() {
+  const std::optional<DiskUsage> usage = meter_.usage();
+  if (!usage || database_.failure().failed()) return;
+  database_.limit_writes(meter_.levels().write_rate(usage->used_bytes));
+  options_.fit_sizes(meter_.levels(), usage->used_bytes);
 }
 
 void RocksdbStorage::measure_write_pressure() {

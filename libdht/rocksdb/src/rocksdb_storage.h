@@ -21,8 +21,10 @@
 
 #include "base/fork_guard.h"
 #include "database.h"
+#include "disk_meter.h"
 #include "disk_space_reclaimer.h"
 #include "durable_partition.h"
+#include "mutable_options.h"
 #include "syncer.h"
 #include "thread_pool.h"
 
@@ -38,7 +40,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId& name, const PartitionOptions& options) override;
   bool is_durable() const noexcept override { return true; }
   std::vector<StoredPartitionId> stored() const override { return stored_; }
-  bool is_full() const noexcept override { return database_.reserve().is_full(); }
+  bool is_full() const noexcept override { return meter_.is_full(); }
   std::uint64_t reserve_bytes() const noexcept override {
     return database_.reserve().bytes() != 0 ? database_.reserve().bytes() : Storage::reserve_bytes();
   }
@@ -48,7 +50,8 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   std::error_code raise_format() override { return raise_format_for(kWatchProtocol); }
   std::error_code raise_format_for(std::uint16_t protocol) override;
   bool syncs_answers() const noexcept override { return database_.syncs_answers(); }
-  std::uint64_t free_disk_bytes() const noexcept override { return database_.reserve().room_bytes(); }
+  std::uint64_t free_disk_bytes() const noexcept override { return meter_.room_bytes(); }
+  std::optional<DiskUsage> disk_usage() const noexcept override { return meter_.usage(); }
 
   /// Writes the open batch, and returns the database.
   rocksdb::DB& rocks() noexcept {
@@ -60,6 +63,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   class Partition;
 
   void watch_disk_and_memory(std::chrono::milliseconds each);
+  void fit_to_disk();
   void divide_cache();
   void measure_write_pressure();
 
@@ -75,6 +79,8 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   Database database_;
   OpenBatch batches_;
   std::map<StoredPartitionId, StoredPartitionState> closed_;  ///< records of partitions that are not open
+  DiskMeter meter_;
+  MutableOptions options_;
   DiskSpaceReclaimer reclaimer_;
   Syncer syncer_;
   ThreadPool writer_;

@@ -41,7 +41,15 @@ void ThreadPool::submit(Function<void()> task) {
 
 bool ThreadPool::pause(std::chrono::milliseconds time) {
   std::unique_lock lock(mutex_);
-  return !stopped_.wait_for(lock, time, [this] { return stopping_; });
+  stopped_.wait_for(lock, time, [this] { return stopping_ || is_woken_; });
+  is_woken_ = false;
+  return !stopping_;
+}
+
+void ThreadPool::wake() {
+  const std::lock_guard lock(mutex_);
+  is_woken_ = true;
+  stopped_.notify_all();
 }
 
 void ThreadPool::run() {

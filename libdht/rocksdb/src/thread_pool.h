@@ -25,6 +25,8 @@ class ThreadPool {
   void submit(Function<void()> task);
   /// Makes the calling task wait for `time`. Returns false at once if the threads are being stopped.
   bool pause(std::chrono::milliseconds time);
+  /// Ends the present `pause` early, or else the next one.
+  void wake();
   /// Waits for running tasks. No further task begins.
   void stop() noexcept;
 
@@ -36,6 +38,7 @@ class ThreadPool {
   std::condition_variable stopped_;
   std::deque<Function<void()>> tasks_;
   bool stopping_ = false;
+  bool is_woken_ = false;
   std::vector<std::thread> threads_;
 };
 

@@ -53,7 +53,7 @@ int open_table_files(const RocksdbOptions& options, const Tuning& tuning, const 
 
 /// Treats a failed flush or compaction as a failure of the whole storage. Confirmed writes are still in the log, but
 /// the storage cannot go on. There is one exception: a compaction that finds no disk space has changed nothing, and
-/// RocksDB tries it again.
+/// `DiskSpaceReclaimer` repeats it in smaller steps.
 class BackgroundErrorListener final : public rocksdb::EventListener {
  public:
   explicit BackgroundErrorListener(StorageFailure& failure) : failure_(failure) {}
@@ -163,6 +163,14 @@ std::uint32_t write_pressure_at(std::uint64_t level0_files, std::uint64_t pendin
 
 std::shared_ptr<rocksdb::Cache> make_block_cache(std::uint64_t bytes) {
   return rocksdb::NewLRUCache(static_cast<std::size_t>(bytes), shard_bits(bytes, kLeastBytesOfShard));
+}
+
+void fit_to_reserve(rocksdb::Options& options, std::uint64_t reserve_bytes) {
+  options.write_buffer_size = std::min<std::uint64_t>(options.write_buffer_size, reserve_bytes / 4);
+  options.manifest_preallocation_size = reserve_bytes / 32;
+#if !DHT_ROCKSDB_BEFORE(7, 10)
+  options.max_manifest_file_size = reserve_bytes / 2;
+#endif
 }
 
 rocksdb::Options looking_options(const Tuning& tuning) {

@@ -49,6 +49,8 @@ std::shared_ptr<rocksdb::Cache> make_block_cache(std::uint64_t bytes);
 /// Returns options to open a database for writing. `failure` gets background failures, and must outlive the database.
 rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
                                  std::shared_ptr<rocksdb::Cache> block_cache, const UnpartitionedFiles& old_files);
+/// Limits the sizes of a flush and of the MANIFEST to a part of the reserve.
+void fit_to_reserve(rocksdb::Options& options, std::uint64_t reserve_bytes);
 /// Returns options to open a database for reading. No file is changed.
 rocksdb::Options looking_options(const Tuning& tuning);
 

@@ -29,6 +29,7 @@ bool WriteBatchBuilder::look_up(const base::ScanOrder& order, Find find) {
       statistics_.bytes -= change.key.size() + target.before->value_bytes;
     }
     const std::optional<ReplacedEntry> after = entry_after(change);
+    if (after && target.before) overwritten_ += {1, change.key.size() + target.before->value_bytes};
     if (after) statistics_ += {1, change.key.size() + after->value_bytes};
     if (after && after->expires_at_ms != 0) ++added_expiring_;
     if (&change != &changes_.back()) changed[change.key] = after;

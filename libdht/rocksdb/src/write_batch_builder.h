@@ -56,6 +56,8 @@ class WriteBatchBuilder {
   std::span<const StorageChange> changes() const noexcept { return changes_; }
   /// By how much the changes raise the number of entries with an expiry.
   std::int64_t added_expiring() const noexcept { return added_expiring_; }
+  /// The entries that puts replace.
+  const StorageStatistics& overwritten() const noexcept { return overwritten_; }
 
  private:
   struct Target {
@@ -64,6 +66,7 @@ class WriteBatchBuilder {
   };
 
   const StoredPartitionId partition_;
+  StorageStatistics overwritten_;
   StorageStatistics statistics_;
   const std::span<const StorageChange> changes_;
   std::vector<Target> targets_;  ///< one for each change

@@ -16,10 +16,6 @@ namespace {
 constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
 constexpr std::uint64_t kReserve = 128 * kMiB;
 
-DiskSpace with_free(std::uint64_t bytes, std::uint64_t files = 1000) {
-  return {.total_bytes = 1000 * kMiB, .free_bytes = bytes, .free_files = files};
-}
-
 std::uint64_t bytes_in(const std::filesystem::path& directory) {
   std::uint64_t bytes = 0;
   for (const auto& file : std::filesystem::directory_iterator(directory))
@@ -34,22 +30,10 @@ TEST_CASE("the reserve is an eighth of a small disk, and has a largest size") {
   CHECK(reserve_for(1024 * kMiB, 0) == 0);
 }
 
-TEST_CASE("puts are refused below half a reserve of free space, and accepted again from a whole one on") {
-  CHECK_FALSE(lacks_room(false, with_free(kReserve / 2), kReserve, 0));
-  CHECK(lacks_room(false, with_free(kReserve / 2 - 1), kReserve, 0));
-  CHECK(lacks_room(true, with_free(kReserve - 1), kReserve, 0));
-  CHECK_FALSE(lacks_room(true, with_free(kReserve), kReserve, 0));
-}
-
-TEST_CASE("free space that the reserve still needs is no room for puts") {
-  CHECK(lacks_room(false, with_free(kReserve), kReserve, kReserve));
-  CHECK_FALSE(lacks_room(false, with_free(kReserve * 3 / 2), kReserve, kReserve));
-}
-
 TEST_CASE("a disk that can hold only few more files is full") {
-  CHECK(lacks_room(false, with_free(10 * kReserve, 10), kReserve, 0));
-  CHECK_FALSE(lacks_room(false, with_free(10 * kReserve, 100), kReserve, 0));
-  CHECK(lacks_room(true, with_free(10 * kReserve, 100), kReserve, 0));
+  CHECK(lacks_files(false, {.free_files = 10}));
+  CHECK_FALSE(lacks_files(false, {.free_files = 100}));
+  CHECK(lacks_files(true, {.free_files = 100}));
 }
 
 TEST_CASE("a write takes from the reserve what it needs, compactions take half of it, and it is filled up again") {
@@ -57,15 +41,15 @@ TEST_CASE("a write takes from the reserve what it needs, compactions take half o
   DiskReserve reserve(directory.path().string(), kMiB);
   REQUIRE(reserve.bytes() == kMiB);
   reserve.check();
-  CHECK_FALSE(reserve.is_full());
+  CHECK_FALSE(reserve.is_short());
   CHECK(bytes_in(directory.path()) == kMiB);
 
   CHECK(reserve.free_bytes(10'000, ReserveUse::log_or_flush));
-  CHECK(reserve.is_full());
+  CHECK(reserve.is_short());
   CHECK(bytes_in(directory.path()) <= kMiB - 10'000);
   CHECK(bytes_in(directory.path()) >= kMiB - 20'000);
   reserve.check();
-  CHECK_FALSE(reserve.is_full());
+  CHECK_FALSE(reserve.is_short());
   CHECK(bytes_in(directory.path()) == kMiB);
 
   while (reserve.free_bytes(10'000, ReserveUse::compaction)) {
@@ -87,13 +71,13 @@ TEST_CASE("a link in the place of a reserve file leaves the file of somebody els
   CHECK(std::filesystem::file_size(other) == 8);
 }
 
-TEST_CASE("without a reserve the disk is never full, and no file is made") {
+TEST_CASE("without a reserve nothing can be freed, and no file is made") {
   const testing::TempDirectory directory;
   DiskReserve reserve(directory.path().string(), 0);
   reserve.check();
   CHECK_FALSE(reserve.free_bytes(1, ReserveUse::log_or_flush));
   CHECK_FALSE(reserve.free_file());
-  CHECK_FALSE(reserve.is_full());
+  CHECK_FALSE(reserve.is_short());
   CHECK(std::filesystem::is_empty(directory.path()));
 }
 

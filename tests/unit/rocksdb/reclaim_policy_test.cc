@@ -80,6 +80,37 @@ TEST_CASE("few deletions are left to ordinary compaction, unless the disk is ful
   CHECK(disk.compactions == 1);
 }
 
+TEST_CASE("a nearly full disk gets the space of a dropped partition back at once") {
+  ModelDisk disk;
+  disk.usage.is_nearly_full = true;
+  disk.run(10, kMB);
+  CHECK(disk.compactions == 0);
+  disk.run(1, 100 * kMB);
+  CHECK(disk.compactions == 1);
+}
+
+TEST_CASE("a disk that overwrites have filled is compacted each time") {
+  ModelDisk disk;
+  disk.usage.is_disk_full = true;
+  disk.run(60);
+  disk.usage.overwritten_bytes = 200 * kMB;
+  disk.run(1);
+  CHECK(disk.compactions == 2);
+}
+
+TEST_CASE("a stepwise compaction that has failed waits for deletes or for more room") {
+  ModelDisk disk;
+  disk.usage.needs_steps = true;
+  REQUIRE(disk.policy.check(disk.usage, disk.now) == ReclaimPolicy::Reason::no_space);
+  disk.policy.on_ended(ReclaimPolicy::Reason::no_space, disk.usage, false, disk.now);
+  disk.run(200);
+  CHECK(disk.compactions == 0);
+  SUBCASE("deletes") { disk.usage.deleted_bytes = 1; }
+  SUBCASE("room") { disk.usage.room_bytes = kMB; }
+  disk.run(1);
+  CHECK(disk.compactions == 1);
+}
+
 TEST_CASE("the write pressure is at its highest before RocksDB stops all writes") {
   CHECK(write_pressure_at(8, 0) == 0);
   CHECK(write_pressure_at(14, 0) == kMostWritePressure / 2);

@@ -79,7 +79,7 @@ TEST_CASE("a reserve that cannot be made causes one warning") {
   reserve.check();
   REQUIRE(lines.size() == 1);
   CHECK(lines[0].find("reserve.00: Is a directory") != std::string::npos);
-  CHECK_FALSE(reserve.is_full());
+  CHECK_FALSE(reserve.is_short());
 }
 
 TEST_CASE("RocksDB cannot delete the current MANIFEST, nor any file of a database that it only reads") {
