@@ -28,6 +28,8 @@ std::uint64_t table_and_buffer_bytes(rocksdb::DB& database) {
 
 DiskMeter::DiskMeter(std::string directory, Database& database, OpenBatch& batches)
     : directory_(std::move(directory)), database_(database), batches_(batches) {
+  // RocksDB may still be deleting the files of a former process, which can distort one sample.
+  measure();
   measure();
 }
 

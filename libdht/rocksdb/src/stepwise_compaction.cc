@@ -103,8 +103,16 @@ StepwiseCompaction::Progress StepwiseCompaction::merge_down(std::size_t from, st
   std::size_t count = 1;
   while (count < upper.size() && fits(count + 1))
     ++count;
+  Progress progress = compact(upper.first(count), to, budget_bytes);
+  if (progress == Progress::failed) {
+    // A file that is larger than the room may shrink enough if it meets all its tombstones at once.
+    const std::size_t tried = count;
+    while (count < upper.size() && lower(count + 1).size() == lower(tried).size())
+      ++count;
+    if (count != tried) progress = compact(upper.first(count), to, budget_bytes);
+  }
   if (count == upper.size()) split_level_ = 0;
-  return compact(upper.first(count), to, budget_bytes);
+  return progress;
 }
 
 StepwiseCompaction::Progress StepwiseCompaction::finish_at_once() {
