@@ -157,8 +157,10 @@ DiskSpaceReclaimer::Result DiskSpaceReclaimer::compact_stepwise() {
   for (std::uint64_t others = 1; others != 0 && thread_.pause(kCompactionPoll);)
     database_.rocks().GetIntProperty(rocksdb::DB::Properties::kNumRunningCompactions, &others);
   const auto must_give_way = [&] {
-    return compaction.has_drained_level0() && !meter_.is_full() &&
-           level0_files(database_.rocks()) >= kMostNewLevel0Files;
+    if (!compaction.has_drained_level0()) return false;
+    // After a mass deletion, the remaining steps would mostly rewrite deleted entries.
+    if (live_bytes > kLargestStepBytes && live_bytes_ < live_bytes / 16) return true;
+    return !meter_.is_full() && level0_files(database_.rocks()) >= kMostNewLevel0Files;
   };
   database_.compaction_writes().allow_reserve(true);
   Progress progress = Progress::advanced;
