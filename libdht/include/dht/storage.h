@@ -194,7 +194,7 @@ class PartitionStorage {
   static constexpr std::uint64_t kNeverExpires = ~std::uint64_t{0};
   /// Removes all entries and the state.
   virtual std::optional<StorageWriteResult> drop(StorageWriteHandler later) = 0;
-  virtual StorageStatistics statistics() const = 0;
+  virtual StorageStatistics statistics() const = 0;  ///< exact while no call is in flight
 
   /// True if a restarted process finds the applied changes again. The result never changes.
   virtual bool is_durable() const noexcept { return false; }
@@ -245,7 +245,7 @@ inline constexpr std::uint32_t kMostWritePressure = 1000;
 struct DiskUsage {
   std::uint64_t used_bytes = 0;       ///< what the storage takes, with all applied changes and without its reserve
   std::uint64_t put_level_bytes = 0;  ///< the storage `is_full` above these `used_bytes`
-  std::uint64_t most_bytes = 0;       ///< above these `used_bytes` the storage needs its reserve
+  std::uint64_t most_bytes = 0;       ///< the most `used_bytes` with which it still works without its reserve
   std::uint64_t total_bytes = 0;      ///< the size of the disk
 
   bool operator==(const DiskUsage&) const = default;

@@ -86,7 +86,8 @@ SpaceUsage DiskSpaceReclaimer::space_usage() const {
           .overwritten_bytes = overwritten_bytes_,
           .room_bytes = saturating_sub(meter_.levels().capacity_bytes, disk.used_bytes),
           .is_disk_full = meter_.is_full(),
-          .is_nearly_full = disk.used_bytes > disk.put_level_bytes / 5 * 4,
+          .is_nearly_full = disk.used_bytes > disk.put_level_bytes / 5 * 4 &&
+                            deleted_bytes_ >= saturating_sub(disk.put_level_bytes, disk.used_bytes) / 2,
           .needs_steps = needs_steps_};
 }
 

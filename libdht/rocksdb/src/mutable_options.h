@@ -20,6 +20,7 @@ class MutableOptions {
   void fit_sizes(const DiskLevels& levels, std::uint64_t used_bytes);
   /// While RocksDB's own compactions are suspended, files on level 0 do not stop writes. Call this regularly.
   void suspend_compactions(bool suspends);
+  bool is_suspended() const noexcept { return is_suspended_; }
 
  private:
   rocksdb::DB& database_;

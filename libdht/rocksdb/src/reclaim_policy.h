@@ -33,8 +33,8 @@ struct SpaceUsage {
   std::uint64_t overwritten_bytes = 0;  ///< likewise
   std::uint64_t room_bytes = 0;         ///< the disk's capacity less the used bytes
   bool is_disk_full = false;
-  bool is_nearly_full = false;
-  bool needs_steps = false;  ///< RocksDB's compactions are suspended until a stepwise one succeeds
+  bool is_nearly_full = false;  ///< little room is left, and the deleted bytes would add much to it
+  bool needs_steps = false;     ///< RocksDB's compactions are suspended until a stepwise one succeeds
 };
 
 class ReclaimPolicy {

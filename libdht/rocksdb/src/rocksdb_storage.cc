@@ -145,6 +145,11 @@ void RocksdbStorage::fit_to_disk() {
 }
 
 void RocksdbStorage::measure_write_pressure() {
+  // Writes cannot stop then, and pressure would slow down only the cure: deletes, and copies to other members.
+  if (is_full() && options_.is_suspended()) {
+    write_pressure_ = 0;
+    return;
+  }
   std::string files;
   std::uint64_t pending_bytes = 0;
   database_.rocks().GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &files);
