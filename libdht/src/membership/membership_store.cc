@@ -55,17 +55,17 @@ bool read(wire::TaggedReader r, agreement::FoundingVoterState& state) {
   return r.ok();
 }
 
-std::string encode(const StoredMembership& all) {
+std::string encode(const StoredMembership& all, EncodedMaps& encoded) {
   wire::TaggedWriter w;
   w.put_id(Tag::id, all.id);
-  w.put_bytes(Tag::map, dht::encode(*all.map));
+  w.put_bytes(Tag::map, encoded.of(all.map));
   w.put_u64(Tag::since, all.voter.since);
   w.put_message(Tag::promised, write(all.voter.promised));
   w.put_message(Tag::accepted, write(all.voter.accepted));
   if (all.voter.map == all.map) {
     w.put_bool(Tag::accepted_is_map, true);
   } else if (all.voter.map) {
-    w.put_bytes(Tag::accepted_map, dht::encode(*all.voter.map));
+    w.put_bytes(Tag::accepted_map, encoded.of(all.voter.map));
   }
   if (all.is_renewed) w.put_bool(Tag::is_renewed, true);
   if (all.founding) w.put_message(Tag::founding, write(*all.founding));
@@ -146,8 +146,14 @@ std::optional<StoredMembership> recall(Storage& storage) {
   return all;
 }
 
+std::string_view EncodedMaps::of(const ClusterMapPtr& map) {
+  if (last_.map != map) std::swap(last_, previous_);
+  if (last_.map != map) last_ = {map, dht::encode(*map)};
+  return last_.bytes;
+}
+
 MembershipStore::MembershipStore(Storage* storage, Scheduler& strand)
-    : storage_(storage), record_(storage, kNodeRecord, strand, [this] { return encode(all_); }) {}
+    : storage_(storage), record_(storage, kNodeRecord, strand, [this] { return encode(all_, encoded_); }) {}
 
 /// If the format cannot be raised, the map is stored anyway: the other members still refuse an older release.
 void MembershipStore::note_change() {

@@ -50,6 +50,23 @@ std::optional<StoredMembership> decode_remembered(std::string_view bytes);
 /// `storage` during this call. Throws std::system_error with Errc::corrupt if the record is malformed.
 std::optional<StoredMembership> recall(Storage& storage);
 
+/// The encodings of the last two maps. A voter writes each map three times: as accepted, as chosen, and beside the
+/// next.
+class EncodedMaps {
+ public:
+  /// The result is valid until the next call.
+  std::string_view of(const ClusterMapPtr& map);
+
+ private:
+  struct Encoded {
+    ClusterMapPtr map{};
+    std::string bytes{};
+  };
+
+  Encoded last_;
+  Encoded previous_;
+};
+
 class MembershipStore {
  public:
   /// If `storage` is null or not durable, nothing is stored.
@@ -75,6 +92,7 @@ class MembershipStore {
   Storage* const storage_;
   std::uint16_t format_protocol_ = kBaseProtocol;  ///< the version for which the format was raised
   StoredMembership all_;
+  EncodedMaps encoded_;
   DurableRecord record_;
 };
 
