@@ -37,6 +37,7 @@ dht_node_sources = files(
   'session/request_router.cc',
   'session/retained_copies.cc',
   'session/session.cc',
+  'session/slot_reporter.cc',
   'session/takeover_wait.cc',
   'watch/cut_finder.cc',
   'watch/page_reader.cc',

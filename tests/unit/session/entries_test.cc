@@ -1,4 +1,4 @@
-// The entries of a node alone: ExpirySweep, Evictor and JoinSource.
+// The entries of a node alone: ExpirySweep, SlotReporter, Evictor and JoinSource.
 #include <chrono>
 
 #include <doctest/doctest.h>
@@ -56,6 +56,40 @@ TEST_CASE("ExpirySweep: a pass misses no entry that is written behind its hand")
   for (int tick = 0; tick < 20; ++tick)
     pause = one.tick_after(pause);
   CHECK(one.entries_in(1) == 0);
+}
+
+TEST_CASE("ExpirySweep: a slow disk gets the scans of only some partitions at a time") {
+  constexpr int kEntries = 500;
+  SessionBench one(1, even_map(1, 256), {.is_durable = true});
+  one.scheduler.run_for(10s);
+  for (int i = 0; i < kEntries; ++i)
+    one.put(std::to_string(i), "v", {.ttl = 1ms});
+  one.disk.hang(DiskCalls::all);
+  one.tick_after(10ms);
+  int busy = 0;
+  one.session.table().for_each_slot(
+      [&busy](PartitionId, const node::PartitionSlot& slot) { busy += slot.replica->is_idle() ? 0 : 1; });
+  CHECK(busy == 64);
+  one.disk.resume();
+  one.tick_after(1ms);
+  CHECK(one.metrics.expired == kEntries);
+}
+
+TEST_CASE("SlotReporter: a report has each change, but does not visit the slots at rest") {
+  SessionBench one(1, even_map(1, 256));
+  one.scheduler.run_for(10s);
+  one.put("lasting");
+  CHECK(one.session.report().statistics.entries == 1);
+  one.put("brief", "v", {.ttl = 1ms});
+  const NodeReport report = one.session.report();
+  CHECK(report.statistics == one.session.table().statistics());
+  CHECK(report.copies.held == 256);
+  CHECK(report.copies.held_bytes == footprint_bytes(report.statistics));
+  one.tick_after(10ms);
+  CHECK(one.session.report().statistics.entries == 1);
+  one.session.resume();
+  one.tick_after(1s);
+  one.session.table().unreported().take_each([](PartitionId partition) { FAIL("visits partition ", partition); });
 }
 
 TEST_CASE("Evictor: entries go until the memory fits") {

@@ -82,7 +82,7 @@ std::optional<CopyThrottle::Chunk> CopySender::give_chunk(std::uint64_t bytes_pe
     });
   }
   const double load = load_to_yield_to();
-  has_more_quiet_copies_ = load > 0 && queue_.has_waiting_copies();
+  has_more_to_rebalance_ = queue_.has_waiting_copies() && !are_copies_urgent();
   return CopyThrottle::Chunk{
       .load = load, .is_first = turn->is_first, .is_held_back = !turn->request, .total_bytes = metrics_.copied_bytes};
 }
@@ -91,11 +91,14 @@ void CopySender::watch(Instant now, bool is_throttled) {
   if (!watchdog_.is_due(now)) return;
   const ClusterMapPtr map = table_.map();
   bool has_copies = false;
-  table_.for_each_slot([&](PartitionId partition, const PartitionSlot& slot) {
-    if (slot.as_primary() == nullptr || map->partitions[partition].learners.empty()) return;
-    has_copies = has_copies || slot.as_primary()->followers().is_sending_copy();
-    is_throttled = is_throttled || slot.as_primary()->followers().awaits_chunk_acknowledgement();
-  });
+  for (PartitionId partition = 0; partition < table_.size(); ++partition) {
+    if (map->partitions[partition].learners.empty()) continue;
+    table_.with_slot(partition, [&](const PartitionSlot& slot) {
+      if (slot.as_primary() == nullptr) return;
+      has_copies = has_copies || slot.as_primary()->followers().is_sending_copy();
+      is_throttled = is_throttled || slot.as_primary()->followers().awaits_chunk_acknowledgement();
+    });
+  }
   if (!watchdog_.check(has_copies && !is_throttled, now, table_.lease())) return;
   streams_.step_primaries(
       [](PrimaryRole& primary, ReplicaActions& effects) { primary.followers().give_up_copies(effects); });

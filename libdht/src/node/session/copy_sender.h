@@ -1,6 +1,6 @@
 // CopySender: sends the chunks of new copies, at a pace that leaves time for clients.
 //
-// Thread rule: on the strand; `queue` and `has_more_quiet_copies` from any thread.
+// Thread rule: on the strand; `queue` and `has_more_to_rebalance` from any thread.
 #pragma once
 
 #include <algorithm>
@@ -40,8 +40,8 @@ class CopySender {
   }
   void on_new_map() { map_has_urgent_copies_.reset(); }
   bool has_waiting_copies() const noexcept { return queue_.has_waiting_copies(); }
-  /// True if copies run slowly, and more of them wait.
-  bool has_more_quiet_copies() const noexcept { return has_more_quiet_copies_; }
+  /// True if more copies wait, and none is urgent.
+  bool has_more_to_rebalance() const noexcept { return has_more_to_rebalance_; }
 
   /// Clients' operations on this node's replicas, over about the last second.
   std::uint64_t operations_per_s();
@@ -62,7 +62,7 @@ class CopySender {
   RateMeter operation_rate_;
   Duration round_trip_{0};
   std::optional<bool> map_has_urgent_copies_;  ///< computed when first needed after a new map
-  std::atomic<bool> has_more_quiet_copies_ = false;
+  std::atomic<bool> has_more_to_rebalance_ = false;
   base::Mutex mutex_;
   std::vector<CopyQueue::Request> new_requests_ DHT_GUARDED_BY(mutex_);
 };

@@ -13,6 +13,10 @@ constexpr Duration kLongestSweep = std::chrono::milliseconds(1);
 /// The interval at which waiting reads are checked for a passed deadline or an expired entry.
 constexpr std::uint64_t kWaitingReadCheckMs = 100;
 constexpr Duration kLongestSweepInterval = std::chrono::seconds(1);
+/// A client's read waits behind all scans that are queued for the disk.
+constexpr std::size_t kMostPartitionsInFlight = 64;
+/// The wait must end, because clients can keep a replica busy for ever.
+constexpr Duration kLongestDiskWait = std::chrono::milliseconds(250);
 
 }  // namespace
 
@@ -31,6 +35,10 @@ Duration ExpirySweep::run(Instant now) {
     pass_ = {.partitions_left = table_.size(), .began_ms = now_ms};
   }
   while (pass_.partitions_left > 0) {
+    if (awaits_disk(now)) {
+      check_waiting_reads(now);
+      return Duration{0};
+    }
     --pass_.partitions_left;
     hand_ = (hand_ + 1) % table_.size();
     while (run_in(hand_, now, pass_.next_ms)) {
@@ -45,26 +53,47 @@ Duration ExpirySweep::run(Instant now) {
   return pass_.next_ms <= pass_.began_ms ? Duration{0} : time_until(std::max(pass_.next_ms, now_ms + 1));
 }
 
+bool ExpirySweep::awaits_disk(Instant now) {
+  if (in_flight_.size() < kMostPartitionsInFlight) return false;
+  if (now - last_begun_ >= kLongestDiskWait) in_flight_.clear();
+  const auto is_idle = [](const PartitionSlot& slot) { return !slot.replica || slot.replica->is_idle(); };
+  std::erase_if(in_flight_, [&](PartitionId partition) { return table_.with_slot(partition, is_idle); });
+  return in_flight_.size() >= kMostPartitionsInFlight;
+}
+
+void ExpirySweep::check_waiting_reads(Instant now) {
+  if (now < next_read_check_) return;
+  next_read_check_ = now + std::chrono::milliseconds(kWaitingReadCheckMs);
+  with_waiting_reads_.take_each([&](PartitionId partition) { run_in(partition, now, pass_.next_ms); });
+}
+
 bool ExpirySweep::run_in(PartitionId partition, Instant now, std::uint64_t& next_ms) {
   bool has_more = false;
   ReplicaActions effects;
-  const bool is_served = table_.with_slot(partition, [&](PartitionSlot& slot) {
+  const bool has_stepped = table_.with_slot(partition, [&](PartitionSlot& slot) {
     if (!table_.serves(slot, now)) return false;
     PrimaryRole& primary = *slot.as_primary();
     const replica::OperationTime time = table_.operation_time(now);
     const std::uint64_t now_ms = time.cluster.now_ms;
-    if (primary.has_waiting_reads() || primary.expiry().next_expiry_ms(time.cluster) <= now_ms) {
+    const bool is_due = primary.has_waiting_reads() || primary.expiry().next_expiry_ms(time.cluster) <= now_ms;
+    if (is_due) {
+      const bool was_idle = slot.replica->is_idle();
       has_more = primary.transactions().end_expired(time, kMostEndedTogether, effects);
+      if (table_.is_durable() && was_idle && !slot.replica->is_idle()) {
+        in_flight_.push_back(partition);
+        last_begun_ = now;
+      }
       table_.before_unlock(slot, effects);
     }
     next_ms = std::min(next_ms, primary.expiry().next_expiry_ms(time.cluster));
     if (primary.has_waiting_reads()) {
       has_waiting_reads_ = true;
+      with_waiting_reads_.add(partition);
       next_ms = std::min(next_ms, now_ms + kWaitingReadCheckMs);
     }
-    return true;
+    return is_due;
   });
-  if (is_served) table_.after_unlock(partition, effects);
+  if (has_stepped) table_.after_unlock(partition, effects);
   return has_more && table_.now() - now < kLongestSweep;
 }
 

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <vector>
 
 #include "node/session/partition_table.h"
 #include "node/session/session_host.h"
@@ -19,7 +20,8 @@ class ExpirySweep {
   Duration run(Instant now);
   /// Call this if something may be due earlier than the last `run` has found.
   void look_again() noexcept { next_expiry_ms_ = 0; }
-  void note_waiting_read() {
+  void note_waiting_read(PartitionId partition) {
+    with_waiting_reads_.add(partition);
     if (!has_waiting_reads_.exchange(true)) host_.wake_housekeeping();
   }
 
@@ -34,11 +36,19 @@ class ExpirySweep {
   /// Ends one part of the expired entries of one partition. Returns true if there are more. Lowers `next_ms` to the end
   /// of the partition's next entry.
   bool run_in(PartitionId partition, Instant now, std::uint64_t& next_ms);
+  /// True if the pass must wait, because the disk has not finished the partitions that the pass has begun.
+  bool awaits_disk(Instant now);
+  /// Keeps the deadlines of waiting reads while the pass waits.
+  void check_waiting_reads(Instant now);
 
   PartitionTable& table_;
   SessionHost& host_;
   PartitionId hand_ = 0;
   Pass pass_;
+  std::vector<PartitionId> in_flight_;  ///< the partitions whose expired entries the disk is erasing
+  Instant last_begun_{};                ///< when `in_flight_` has last grown
+  Instant next_read_check_{};
+  PartitionSet with_waiting_reads_{table_.size()};
   /// Before this cluster time no entry of this node's primaries ends; zero if that is not known.
   std::atomic<std::uint64_t> next_expiry_ms_ = 0;
   std::atomic<bool> has_waiting_reads_ = false;

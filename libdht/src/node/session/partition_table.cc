@@ -147,6 +147,7 @@ void PartitionTable::note_written_keys(bool note) {
 
 std::unique_ptr<Replica> PartitionTable::give_up(PartitionId partition, PartitionSlot& slot) {
   parts_.drops.announce(id_, partition);
+  unreported_.add(partition);
   return std::move(slot.replica);
 }
 

@@ -23,6 +23,7 @@
 #include "base/request_memory.h"
 #include "base/striped.h"
 #include "node/session/partition_dropper.h"
+#include "node/session/partition_set.h"
 #include "replica/replica.h"
 #include "wire/data.h"
 
@@ -150,6 +151,7 @@ class PartitionTable final : public replica::ReplicaRunner {
     if (slot.replica) runner_.before_unlock(slot, effects);
   }
   void after_unlock(PartitionId partition, ReplicaActions& effects) {
+    unreported_.add(partition);
     runner_.after_unlock(effects);
     if (effects.opened) rerun_parked(partition);
   }
@@ -168,6 +170,8 @@ class PartitionTable final : public replica::ReplicaRunner {
     if (is_primary) after_unlock(partition, effects);
   }
   void step_primaries(PrimaryStep run);
+  /// The slots that the next report must visit. Each step adds its slot, and so does `give_up`.
+  PartitionSet& unreported() noexcept { return unreported_; }
   void rerun(Parked parked) { runner_.rerun(std::move(parked)); }
   /// Call this under the slot's lock.
   void park(PartitionSlot& slot, OperationId id) {
@@ -247,6 +251,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes};
   replica::ScanMeter scan_meter_;
   const std::unique_ptr<LockedSlot[]> slots_;
+  PartitionSet unreported_{size_};
   std::atomic<bool> is_paused_ = false;
   std::atomic<bool> is_held_ = false;
   std::atomic<bool> is_detached_ = false;

@@ -14,7 +14,7 @@
 namespace dht::node {
 
 void ReplicationStreams::send_pieces(PartitionSlot& slot, ReplicaActions& effects) {
-  watch_followers();
+  watch_followers(slot.replica->partition());
   // If a send fails, the stream to that follower is broken. The replica may then have new pieces for other followers,
   // so repeat. Each repetition breaks the stream to at least one more node, so the loop ends.
   while (!effects.pieces.empty()) {
@@ -58,7 +58,8 @@ bool ReplicationStreams::speaks(NodeId follower, std::uint16_t protocol) const {
          transport_.protocol_of({record->address, map->cluster, follower}, Lane::replication) >= protocol;
 }
 
-void ReplicationStreams::watch_followers() {
+void ReplicationStreams::watch_followers(PartitionId partition) {
+  awaiting_.add(partition);
   if (!awaits_followers_ && !awaits_followers_.exchange(true)) host_.wake_housekeeping();
 }
 
@@ -105,9 +106,14 @@ bool ReplicationStreams::may_learn(const PartitionSlot& slot, const wire::Stream
 }
 
 void ReplicationStreams::step_primaries(PartitionTable::PrimaryStep step) {
-  table_.step_primaries([&](PrimaryRole& primary, ReplicaActions& effects) {
+  for (PartitionId partition = 0; partition < table_.size(); ++partition)
+    step_primary(partition, step);
+}
+
+void ReplicationStreams::step_primary(PartitionId partition, PartitionTable::PrimaryStep& step) {
+  table_.step_primary(partition, [&](PrimaryRole& primary, ReplicaActions& effects) {
     step(primary, effects);
-    if (primary.followers().awaits_followers()) watch_followers();
+    if (primary.followers().awaits_followers()) watch_followers(partition);
   });
 }
 
@@ -136,10 +142,9 @@ void ReplicationStreams::on_ack(const Peer& peer, std::string_view payload) {
 }
 
 void ReplicationStreams::on_broken(NodeId follower) {
-  table_.step_primaries([follower](PrimaryRole& primary, ReplicaActions& effects) {
+  step_primaries([follower](PrimaryRole& primary, ReplicaActions& effects) {
     primary.followers().on_follower_unreachable(follower, effects);
   });
-  watch_followers();
 }
 
 void ReplicationStreams::check(Instant now, Duration disk_allowance) {
@@ -151,11 +156,12 @@ void ReplicationStreams::check(Instant now, Duration disk_allowance) {
   const Instant silent_since = now - table_.lease() / 4;
   std::set<NodeId> missing;
   const ClusterMapPtr map = table_.map();
-  step_primaries([&](PrimaryRole& primary, ReplicaActions& effects) {
+  PartitionTable::PrimaryStep check_primary = [&](PrimaryRole& primary, ReplicaActions& effects) {
     for (const NodeId backup : primary.followers().check_followers(now, patience, effects))
       missing.insert(backup);
     primary.followers().add_followers_silent_since(silent_since, silent_followers_);
-  });
+  };
+  awaiting_.take_each([&](PartitionId partition) { step_primary(partition, check_primary); });
   if (missing.empty()) return;
   // All streams to a backup share one connection: tell every primary on this node that the backup is out of reach.
   step_primaries([&](PrimaryRole& primary, ReplicaActions& effects) {

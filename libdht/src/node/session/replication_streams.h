@@ -51,7 +51,8 @@ class ReplicationStreams {
   bool may_learn(const PartitionSlot& slot, const wire::StreamId& stream) const;
   /// If `backup` was out of reach, tells all primaries that it answers again.
   void end_absence_of(NodeId backup);
-  void watch_followers();
+  void step_primary(PartitionId partition, PartitionTable::PrimaryStep& step);
+  void watch_followers(PartitionId partition);
 
   PartitionTable& table_;
   CopyOrigins& origins_;
@@ -59,6 +60,7 @@ class ReplicationStreams {
   Transport& transport_;
   SessionHost& host_;
   std::set<NodeId> silent_followers_;
+  PartitionSet awaiting_{table_.size()};  ///< the primaries that may wait for a follower
   std::atomic<bool> awaits_followers_ = false;
   std::atomic<bool> has_absent_backups_ = false;
   base::Mutex mutex_;

@@ -68,7 +68,8 @@ void ClusterSession::before_unlock(PartitionSlot& slot, ReplicaActions& effects)
   if (effects.opened) slot.as_primary()->expiry().begin_grace(parts_.scheduler.now());
   if (effects.opened || effects.is_due_earlier) {
     expiry_.look_again();
-    if (slot.as_primary() != nullptr && slot.as_primary()->has_waiting_reads()) expiry_.note_waiting_read();
+    if (slot.as_primary() != nullptr && slot.as_primary()->has_waiting_reads())
+      expiry_.note_waiting_read(slot.replica->partition());
   }
   if (effects.grown_bytes != 0) evictor_.note_write(slot.replica->partition(), effects.grown_bytes);
   if (!effects.written_keys.empty()) join_source_.add_written_keys(std::exchange(effects.written_keys, {}));
@@ -100,8 +101,8 @@ void ClusterSession::after_unlock(ReplicaActions& effects) {
   if (effects.learner_is_level) parts_.host.wake_copies();  // another copy may begin
   if (effects.report_changed) {
     parts_.membership.report_within(Duration::zero());
-  } else if (effects.learner_is_level && !copies_.has_more_quiet_copies()) {
-    // While more quiet copies wait, the next regular heartbeat reports the learner soon enough.
+  } else if (effects.learner_is_level && !copies_.has_more_to_rebalance()) {
+    // While more copies of a rebalancing wait, the next regular heartbeat reports the learner soon enough.
     parts_.membership.report_within(kLearnersTogether);
   }
 }
@@ -165,40 +166,14 @@ bool ClusterSession::has_put_off() const {
 }
 
 NodeReport ClusterSession::report() {
-  NodeReport report;
-  const ClusterMapPtr map = table_.map();
+  NodeReport report = reporter_.report();
   const MemoryLimit::Report memory = parts_.memory.report();
   report.is_full = memory.is_full;
   report.eviction_ppm = memory.eviction_ppm;
-  std::vector<PartitionSize> held;
-  table_.for_each_slot([&](PartitionId partition, const PartitionSlot& slot) {
-    if (!slot.replica) {
-      const PartitionRecord& record = map->partitions[partition];
-      if (record.has_backup(parts_.self))
-        report.partitions.push_back({.partition = partition, .epoch = record.epoch, .lost_backups = {parts_.self}});
-      return;
-    }
-    const StorageStatistics statistics = slot.replica->statistics();
-    if (slot.replica->role() != replica::Role::learner) {
-      held.push_back({partition, footprint_bytes(statistics)});
-    } else if (map->partitions[partition].has_learner(parts_.self)) {
-      report.copies.incoming_bytes += footprint_bytes(statistics);
-    }
-    if (slot.replica->role() == replica::Role::primary) {
-      report.statistics += statistics;
-      report.usage.expiring_entries += slot.replica->expiring_entries();
-    }
-    if (retained_.is_old_copy(slot, *map, partition))
-      report.old_copies.push_back({partition, *slot.replica->usable_at()});
-    PartitionReport state = slot.replica->report();
-    const bool has_news = state.stopped || !state.level.empty() || !state.lost.empty() || !state.lost_backups.empty();
-    if (has_news || state.sealed_at) report.partitions.push_back(std::move(state));
-  });
   if (const std::optional<Instant> since = copies_.stalled_since()) {
     const auto stalled_ms = (parts_.scheduler.now() - *since) / std::chrono::milliseconds(1);
     report.symptoms.push_back({Symptom::Kind::stalled_copies, parts_.self, {}, static_cast<std::uint64_t>(stalled_ms)});
   }
-  summarize_sizes(std::move(held), report.copies);
   report.copies.given_up = gate_.given_up();
   report.copies.sent_bytes = parts_.metrics.copied_bytes;
   parts_.memory.set_stored_bytes(report.copies.held_bytes + report.copies.incoming_bytes);

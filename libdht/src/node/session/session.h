@@ -18,6 +18,7 @@
 #include "node/session/partition_hold.h"
 #include "node/session/peer_server.h"
 #include "node/session/request_router.h"
+#include "node/session/slot_reporter.h"
 
 namespace dht::node {
 
@@ -137,6 +138,7 @@ class ClusterSession final : private EffectRunner {
   PartitionHold hold_{table_, expiry_, parts_.scheduler};
   Evictor evictor_{table_, parts_.memory};
   RetainedCopies retained_{table_, parts_.drops};
+  SlotReporter reporter_{table_, retained_};
   MapFollower follower_{
       table_, {forwarder_, copies_, retained_, parts_.storage, parts_.drops, parts_.membership, parts_.host, log_}};
   JoinSource join_source_{table_, parts_.scheduler};
