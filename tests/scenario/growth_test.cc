@@ -99,6 +99,22 @@ TEST_CASE("under load a join moves its partitions slowly, but a leave and a repa
   workload.finish();
 }
 
+TEST_CASE("the maps of a join grow neither with empty partitions nor with slow copies") {
+  const auto maps_of_join = [](std::uint32_t partitions, Duration disk_delay) {
+    Cluster cluster(
+        {.nodes = 0, .node = {.join = "table:9876", .expect = 2, .partitions = partitions}, .durable = true});
+    start_behind_one_name(cluster, 2);
+    const Revision before = cluster.node(0).map()->revision;
+    const std::size_t added = cluster.add_node();
+    cluster.disk(added).slow_down(disk_delay);
+    for (Revision seen = 0; std::exchange(seen, cluster.node(0).map()->revision) != cluster.node(0).map()->revision;)
+      cluster.run_for(3s);
+    REQUIRE(cluster.node(added).status().serving.size() >= partitions / 3);
+    return cluster.node(0).map()->revision - before;
+  };
+  CHECK(maps_of_join(4096, 150ms) <= maps_of_join(1024, 0ms) * 5 / 4);
+}
+
 TEST_CASE("a light load does not slow a join down") {
   const auto time_of_join = [](std::size_t clients) {
     Cluster cluster({.node = {.partitions = 256}});

@@ -28,8 +28,9 @@ constexpr Duration kPausePerItem = std::chrono::microseconds(3);
 /// A shorter pause is skipped: it would delay hand-overs and save little work.
 constexpr Duration kShortestLeaderPause = std::chrono::milliseconds(2);
 
-std::uint32_t default_moves_per_node(const ClusterSettings& settings) {
-  return std::max(128U, settings.partitions / 32);
+MoveLimits move_limits(const LeaderOptions& options, const ClusterSettings& settings) {
+  if (options.max_moves_per_node) return {*options.max_moves_per_node, *options.max_moves_per_node};
+  return {.usual = std::max(128U, settings.partitions / 32), .small = std::max(128U, settings.partitions / 8)};
 }
 
 wire::Answer no_majority() {
@@ -48,8 +49,7 @@ Leader::Leader(NodeId self, ClusterMapPtr map, const LeaderOptions& options, Ins
       conditions_(options.seed),
       exclusions_(options.lease),
       joins_(options.max_clock_skew_ms),
-      moves_(options.max_moves_per_node.value_or(default_moves_per_node(map_->settings)), options.return_patience,
-             options.lease) {
+      moves_(move_limits(options, map_->settings), options.return_patience, options.lease) {
   DHT_ASSERT(map_->leader == self && !violation(*map_));
   DHT_ASSERT(options.lease > Duration{0} && options.max_moves_per_node != 0U);
   exclusions_.inherit(options.symptoms, *map_, now);

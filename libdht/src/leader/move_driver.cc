@@ -18,6 +18,21 @@ constexpr Duration kBetweenBatches = milliseconds(20);
 constexpr Duration kLongestBatch = milliseconds(500);
 constexpr Duration kFirstBackOff = milliseconds(200);
 constexpr Duration kLongestBackOff = milliseconds(2000);
+/// The longest time for which a batch of small partitions waits without progress.
+constexpr Duration kLongestStall = milliseconds(2000);
+constexpr std::uint64_t kSmallBatchBytes = std::uint64_t{16} << 20U;
+/// Above this load a member throttles its copies, and many requests would wait for a large batch of hand-overs.
+constexpr std::uint64_t kFewOperationsPerS = 250;
+
+/// How many average partitions fit into kSmallBatchBytes. Zero if any member is busy with requests.
+std::uint64_t small_batch_size(const ClusterMap& map, const MoveInputs& inputs) {
+  std::uint64_t bytes = 0;
+  for (const auto& [node, member] : inputs.members.all()) {
+    if (member.report.usage.operations_per_s > kFewOperationsPerS && is_alive(map, node, inputs)) return 0;
+    bytes += footprint_bytes(member.report.statistics);
+  }
+  return kSmallBatchBytes / std::max<std::uint64_t>(bytes / map.partitions.size(), 1);
+}
 
 bool is_complete(const PartitionRecord& record, const PartitionHolders& target) {
   const auto holds = [&](NodeId node) { return record.is_held_by(node); };
@@ -123,9 +138,8 @@ void MoveDriver::finish(const ClusterMap& chosen, const MoveInputs& inputs, MapC
     };
     return !std::ranges::all_of(chosen.partitions[p].learners, is_reported);
   };
-  const bool awaits_copies = is_only_rebalancing_ && std::ranges::any_of(plan_.unsettled(), is_being_copied);
-  next_batch_ = last_batch_ + (awaits_copies ? kLongestBatch : kBetweenBatches);
-  is_batch_ = inputs.now >= next_batch_;
+  const auto copying = is_only_rebalancing_ ? std::ranges::count_if(plan_.unsettled(), is_being_copied) : 0;
+  schedule_batch(static_cast<std::size_t>(copying), chosen, inputs);
   std::set<PartitionId> concerned;
   for (const PartitionId p : plan_.unsettled()) {
     // A partition whose copy has not begun has nothing to finish.
@@ -141,6 +155,23 @@ void MoveDriver::finish(const ClusterMap& chosen, const MoveInputs& inputs, MapC
     if (change.map().partitions[p] != chosen.partitions[p]) continue;
     finish_partition(look_at(p, report_on(p, reports), inputs, change.map()), inputs, change);
   }
+}
+
+void MoveDriver::schedule_batch(std::size_t copying, const ClusterMap& map, const MoveInputs& inputs) {
+  // Within a batch only a new low counts, so that a flapping link cannot hold the batch for ever.
+  if (copying < copying_ || last_progress_ <= last_batch_) {
+    copying_ = copying;
+    last_progress_ = inputs.now;
+  }
+  if (copying == 0) {
+    next_batch_ = last_batch_ + kBetweenBatches;
+  } else if (small_batch_size(map, inputs) < limits_.usual) {
+    next_batch_ = last_batch_ + kLongestBatch;
+  } else {
+    // Half a lease has two heartbeats, which report the progress.
+    next_batch_ = std::max(last_batch_, last_progress_) + std::clamp(lease_ / 2, kLongestBatch, kLongestStall);
+  }
+  is_batch_ = inputs.now >= next_batch_;
 }
 
 void MoveDriver::finish_partition(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change) {
@@ -316,6 +347,7 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
   awaits_reports_ = std::ranges::any_of(inputs.members.all(), [&](const auto& item) {
     return item.second.awaited_report && is_alive(change.map(), item.first, inputs);
   });
+  max_moves_per_node_ = limits_.usual;
   std::vector<PartitionId> lacking;
   std::vector<PartitionId> others;
   for (const PartitionId p : plan_.unsettled()) {
@@ -336,6 +368,11 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
     const bool lacks_copy = static_cast<std::size_t>(living) < plan_.target()[p].backups.size();
     if (lacks_copy) is_only_rebalancing_ = false;
     (lacks_copy ? lacking : others).push_back(p);
+  }
+  // A repair keeps the usual limit, because its first copies share a map with the failover.
+  if (is_only_rebalancing_) {
+    max_moves_per_node_ = static_cast<std::uint32_t>(
+        std::clamp<std::uint64_t>(small_batch_size(change.map(), inputs), limits_.usual, limits_.small));
   }
   for (const std::vector<PartitionId>* partitions : {&lacking, &others}) {
     for (const PartitionId p : *partitions)

@@ -16,6 +16,8 @@
 //   missing copies, and then gives every member its planned share.
 // - Each map change costs every node some work. So the driver collects promotions for a short time. It puts them into
 //   one change with the moves that can begin then. It does not delay a change for which a node waits.
+// - Small partitions cost less to copy than their maps do. So a cluster with few requests rebalances them in larger
+//   batches, and waits for a batch as long as its copies advance.
 // - If the link from a primary to a planned node is broken, a missing copy goes to another node, against the plan.
 // - A learner that fails is removed. If A may have been ordered to hand over, A stays the primary, but in a new epoch.
 // - A member that will soon stop and return hands over to a backup immediately, even if the plan differs. The member
@@ -41,10 +43,16 @@
 
 namespace dht::cluster {
 
+/// How many partitions may move to one node, or away from one node, at the same time.
+struct MoveLimits {
+  std::uint32_t usual = 0;
+  std::uint32_t small = 0;  ///< for a rebalancing of small partitions
+};
+
 class MoveDriver {
  public:
-  MoveDriver(std::uint32_t max_moves_per_node, Duration return_patience, Duration lease)
-      : max_moves_per_node_(max_moves_per_node), absence_limits_{return_patience, lease} {}
+  MoveDriver(MoveLimits limits, Duration return_patience, Duration lease)
+      : limits_(limits), lease_(lease), absence_limits_{return_patience, lease} {}
 
   /// Finishes the moves that are ready, and cancels the moves that cannot go on. Removes the backups that their
   /// primaries report as lost. `change` must be based on `chosen`.
@@ -82,6 +90,8 @@ class MoveDriver {
 
   PartitionStatus look_at(PartitionId partition, const PartitionReport* report, const MoveInputs& inputs,
                           const ClusterMap& map) const;
+  /// `copying` is the number of partitions for whose copies the next batch waits.
+  void schedule_batch(std::size_t copying, const ClusterMap& map, const MoveInputs& inputs);
   void finish_partition(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
   void finish_stopped(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
   void take_out_lost(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
@@ -97,7 +107,9 @@ class MoveDriver {
   static NodeId successor_of(const PartitionStatus& at, const MoveInputs& inputs, const ClusterMap& map);
   void back_off(NodeId target, Instant now);
 
-  std::uint32_t max_moves_per_node_;
+  MoveLimits limits_;
+  Duration lease_;
+  std::uint32_t max_moves_per_node_ = 0;  ///< in the present batch
   AbsenceLimits absence_limits_;
   std::map<PartitionId, LastOrder> last_orders_;  ///< by partition: the last order to hand over
   std::map<NodeId, BackOff> back_offs_;           ///< by node: when it may get a copy again after a failure
@@ -112,6 +124,8 @@ class MoveDriver {
   bool awaits_reports_ = false;       ///< a living member may have old copies that the plan does not know
   bool is_only_rebalancing_ = false;  ///< true if `replicas` > 1, and no partition that can move now lacks a backup
   Instant last_batch_{Duration::min()};
+  std::size_t copying_ = 0;
+  Instant last_progress_{Duration::min()};  ///< when `copying_` has last changed
   Instant next_batch_{Duration::min()};
   bool is_batch_ = true;  ///< true: the present map change may also promote learners and begin moves
 };
