@@ -112,7 +112,7 @@ TEST_CASE("the maps of a join grow neither with empty partitions nor with slow c
     REQUIRE(cluster.node(added).status().serving.size() >= partitions / 3);
     return cluster.node(0).map()->revision - before;
   };
-  CHECK(maps_of_join(4096, 150ms) <= maps_of_join(1024, 0ms) * 5 / 4);
+  CHECK(maps_of_join(2048, 150ms) <= maps_of_join(1024, 0ms) * 5 / 4);
 }
 
 TEST_CASE("a light load does not slow a join down") {

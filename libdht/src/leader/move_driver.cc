@@ -441,9 +441,14 @@ void MoveDriver::order(const ClusterMap& chosen, const ClusterMap* proposal, con
   if (plan_.unsettled().empty()) return;
   std::map<NodeId, std::vector<wire::HandOverOrder>> due;
   const auto reports = inputs.members.reports_of_primaries(chosen);
+  const bool is_anybody_stepping_aside =
+      std::ranges::any_of(inputs.members.all(), [&](const auto& item) { return inputs.is_stepping_aside(item.first); });
   for (const PartitionId p : plan_.unsettled()) {
     const PartitionRecord& record = chosen.partitions[p];
     const PartitionHolders& target = plan_.target()[p];
+    // This runs with each tick, and most partitions of a rebalancing still wait for their copy.
+    if (!is_anybody_stepping_aside && !target.backups.empty() && !record.has_backup(target.primary)) continue;
+    if (was_ordered(p, record.epoch) && inputs.now - last_orders_[p].at < kOrderAgain) continue;
     if (proposal != nullptr && proposal->partitions[p] != record) continue;
     const bool has_successor = target.primary != record.primary || inputs.is_stepping_aside(record.primary);
     if (record.learners.empty() && (!has_successor || record.backups.empty())) continue;
@@ -456,7 +461,7 @@ void MoveDriver::order(const ClusterMap& chosen, const ClusterMap* proposal, con
                                                 is_target(chosen, target.primary, inputs) &&
                                                 is_complete(record, target) && have_answered(target, inputs) &&
                                                 !(awaits_weights_ && is_target(chosen, record.primary, inputs)));
-    if (!is_ready || (was_ordered(p, record.epoch) && inputs.now - last_orders_[p].at < kOrderAgain)) continue;
+    if (!is_ready) continue;
     last_orders_[p] = {record.epoch, inputs.now};
     due[record.primary].push_back({p, record.epoch});
   }
