@@ -106,7 +106,7 @@ struct NodeOptions {
   /// How long each step of a join or leave, such as a call to a peer, may wait for an answer.
   std::chrono::milliseconds join_step_timeout{10000};
   /// The limit for partitions that move to one node, or away from one node, at the same time. By default it is
-  /// 1/32 of the partitions, but at least 128. Only the leader's limit counts.
+  /// 1/32 of the partitions, but at least 128, and up to 1/8 if they are small. Only the leader's limit counts.
   std::optional<std::uint32_t> max_moves_per_node{};
   /// With durable storage: how long a member may be down before other nodes get its copies and its vote. If a restart
   /// takes less time, no data moves. But during the restart the member's entries have one copy less.

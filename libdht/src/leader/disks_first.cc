@@ -44,11 +44,10 @@ void DisksFirst::apply(const ClusterMap& map, const MemberTracker& tracker, std:
   }
 }
 
-bool DisksFirst::note_shortage(const std::vector<ZonedMember>& members) {
-  if (!has_left_out_members_) return false;
+void DisksFirst::note_shortage(const std::vector<ZonedMember>& members) {
+  if (!has_left_out_members_) return;
   for (const ZonedMember& member : members)
     too_small_.insert(member.id);
-  return true;
 }
 
 std::vector<NodeId> prefer_durable_voters(const ClusterMap& map, std::vector<NodeId> candidates) {

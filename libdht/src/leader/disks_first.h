@@ -21,11 +21,12 @@ class DisksFirst {
   /// Otherwise changes the zones, so that the planner keeps a copy of each partition on a disk. The zones of `members`
   /// stay valid as long as `map`.
   void apply(const ClusterMap& map, const MemberTracker& tracker, std::vector<ZonedMember>& members);
-  /// Call this if `members` lack the room for a copy. Returns true if the next `apply` adds the members in memory.
-  bool note_shortage(const std::vector<ZonedMember>& members);
+  /// Call this if `members` lack the room for a copy. The next `apply` then adds the members in memory.
+  void note_shortage(const std::vector<ZonedMember>& members);
 
  private:
   bool has_left_out_members_ = false;
+
   /// The durable members at the time when one of them was full; empty if none was. Members in memory help until a
   /// durable member is added, or all of them are gone. If they helped only while a disk is full, the data would move
   /// back and forth.

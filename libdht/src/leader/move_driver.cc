@@ -314,7 +314,10 @@ void MoveDriver::warn_of_room(const ClusterMap& map, const AwaitedMembers& await
     ++missing.count;
     missing.missing_bytes += bytes;
   }
-  if (missing.count != 0) warnings_.push_back(missing);
+  if (missing.count != 0) {
+    warnings_.push_back(missing);
+    plan_.note_shortage();
+  }
   // While copies are missing, no other share would help.
   for (const auto& [node, warning] : plan_.too_small()) {
     if (plan_.without_room().empty() && warnings_.size() < kMostWarnings) warnings_.push_back(warning);

@@ -107,8 +107,9 @@ std::uint64_t estimate_room(const MemberLoad& load, const Space& space, CopyPurp
   if (member.report.is_full && purpose == CopyPurpose::rebalance) return 0;
   const std::uint64_t margin = level / (member.report.usage.space ? kPlanningMargin : kOldPlanningMargin);
   const double bytes = static_cast<double>(minus_or_zero(room_bytes(space, purpose), margin)) / cost;
-  return minus_or_zero(member.room_doubt.discount(static_cast<std::uint64_t>(std::min(bytes, kMostRoomBytes))),
-                       awaited_bytes(load));
+  const auto room = static_cast<std::uint64_t>(std::min(bytes, kMostRoomBytes));
+  const bool is_doubted = purpose != CopyPurpose::rescue || member.room_doubt.concerns_rescue();
+  return minus_or_zero(is_doubted ? member.room_doubt.discount(room) : room, awaited_bytes(load));
 }
 
 bool is_limited(const TrackedMember& member, const Space& space) {

@@ -10,9 +10,13 @@ bool RoomDoubt::update(const NodeReport& before, const NodeReport& report, Insta
   constexpr unsigned kFirstWaitInLeases = 30;
   constexpr unsigned kMostDoublings = 5;
   constexpr std::uint64_t kClearPart = 16;
-  const std::uint64_t level = report.usage.space ? report.usage.space->rescue_level_bytes : 0;
+  constexpr unsigned kHalvingsOfAllLevels = 15;
+  const Space space = report.usage.space.value_or(Space{});
+  const std::uint64_t level = space.rescue_level_bytes;
   if (report.copies.given_up > before.copies.given_up && std::exchange(has_tried_again_, false)) {
     halvings_ = std::min(2 * halvings_ + 1, kMostHalvings);
+    concerns_rescue_ |=
+        halvings_ >= kHalvingsOfAllLevels || space.used_bytes >= space.repair_level_bytes / 2 + level / 2;
     until_ = now + lease * (kFirstWaitInLeases << timeouts_);
     level_bytes_ = level;
     held_bytes_ = report.copies.held_bytes;
@@ -26,6 +30,7 @@ bool RoomDoubt::update(const NodeReport& before, const NodeReport& report, Insta
   if (!has_more_room && now < until_) return false;
   timeouts_ = has_more_room ? 0 : std::min(timeouts_ + 1, kMostDoublings);
   halvings_ = 0;
+  concerns_rescue_ = false;
   return true;
 }
 

@@ -22,11 +22,14 @@ class RoomDoubt {
   void note_attempt() noexcept { has_tried_again_ = true; }
 
   bool exists() const noexcept { return halvings_ != 0; }
+  /// False while the member may have ended copies only at lower levels. Last copies must not pay for those.
+  bool concerns_rescue() const noexcept { return concerns_rescue_; }
   std::uint64_t discount(std::uint64_t room_bytes) const noexcept { return room_bytes >> halvings_; }
 
  private:
   unsigned halvings_ = 0;
   unsigned timeouts_ = 0;
+  bool concerns_rescue_ = false;
   bool has_tried_again_ = true;
   Instant until_{};
   // At the last failure.

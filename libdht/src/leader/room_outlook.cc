@@ -12,6 +12,7 @@ namespace dht::cluster {
 namespace {
 
 constexpr Duration kSurveyInterval = std::chrono::seconds(1);
+constexpr std::uint32_t kPartitionsPerInterval = 2048;
 constexpr std::size_t kMostListedWarnings = 8;
 
 /// Members that may fail together, in ascending order of id, and their partitions.
@@ -81,7 +82,7 @@ void RoomOutlook::update(const LeaderContext& context) {
   for (const NodeId node : staying)
     note_report(context.members.of(node).report);
   if (context.now < next_survey_ || !context.members.have_reported(staying)) return;
-  next_survey_ = context.now + kSurveyInterval;
+  next_survey_ = context.now + kSurveyInterval * std::max(1U, map.settings.partitions / kPartitionsPerInterval);
   warnings_.clear();
   if (staying.size() > 1 && has_limits(map, context.members))
     warnings_ = warn_of_losses(map, staying, RoomSurvey(map, context.members));

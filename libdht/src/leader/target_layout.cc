@@ -78,12 +78,8 @@ PartitionHolders holders_after(const CopyPlacement& at, NodeId planned_primary, 
 bool TargetLayout::update(const ClusterMap& map, const MoveInputs& inputs) {
   note_failures(map);
   const bool is_new = update_ideal(map, inputs);
-  if (!is_new && inputs.now < next_fit_) return false;
-  fit(map, inputs);
-  if (without_room_.empty() || !disks_first_.note_shortage(members_)) return is_new;
-  update_ideal(map, inputs);
-  fit(map, inputs);
-  return true;
+  if (is_new || inputs.now >= next_fit_) fit(map, inputs);
+  return is_new;
 }
 
 /// A new leader does not know why copies are missing. It assumes a failure if a member is down.

@@ -32,6 +32,8 @@ class TargetLayout {
   const std::set<PartitionId>& unsettled() const noexcept { return unsettled_; }
   /// Makes the next `update` renew the target.
   void note_room_news() noexcept { next_fit_ = Instant{Duration::min()}; }
+  /// See `DisksFirst::note_shortage`.
+  void note_shortage() { disks_first_.note_shortage(members_); }
   /// When to call `update` again, if copies wait for room.
   std::optional<Instant> retry_at() const noexcept {
     return without_room_.empty() && too_small_.empty() ? std::nullopt : std::optional(next_fit_);

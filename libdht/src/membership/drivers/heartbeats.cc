@@ -285,6 +285,7 @@ void Heartbeats::update_view(const wire::Answer& answer) {
   for (const Warning& warning : answer.warnings) {
     if (std::ranges::count(view.warnings, warning) == 0) view.warnings.push_back(warning);
   }
+  view.draining = answer.draining;
   view.least_room_bytes = answer.least_room_bytes;
   symptoms_.add_to(view);
   // An exclusion must be in force before the next renewal.

@@ -214,8 +214,26 @@ void JoinUpload::submit(Kind request, PartitionId target, std::function<void(std
       make_operation(std::move(request), on_done, operations_.next_id(), scheduler_.now() + step_timeout_, target));
 }
 
+/// A primary's share of the room is renewed with each heartbeat, so a refusal need not be final.
+bool JoinUpload::waits_for_room(PartitionId target) {
+  const Duration lease = target_.table().lease();
+  if (!refused_since_) refused_since_ = scheduler_.now();
+  if (scheduler_.now() - *refused_since_ >= 2 * lease) return false;
+  refused_.push_back(target);
+  if (refused_.size() > 1) return true;
+  room_timer_ = scheduler_.call_later(lease / 4, [this] {
+    for (const PartitionId refused : std::exchange(refused_, {})) {
+      --targets_[refused].number;
+      if (phase_ != Phase::done) send_next(refused);
+    }
+  });
+  return true;
+}
+
 void JoinUpload::on_batch_done(PartitionId target, std::error_code error) {
+  if (error == Errc::out_of_memory && waits_for_room(target)) return;
   if (error) return fail(error);
+  refused_since_.reset();
   Target& state = targets_[target];
   const Batch batch = std::move(state.waiting.front());
   state.waiting.pop_front();

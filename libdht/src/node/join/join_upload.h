@@ -85,6 +85,7 @@ class JoinUpload {
   void copy_written(const std::string& key, Version before, std::error_code error, std::optional<StoredEntry> entry);
   void add(PartitionId target, Batch batch);
   void send_next(PartitionId target);
+  bool waits_for_room(PartitionId target);
   void on_batch_done(PartitionId target, std::error_code error);
   void note_acknowledged(const Batch& batch);
   std::uint64_t in_target_time(std::uint64_t expires_at_ms) const noexcept;
@@ -116,6 +117,9 @@ class JoinUpload {
   std::size_t bytes_under_way_ = 0;
   int rounds_ = 0;
   std::vector<Source> sources_;
+  std::vector<PartitionId> refused_;      ///< the targets whose batches wait for room
+  std::optional<Instant> refused_since_;  ///< no batch has succeeded since
+  std::unique_ptr<Scheduler::Timer> room_timer_;
   std::vector<Target> targets_;
   /// For each key written after `start`: the last version sent to the target, and the last version that the target has
   /// acknowledged.

@@ -80,7 +80,6 @@ class MemoryLimit {
   bool does_leader_plan_room() const noexcept { return does_leader_plan_room_; }
   /// See `MembershipView::draining`.
   bool is_draining(NodeId member) const;
-  std::uint64_t reserve_bytes() const noexcept { return storage_.reserve_bytes(); }
   /// True if this node and its backups have room for `bytes` of a joining node's entries, which then count as taken.
   bool take_room_for_join(std::uint64_t bytes);
 

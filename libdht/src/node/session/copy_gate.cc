@@ -13,9 +13,12 @@ using cluster::CopyPurpose;
 namespace {
 
 /// The map does not say why a copy is missing, so the leader may keep a lower level.
-CopyPurpose purpose_of(const replica::PartitionCopy& copy, const ClusterMap& map, NodeId self) {
+CopyPurpose purpose_of(const replica::PartitionCopy& copy, const ClusterMap& map, NodeId self,
+                       const MemoryLimit& memory) {
   const PartitionRecord& record = map.partitions[copy.partition];
-  const auto stays = [&](NodeId node) { return node != self && cluster::is_active(map, node); };
+  const auto stays = [&](NodeId node) {
+    return node != self && cluster::is_active(map, node) && !memory.is_draining(node);
+  };
   const auto runs = [&](NodeId node) { return !cluster::is_down(map, node); };
   const std::size_t needed = copy.usable_at() ? map.replicas() : map.copies.wanted_minimum;
   if (cluster::count_holders(record, stays) < needed) return CopyPurpose::rescue;
@@ -31,7 +34,8 @@ bool CopyGate::admits(const replica::PartitionCopy& copy, const wire::Changes& c
   const ClusterMapPtr map = table_.map();
   // A leader of release 0.4.0 would repeat the copy for ever, and no leave would end. Only a disk is worth that.
   const bool is_planned = space.is_on_disk || memory_.does_leader_plan_room();
-  if (bytes <= cluster::room_bytes(space, is_planned ? purpose_of(copy, *map, table_.self()) : CopyPurpose::rescue))
+  if (bytes <=
+      cluster::room_bytes(space, is_planned ? purpose_of(copy, *map, table_.self(), memory_) : CopyPurpose::rescue))
     return true;
   if (!may_blame_old_map(copy.stream.since, map->revision)) {
     ++given_up_;

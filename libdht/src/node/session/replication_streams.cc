@@ -21,26 +21,32 @@ void ReplicationStreams::send_pieces(PartitionSlot& slot, ReplicaActions& effect
     const std::vector<ReplicaActions::Piece> pieces = std::exchange(effects.pieces, {});
     std::set<NodeId> lost;
     for (const auto& [follower, piece] : pieces) {
-      if (!lost.contains(follower) && send_piece(follower, piece)) lost.insert(follower);
+      if (lost.contains(follower)) continue;
+      const SendResult sent = send_piece(follower, piece);
+      if (sent.error) {
+        lost.insert(follower);
+      } else if (piece.stream.since != 0 && slot.as_primary() != nullptr) {
+        slot.as_primary()->followers().on_sent(follower, sent.connection, effects);
+      }
     }
     for (const NodeId follower : lost)
       slot.as_primary()->followers().on_follower_unreachable(follower, effects);
   }
 }
 
-std::error_code ReplicationStreams::send_piece(NodeId follower, const wire::StreamPiece& piece) {
+SendResult ReplicationStreams::send_piece(NodeId follower, const wire::StreamPiece& piece) {
   const ClusterMapPtr map = table_.map();
   const NodeRecord* record = map->find(follower);
-  if (record == nullptr) return Errc::unreachable;
+  if (record == nullptr) return {Errc::unreachable};
   const Peer peer{record->address, map->cluster, follower};
   constexpr auto kType = static_cast<std::uint16_t>(wire::MessageType::stream_piece);
   const std::string_view changes = piece.changes.encoded();
   if (changes.size() < kLeastSharedBytes || !wire::ends_with_changes(piece)) {
-    return transport_.send(peer, Lane::replication, {kType, wire::encode_briefly(piece)}).error;
+    return transport_.send(peer, Lane::replication, {kType, wire::encode_briefly(piece)});
   }
   const std::string front = wire::encode_without_changes(piece);
   const SharedBytes rest{std::make_shared<const wire::Changes>(piece.changes), changes};
-  return transport_.send(peer, Lane::replication, {kType, front, &rest}).error;
+  return transport_.send(peer, Lane::replication, {kType, front, &rest});
 }
 
 bool ReplicationStreams::has_congested_backup(PartitionId partition) const {

@@ -45,7 +45,7 @@ class ReplicationStreams {
   void step_primaries(PartitionTable::PrimaryStep step);
 
  private:
-  std::error_code send_piece(NodeId follower, const wire::StreamPiece& piece);
+  SendResult send_piece(NodeId follower, const wire::StreamPiece& piece);
   bool may_learn(const PartitionSlot& slot, const wire::StreamId& stream) const;
   /// If `backup` was out of reach, tells all primaries that it answers again.
   void end_absence_of(NodeId backup);

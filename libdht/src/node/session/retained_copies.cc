@@ -13,6 +13,8 @@ namespace {
 
 /// Old copies are dropped when all partitions have had all their copies for this long.
 constexpr Duration kUntilUseless = std::chrono::seconds(5);
+/// If copies are missing and nothing has moved for this long, they may wait for the room that old copies take.
+constexpr Duration kUntilInTheWay = std::chrono::seconds(15);
 
 bool is_unused(const PartitionSlot& slot, const ClusterMap& map, PartitionId partition, NodeId self) {
   if (!slot.has_role(replica::Role::learner) || !slot.replica->usable_at()) return false;
@@ -55,7 +57,10 @@ bool RetainedCopies::is_old_copy(const PartitionSlot& slot, const ClusterMap& ma
 
 /// While the leader carries out a plan, some partition is always moving. So no copy is dropped before the plan ends.
 void RetainedCopies::drop_old_copies(Instant now) {
-  if (!may_have_old_copies_ || is_about_to_stop_ || !table_.holds_lease(now)) return settled_since_.reset();
+  if (!may_have_old_copies_ || is_about_to_stop_ || !table_.holds_lease(now)) {
+    settled_since_ = quiet_since_ = std::nullopt;
+    return;
+  }
   const ClusterMapPtr map = table_.map();
   if (!back_since_) back_since_ = now;
   // For two leases after its return, this node keeps the copies that the map takes away: the reason may be its absence.
@@ -68,12 +73,17 @@ void RetainedCopies::drop_old_copies(Instant now) {
     const auto backups = std::count_if(record.backups.begin(), record.backups.end(), is_living);
     return record.learners.empty() && is_living(record.primary) && static_cast<std::size_t>(backups) + 1 >= copies;
   };
-  if (!std::all_of(map->partitions.begin(), map->partitions.end(), is_settled)) return settled_since_.reset();
-  if (!settled_since_) settled_since_ = now;
-  if (now - *settled_since_ < kUntilUseless) return;
-  may_have_old_copies_ = false;
-  settled_since_.reset();
+  const auto has_lasted = [&](const auto& holds, std::optional<Instant>& since, Duration time) {
+    since = std::ranges::all_of(map->partitions, holds) ? std::optional(since.value_or(now)) : std::nullopt;
+    return since && now - *since >= time;
+  };
+  const auto is_quiet = [](const PartitionRecord& record) { return record.learners.empty(); };
+  const bool are_all_useless = has_lasted(is_settled, settled_since_, kUntilUseless);
+  if (!are_all_useless && !has_lasted(is_quiet, quiet_since_, kUntilInTheWay)) return;
+  may_have_old_copies_ = !are_all_useless;
+  settled_since_ = quiet_since_ = std::nullopt;
   for (PartitionId partition = 0; partition < table_.size(); ++partition) {
+    if (!is_settled(map->partitions[partition])) continue;
     table_.close_and_drop(partition, table_.with_slot(partition, [&](PartitionSlot& slot) {
       return is_unused(slot, *map, partition, table_.self()) ? table_.give_up(partition, slot) : nullptr;
     }));

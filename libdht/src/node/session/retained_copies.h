@@ -26,7 +26,7 @@ class RetainedCopies {
   /// may be the last one. An old copy stays until `drop_old_copies`, however long it waits for its turn.
   bool retain(Replica& replica, const ClusterMap& map, ReplicaActions& effects);
   bool is_old_copy(const PartitionSlot& slot, const ClusterMap& map, PartitionId partition) const;
-  /// Drops old copies when all partitions have had all their copies for some seconds. Called regularly.
+  /// Drops old copies of partitions that have all their copies, after nothing has moved for a while. Called regularly.
   void drop_old_copies(Instant now);
 
   /// Moves the storage of a drained primary to `slot.kept`. The storage must be idle.
@@ -45,6 +45,7 @@ class RetainedCopies {
   bool is_about_to_stop_ = false;
   std::optional<Instant> back_since_;     ///< the time at which this node had a lease again
   std::optional<Instant> settled_since_;  ///< since this time no copy is missing or moving
+  std::optional<Instant> quiet_since_;    ///< since this time no copy is moving
 };
 
 }  // namespace dht::node

@@ -244,6 +244,7 @@ struct FollowerRole::RangeJob {
   Digest digest{};
   std::vector<std::string> keys{};  ///< the learner's keys in the range, if the range is replaced
   bool replaces = false;
+  StorageStatistics replaced{};
   std::vector<wire::ScanRange> differing{};
 
   ScanCursor end() const noexcept { return ranges.back().range.to; }
@@ -258,6 +259,7 @@ struct FollowerRole::RangeJob {
       if (entry.at >= end()) continue;
       close_up_to(entry.at);
       if (replaces) keys.push_back(entry.key);
+      replaced += {1, entry.key.size() + entry.entry.value.size()};
       digest.add(entry.key, entry.entry);
     }
     cursor = chunk.next;
@@ -298,11 +300,16 @@ std::optional<StorageWriteResult> FollowerRole::finish_ranges(RangeJob& job) {
     return StorageWriteResult{};
   }
   const wire::StreamPiece& piece = *followed_.current();
-  if (lacks_room(copy_, piece)) return StorageWriteResult{.error = Errc::out_of_memory};
   std::vector<StorageChange> changes(piece.changes.begin(), piece.changes.end());
   std::set<std::string_view> staying;
-  for (const StorageChange& put : changes)
+  StorageStatistics added;
+  for (const StorageChange& put : changes) {
     staying.insert(put.key);
+    added += {1, put.key.size() + put.value.size()};
+  }
+  // A full node must be able to learn of deletes.
+  if (footprint_bytes(added) > footprint_bytes(job.replaced) && lacks_room(copy_, piece))
+    return StorageWriteResult{.error = Errc::out_of_memory};
   for (const std::string& key : job.keys) {
     if (!staying.contains(key)) changes.push_back({.kind = StorageChange::Kind::erase, .key = key});
   }
