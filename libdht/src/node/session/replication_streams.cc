@@ -14,33 +14,39 @@
 namespace dht::node {
 
 void ReplicationStreams::send_pieces(PartitionSlot& slot, ReplicaActions& effects) {
-  watch_followers();
+  watch_followers(slot.replica->partition());
   // If a send fails, the stream to that follower is broken. The replica may then have new pieces for other followers,
   // so repeat. Each repetition breaks the stream to at least one more node, so the loop ends.
   while (!effects.pieces.empty()) {
     const std::vector<ReplicaActions::Piece> pieces = std::exchange(effects.pieces, {});
     std::set<NodeId> lost;
     for (const auto& [follower, piece] : pieces) {
-      if (!lost.contains(follower) && send_piece(follower, piece)) lost.insert(follower);
+      if (lost.contains(follower)) continue;
+      const SendResult sent = send_piece(follower, piece);
+      if (sent.error) {
+        lost.insert(follower);
+      } else if (piece.stream.since != 0 && slot.as_primary() != nullptr) {
+        slot.as_primary()->followers().on_sent(follower, sent.connection, effects);
+      }
     }
     for (const NodeId follower : lost)
       slot.as_primary()->followers().on_follower_unreachable(follower, effects);
   }
 }
 
-std::error_code ReplicationStreams::send_piece(NodeId follower, const wire::StreamPiece& piece) {
+SendResult ReplicationStreams::send_piece(NodeId follower, const wire::StreamPiece& piece) {
   const ClusterMapPtr map = table_.map();
   const NodeRecord* record = map->find(follower);
-  if (record == nullptr) return Errc::unreachable;
+  if (record == nullptr) return {Errc::unreachable};
   const Peer peer{record->address, map->cluster, follower};
   constexpr auto kType = static_cast<std::uint16_t>(wire::MessageType::stream_piece);
   const std::string_view changes = piece.changes.encoded();
   if (changes.size() < kLeastSharedBytes || !wire::ends_with_changes(piece)) {
-    return transport_.send(peer, Lane::replication, {kType, wire::encode_briefly(piece)}).error;
+    return transport_.send(peer, Lane::replication, {kType, wire::encode_briefly(piece)});
   }
   const std::string front = wire::encode_without_changes(piece);
   const SharedBytes rest{std::make_shared<const wire::Changes>(piece.changes), changes};
-  return transport_.send(peer, Lane::replication, {kType, front, &rest}).error;
+  return transport_.send(peer, Lane::replication, {kType, front, &rest});
 }
 
 bool ReplicationStreams::has_congested_backup(PartitionId partition) const {
@@ -58,7 +64,8 @@ bool ReplicationStreams::speaks(NodeId follower, std::uint16_t protocol) const {
          transport_.protocol_of({record->address, map->cluster, follower}, Lane::replication) >= protocol;
 }
 
-void ReplicationStreams::watch_followers() {
+void ReplicationStreams::watch_followers(PartitionId partition) {
+  awaiting_.add(partition);
   if (!awaits_followers_ && !awaits_followers_.exchange(true)) host_.wake_housekeeping();
 }
 
@@ -104,9 +111,14 @@ bool ReplicationStreams::may_learn(const PartitionSlot& slot, const wire::Stream
 }
 
 void ReplicationStreams::step_primaries(PartitionTable::PrimaryStep step) {
-  table_.step_primaries([&](PrimaryRole& primary, ReplicaActions& effects) {
+  for (PartitionId partition = 0; partition < table_.size(); ++partition)
+    step_primary(partition, step);
+}
+
+void ReplicationStreams::step_primary(PartitionId partition, PartitionTable::PrimaryStep& step) {
+  table_.step_primary(partition, [&](PrimaryRole& primary, ReplicaActions& effects) {
     step(primary, effects);
-    if (primary.followers().awaits_followers()) watch_followers();
+    if (primary.followers().awaits_followers()) watch_followers(partition);
   });
 }
 
@@ -135,10 +147,9 @@ void ReplicationStreams::on_ack(const Peer& peer, std::string_view payload) {
 }
 
 void ReplicationStreams::on_broken(NodeId follower) {
-  table_.step_primaries([follower](PrimaryRole& primary, ReplicaActions& effects) {
+  step_primaries([follower](PrimaryRole& primary, ReplicaActions& effects) {
     primary.followers().on_follower_unreachable(follower, effects);
   });
-  watch_followers();
 }
 
 void ReplicationStreams::check(Instant now, Duration disk_allowance) {
@@ -150,11 +161,12 @@ void ReplicationStreams::check(Instant now, Duration disk_allowance) {
   const Instant silent_since = now - table_.lease() / 4;
   std::set<NodeId> missing;
   const ClusterMapPtr map = table_.map();
-  step_primaries([&](PrimaryRole& primary, ReplicaActions& effects) {
+  PartitionTable::PrimaryStep check_primary = [&](PrimaryRole& primary, ReplicaActions& effects) {
     for (const NodeId backup : primary.followers().check_followers(now, patience, effects))
       missing.insert(backup);
     primary.followers().add_followers_silent_since(silent_since, silent_followers_);
-  });
+  };
+  awaiting_.take_each([&](PartitionId partition) { step_primary(partition, check_primary); });
   if (missing.empty()) return;
   // All streams to a backup share one connection: tell every primary on this node that the backup is out of reach.
   step_primaries([&](PrimaryRole& primary, ReplicaActions& effects) {

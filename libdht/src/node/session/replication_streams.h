@@ -45,17 +45,19 @@ class ReplicationStreams {
   void step_primaries(PartitionTable::PrimaryStep step);
 
  private:
-  std::error_code send_piece(NodeId follower, const wire::StreamPiece& piece);
+  SendResult send_piece(NodeId follower, const wire::StreamPiece& piece);
   bool may_learn(const PartitionSlot& slot, const wire::StreamId& stream) const;
   /// If `backup` was out of reach, tells all primaries that it answers again.
   void end_absence_of(NodeId backup);
-  void watch_followers();
+  void step_primary(PartitionId partition, PartitionTable::PrimaryStep& step);
+  void watch_followers(PartitionId partition);
 
   PartitionTable& table_;
   CopyOrigins& origins_;
   Transport& transport_;
   SessionHost& host_;
   std::set<NodeId> silent_followers_;
+  PartitionSet awaiting_{table_.size()};  ///< the primaries that may wait for a follower
   std::atomic<bool> awaits_followers_ = false;
   std::atomic<bool> has_absent_backups_ = false;
   base::Mutex mutex_;
