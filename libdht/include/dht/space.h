@@ -21,7 +21,7 @@ struct Space {
   /// For copies that even out shares, or replace those of a member that leaves. It is below `put_level_bytes`.
   std::uint64_t rebalance_level_bytes = 0;
   std::uint64_t repair_level_bytes = 0;  ///< for copies that a failure has cost
-  /// For last copies, the minimum of copies, old copies that catch up, and the entries of a node that joins.
+  /// For last copies, the minimum of copies, old copies that fill a gap, and the entries of a node that joins.
   std::uint64_t rescue_level_bytes = 0;
 
   /// How much more the member can store before it refuses puts. Zero also if there is no known limit.
