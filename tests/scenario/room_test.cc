@@ -153,11 +153,18 @@ TEST_CASE("a small node without a weight takes what fits, and its join ends") {
 }
 
 TEST_CASE("a node whose entries do not fit fails to join, and keeps them") {
-  Cluster cluster{{.nodes = 2, .node = limited(kLimitBytes / 4)}};
+  Cluster cluster{{.nodes = 2, .node = limited(kLimitBytes / 2)}};
+  bool is_foreseen = true;
+  SUBCASE("before anything is copied") {}
+  SUBCASE("on the way, if they might have replaced those of the cluster") {
+    fill_to(cluster, 0, 30, "own");
+    is_foreseen = false;
+  }
   const std::size_t large = cluster.add_node(limited());
-  const int entries = fill_to(cluster, large, 80);
+  const int entries = fill_to(cluster, large, is_foreseen ? 80 : 60);
   const Status refused = cluster.join_and_wait(large, 0);
   CHECK(refused.message.find("no room") != std::string::npos);
+  CHECK((refused.message.find("nothing was copied") != std::string::npos) == is_foreseen);
   for (const std::size_t node : {0U, 1U})
     CHECK(space_of(cluster, node).used_bytes <= space_of(cluster, node).rescue_level_bytes);
   CHECK(cluster.node(large).status().statistics.entries == static_cast<std::uint64_t>(entries));

@@ -48,7 +48,7 @@ PlannedMember to_planned(const MemberRow& member) {
           .zone = member.zone,
           .weight = static_cast<std::uint32_t>(member.weight.value_or(dht::kDefaultWeight)),
           .room_bytes = member.room_bytes.value_or(dht::kUnlimitedRoom),
-          .leaves = member.dispensable,
+          .leaves = member.state != "active",
           .bytes_per_partition = static_cast<double>(member.bytes) / static_cast<double>(partitions),
           .footprint_per_partition = dht::footprint_bytes({member.entries, member.bytes}) / partitions};
 }
@@ -63,7 +63,10 @@ std::vector<dht::NodeId> holders_of(PartitionHolders holders) {
 class MovePlan {
  public:
   explicit MovePlan(const ServerOptions& server) : client_(server), status_(ClusterStatus::fetch(client_)) {
-    if (const std::string fault = status_.why_not_healthy(); !fault.empty())
+    // A join is the cure for copies that wait for room.
+    const bool only_lacks_room =
+        !status_.why_copies_wait().empty() && status_.partitions("unserved") + status_.partitions("moving") == 0;
+    if (const std::string fault = status_.why_not_healthy(); !fault.empty() && !only_lacks_room)
       throw CommandError(ExitCode::unavailable, "A plan needs a healthy cluster: see 'dht status'. " + fault);
     for (const MemberRow& member : status_.members())
       members_[to_id(member.id)] = to_planned(member);
@@ -95,7 +98,7 @@ class MovePlan {
     std::ranges::sort(members, {}, &PlannedMember::name);
     std::vector<std::string> warnings = check_room(before);
     for (const std::string& warning : status_.warnings())
-      warnings.push_back(warning);
+      warnings.push_back(warning + " (This is the state before the change.)");
     return {std::move(members), std::move(warnings)};
   }
 

@@ -61,9 +61,10 @@ void print_section(const char* title, const std::vector<std::string>& messages) 
 /// A loss that does not fit has a warning.
 void print_room_for_loss(const ClusterStatus& status) {
   const Json fits = status.json().value("room_for_loss", Json::object());
-  if (fits.empty() || fits.at("member") != true) return;
-  print_line(
-      fmt::format("\nThere is room for the loss of any one member{}.", fits.at("zone") == true ? " or zone" : ""));
+  if (fits.empty() || fits.at("member") != true || !status.warnings().empty()) return;
+  print_line(fmt::format("\nThere is room for the {} of any one member{}.",
+                         status.json().at("replicas") == 1 ? "leave" : "loss",
+                         fits.at("zone") == true ? " or zone" : ""));
 }
 
 /// Tells what works in a cluster that is not healthy, and what another failure would cost.

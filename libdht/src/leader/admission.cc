@@ -1,11 +1,15 @@
 #include "leader/admission.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 
 #include <fmt/format.h>
 
+#include <dht/units.h>
+
 #include "leader/refusal.h"
+#include "leader/room.h"
 
 namespace dht::cluster {
 
@@ -73,6 +77,31 @@ std::optional<Answer> judge_record(const NodeRecord& newcomer, const LeaderConte
   }
   const NodeRecord* holder = map.find_name(newcomer.name);
   if (holder != nullptr && context.is_alive(holder->id)) return name_taken(*holder, newcomer);
+  return std::nullopt;
+}
+
+std::optional<Answer> judge_entries(const wire::Call& join, const LeaderContext& context) {
+  const ClusterMap& map = *context.map;
+  const std::uint64_t brought = footprint_bytes(join.report.statistics);
+  // At best the node's entries replace all of the cluster's.
+  std::uint64_t added = brought;
+  for (const auto& [node, member] : context.members.all())
+    added = minus_or_zero(added, footprint_bytes(member.report.statistics));
+  if (added == 0 || !has_limits(map, context.members)) return std::nullopt;
+  const RoomSurvey survey(map, context.members);
+  for (const NodeId node : staying_members(map, context)) {
+    const std::uint64_t held =
+        std::min<std::uint64_t>(context.members.of(node).report.copies.held, map.partitions.size());
+    const std::uint64_t share = added / map.partitions.size() * held;
+    const std::uint64_t room = survey.room(node, CopyPurpose::rescue);
+    if (share <= room) continue;
+    return refusal(
+        Errc::out_of_memory,
+        fmt::format("the cluster has no room for the {} of entries of {}, and nothing was copied: {} would get {}, and "
+                    "can take {}. Add empty members, give that member more room or a lower --weight, or delete entries",
+                    format_byte_size(brought), join.node.name, map.find(node)->name, format_byte_size(share),
+                    format_byte_size(room)));
+  }
   return std::nullopt;
 }
 

@@ -34,4 +34,7 @@ wire::Answer name_taken(const NodeRecord& holder, const NodeRecord& newcomer);
 wire::Answer member_already(const NodeRecord& node);
 wire::Answer closed_for_now();
 
+/// Refuses a node whose entries cannot fit, before they fill the cluster.
+std::optional<wire::Answer> judge_entries(const wire::Call& join, const LeaderContext& context);
+
 }  // namespace dht::cluster

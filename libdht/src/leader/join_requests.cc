@@ -35,6 +35,7 @@ void JoinRequests::ask(const wire::Call& call, std::uint64_t wall_ms, const Lead
   std::optional<Answer> refused = judge_call(call, wall_ms, *context.map, max_clock_skew_ms_);
   if (!refused && closed_) refused = closed_for_now();
   if (!refused) refused = judge_record(call.node, context);
+  if (!refused) refused = judge_entries(call, context);
   for (const auto& [other, join] : joins_) {
     if (refused || other == id || !join.wanted || join.node.name != call.node.name) continue;
     refused = name_taken(join.node, call.node);

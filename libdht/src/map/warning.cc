@@ -30,7 +30,7 @@ std::string describe(const Warning& warning, const ClusterMap& map) {
   const std::string missing = format_byte_size(warning.missing_bytes);
   const auto loss_of = [&](std::string_view what, std::string_view which) {
     const std::string others =
-        warning.count < 2 ? "" : fmt::format(" The same holds for {} {}s in all.", warning.count, what);
+        warning.count < 2 ? "" : fmt::format(" This is the worst of {} such {}s.", warning.count, what);
     return fmt::format(
         "No room for the loss of {} \"{}\": about {} of copies would not fit on the others, or make them refuse "
         "puts.{} {}",
@@ -38,8 +38,9 @@ std::string describe(const Warning& warning, const ClusterMap& map) {
   };
   switch (warning.kind) {
     case Warning::Kind::puts_refused:
-      return fmt::format("Puts are refused for the keys of \"{}\", because its {} is full. Reads and deletes go on. {}",
-                         name, map.is_durable(warning.node) ? "disk" : "memory", kCure);
+      return fmt::format(
+          "Puts are refused for all keys with a copy on \"{}\", because its {} is full. Reads and deletes go on. {}",
+          name, map.is_durable(warning.node) ? "disk" : "memory", kCure);
     case Warning::Kind::no_room_for_copies:
       return fmt::format("No member has room for a copy of {} {}, about {}. {} The copies are then made automatically.",
                          warning.count, warning.count == 1 ? "partition" : "partitions", missing, kCure);

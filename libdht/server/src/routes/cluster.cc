@@ -47,7 +47,8 @@ const char* const kSingleCopyWarning =
     "Nothing was changed: this would delete all backups, and the loss of any member would then lose entries. To do it, "
     "add force=true (dht: --force).";
 const char* const kForcedLeaveHint =
-    ". To leave anyway, add force=true (dht: --force). Partitions then lack a copy until there is room.";
+    ". To leave anyway, add force=true (dht: --force). Partitions then lack a copy until there is room. Last copies "
+    "are never dropped, so the leave waits for their room.";
 const char* const kRaised =
     "The cluster uses protocol version 3 or later: it has watches and consistent exports, and no member can go back to "
     "release 0.2.0.";

@@ -105,6 +105,18 @@ void Heartbeats::log_loss() {
                     "refused until it has");
 }
 
+void Heartbeats::log_lack_of_room(const std::vector<Warning>& warnings) {
+  const auto found = std::ranges::find(warnings, Warning::Kind::no_room_for_copies, &Warning::kind);
+  const bool was_logged = std::exchange(logged_lack_of_room_, found != warnings.end());
+  if (logged_lack_of_room_ && !was_logged) member_.log(LogLevel::warning, describe(*found, *member_.map()));
+}
+
+StorageStatistics Heartbeats::entries_for(const ClusterMap& target) const {
+  const auto is_target = [&](ClusterId cluster) { return target.is_or_was(cluster); };
+  if (!report_ || std::ranges::any_of(report_->content.copies_of, is_target)) return {};
+  return report_->content.statistics;
+}
+
 void Heartbeats::send_within(Duration time) {
   const Duration wait = std::max(time, kSpacing);
   const Instant at = member_.scheduler().now() + wait;
@@ -285,6 +297,7 @@ void Heartbeats::update_view(const wire::Answer& answer) {
   for (const Warning& warning : answer.warnings) {
     if (std::ranges::count(view.warnings, warning) == 0) view.warnings.push_back(warning);
   }
+  log_lack_of_room(view.warnings);
   view.draining = answer.draining;
   view.least_room_bytes = answer.least_room_bytes;
   symptoms_.add_to(view);

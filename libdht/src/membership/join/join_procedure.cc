@@ -157,6 +157,7 @@ void JoinProcedure::ask_to_join(const ClusterMap& target, bool is_trial, Functio
   call.from = member_.map()->cluster;
   call.requested = member_.options().requested;
   call.is_trial = is_trial;
+  call.report.statistics = parts_.heartbeats.entries_for(target);
   asked_to_join_ = member_.scheduler().now();
   // The call names the leader and its cluster. So no other node at that address can take this node into another
   // cluster.

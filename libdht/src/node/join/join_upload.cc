@@ -334,8 +334,8 @@ void JoinUpload::fail(std::error_code error) {
   phase_ = Phase::done;
   if (error == Errc::out_of_memory) {
     return end({error,
-                "the cluster has no room for all entries of this node, and keeps those that have arrived. Add an empty "
-                "member or delete entries, and join again"});
+                "the cluster has no room for all entries of this node, and may now refuse puts. Give its full members "
+                "more room, or delete entries, and join again"});
   }
   end({error, fmt::format("copying this node's entries into the cluster failed ({})", error.message())});
 }

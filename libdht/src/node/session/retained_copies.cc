@@ -68,10 +68,10 @@ void RetainedCopies::drop_old_copies(Instant now) {
   const auto members = static_cast<std::size_t>(std::count_if(
       map->nodes.begin(), map->nodes.end(), [](const NodeRecord& node) { return node.state == NodeState::active; }));
   const std::size_t copies = std::clamp<std::size_t>(members, map->copies.minimum, map->replicas());
-  const auto is_living = [&map](NodeId id) { return map->find(id)->state != NodeState::down; };
+  const auto stays = [&map](NodeId id) { return cluster::is_active(*map, id); };
   const auto is_settled = [&](const PartitionRecord& record) {
-    const auto backups = std::count_if(record.backups.begin(), record.backups.end(), is_living);
-    return record.learners.empty() && is_living(record.primary) && static_cast<std::size_t>(backups) + 1 >= copies;
+    const auto backups = std::count_if(record.backups.begin(), record.backups.end(), stays);
+    return record.learners.empty() && stays(record.primary) && static_cast<std::size_t>(backups) + 1 >= copies;
   };
   const auto has_lasted = [&](const auto& holds, std::optional<Instant>& since, Duration time) {
     since = std::ranges::all_of(map->partitions, holds) ? std::optional(since.value_or(now)) : std::nullopt;

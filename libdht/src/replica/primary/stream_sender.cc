@@ -97,7 +97,7 @@ wire::StreamPiece StreamSender::number(wire::StreamPiece piece) {
   piece.index = ++sent_;
   unacknowledged_.push_back({piece.seq, weight(piece)});
   unacknowledged_bytes_ += unacknowledged_.back().bytes;
-  if (!is_backup_ && chunk_bytes_ != 0) keep(piece);
+  if (!is_backup_ && is_flowing()) keep(piece);
   return piece;
 }
 
@@ -179,8 +179,8 @@ void StreamSender::break_off() {
     state_ = State::broken;
     return;
   }
-  // Writes wait for a counted learner, so it gets only one probe.
-  if (!can_continue() || (is_counted() && interruption_ == Interruption::probed)) return lose();
+  // Writes wait for a counted learner, and one that has never answered may be out of reach. These get only one probe.
+  if (!can_continue() || ((is_counted() || acknowledged_ == 0) && interruption_ == Interruption::probed)) return lose();
   if (std::exchange(interruption_, Interruption::needs_probe) != Interruption::none) return;
   // A lost acknowledgement may have named differing ranges, which the learner does not repeat.
   for (std::size_t i = 0; i < kept_.size(); ++i) {
@@ -192,6 +192,7 @@ void StreamSender::break_off() {
 std::optional<wire::StreamPiece> StreamSender::take_probe() {
   if (interruption_ != Interruption::needs_probe) return std::nullopt;
   interruption_ = Interruption::probed;
+  if (acknowledged_ == 0 && can_continue()) return kept_.front();  // the learner may not know the stream yet
   return wire::StreamPiece{.stream = id_, .index = acknowledged_};
 }
 
