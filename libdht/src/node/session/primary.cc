@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t kPrefixScanBytes = 16 * 1024;
 /// A guess at the size of an entry, so that a page of a few entries needs only a short scan.
 constexpr std::size_t kUsualEntryBytes = 256;
+constexpr std::uint32_t kLeastScannedKeys = 16;
+constexpr std::uint64_t kMostKeyScanBytes = std::uint64_t{1} << 20U;
 /// About what a waiting request takes beside its keys and values.
 constexpr std::size_t kBytesOfWait = 512;
 
@@ -215,7 +217,13 @@ void Primary::list(const request::ListPartition& request, PageHandler handler) {
     return effects_.answer(on_scanned, role_.keys().scan(kScanEnd - 1, 1, on_scanned, effects_));
   }
   const std::size_t page_bytes = std::min<std::size_t>(request.page_bytes, request.page_entries * kUsualEntryBytes);
-  const std::size_t scan_bytes = std::max(page_bytes, request.prefix.empty() ? kUsualEntryBytes : kPrefixScanBytes);
+  std::size_t scan_bytes = std::max(page_bytes, request.prefix.empty() ? kUsualEntryBytes : kPrefixScanBytes);
+  // Each scan of a disk first reads an entry from every level. With one large entry a scan, a flush would be slow.
+  if (table_.is_durable() && !request.with_values && request.prefix.empty()) {
+    const StorageStatistics all = slot_.replica->statistics();
+    const std::uint64_t wanted = all.bytes / (all.entries + 1) * std::min(request.page_entries, kLeastScannedKeys);
+    scan_bytes = std::max<std::size_t>(scan_bytes, std::min(wanted, kMostKeyScanBytes));
+  }
   scan_for_page(request, scan_bytes, std::move(handler));
 }
 
