@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include <dht/error.h>
+
 namespace dht::replica {
 
 namespace {
@@ -16,10 +18,17 @@ constexpr std::size_t kChunkBytes = 64 * 1024;
 class StorageCopier : public std::enable_shared_from_this<StorageCopier> {
  public:
   using Resume = Function<void(Function<void()>)>;
+  using HasRoom = Function<bool(std::uint64_t)>;
   using Done = Function<void(std::error_code)>;
 
-  StorageCopier(PartitionStorage& from, PartitionStorage& to, ClusterId mark, Resume resume, Done done)
-      : from_(from), to_(to), mark_(mark), resume_(std::move(resume)), done_(std::move(done)) {}
+  StorageCopier(PartitionStorage& from, PartitionStorage& to, ClusterId mark, Resume resume, Done done,
+                HasRoom has_room)
+      : from_(from),
+        to_(to),
+        mark_(mark),
+        resume_(std::move(resume)),
+        done_(std::move(done)),
+        has_room_(std::move(has_room)) {}
 
   /// Copies chunk by chunk. Returns when everything is copied, or when a storage call completes later.
   void run() {
@@ -39,13 +48,16 @@ class StorageCopier : public std::enable_shared_from_this<StorageCopier> {
   bool write(const StorageScanResult& scanned) {
     if (scanned.error) return fail(scanned.error);
     std::vector<StorageChange> changes;
+    StorageStatistics size;
     changes.reserve(scanned.chunk.entries.size());
     for (const ScannedEntry& scanned_entry : scanned.chunk.entries) {
       changes.push_back(put_of(scanned_entry.key, scanned_entry.entry));
       changes.back().copy_of = mark_;
+      size += {1, scanned_entry.key.size() + scanned_entry.entry.value.size()};
     }
     cursor_ = scanned.chunk.next;
     if (changes.empty()) return true;
+    if (has_room_ && !has_room_(footprint_bytes(size))) return fail(Errc::out_of_memory);
     const auto written = to_.apply(changes, {}, [self = shared_from_this()](StorageWriteResult later) {
       self->resume_([self, error = later.error] {
         if (error) {
@@ -69,14 +81,16 @@ class StorageCopier : public std::enable_shared_from_this<StorageCopier> {
   ClusterId mark_;
   Resume resume_;
   Done done_;
+  HasRoom has_room_;
   ScanCursor cursor_ = 0;
 };
 
 }  // namespace
 
 void copy_as_marked(PartitionStorage& from, PartitionStorage& to, ClusterId mark,
-                    Function<void(Function<void()> step)> resume, Function<void(std::error_code)> done) {
-  std::make_shared<StorageCopier>(from, to, mark, std::move(resume), std::move(done))->run();
+                    Function<void(Function<void()> step)> resume, Function<void(std::error_code)> done,
+                    Function<bool(std::uint64_t)> has_room) {
+  std::make_shared<StorageCopier>(from, to, mark, std::move(resume), std::move(done), std::move(has_room))->run();
 }
 
 }  // namespace dht::replica

@@ -53,11 +53,11 @@ TEST_CASE("PUT joins too, and GET and POST leave") {
 }
 
 TEST_CASE("a leave checks the room unless it is forced, and refuses no parameter") {
-  for (const std::string query : {"", "?force=false", "?force=no", "?other=1", "?force", "?force=true"}) {
+  for (const std::string query : {"", "?force=false", "?force=no", "?other=1", "?force=", "?force=true"}) {
     CAPTURE(query);
     ServerDouble server;
     server.wire.send("POST /dht/leave" + query + " HTTP/1.1\r\nHost: a\r\n\r\n");
-    CHECK(server.admin.checked_leaves == (query == "?force" || query == "?force=true" ? 0 : 1));
+    CHECK(server.admin.checked_leaves == (query == "?force=true" ? 0 : 1));
     server.admin.leave_handlers.at(0)({});
     CHECK(status_of(server.wire.receive()) == "200");
   }

@@ -155,8 +155,7 @@ void ClusterHandler::leave(const http::Request& request, Responder responder) {
     send_failure(responder, describe_cluster_error(status));
   };
   // For compatibility, this route ignores unknown and malformed parameters.
-  ParameterReader reader(request.query);
-  if (reader.flag("force") && !reader.failure())
+  if (http::query_value(request.query, "force") == "true")
     return admin_.leave(audited("leave (forced)", request, std::move(answer)));
   admin_.leave_if_it_fits(audited("leave", request, std::move(answer)));
 }

@@ -38,20 +38,20 @@ void FoundingCopy::copy_next() {
       timer_ = strand_.call_later(kLookAgain, [this] { copy_next(); });
       return;
     }
-    if (from == nullptr || !has_room(bytes, cluster::CopyPurpose::rescue)) {
-      left_out_ += from != nullptr ? 1 : 0;
+    if (from == nullptr) {
       begin_serving(nullptr);
       continue;
     }
     to_ = table_.open_storage(partition_);
     const auto post = [&scheduler = strand_](Function<void()> step) { scheduler.post(std::move(step)); };
-    return replica::copy_as_marked(*from, *to_, left_.cluster(), post, [this, post](std::error_code error) {
-      post([this, error] { finish_copy(error); });
-    });
+    return replica::copy_as_marked(
+        *from, *to_, left_.cluster(), post,
+        [this, post](std::error_code error) { post([this, error] { finish_copy(error); }); },
+        [this](std::uint64_t chunk_bytes) { return has_room(chunk_bytes, cluster::CopyPurpose::rescue); });
   }
   if (left_out_ != 0 && log_) {
     log_(LogLevel::warning,
-         fmt::format("this node keeps no copy of {} partitions of its former cluster, because its disk "
+         fmt::format("this node keeps no whole copy of {} partitions of its former cluster, because its disk "
                      "has no room for them. The cluster's entries are not affected",
                      left_out_));
   }
@@ -76,7 +76,9 @@ bool FoundingCopy::waits_for_room(std::uint64_t bytes) {
 }
 
 void FoundingCopy::finish_copy(std::error_code error) {
-  if (error && log_) {
+  if (error == Errc::out_of_memory) {
+    ++left_out_;
+  } else if (error && log_) {
     log_(LogLevel::error, fmt::format("partition {}: the copy kept from the former cluster is incomplete: {}",
                                       partition_, error.message()));
   }
