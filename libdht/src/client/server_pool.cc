@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "net/backoff.h"
+#include "base/backoff.h"
 
 namespace dht::client {
 namespace {
@@ -128,7 +128,7 @@ void ServerPool::drain(Link& link, Status cause, Instant now) {
   }
   link.state = State::draining;
   link.failure = std::move(cause);
-  link.retry_at = now + net::backoff_delay(++link.failures, kShortestBackOff, kLongestBackOff, random_());
+  link.retry_at = now + base::backoff_delay(++link.failures, kShortestBackOff, kLongestBackOff, random_());
   index_links();
   if (link.in_flight == 0) close(link);
   if (ready_.empty()) consider_new_cluster();

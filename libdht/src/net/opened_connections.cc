@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "net/backoff.h"
+#include "base/backoff.h"
 #include "wire/frame.h"
 
 namespace dht::net {
@@ -120,7 +120,8 @@ void OpenedConnections::set_backoff(Slot& slot, const OpenedConnection& ended) {
   } else {
     ++slot.failures;
     ++slot.all_failures;
-    slot.not_before = Clock::now() + backoff_delay(slot.failures, options.backoff_min, options.backoff_max, jitter_());
+    slot.not_before =
+        Clock::now() + base::backoff_delay(slot.failures, options.backoff_min, options.backoff_max, jitter_());
   }
 }
 

@@ -70,7 +70,7 @@ class SmallNodes(contextlib.ExitStack):
             disk = self.disk_of(name)
             disk.mkdir()
             subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={self.megabytes}M", "none", disk], check=True)
-            self.callback(subprocess.run, ["umount", "--lazy", disk], check=True)
+            self.callback(subprocess.check_call, ["umount", "--lazy", disk])
         return self.start(name, free_port(), seed)
 
     def start(self, name: str, port: int, seed: Node | None) -> Node:

@@ -9,7 +9,7 @@
 
 #include <doctest/doctest.h>
 
-#include "net/backoff.h"
+#include "base/backoff.h"
 #include "net/printable.h"
 #include "net/read_buffer.h"
 #include "net/received_frames.h"
@@ -22,14 +22,14 @@ namespace {
 using namespace std::chrono_literals;
 
 TEST_CASE("the back-off doubles up to its maximum, and a random part of up to half is taken off") {
-  CHECK(backoff_delay(1, 50ms, 2000ms, 0) == 50ms);
-  CHECK(backoff_delay(2, 50ms, 2000ms, 0) == 100ms);
-  CHECK(backoff_delay(6, 50ms, 2000ms, 0) == 1600ms);
-  CHECK(backoff_delay(7, 50ms, 2000ms, 0) == 2000ms);
-  CHECK(backoff_delay(4'000'000'000u, 50ms, 2000ms, 0) == 2000ms);
+  CHECK(base::backoff_delay(1, 50ms, 2000ms, 0) == 50ms);
+  CHECK(base::backoff_delay(2, 50ms, 2000ms, 0) == 100ms);
+  CHECK(base::backoff_delay(6, 50ms, 2000ms, 0) == 1600ms);
+  CHECK(base::backoff_delay(7, 50ms, 2000ms, 0) == 2000ms);
+  CHECK(base::backoff_delay(4'000'000'000u, 50ms, 2000ms, 0) == 2000ms);
   std::mt19937_64 random(4);
   for (int round = 0; round < 1000; ++round) {
-    const auto delay = backoff_delay(3, 50ms, 2000ms, random());
+    const auto delay = base::backoff_delay(3, 50ms, 2000ms, random());
     CHECK(delay >= 100ms);
     CHECK(delay <= 200ms);
   }

@@ -7,8 +7,8 @@
 
 #include <dht/transport.h>
 
+#include "base/backoff.h"
 #include "dice.h"
-#include "net/backoff.h"
 
 namespace dht::testing::simulation {
 namespace {
@@ -63,7 +63,7 @@ class TcpBackoff final : public Transport, private TransportReceiver {
       attempts.failures = reason == Errc::unreachable || reason == Errc::incompatible ? attempts.failures + 1 : 0;
       if (attempts.failures != 0)
         attempts.not_before =
-            scheduler_.now() + net::backoff_delay(attempts.failures, least_, most_, scheduler_.random());
+            scheduler_.now() + base::backoff_delay(attempts.failures, least_, most_, scheduler_.random());
     }
     receiver_->on_broken(peer, lane, connection, reason);
   }

@@ -6,8 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "map/copy_rules.h"
-
 namespace dht::testing::simulation {
 
 bool RoomMembers::can_spare(std::size_t place) {
@@ -26,7 +24,7 @@ bool RoomMembers::crash(std::size_t place) {
   const std::set<NodeId> running = world_.running_ids();
   const auto survives = [&](const PartitionRecord& record) {
     const auto is_other = [&](NodeId node) { return node != world_.id(place) && running.contains(node); };
-    return cluster::count_holders(record, is_other) != 0;
+    return is_other(record.primary) || std::ranges::any_of(record.backups, is_other);
   };
   const ClusterMapPtr map = world_.newest_map();
   const bool may_lose_entries =

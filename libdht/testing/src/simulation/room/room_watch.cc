@@ -4,9 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "map/copy_rules.h"
-#include "replica/stored_replica_state.h"
-
 namespace dht::testing::simulation {
 namespace {
 
@@ -20,12 +17,19 @@ std::uint64_t allowed_level(const FiniteStore& store, const ClusterMap& map, Par
   if (store.kind == FiniteStore::Kind::opaque_disk) return store.limit_bytes;
   const PartitionRecord& record = map.partitions[partition];
   const auto holders = [&](NodeState state) {
-    return cluster::count_holders(record, [&](NodeId holder) { return map.find(holder)->state == state; });
+    const auto counts = [&](const NodeRecord& one) { return one.state == state && record.is_held_by(one.id); };
+    return static_cast<std::size_t>(std::ranges::count_if(map.nodes, counts));
   };
   const bool catches_up = learner_with_old_copy(record, node) != nullptr;
   if (holders(NodeState::active) < (catches_up ? map.replicas() : map.copies.wanted_minimum)) return store.most_bytes();
   const bool is_repair = record.holders() - holders(NodeState::down) < map.replicas();
   return is_repair || store.is_disk() ? store.limit_bytes : store.limit_bytes - store.limit_bytes / 10;
+}
+
+/// Reads the flag of `StoredReplicaState::patched_from`, whose place is part of the released disk format.
+bool has_begun_to_catch_up(std::string_view state) {
+  constexpr std::size_t kFlagOffset = 2;
+  return state.size() > kFlagOffset && state[kFlagOffset] != 0;
 }
 
 }  // namespace
@@ -86,8 +90,7 @@ void RoomWatch::on_growth(std::size_t place, const StoredPartitionId& name, std:
 void RoomWatch::on_drop(std::size_t place, const StoredPartitionId& name, std::string_view state) {
   if (name.cluster != world_.home() || !world_.is_running(place) || !world_.is_at_home(place)) return;
   begun_empty_.emplace(place, name.partition);
-  const auto stored = replica::decode_replica_state(state);
-  if (!stored || !stored->patched_from) return;
+  if (!has_begun_to_catch_up(state)) return;
   const auto needs_copy = [&](const ClusterMapPtr& map) {
     const NodeRecord* const node = map->find(world_.id(place));
     return node != nullptr && node->state == NodeState::active &&

@@ -7,7 +7,7 @@
 #include <chrono>
 #include <cstdint>
 
-namespace dht::net {
+namespace dht::base {
 
 /// Returns min * 2^(failures - 1), but at most `max`, minus a random part of up to half. So nodes that lost the same
 /// peer at the same time do not all reconnect together. `failures` is the number of failures in a row, at least 1.
@@ -19,4 +19,4 @@ inline std::chrono::microseconds backoff_delay(std::uint32_t failures, std::chro
   return full - std::chrono::microseconds(static_cast<std::int64_t>(random % (1 + std::uint64_t(half.count()))));
 }
 
-}  // namespace dht::net
+}  // namespace dht::base
