@@ -170,6 +170,7 @@ TEST_CASE("a learner that is lost during its copy is replaced, and no entry is l
     cluster.run_for(3s);
     CHECK(pieces > 20);
     cluster.network().set_filter(nullptr);
+    if (join.is_done()) cluster.run_for(3s);  // breaks after the join may have cost backups
     REQUIRE(cluster.run_until([&] { return join.is_done(); }, 1min));
     CHECK_FALSE(join.status());
     CHECK(trouble(cluster, {0, joiner}) == "");
