@@ -194,7 +194,7 @@ class PartitionStorage {
   static constexpr std::uint64_t kNeverExpires = ~std::uint64_t{0};
   /// Removes all entries and the state.
   virtual std::optional<StorageWriteResult> drop(StorageWriteHandler later) = 0;
-  virtual StorageStatistics statistics() const = 0;  ///< exact while no call is in flight
+  virtual StorageStatistics statistics() const = 0;
 
   /// True if a restarted process finds the applied changes again. The result never changes.
   virtual bool is_durable() const noexcept { return false; }

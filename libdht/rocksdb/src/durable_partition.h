@@ -122,6 +122,7 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   bool find_replaced(ScanCursor position, std::string_view key, ReadScope reach, std::optional<ReplacedEntry>& found);
   void submit_after_writes(ThreadPool& threads, std::optional<ScanCursor> position, Function<void()> task);
   bool await_written(OpenBatch::Number batch, ThreadPool& threads);
+  bool is_empty() const;
   /// Runs `scan` on a thread of the scanners.
   template <typename Scan>
   std::optional<StorageScanResult> scan_on_thread(Scan scan, StorageScanHandler later);

@@ -122,9 +122,14 @@ bool DurablePartition::await_written(OpenBatch::Number batch, ThreadPool& thread
   }
 }
 
+bool DurablePartition::is_empty() const {
+  const std::lock_guard lock(mutex_);
+  return queue_.empty() && record_.statistics.entries == 0;
+}
+
 std::optional<StorageScanResult> DurablePartition::scan(ScanCursor from, std::size_t max_bytes,
                                                         StorageScanHandler later) {
-  if (from == kScanEnd && !failed()) return StorageScanResult{};
+  if ((from == kScanEnd || is_empty()) && !failed()) return StorageScanResult{};
   return scan_on_thread([from, max_bytes](DurablePartition& core) { return core.scan_now(from, max_bytes); },
                         std::move(later));
 }

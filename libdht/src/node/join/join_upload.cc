@@ -57,9 +57,7 @@ void JoinUpload::scan_on() {
 }
 
 void JoinUpload::scan_own(PartitionId source, ScanCursor from, StorageScanHandler handler) {
-  // Even the scan of an empty partition would wait for a thread of the storage.
-  auto scanned = own_.join_source().is_empty(source) ? StorageScanResult{}
-                                                     : own_.join_source().scan(source, from, kChunkBytes, handler);
+  auto scanned = own_.join_source().scan(source, from, kChunkBytes, handler);
   if (!scanned) return;
   // Post the result: with many small partitions, direct calls would overflow the stack.
   scheduler_.post(

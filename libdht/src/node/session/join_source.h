@@ -29,8 +29,6 @@ class JoinSource {
   /// Ends the pending scans without entries. Call this when the storages are closed.
   void end_scans();
   Version last_version(PartitionId partition) const;
-  /// True if the partition has no entry, and no write in flight.
-  bool is_empty(PartitionId partition) const;
   /// Reads one key, even while the table is paused. This node must be the key's primary.
   void peek(std::string_view key, Function<void(std::error_code, std::optional<StoredEntry>)> handler);
   void mark_copy(std::string_view key, Version version, ClusterId cluster);
