@@ -47,7 +47,9 @@ void FoundingCopy::copy_next() {
     return replica::copy_as_marked(
         *from, *to_, left_.cluster(), post,
         [this, post](std::error_code error) { post([this, error] { finish_copy(error); }); },
-        [this](std::uint64_t chunk_bytes) { return has_room(chunk_bytes, cluster::CopyPurpose::rescue); });
+        [this](std::uint64_t chunk_bytes) {
+          return is_force_removed_ || has_room(chunk_bytes, cluster::CopyPurpose::rescue);
+        });
   }
   if (left_out_ != 0 && log_) {
     log_(LogLevel::warning,
@@ -65,14 +67,25 @@ bool FoundingCopy::has_room(std::uint64_t bytes, cluster::CopyPurpose purpose) c
 /// A disk may lack the room for all entries twice. The copied originals are then dropped early, although a crash before
 /// the end loses their copies. A disk frees the room only after a while.
 bool FoundingCopy::waits_for_room(std::uint64_t bytes) {
-  if (has_room(bytes, cluster::CopyPurpose::rebalance)) {
+  if (has_room(bytes, is_force_removed_ ? cluster::CopyPurpose::rescue : cluster::CopyPurpose::rebalance)) {
     if (bytes != 0) waits_since_.reset();
     return false;
   }
-  for (; first_undropped_ < partition_; ++first_undropped_)
-    left_.retained().drop_kept(first_undropped_);
+  if (!std::exchange(has_dropped_followers_, true)) left_.retained().drop_followers();
   if (!waits_since_) waits_since_ = strand_.now();
-  return strand_.now() - *waits_since_ < kLongestWaitForRoom;
+  const bool is_overdue = strand_.now() - *waits_since_ >= kLongestWaitForRoom;
+  if (!is_force_removed_) {
+    for (; first_undropped_ < partition_; ++first_undropped_)
+      left_.retained().drop_kept(first_undropped_);
+    return !is_overdue;
+  }
+  if (is_overdue && log_) {
+    waits_since_.reset();
+    log_(LogLevel::error,
+         "this force-removed node refuses requests, because its disk has no room to rewrite its entries. All of them "
+         "are kept. Enlarge the disk, or move the data directory aside and start the node with an empty one");
+  }
+  return true;
 }
 
 void FoundingCopy::finish_copy(std::error_code error) {

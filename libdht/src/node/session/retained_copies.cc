@@ -106,6 +106,14 @@ void RetainedCopies::drop_kept(PartitionId partition) {
   drops_.drop(table_.id(), partition);
 }
 
+void RetainedCopies::drop_followers() {
+  for (PartitionId partition = 0; partition < table_.size(); ++partition) {
+    table_.close_and_drop(partition, table_.with_slot(partition, [&](PartitionSlot& slot) {
+      return slot.replica && !slot.has_role(replica::Role::primary) ? table_.give_up(partition, slot) : nullptr;
+    }));
+  }
+}
+
 void RetainedCopies::drop_all_kept() {
   for (PartitionId partition = 0; partition < table_.size(); ++partition)
     drop_kept(partition);

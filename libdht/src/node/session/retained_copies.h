@@ -33,6 +33,8 @@ class RetainedCopies {
   static void keep(PartitionSlot& slot);
   void drop_kept(PartitionId partition);
   void drop_all_kept();
+  /// For a node that has left: drops all replicas but the primaries, because a later join would find them outdated.
+  void drop_followers();
 
  private:
   PartitionTable& table_;

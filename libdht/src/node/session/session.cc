@@ -227,15 +227,11 @@ void ClusterSession::drain(Function<void()> done) {
 void ClusterSession::detach() {
   hold_.end();
   table_.detach();
+  retained_.drop_followers();
   // This session gets no newer map, which would route parked operations. So put this node's operations on the retry
   // list. Refuse the peers' parked requests: the peers then look for the primary on another node.
   for (PartitionId partition = 0; partition < table_.size(); ++partition) {
-    Parked parked;
-    table_.close_and_drop(partition, table_.with_slot(partition, [&](PartitionSlot& slot) {
-      parked = std::exchange(slot.parked, {});
-      // Drop the replicas that are backups or learners: if this node joined again, their entries would be outdated.
-      return slot.replica && !slot.has_role(replica::Role::primary) ? table_.give_up(partition, slot) : nullptr;
-    }));
+    Parked parked = table_.with_slot(partition, [](PartitionSlot& slot) { return std::exchange(slot.parked, {}); });
     for (const OperationId id : std::exchange(parked.operations, {}))
       retries_.add(id);
     rerun(std::move(parked));
