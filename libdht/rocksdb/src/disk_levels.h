@@ -5,11 +5,9 @@
 
 #include <cstdint>
 
-namespace dht::rocks {
+#include "base/saturating.h"
 
-constexpr std::uint64_t saturating_sub(std::uint64_t from, std::uint64_t bytes) noexcept {
-  return from > bytes ? from - bytes : 0;
-}
+namespace dht::rocks {
 
 /// The sizes that decide how much space a flush or a compaction needs.
 struct FileSizes {

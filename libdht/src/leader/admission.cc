@@ -86,7 +86,7 @@ std::optional<Answer> judge_entries(const wire::Call& join, const LeaderContext&
   // At best the node's entries replace all of the cluster's.
   std::uint64_t added = brought;
   for (const auto& [node, member] : context.members.all())
-    added = minus_or_zero(added, footprint_bytes(member.report.statistics));
+    added = saturating_sub(added, footprint_bytes(member.report.statistics));
   if (added == 0 || !has_limits(map, context.members)) return std::nullopt;
   const RoomSurvey survey(map, context.members);
   for (const NodeId node : staying_members(map, context)) {

@@ -250,10 +250,11 @@ void Leader::on_tick(Instant now, LeaderActions& effects) {
   draining_.clear();
   std::uint16_t common = UINT16_MAX;
   for (const NodeRecord& node : map_->nodes) {
-    const bool is_going = is_stepping_aside(members_.of(node.id), now) || exclusions_.is_drained(node.id);
-    if (is_going && node.state == NodeState::active) draining_.push_back(node.id);
+    TrackedMember& member = *members_.find(node.id);
+    member.is_draining = is_draining(node.id, now);
+    if (member.is_draining && node.state == NodeState::active) draining_.push_back(node.id);
     note_condition(node, now);
-    if (node.state != NodeState::down) common = std::min(common, members_.of(node.id).protocol);
+    if (node.state != NodeState::down) common = std::min(common, member.protocol);
   }
   if (common != 0 && std::exchange(common_protocol_, common) != common) common_protocol_news_until_ = now + lease_ / 2;
   // No other event tells that the wait for a voter is over.
@@ -419,12 +420,15 @@ void Leader::advance(Instant now, LeaderActions& effects) {
   if (is_busy && pause >= kShortestLeaderPause) next_advance_ = now + pause;
 }
 
+bool Leader::is_draining(NodeId node, Instant now) const {
+  return is_stepping_aside(members_.of(node), now) || exclusions_.is_drained(node);
+}
+
 /// Returns the active nodes that must not get a partition, a vote or the leadership.
 std::set<NodeId> Leader::ineligible(Instant now) const {
   std::set<NodeId> nodes = joins_.starting_over(*map_);
   for (const auto& [node, member] : members_.all()) {
-    const bool is_going = is_stepping_aside(member, now) || exclusions_.is_drained(node);
-    if (member.joined_at || member.returned_at || is_going) nodes.insert(node);
+    if (member.joined_at || member.returned_at || is_draining(node, now)) nodes.insert(node);
   }
   return nodes;
 }

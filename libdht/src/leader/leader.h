@@ -134,6 +134,7 @@ class Leader {
   void adopt(ClusterMapPtr map, Instant now, LeaderActions& effects);
   void remove_replaced(MapChange& change) const;
   void advance(Instant now, LeaderActions& effects);
+  bool is_draining(NodeId node, Instant now) const;
   std::set<NodeId> ineligible(Instant now) const;
   bool may_propose(Instant now) const noexcept;
   void propose(const LeaderContext& at);

@@ -63,6 +63,7 @@ struct TrackedMember {
   std::map<PartitionId, Revision> released_at{};
 
   // For a node that stops or leaves.
+  bool is_draining = false;  ///< as of the last tick: it is about to stop or to be excluded, and takes no copies
   std::optional<bool> leave_checks_room{};  ///< empty until the node asks this leader for its leave
   std::optional<PlannedRestart> step_aside{};
   std::optional<Absence> absence{};
@@ -125,7 +126,7 @@ class MemberTracker {
   NodeId self_;
   std::map<NodeId, TrackedMember> records_;
   std::uint64_t entries_ = 0;   ///< the number of entries, summed over all reports
-  std::uint64_t expiring_ = 0;  ///< those of them with an expiry
+  std::uint64_t expiring_ = 0;  ///< how many of `entries_` have an expiry
   /// By primary: the backups of its partitions. Made when it is first needed after a new map.
   std::map<NodeId, std::set<NodeId>> backups_of_;
 };

@@ -47,9 +47,9 @@ Space space_of(const NodeRecord& node, const NodeReport& report, std::uint64_t h
 std::optional<std::uint64_t> usual_size(const NodeReport& report, std::uint64_t primaries) {
   std::uint64_t bytes = report.usage.space ? report.copies.held_bytes : footprint_bytes(report.statistics);
   const std::uint64_t count =
-      report.usage.space ? minus_or_zero(report.copies.held, report.copies.largest.size()) : primaries;
+      report.usage.space ? saturating_sub(report.copies.held, report.copies.largest.size()) : primaries;
   for (const PartitionSize& large : report.copies.largest)
-    bytes = minus_or_zero(bytes, large.bytes);
+    bytes = saturating_sub(bytes, large.bytes);
   return count == 0 ? std::nullopt : std::optional((bytes + count - 1) / count);
 }
 
@@ -94,9 +94,9 @@ double compression_of(const std::vector<MemberLoad>& loads) {
 /// What the map gives to the member, but the member's last report does not include yet.
 std::uint64_t awaited_bytes(const MemberLoad& load) {
   const NodeReport& report = load.member->report;
-  if (!report.usage.space || load.held == 0) return minus_or_zero(load.learned_bytes, report.copies.incoming_bytes);
-  const std::uint64_t promoted_bytes = minus_or_zero(load.held, report.copies.held) * (load.held_bytes / load.held);
-  return minus_or_zero(load.learned_bytes + promoted_bytes, report.copies.incoming_bytes);
+  if (!report.usage.space || load.held == 0) return saturating_sub(load.learned_bytes, report.copies.incoming_bytes);
+  const std::uint64_t promoted_bytes = saturating_sub(load.held, report.copies.held) * (load.held_bytes / load.held);
+  return saturating_sub(load.learned_bytes + promoted_bytes, report.copies.incoming_bytes);
 }
 
 /// `cost` is the space that one byte of entries takes on this member.
@@ -106,10 +106,10 @@ std::uint64_t estimate_room(const MemberLoad& load, const Space& space, CopyPurp
   if (level == 0) return member.room_doubt.exists() ? 0 : kUnlimitedRoom;
   if (member.report.is_full && purpose == CopyPurpose::rebalance) return 0;
   const std::uint64_t margin = level / (member.report.usage.space ? kPlanningMargin : kOldPlanningMargin);
-  const double bytes = static_cast<double>(minus_or_zero(room_bytes(space, purpose), margin)) / cost;
+  const double bytes = static_cast<double>(saturating_sub(room_bytes(space, purpose), margin)) / cost;
   const auto room = static_cast<std::uint64_t>(std::min(bytes, kMostRoomBytes));
   const bool is_doubted = purpose != CopyPurpose::rescue || member.room_doubt.concerns_rescue();
-  return minus_or_zero(is_doubted ? member.room_doubt.discount(room) : room, awaited_bytes(load));
+  return saturating_sub(is_doubted ? member.room_doubt.discount(room) : room, awaited_bytes(load));
 }
 
 bool is_limited(const TrackedMember& member, const Space& space) {
@@ -128,7 +128,8 @@ bool has_limits(const ClusterMap& map, const MemberTracker& members) {
 std::vector<NodeId> staying_members(const ClusterMap& map, const LeaderContext& context) {
   std::vector<NodeId> nodes;
   for (const NodeRecord& node : map.nodes) {
-    if (node.state == NodeState::active && context.is_alive(node.id)) nodes.push_back(node.id);
+    if (node.state == NodeState::active && context.is_alive(node.id) && !context.members.of(node.id).is_draining)
+      nodes.push_back(node.id);
   }
   return nodes;
 }
@@ -183,7 +184,7 @@ void RoomSurvey::reserve(NodeId node, std::uint64_t bytes) {
   // Members without a limit count, too, so that copies spread among them.
   Room& room = rooms_.try_emplace(node, Room{{kUnlimitedRoom, kUnlimitedRoom, kUnlimitedRoom}}).first->second;
   for (std::uint64_t& left : room.bytes)
-    left = minus_or_zero(left, bytes);
+    left = saturating_sub(left, bytes);
 }
 
 SizedPartition RoomSurvey::sized(PartitionId partition, const ClusterMap& map) const {

@@ -21,7 +21,7 @@ namespace dht::cluster {
 
 /// True if any member limits the copies that it takes. Otherwise no survey is needed.
 bool has_limits(const ClusterMap& map, const MemberTracker& members);
-/// The active members that answer.
+/// The active members that answer, and are not draining.
 std::vector<NodeId> staying_members(const ClusterMap& map, const LeaderContext& context);
 
 class RoomSurvey {
@@ -38,7 +38,8 @@ class RoomSurvey {
   /// The arguments of `missing_room`. Learners count as holders, and the room is that for a rebalancing.
   SizedPartition sized(PartitionId partition, const ClusterMap& map) const;
   std::vector<MemberRoom> rooms_of(const std::vector<NodeId>& nodes) const;
-  /// Returns the figures, as a sentence, if `nodes` alone cannot hold `copies` of each partition. Otherwise empty.
+  /// Returns the figures, for an error message, if `nodes` alone cannot hold `copies` of each partition. Otherwise
+  /// empty.
   std::string why_too_small(const std::vector<NodeId>& nodes, std::size_t copies, const ClusterMap& map) const;
 
  private:

@@ -148,7 +148,7 @@ CopyPlacement TargetLayout::placement_of(PartitionId p, const ClusterMap& map, c
   }
   const std::size_t living = count_holders(record, [&](NodeId node) { return is_alive(map, node, inputs); });
   const std::size_t before = hit_by_failure_.contains(p) ? map.replicas() : record.holders();
-  at.lost = minus_or_zero(before, living + record.learners.size());
+  at.lost = saturating_sub(before, living + record.learners.size());
   return at;
 }
 

@@ -11,15 +11,13 @@
 #include <dht/space.h>
 #include <dht/storage.h>
 
+#include "base/saturating.h"
+
 namespace dht::cluster {
 
 /// Why a copy is made, from the lowest level to the highest; see `Space`.
 enum class CopyPurpose : std::uint8_t { rebalance, repair, rescue };
 inline constexpr std::array kCopyPurposes{CopyPurpose::rebalance, CopyPurpose::repair, CopyPurpose::rescue};
-
-constexpr std::uint64_t minus_or_zero(std::uint64_t from, std::uint64_t amount) noexcept {
-  return from - std::min(from, amount);
-}
 
 constexpr std::uint64_t level_bytes(const Space& space, CopyPurpose purpose) noexcept {
   if (purpose == CopyPurpose::rebalance) return space.rebalance_level_bytes;
@@ -28,7 +26,7 @@ constexpr std::uint64_t level_bytes(const Space& space, CopyPurpose purpose) noe
 
 constexpr std::uint64_t room_bytes(const Space& space, CopyPurpose purpose) noexcept {
   const std::uint64_t level = level_bytes(space, purpose);
-  return level == 0 ? kUnlimitedRoom : minus_or_zero(level, space.used_bytes);
+  return level == 0 ? kUnlimitedRoom : saturating_sub(level, space.used_bytes);
 }
 
 /// The gap is small, because a member that restarts in memory takes its copies back only up to this level.

@@ -56,8 +56,7 @@ class MemoryLimit {
   static std::uint64_t bytes_of_puts(const auto& changes) noexcept {
     std::uint64_t bytes = 0;
     for (const auto& change : changes) {
-      if (change.kind == StorageChange::Kind::put)
-        bytes += footprint_bytes({1, change.key.size() + change.value.size()});
+      if (change.kind == StorageChange::Kind::put) bytes += bytes_of_entry(change.key, change.value);
     }
     return bytes;
   }
