@@ -16,6 +16,8 @@ inline constexpr int kMostOpenTableFiles = 65'536;
 inline constexpr std::uint64_t kDefaultWatchHistoryBytes = std::uint64_t{64} << 20;
 inline constexpr std::chrono::seconds kDefaultReturnPatience{20};
 inline constexpr std::chrono::seconds kDefaultReadyTimeout{30};
+inline constexpr std::chrono::seconds kDefaultScrubInterval = std::chrono::weeks(1);
+inline constexpr std::uint64_t kDefaultScrubBytesPerS = std::uint64_t{8} << 20;
 
 // Limits for the clients of a server.
 inline constexpr std::size_t kDefaultMaxBatchBytes = std::size_t{128} << 20;

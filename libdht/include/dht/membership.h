@@ -20,6 +20,7 @@
 #include <dht/defaults.h>
 #include <dht/error.h>
 #include <dht/function.h>
+#include <dht/integrity.h>
 #include <dht/scheduler.h>
 #include <dht/space.h>
 #include <dht/storage.h>
@@ -40,6 +41,14 @@ struct ReplicaPosition {
   auto operator<=>(const ReplicaPosition&) const = default;
 };
 
+/// A copy that may lack acknowledged writes; see `Storage::may_have_lost_writes`.
+struct SuspectCopy {
+  ReplicaPosition at{};
+  Version last_version = 0;
+
+  bool operator==(const SuspectCopy&) const = default;
+};
+
 /// A node's report to the leader about its copy of one partition. The node repeats the report until a newer map makes
 /// it obsolete.
 struct PartitionReport {
@@ -57,6 +66,8 @@ struct PartitionReport {
   /// From a primary that takes over: one of `lost_backups` that has later changes than the primary, which has lost them
   /// in a restart. The leader makes this backup the primary instead of removing it.
   NodeId backup_ahead{};
+  std::optional<SuspectCopy> suspect{};  ///< a primary that sets this is also `stopped`, or about to be
+  bool has_hole = false;                 ///< a read of this copy has met damage
 
   bool operator==(const PartitionReport&) const = default;
 };
@@ -82,6 +93,7 @@ struct NodeUsage {
   std::uint64_t expiring_entries = 0;  ///< with an expiry, in the partitions of which the node is the primary
   std::optional<Space> space{};        ///< empty if the node or the leader runs 0.4.0 or an older release
   std::uint32_t weight = kDefaultWeight;
+  std::optional<ScrubStatus> scrub{};  ///< empty like `space`
 
   bool operator==(const NodeUsage&) const = default;
 };
@@ -120,6 +132,9 @@ struct NodeReport {
   std::uint64_t sync_recent_ms = 0;   ///< the longest wait for a sync within the last two leases
   std::uint32_t write_pressure = 0;   ///< see `Storage::write_pressure`
   CopyReport copies{};
+  std::string damage{};                  ///< see `Storage::damage`
+  std::vector<CopyFault> differences{};  ///< found by the node's scrub
+  std::uint64_t suspect_for_ms = 0;      ///< how long the node's suspect copies have waited since its first lease
 
   bool operator==(const NodeReport&) const = default;
 };
@@ -269,7 +284,7 @@ struct MembershipView {
   Duration disk_allowance{0};
   /// Why this node refuses requests, and what to do, if it knows more than that it has no lease. Otherwise empty.
   std::string outage{};
-  /// After a recovery from the loss of a majority: which data may be lost. Otherwise empty.
+  /// After a recovery from the loss of a majority, or of unsynced writes: which data may be lost. Otherwise empty.
   std::string possible_loss{};
   std::uint32_t write_pressure = 0;               ///< the highest `Storage::write_pressure` of a member
   std::uint16_t common_protocol = kBaseProtocol;  ///< what all running members speak; zero if not known yet
@@ -278,6 +293,9 @@ struct MembershipView {
   /// The least room of a member below its `Space::rescue_level_bytes`. Empty if the leader knows of no limit.
   std::optional<std::uint64_t> least_room_bytes{};
   std::vector<NodeId> draining{};  ///< members that are active in the map, but are about to stop or to be excluded
+  std::vector<CopyFault> copy_faults{};
+  /// The newest `ScrubStatus::requested` of all members. Empty if the leader knows neither scrubs nor suspect copies.
+  std::optional<ScrubRequest> scrub_request{};
 };
 
 /// What a membership has when its node is made.

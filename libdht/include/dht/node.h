@@ -110,6 +110,7 @@ struct NodeOptions {
   std::optional<std::uint32_t> max_moves_per_node{};
   /// With durable storage: how long a member may be down before other nodes get its copies and its vote. If a restart
   /// takes less time, no data moves. But during the restart the member's entries have one copy less.
+  /// A copy that may have lost unsynced writes also waits this long for the other holders.
   std::chrono::milliseconds return_patience = kDefaultReturnPatience;
   /// The number of the node's own event-loop threads, 1 to kMostThreads. The membership has one more.
   unsigned threads = 1;
@@ -154,6 +155,11 @@ struct NodeOptions {
   bool forward_after_last_leave = false;
   /// This node's share of the partitions, in proportion to the weights of the other members; 1 to kMostWeight.
   std::uint32_t weight = kDefaultWeight;
+  /// With durable storage: the time between two passes of the scrub (dht/integrity.h). Zero: only `Node::verify`, or
+  /// damage on a member, begins a pass.
+  std::chrono::milliseconds scrub_interval = kDefaultScrubInterval;
+  /// The most that a pass reads in a second; not zero. A requested pass may read 16 times as much.
+  std::uint64_t scrub_bytes_per_s = kDefaultScrubBytesPerS;
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the
@@ -249,6 +255,8 @@ struct NodeStatus {
   std::uint64_t expiring_elsewhere = 0;  ///< those of `entries_elsewhere` that have an expiry
   std::vector<Warning> warnings{};       ///< of the whole cluster, the most important first
   Space space{};                         ///< of this node
+  std::vector<CopyFault> copy_faults{};  ///< of the whole cluster; a long list is cut
+  ScrubStatus scrub{};                   ///< of this node
 };
 
 class Node final : public Table {
@@ -316,6 +324,10 @@ class Node final : public Table {
   /// the changes up to these stamps (`WatchEvent::position`). The operations of all members wait meanwhile, for 100 ms
   /// at most. Errors: not_applied (try again after a pause), incompatible (no watch has begun yet), stopped.
   void find_cut(CutHandler handler);
+  /// Asks all running members for a pass of the scrub, and returns at once. A member is done when its
+  /// `ScrubStatus::completed` (see `fetch_statistics`) has reached the result. `NodeStatus::copy_faults` has the
+  /// findings a lease later. Returns zero, and begins nothing, if this node has no lease.
+  ScrubRequest verify();
   /// Blocking forms. If they fail, they throw std::system_error with the message. Inside a handler they fail with
   /// would_deadlock.
   void join(std::string_view peers);

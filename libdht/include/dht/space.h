@@ -1,4 +1,4 @@
-// Space: how full a member is, and how far copies may fill it. Warning: a lack of room that an operator should know of.
+// Space: how full a member is, and how far copies may fill it. Warning: a risk that an operator should know of.
 //
 // Thread rule: plain values and pure functions.
 #pragma once
@@ -40,13 +40,15 @@ struct Warning {
     no_room_for_member_loss,
     no_room_for_zone_loss,  ///< the same for the zone of `node`, and `count` zones with several members
     no_room_for_share,      ///< `node` lacks `missing_bytes` of room for `count` copies of its share
+    wrong_clock,            ///< the wall clock of `node` is `clock_ahead_ms` ahead of most members' clocks
   };
-  static constexpr Kind kLastKind = Kind::no_room_for_share;
+  static constexpr Kind kLastKind = Kind::wrong_clock;
 
   Kind kind = Kind::puts_refused;
   NodeId node{};
   std::uint32_t count = 0;
   std::uint64_t missing_bytes = 0;  ///< of entries without compression; see `footprint_bytes`
+  std::int64_t clock_ahead_ms = 0;  ///< negative if the clock is behind
 
   bool operator==(const Warning&) const = default;
 };

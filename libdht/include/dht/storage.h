@@ -17,6 +17,10 @@
 // calls the handler of `on_failure` once, and every further call fails. After a restart the failed changes may or may
 // not be there.
 //
+// Damage: a storage that can go on beside damaged entries need not fail. It reports `damage()` instead, and answers
+// each read or scan that meets them with Errc::corrupt. It still takes all writes and syncs. Such a `scan` also has the
+// entries before the damage in its chunk, and in `ScanChunk::next` the first readable place behind it.
+//
 // Thread rule: the owner of a PartitionStorage makes one call at a time; different PartitionStorages are used in
 // parallel. `Storage` itself may be called from any thread.
 #pragma once
@@ -229,6 +233,8 @@ inline constexpr StoredPartitionId kNodeRecord{};
 /// A partition without entries. Its state counts each node's votes and lease requests
 /// (libdht/src/membership/rollback_detector.h).
 inline constexpr StoredPartitionId kClaimsRecord{.partition = 1};
+/// A partition without entries. Its state is the progress of the node's scrub.
+inline constexpr StoredPartitionId kScrubRecord{.partition = 2};
 
 struct PartitionOptions {
   /// Decides the order of scans (`scan_position`). Always the same for one partition, because entries may be stored in
@@ -249,6 +255,14 @@ struct DiskUsage {
   std::uint64_t total_bytes = 0;      ///< the size of the disk
 
   bool operator==(const DiskUsage&) const = default;
+};
+
+/// The progress of `Storage::scrub_files`.
+struct FileScrub {
+  bool is_running = false;
+  std::uint64_t cursor = 0;  ///< a scrub from here reads what this one has not read yet, also in a later process
+  std::uint64_t done_bytes = 0;
+  std::uint64_t total_bytes = 0;
 };
 
 class Storage {
@@ -300,6 +314,18 @@ class Storage {
   /// Decides which copies this node takes. Without a result `free_disk_bytes` decides, and without that the node has
   /// room until it `is_full`. Each chunk of a copy makes this call, so it must be cheap.
   virtual std::optional<DiskUsage> disk_usage() const noexcept { return std::nullopt; }
+  /// Begins to read the storage's files in the background, past all caches, to find damage. Replaces a running scrub.
+  /// `cursor` is zero for all files. `file_scrub().is_running` is true from this call until the scrub has ended.
+  virtual void scrub_files(std::uint64_t /*cursor*/, std::uint64_t /*bytes_per_s*/) {}
+  /// Like the following methods, this must not wait for a disk.
+  virtual FileScrub file_scrub() const { return {}; }
+  /// Names the first damage that the storage has found and survived, also in an earlier process. Otherwise empty.
+  virtual std::string damage() const { return {}; }
+  /// True if an earlier process skipped syncs, and may have ended before its writes were durable. The node then
+  /// compares its copies with those of other members before it serves them.
+  virtual bool may_have_lost_writes() const noexcept { return !syncs_answers(); }
+  /// Called when that comparison is done. Until then `may_have_lost_writes` must stay true, also after a clean restart.
+  virtual void note_copies_compared() {}
 };
 
 /// Makes a storage that keeps everything in memory. Every call completes inline. If memory runs out, a call changes

@@ -93,6 +93,8 @@ struct ListOptions {
   /// cannot split, such as a Client, has all entries in segment 0.
   std::uint32_t segment = 0;
   std::uint32_t segments = 1;
+  /// With `only_own` on a Node: leaves out the entries that a damaged file makes unreadable, instead of failing.
+  bool skips_damaged = false;
 };
 
 /// The place where a listing goes on. Zero begins a listing. In `TablePage::next`, zero means that the listing is

@@ -45,8 +45,9 @@ std::map<NodeId, std::size_t> loads(const LeaderContext& context, const std::set
                                     const ClusterMap& map) {
   std::map<NodeId, std::size_t> loads;
   for (const NodeRecord& node : map.nodes) {
-    if (node.state == NodeState::active && context.is_alive(node.id) && !ineligible.contains(node.id))
-      loads[node.id] = 0;
+    // A damaged member may have the newest old copy, most of which it can still read.
+    const bool may_hold = !ineligible.contains(node.id) || context.members.of(node.id).is_damaged();
+    if (node.state == NodeState::active && context.is_alive(node.id) && may_hold) loads[node.id] = 0;
   }
   for (const PartitionRecord& record : map.partitions) {
     if (const auto holder = loads.find(record.primary); holder != loads.end()) ++holder->second;

@@ -12,7 +12,6 @@
 #include "leader/map_delivery.h"
 #include "leader/member_addresses.h"
 #include "leader/refusal.h"
-#include "leader/room.h"
 #include "leader/step_aside.h"
 #include "map/voters.h"
 
@@ -33,10 +32,6 @@ MoveLimits move_limits(const LeaderOptions& options, const ClusterSettings& sett
   return {.usual = std::max(128U, settings.partitions / 32), .small = std::max(128U, settings.partitions / 8)};
 }
 
-wire::Answer no_majority() {
-  return refusal_for_now(Errc::not_applied, "the leader does not reach a majority of the voters");
-}
-
 }  // namespace
 
 Leader::Leader(NodeId self, ClusterMapPtr map, const LeaderOptions& options, Instant now, Duration wait)
@@ -49,7 +44,8 @@ Leader::Leader(NodeId self, ClusterMapPtr map, const LeaderOptions& options, Ins
       conditions_(options.seed),
       exclusions_(options.lease),
       joins_(options.max_clock_skew_ms),
-      moves_(move_limits(options, map_->settings), options.return_patience, options.lease) {
+      moves_(move_limits(options, map_->settings), options.return_patience, options.lease),
+      cluster_time_zero_(now - options.cluster_time) {
   DHT_ASSERT(map_->leader == self && !violation(*map_));
   DHT_ASSERT(options.lease > Duration{0} && options.max_moves_per_node != 0U);
   exclusions_.inherit(options.symptoms, *map_, now);
@@ -95,67 +91,6 @@ void Leader::on_leave(Ticket ticket, NodeId node, Instant now, LeaderActions& ef
   }
   leaves_.ask(node, begin_call(CallKind::leave, ticket, node, now, effects));
   advance(now, effects);
-}
-
-void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects, bool may_grant) {
-  advance_clock(now);
-  if (TrackedMember* member = members_.find(call.node.id)) take_report(call, *member, now);
-  if (forgets_.await_reports()) note_news();
-  // A leader without a lease may have been replaced. The error makes the caller look for another leader.
-  wire::Answer answer = holds_lease(now) ? wire::Answer{} : no_majority();
-  if (call.revision < map_->revision) answer.map = map_;
-  if (call.lease_ask) answer.grant = grant(call.node.id, *call.lease_ask, may_grant, now);
-  // Do not wait for the next tick: until then the member would be marked as active again.
-  const bool may_return = is_down(*map_, call.node.id) && !exclusions_.contains(call.node.id);
-  if (may_return && !call.report.symptoms.empty()) update_exclusions(now, effects);
-  answer.symptoms = exclusions_.symptoms();
-  answer.sync_median_ms = exclusions_.sync_median_ms();
-  // It seldom changes, so most answers go without it.
-  constexpr std::uint64_t kRemindedEach = 16;
-  const bool is_due = call.lease_ask && (!call.lease_ask->holds_lease || call.lease_ask->number % kRemindedEach == 0);
-  if (is_due || now < common_protocol_news_until_) answer.common_protocol = common_protocol_;
-  answer.write_pressure = exclusions_.write_pressure();
-  if (const NodeRecord* node = map_->find(call.node.id)) note_condition(*node, now);
-  answer.conditions = conditions_.changes_since(call.conditions_version);
-  answer.eviction_ppm = members_.evicting_backups(call.node.id, *map_);
-  answer.entries_elsewhere = members_.entries_besides(call.node.id);
-  answer.expiring_elsewhere = members_.expiring_besides(call.node.id);
-  answer.warnings = moves_.warnings();
-  answer.warnings.insert(answer.warnings.end(), outlook_.warnings().begin(), outlook_.warnings().end());
-  std::ranges::stable_sort(answer.warnings, {}, &Warning::kind);
-  answer.draining = draining_;
-  answer.least_room_bytes = outlook_.least_room_bytes();
-  effects.replies.push_back({ticket, std::move(answer)});
-  advance(now, effects);
-}
-
-void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant now) {
-  const NodeRecord& listed = *map_->find(call.node.id);
-  member.protocol = call.protocol;
-  member.keeps_protocol = call.keeps_protocol;
-  member.skips_syncs = call.skips_syncs;
-  // Ignore a joining node's report: it is about the node's own cluster.
-  if (is_member(&listed)) {
-    if (member.acknowledge(call.revision)) note_news();
-    if (!member.reported_at || member.room_doubt.update(member.report, call.report, now, lease_)) {
-      moves_.note_room_news();
-      note_news();
-    }
-    if (listed.state == NodeState::active) outlook_.note_report(call.report);
-    if (members_.take_report(member, call.report, call.revision)) note_news();
-  } else if (listed.state == NodeState::down) {
-    member.take_symptoms(call.report);
-  }
-  if (note_address(call.node, listed, member)) note_news();
-  if (member.returned_at && call.revision >= *member.returned_at) {
-    member.returned_at.reset();
-    note_news();
-  }
-  if (member.awaited_report && call.revision >= *member.awaited_report) {
-    member.awaited_report.reset();
-    note_news();
-  }
-  if (call.lease_ask && end_step_aside(member, call.lease_ask->boot)) note_news();
 }
 
 void Leader::on_step_aside(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects) {
@@ -246,17 +181,7 @@ void Leader::on_tick(Instant now, LeaderActions& effects) {
   advance_clock(now);
   update_exclusions(now, effects);
   push_map_again(context(now, effects));
-  outlook_.update(context(now, effects));
-  draining_.clear();
-  std::uint16_t common = UINT16_MAX;
-  for (const NodeRecord& node : map_->nodes) {
-    TrackedMember& member = *members_.find(node.id);
-    member.is_draining = is_draining(node.id, now);
-    if (member.is_draining && node.state == NodeState::active) draining_.push_back(node.id);
-    note_condition(node, now);
-    if (node.state != NodeState::down) common = std::min(common, member.protocol);
-  }
-  if (common != 0 && std::exchange(common_protocol_, common) != common) common_protocol_news_until_ = now + lease_ / 2;
+  survey_members(context(now, effects));
   // No other event tells that the wait for a voter is over.
   const auto is_overdue_voter = [&](NodeId voter) { return is_overdue(voter, *map_, members_, now, return_patience_); };
   if (std::ranges::any_of(map_->voters, is_overdue_voter) && count_members(*map_) >= kFewestSafeVoters) note_news();
@@ -306,41 +231,6 @@ std::vector<NodeId> Leader::successors(Instant now) const {
 void Leader::stop(LeaderActions& effects) {
   resigned_ = true;
   waiting_.answer_all(refusal_for_now(Errc::not_applied, "the cluster's leader has changed; ask again"), effects);
-}
-
-void Leader::note_condition(const NodeRecord& node, Instant now) {
-  using enum wire::MemberCondition;
-  if (node.state == NodeState::down) return conditions_.set(node.id, normal);
-  if (!grants_.is_alive(node.id, now)) return conditions_.set(node.id, silent);
-  conditions_.set(node.id, members_.of(node.id).report.is_full ? full : normal);
-}
-
-ClusterStatistics Leader::statistics(Instant now) const {
-  ClusterStatistics result{.operations = operations(now)};
-  for (const auto& [node, member] : members_.all())
-    result.members.push_back({node, member.report.statistics, member.report.usage});
-  if (!has_limits(*map_, members_)) return result;
-  const RoomSurvey survey(*map_, members_);
-  for (MemberStatistics& member : result.members) {
-    const std::uint64_t room = survey.room(member.node, CopyPurpose::rebalance);
-    if (room != kUnlimitedRoom) member.room_bytes = room;
-  }
-  return result;
-}
-
-std::vector<JoinLeaveProgress> Leader::operations(Instant now) const {
-  const ClusterMap& newest = proposal_ ? *proposal_ : *map_;
-  std::vector<JoinLeaveProgress> result;
-  joins_.report(moves_.moves_left(), now, result);
-  leaves_.report(newest, now, result);
-  // `bytes_done` is what a joining node holds now, or what a leaving node has given away.
-  for (JoinLeaveProgress& operation : result) {
-    const TrackedMember& member = members_.of(operation.node);
-    const std::uint64_t held = member.report.statistics.bytes;
-    const std::uint64_t at_leave = member.bytes_at_leave.value_or(held);
-    operation.bytes_done = operation.is_join ? held : at_leave - std::min(at_leave, held);
-  }
-  return result;
 }
 
 /// Notes which nodes have become silent, and whether a retry is due. Every event handler calls this first, and
@@ -421,7 +311,7 @@ void Leader::advance(Instant now, LeaderActions& effects) {
 }
 
 bool Leader::is_draining(NodeId node, Instant now) const {
-  return is_stepping_aside(members_.of(node), now) || exclusions_.is_drained(node);
+  return is_stepping_aside(members_.of(node), now) || exclusions_.is_drained(node) || members_.of(node).is_damaged();
 }
 
 /// Returns the active nodes that must not get a partition, a vote or the leadership.
@@ -470,8 +360,10 @@ void Leader::change_all(const LeaderContext& at, MapChange& change) {
     if (is_member(&node) && (joins || comes_back) && node.id != self_) ineligible.insert(node.id);
   }
   change_voters(at, change);
-  const MoveInputs inputs{grants_, members_, exclusions_, ineligible, at.now, is_departing_ ? self_ : NodeId{}};
+  const MoveInputs inputs{
+      grants_, members_, exclusions_, ineligible, suspects_.partitions(), at.now, is_departing_ ? self_ : NodeId{}};
   remove_backups_without_copy(at, change);
+  suspects_.resolve(at, change);
   fail_over(at, change);
   hand_over_to_backups_ahead(at, change);
   moves_.finish(*map_, inputs, change);
@@ -506,7 +398,8 @@ void Leader::remove_replaced(MapChange& change) const {
 void Leader::order(Instant now, LeaderActions& effects) {
   if (resigned_ || map_->leader != self_) return;
   const std::set<NodeId> ineligible = this->ineligible(now);
-  moves_.order(*map_, proposal_.get(), {grants_, members_, exclusions_, ineligible, now}, effects);
+  moves_.order(*map_, proposal_.get(), {grants_, members_, exclusions_, ineligible, suspects_.partitions(), now},
+               effects);
 }
 
 /// True if no move is planned or running and all living members have the map.

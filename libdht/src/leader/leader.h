@@ -35,6 +35,7 @@
 #include "leader/move_driver.h"
 #include "leader/protocol_gate.h"
 #include "leader/room_outlook.h"
+#include "leader/suspect_partitions.h"
 #include "leader/waiting_calls.h"
 #include "lease/lease_table.h"
 #include "wire/control.h"
@@ -99,6 +100,10 @@ class Leader {
   Duration sync_median() const noexcept { return std::chrono::milliseconds(exclusions_.sync_median_ms()); }
   /// True if this leader has excluded itself. Another member should lead then: a sick leader blames healthy members.
   bool is_excluded() const { return exclusions_.contains(self_); }
+  /// True if another member should lead. A damaged sole voter could otherwise never be replaced.
+  bool is_unfit(Instant now) const {
+    return is_excluded() || (members_.of(self_).is_damaged() && !successors(now).empty());
+  }
   /// The time at which `on_tick` may have work, even without a new event.
   std::optional<Instant> look_again_at() const noexcept {
     return is_advance_deferred_ ? next_advance_ : moves_.retry_at();
@@ -121,6 +126,7 @@ class Leader {
   void note_news() noexcept { has_news_ = must_check_orders_ = true; }
   LeaderContext context(Instant now, LeaderActions& effects);
   /// Handles the report in a heartbeat.
+  void survey_members(const LeaderContext& at);
   void take_report(const wire::Call& call, TrackedMember& member, Instant now);
   LeaderContext begin_call(wire::CallKind kind, Ticket ticket, NodeId node, Instant now, LeaderActions& effects);
   /// True for every node of the map, and for a node that has asked to join.
@@ -171,6 +177,12 @@ class Leader {
   CopyChanges copies_;
   MoveDriver moves_;
   RoomOutlook outlook_;
+  SuspectPartitions suspects_{return_patience_};
+  Instant cluster_time_zero_;
+  // For the answers to heartbeats, as of the last tick.
+  std::vector<Warning> wrong_clocks_;
+  std::vector<CopyFault> copy_faults_;
+  ScrubRequest scrub_request_ = 0;
   std::vector<NodeId> draining_;  ///< see MembershipView
 };
 

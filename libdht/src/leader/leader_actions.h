@@ -26,6 +26,7 @@ struct LeaderOptions {
   std::uint64_t max_clock_skew_ms = 60'000;
   std::uint64_t seed = 0;           ///< a new random number for each Leader
   std::vector<Symptom> symptoms{};  ///< the last list that this node has got from a former leader
+  Duration cluster_time{0};         ///< when the leader begins
 };
 
 struct LeaderActions {

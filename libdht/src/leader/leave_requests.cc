@@ -21,7 +21,8 @@ namespace {
 /// Returns why the member cannot leave, or an empty text.
 std::string why_needed(const ClusterMap& map, NodeId leaving, const LeaderContext& context) {
   const auto others = std::ranges::count_if(map.nodes, [&](const NodeRecord& node) {
-    return node.id != leaving && node.state == NodeState::active && context.is_alive(node.id);
+    return node.id != leaving && node.state == NodeState::active && context.is_alive(node.id) &&
+           !context.members.of(node.id).is_damaged();
   });
   if (others == 0) return "no other member answers that could take its partitions";
   if (std::cmp_less(others, map.copies.wanted_minimum)) {

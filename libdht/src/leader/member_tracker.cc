@@ -28,6 +28,16 @@ const PartitionReport* TrackedMember::find(PartitionId partition) const {
   return found != report.partitions.end() ? &*found : nullptr;
 }
 
+bool TrackedMember::has_hole(PartitionId partition) const {
+  const PartitionReport* const copy = is_damaged() ? find(partition) : nullptr;
+  return copy != nullptr && copy->has_hole;
+}
+
+bool TrackedMember::is_verified_for(const TrackedMember& damaged) const {
+  const ScrubRequest request = damaged.report.usage.scrub.value_or(ScrubStatus{}).requested;
+  return request != 0 && !is_damaged() && report.usage.scrub.value_or(ScrubStatus{}).completed >= request;
+}
+
 std::optional<ReplicaPosition> TrackedMember::old_copy(PartitionId partition) const {
   const auto found = std::ranges::lower_bound(report.old_copies, partition, {}, &RetainedCopy::partition);
   return found != report.old_copies.end() && found->partition == partition ? std::optional(found->at) : std::nullopt;
@@ -82,8 +92,10 @@ void MemberTracker::count_entries(const ClusterMap& map) {
 
 bool MemberTracker::take_report(TrackedMember& member, NodeReport report, Revision revision) {
   const bool has_settled = std::erase_if(member.released_at, [&](const auto& at) { return at.second <= revision; }) > 0;
+  const auto completed_scrub = [](const NodeReport& of) { return of.usage.scrub.value_or(ScrubStatus{}).completed; };
   const bool has_news = has_settled || !member.reported_at || member.report.partitions != report.partitions ||
-                        member.report.old_copies != report.old_copies ||
+                        member.report.old_copies != report.old_copies || member.report.damage != report.damage ||
+                        completed_scrub(member.report) != completed_scrub(report) ||
                         member.report.usage.weight != report.usage.weight || (report.is_full && !member.report.is_full);
   entries_ += report.statistics.entries - member.report.statistics.entries;
   expiring_ += expiring_in(report) - expiring_in(member.report);
@@ -118,6 +130,7 @@ void MemberTracker::follow(const NodeRecord* before, const NodeRecord& node, Rev
   }
   if (!is_member(&node)) member.returned_at = member.awaited_report = std::nullopt;
   if (node.state == NodeState::down) member.step_aside.reset();
+  if (node.state == NodeState::down) member.suspect_since.reset();
   if (member.moved_to && has_same_address(*member.moved_to, node)) member.moved_to.reset();
 }
 
@@ -138,7 +151,7 @@ std::map<PartitionId, std::vector<MemberTracker::SealedBackup>> MemberTracker::s
   std::map<PartitionId, std::vector<SealedBackup>> by_partition;
   for (const auto& [node, member] : records_) {
     for (const PartitionReport& report : member.report.partitions) {
-      if (!report.sealed_at || report.partition >= map.partitions.size()) continue;
+      if (!report.sealed_at || report.suspect || report.partition >= map.partitions.size()) continue;
       const PartitionRecord& partition = map.partitions[report.partition];
       if (partition.has_backup(node) && partition.epoch == report.epoch)
         by_partition[report.partition].push_back({node, *report.sealed_at});

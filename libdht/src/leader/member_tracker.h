@@ -44,6 +44,9 @@ struct TrackedMember {
   bool keeps_protocol = false;
   bool skips_syncs = false;
   RoomDoubt room_doubt{};
+  Instant reported_time{Duration::min()};  ///< when the last report came
+  std::uint64_t wall_ms = 0;               ///< the node's wall clock in that report
+  std::optional<Instant> suspect_since{};  ///< when the member first reported its suspect copies
 
   // Which map the node has.
   Revision acknowledged = 0;
@@ -63,7 +66,7 @@ struct TrackedMember {
   std::map<PartitionId, Revision> released_at{};
 
   // For a node that stops or leaves.
-  bool is_draining = false;  ///< as of the last tick: it is about to stop or to be excluded, and takes no copies
+  bool is_draining = false;                 ///< as of the last tick: it is about to stop, excluded or damaged
   std::optional<bool> leave_checks_room{};  ///< empty until the node asks this leader for its leave
   std::optional<PlannedRestart> step_aside{};
   std::optional<Absence> absence{};
@@ -75,6 +78,10 @@ struct TrackedMember {
   void take_symptoms(const NodeReport& newer);
   /// The node's report about the partition, or null.
   const PartitionReport* find(PartitionId partition) const;
+  bool is_damaged() const noexcept { return !report.damage.empty(); }
+  bool has_hole(PartitionId partition) const;
+  /// True if this member has scrubbed its copies since the damage of `damaged` was found, and they are whole.
+  bool is_verified_for(const TrackedMember& damaged) const;
   /// The position of the node's old copy of the partition; nullopt if the node has no old copy.
   std::optional<ReplicaPosition> old_copy(PartitionId partition) const;
   /// True if the node may hold copies of entries of the cluster `of`, or if the node has not reported yet.
@@ -113,7 +120,7 @@ class MemberTracker {
     NodeId backup{};
     ReplicaPosition at{};
   };
-  /// The backups that are sealed in the present epoch, by partition.
+  /// The backups that are sealed in the present epoch, by partition. A suspect copy must not win a failover.
   std::map<PartitionId, std::vector<SealedBackup>> sealed_backups(const ClusterMap& map) const;
 
  private:

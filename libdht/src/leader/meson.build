@@ -4,6 +4,7 @@ dht_leader_sources = files(
   'broken_links.cc',
   'condition_list.cc',
   'copy_changes.cc',
+  'copy_faults.cc',
   'copy_placement.cc',
   'disks_first.cc',
   'exclusions.cc',
@@ -12,6 +13,7 @@ dht_leader_sources = files(
   'forget_requests.cc',
   'join_requests.cc',
   'leader.cc',
+  'leader_heartbeats.cc',
   'leader_voters.cc',
   'leave_requests.cc',
   'map_delivery.cc',
@@ -25,5 +27,7 @@ dht_leader_sources = files(
   'slow_disks.cc',
   'target_layout.cc',
   'step_aside.cc',
+  'suspect_partitions.cc',
   'waiting_calls.cc',
+  'wrong_clocks.cc',
 )

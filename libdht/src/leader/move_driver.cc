@@ -77,6 +77,26 @@ bool awaits_old_copy(PartitionId p, NodeId primary, NodeId node, const MoveInput
   return member.old_copy(p) && inputs.exclusions.links().is_undecided(primary, node, inputs.now);
 }
 
+/// The other holders may have damage that no read has met yet, and a removed copy misses all later writes.
+bool awaits_verification(NodeId holder, const PartitionHolders& target, const MoveInputs& inputs) {
+  const TrackedMember& member = inputs.members.of(holder);
+  return member.is_damaged() && !std::ranges::all_of(everybody(target), [&](NodeId other) {
+           return inputs.members.of(other).is_verified_for(member);
+         });
+}
+
+/// If all members are damaged, the plan moves nothing. A primary with a hole must still hand over.
+std::vector<PartitionId> with_holes(const std::set<PartitionId>& unsettled, const ClusterMap& map,
+                                    const MoveInputs& inputs) {
+  std::vector<PartitionId> partitions(unsettled.begin(), unsettled.end());
+  for (const auto& [node, member] : inputs.members.all()) {
+    for (const PartitionReport& report : member.report.partitions) {
+      if (report.has_hole && report.partition < map.partitions.size()) partitions.push_back(report.partition);
+    }
+  }
+  return partitions;
+}
+
 }  // namespace
 
 struct MoveDriver::PartitionStatus {
@@ -152,7 +172,7 @@ void MoveDriver::finish(const ClusterMap& chosen, const MoveInputs& inputs, MapC
     concerned.insert(p);
   for (const PartitionId p : concerned) {
     // Skip a partition that `change` already changes. It is handled again when the changed map is chosen.
-    if (change.map().partitions[p] != chosen.partitions[p]) continue;
+    if (change.map().partitions[p] != chosen.partitions[p] || inputs.suspect.contains(p)) continue;
     finish_partition(look_at(p, report_on(p, reports), inputs, change.map()), inputs, change);
   }
 }
@@ -203,10 +223,12 @@ void MoveDriver::finish_partition(const PartitionStatus& at, const MoveInputs& i
 /// alive and there are backups, failover chooses the new primary (failover.h).
 void MoveDriver::finish_stopped(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change) {
   NodeId to = at.target->primary;
+  const NodeId successor = successor_of(at, inputs, change.map());
   const auto can_take = [&](NodeId node) {
-    return node != at.record.primary && at.is_level(node) && is_target(change.map(), node, inputs);
+    return node != at.record.primary && at.is_level(node) &&
+           (node == successor || is_target(change.map(), node, inputs));
   };
-  if (!can_take(to) && successor_of(at, inputs, change.map())) to = successor_of(at, inputs, change.map());
+  if (!can_take(to) && successor) to = successor;
   if (!can_take(to) && !at.level.empty()) to = at.level.front().node;
   if (!can_take(to)) {
     if (at.is_served || at.record.backups.empty()) change.reopen_primary(at.partition);
@@ -229,24 +251,35 @@ void MoveDriver::finish_stopped(const PartitionStatus& at, const MoveInputs& inp
       keep(backup, is_planned);
     keep(at.record.primary, is_planned);
   }
-  // A hand-over must not leave the partition short, so holders that should go stay for now.
+  // A hand-over must not leave the partition short, so holders that should go stay for now. Only `trim` removes
+  // a damaged holder.
   for (const NodeId holder : everybody({at.record.primary, at.record.backups})) {
-    if (staying.size() + 1 < change.map().copies.wanted_minimum && holder != to && !contains(staying, holder))
-      staying.push_back(holder);
+    const bool is_needed = staying.size() + 1 < change.map().copies.wanted_minimum ||
+                           (inputs.members.of(holder).is_damaged() && is_alive(change.map(), holder, inputs));
+    if (is_needed && holder != to && !contains(staying, holder)) staying.push_back(holder);
   }
   change.hand_over(at.partition, to, std::move(staying));
   back_offs_.erase(to);
 }
 
-/// Returns the backup that replaces a primary that steps aside. Returns an empty id if the primary does not step aside,
-/// or if no backup can take over.
+/// Returns the backup that replaces a primary that steps aside or is damaged. Returns an empty id for any other
+/// primary, or if no backup can take over.
 NodeId MoveDriver::successor_of(const PartitionStatus& at, const MoveInputs& inputs, const ClusterMap& map) {
-  if (!inputs.is_stepping_aside(at.record.primary)) return {};
+  if (!inputs.must_hand_over(at.record.primary)) return {};
   if (at.record.has_backup(at.target->primary) && is_target(map, at.target->primary, inputs)) {
     return at.target->primary;
   }
   for (const NodeId backup : at.record.backups) {
     if (is_target(map, backup, inputs)) return backup;
+  }
+  // A damaged member is the last choice. Its damage may lie in another partition.
+  for (const NodeId backup : at.record.backups) {
+    const TrackedMember& member = inputs.members.of(backup);
+    const bool is_better =
+        inputs.is_stepping_aside(at.record.primary) ||
+        (inputs.members.of(at.record.primary).has_hole(at.partition) && !member.has_hole(at.partition));
+    if (is_better && member.is_damaged() && is_alive(map, backup, inputs) && !inputs.is_stepping_aside(backup))
+      return backup;
   }
   return {};
 }
@@ -292,6 +325,7 @@ void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapCh
     const auto remains = [&](NodeId node) { return node != backup && is_alive(change.map(), node, inputs); };
     if (is_wanted || count_holders(change.map().partitions[at.partition], remains) < change.map().copies.wanted_minimum)
       continue;
+    if (awaits_verification(backup, *at.target, inputs)) continue;
     if (is_enough || is_there(backup)) change.remove_backup(at.partition, backup);
   }
 }
@@ -355,7 +389,11 @@ void MoveDriver::begin(const ClusterMap& chosen, const MoveInputs& inputs, MapCh
   std::vector<PartitionId> others;
   for (const PartitionId p : plan_.unsettled()) {
     const PartitionRecord& record = change.map().partitions[p];
-    if (!is_alive(change.map(), record.primary, inputs)) continue;
+    if (!is_alive(change.map(), record.primary, inputs) || inputs.suspect.contains(p)) continue;
+    if (inputs.members.of(record.primary).has_hole(p)) {
+      begin_beside_hole(p, inputs, change);
+      continue;
+    }
     if (falls_short(record, change.map(), inputs)) {
       is_only_rebalancing_ = false;
       begin_partition(p, report_on(p, reports), inputs, change, under_way);
@@ -430,6 +468,23 @@ void MoveDriver::begin_partition(PartitionId p, const PartitionReport* report, c
   }
 }
 
+/// No full copy can pass a hole. But an old copy catches up if the keys that it has missed can be read.
+void MoveDriver::begin_beside_hole(PartitionId p, const MoveInputs& inputs, MapChange& change) {
+  constexpr int kLeasesBetweenAttempts = 60;
+  for (const auto& [node, member] : inputs.members.all()) {
+    const PartitionRecord& record = change.map().partitions[p];
+    if (!record.learners.empty() || record.is_held_by(node) || !member.old_copy(p) ||
+        !is_target(change.map(), node, inputs))
+      continue;
+    Instant& due = catch_ups_due_.try_emplace({p, node}, inputs.now).first->second;
+    if (due <= inputs.now) {
+      change.add_learner(p, node, /*has_old_copy=*/true);
+      due = inputs.now + kLeasesBetweenAttempts * lease_;
+    }
+    retry_by(due);
+  }
+}
+
 void MoveDriver::retry_by(Instant time) { retry_at_ = std::min(retry_at_.value_or(time), time); }
 
 bool MoveDriver::is_held_off(NodeId target, Instant now) {
@@ -441,21 +496,22 @@ bool MoveDriver::is_held_off(NodeId target, Instant now) {
 
 void MoveDriver::order(const ClusterMap& chosen, const ClusterMap* proposal, const MoveInputs& inputs,
                        LeaderActions& effects) {
-  if (plan_.unsettled().empty()) return;
+  const std::vector<PartitionId> concerned = with_holes(plan_.unsettled(), chosen, inputs);
+  if (concerned.empty() || plan_.target().empty()) return;
   std::map<NodeId, std::vector<wire::HandOverOrder>> due;
   const auto reports = inputs.members.reports_of_primaries(chosen);
-  const bool is_anybody_stepping_aside =
-      std::ranges::any_of(inputs.members.all(), [&](const auto& item) { return inputs.is_stepping_aside(item.first); });
-  for (const PartitionId p : plan_.unsettled()) {
+  const bool must_anybody_hand_over =
+      std::ranges::any_of(inputs.members.all(), [&](const auto& item) { return inputs.must_hand_over(item.first); });
+  for (const PartitionId p : concerned) {
     const PartitionRecord& record = chosen.partitions[p];
     const PartitionHolders& target = plan_.target()[p];
     // This runs with each tick, and most partitions of a rebalancing still wait for their copy.
-    if (!is_anybody_stepping_aside && !target.backups.empty() && !record.has_backup(target.primary)) continue;
+    if (!must_anybody_hand_over && !target.backups.empty() && !record.has_backup(target.primary)) continue;
     if (was_ordered(p, record.epoch) && inputs.now - last_orders_[p].at < kOrderAgain) continue;
-    if (proposal != nullptr && proposal->partitions[p] != record) continue;
-    const bool has_successor = target.primary != record.primary || inputs.is_stepping_aside(record.primary);
+    if ((proposal != nullptr && proposal->partitions[p] != record) || inputs.suspect.contains(p)) continue;
+    const bool has_successor = target.primary != record.primary || inputs.must_hand_over(record.primary);
     if (record.learners.empty() && (!has_successor || record.backups.empty())) continue;
-    if (record.learners.empty() && !is_complete(record, target) && !inputs.is_stepping_aside(record.primary)) continue;
+    if (record.learners.empty() && !is_complete(record, target) && !inputs.must_hand_over(record.primary)) continue;
     const PartitionStatus at = look_at(p, report_on(p, reports), inputs, chosen);
     if (at.has_stopped || !at.is_served) continue;
     const bool is_ready = at.is_direct() ? !at.level.empty()

@@ -99,6 +99,7 @@ class MoveDriver {
   void trim(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change);
   void begin_partition(PartitionId partition, const PartitionReport* report, const MoveInputs& inputs,
                        MapChange& change, std::map<NodeId, std::uint32_t>& under_way);
+  void begin_beside_hole(PartitionId partition, const MoveInputs& inputs, MapChange& change);
   bool have_answered(const PartitionHolders& holders, const MoveInputs& inputs) const;
   void warn_of_room(const ClusterMap& map, const AwaitedMembers& awaited);
   void retry_by(Instant time);
@@ -113,6 +114,7 @@ class MoveDriver {
   AbsenceLimits absence_limits_;
   std::map<PartitionId, LastOrder> last_orders_;  ///< by partition: the last order to hand over
   std::map<NodeId, BackOff> back_offs_;           ///< by node: when it may get a copy again after a failure
+  std::map<std::pair<PartitionId, NodeId>, Instant> catch_ups_due_;  ///< see `begin_beside_hole`
   TargetLayout plan_;
   std::map<NodeId, std::uint64_t> moves_left_;
   std::optional<Instant> retry_at_;

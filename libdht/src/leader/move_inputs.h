@@ -22,11 +22,14 @@ struct MoveInputs {
   const lease::LeaseTable& grants;
   MemberTracker& members;
   const Exclusions& exclusions;
-  const std::set<NodeId>& ineligible;  ///< active nodes that must not get a partition
+  const std::set<NodeId>& ineligible;    ///< active nodes that must not get a partition
+  const std::set<PartitionId>& suspect;  ///< partitions that must not move; see suspect_partitions.h
   Instant now;
   NodeId departing{};  ///< the leader, while it waits to hand the leadership over
 
   bool is_stepping_aside(NodeId node) const { return cluster::is_stepping_aside(members.of(node), now); }
+  /// True if any backup should take the place of this primary, whatever the plan says.
+  bool must_hand_over(NodeId node) const { return is_stepping_aside(node) || members.of(node).is_damaged(); }
 };
 
 template <typename T>

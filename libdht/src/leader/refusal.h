@@ -36,4 +36,8 @@ inline wire::Answer leader_unreachable(const std::error_code& reason) {
   return refusal_for_now(Errc::not_applied, "the cluster's leader cannot be reached (" + reason.message() + ")");
 }
 
+inline wire::Answer no_majority() {
+  return refusal_for_now(Errc::not_applied, "the leader does not reach a majority of the voters");
+}
+
 }  // namespace dht::cluster

@@ -48,7 +48,7 @@ bool has_no_more(const std::vector<std::vector<PartitionId>>& now,
 /// True if a holder that the plan leaves out should keep its copy rather than let it go missing.
 bool can_keep_copy(NodeId node, const ClusterMap& map, const MoveInputs& inputs) {
   if (!is_active(map, node)) return inputs.members.of(node).leave_checks_room.value_or(true);
-  return !inputs.is_stepping_aside(node) && !inputs.exclusions.is_drained(node);
+  return !inputs.must_hand_over(node) && !inputs.exclusions.is_drained(node);
 }
 
 /// Gives the placed copies their roles. If copies are missing, holders that should go may stay.

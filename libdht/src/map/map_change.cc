@@ -192,6 +192,13 @@ void MapChange::reopen_primary(PartitionId partition) {
   take_over(record, record.primary, record.backups);
 }
 
+void MapChange::accept_suspect(PartitionId partition, NodeId holder, Version floor) {
+  PartitionRecord& record = partition_record(partition);
+  DHT_ASSERT(record.is_held_by(holder) && floor >= record.floor);
+  take_over(record, holder, {});
+  record.floor = floor;
+}
+
 void MapChange::take_over(PartitionRecord& record, NodeId primary, std::vector<NodeId> backups) {
   DHT_ASSERT(std::find(backups.begin(), backups.end(), primary) == backups.end());
   record.primary = primary;

@@ -82,6 +82,8 @@ class MapChange {
   /// stopped, because it never serves the old epoch again. It is also needed if the primary was down, because its
   /// backups take no more changes in the old epoch.
   void reopen_primary(PartitionId partition);
+  /// Makes `holder` the only holder, although it may lack acknowledged writes. New versions are above `floor`.
+  void accept_suspect(PartitionId partition, NodeId holder, Version floor);
   /// Accepts the loss of the partition's entries: `to` becomes the primary in a new epoch, and begins without entries.
   /// `to` must be active and have no role in the partition. The present primary must be down, and the partition must
   /// have no backups and no learners. New versions are greater than `floor`, which must be at least the old floor.

@@ -1,6 +1,7 @@
 dht_map_sources = files(
   'cluster_map.cc',
   'cluster_map_codec.cc',
+  'copy_fault.cc',
   'map_change.cc',
   'map_difference.cc',
   'map_head.cc',

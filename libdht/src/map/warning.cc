@@ -1,3 +1,4 @@
+#include <cstdlib>
 #include <string>
 
 #include <fmt/format.h>
@@ -19,6 +20,8 @@ std::string_view to_string(Warning::Kind kind) noexcept {
       return "no_room_for_zone_loss";
     case Warning::Kind::no_room_for_share:
       return "no_room_for_share";
+    case Warning::Kind::wrong_clock:
+      return "wrong_clock";
   }
   return "unknown";
 }
@@ -53,6 +56,11 @@ std::string describe(const Warning& warning, const ClusterMap& map) {
           "\"{}\" has no room for about {} of its share, which other members keep. It refuses puts when its own "
           "entries grow. Restart it with a lower --weight, or with more room.",
           name, missing);
+    case Warning::Kind::wrong_clock:
+      return fmt::format(
+          "The wall clock of \"{}\" is {} s {} the other members' clocks. New versions follow that clock, so a join "
+          "or an import may keep the older of two values. Set the clock.",
+          name, std::abs(warning.clock_ahead_ms / 1000), warning.clock_ahead_ms > 0 ? "ahead of" : "behind");
   }
   return name;
 }

@@ -21,7 +21,7 @@ namespace dht::cluster {
 
 class DurableRecord {
  public:
-  /// `place` is kNodeRecord or kClaimsRecord. `encode` returns the bytes to write; what it refers to must outlive this
+  /// `place` is a record of dht/storage.h. `encode` returns the bytes to write; what it refers to must outlive this
   /// object. If `storage` is null or not durable, nothing is stored.
   /// `on_stored`, if set, is called when the last result of `encode` is on disk.
   DurableRecord(Storage* storage, const StoredPartitionId& place, Scheduler& strand, Function<std::string()> encode,

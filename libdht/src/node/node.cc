@@ -58,6 +58,8 @@ void Node::step_aside(StatusHandler handler) {
   impl_->step_aside(std::move(handler));
 }
 
+ScrubRequest Node::verify() { return impl_->is_inherited() ? 0 : impl_->verify(); }
+
 void Node::leave_if_it_fits(StatusHandler handler) {
   if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
   impl_->leave_if_it_fits(std::move(handler));

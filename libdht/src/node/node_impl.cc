@@ -79,7 +79,10 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   check_minimum(options_, *map);
   has_left_ = options_.refuse_after_leave && membership_->origin().has_left;
   replace_session(make_session(map));
-  membership_->origin().is_restored ? current()->follower().restore() : current()->follower().begin_empty_table();
+  // An injected membership may have no leader that decides on suspect copies.
+  const bool are_suspect = own_membership_ && parts_.storage->may_have_lost_writes();
+  membership_->origin().is_restored ? current()->follower().restore(are_suspect)
+                                    : current()->follower().begin_empty_table();
   // Only now, because `restore` follows the stored map, and the membership takes no calls before its start.
   if (parts_.storage->is_durable())
     drops_.set_barrier([this](Function<void()> then) { membership_->when_map_is_stored(std::move(then)); });
@@ -135,6 +138,7 @@ Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
 }
 
 Node::Impl::SessionPtr Node::Impl::replace_session(SessionPtr next) {
+  scrubber_.leave_table();
   memory_.set_when_full(next->map()->settings.when_full);
   inspection_.lease = std::chrono::milliseconds(next->map()->settings.lease_ms);
   return session_.exchange(std::move(next));
@@ -231,6 +235,7 @@ void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) {
 
 NodeReport Node::Impl::report() const {
   NodeReport report = current()->report();
+  scrubber_.add_to(report, id_);
   report.usage.weight = options_.weight;
   report.usage.release = DHT_RELEASE;
   report.usage.uptime_ms =

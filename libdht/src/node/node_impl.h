@@ -29,6 +29,7 @@
 #include "node/member_queries.h"
 #include "node/runtime/default_parts.h"
 #include "node/runtime/memory_limit.h"
+#include "node/scrub/scrubber.h"
 #include "node/session/founding_copy.h"
 #include "node/session/operation_table.h"
 #include "node/session/partition_dropper.h"
@@ -73,6 +74,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void recover(StatusHandler handler);
   void raise_protocol(StatusHandler handler);
   void set_copies(CopyCounts counts, StatusHandler handler);
+  ScrubRequest verify() { return takes_clients() ? scrubber_.request() : 0; }
   NodeStatus status() const;
   void fetch_statistics(StatisticsHandler handler) { membership_->fetch_statistics(std::move(handler)); }
   ClusterMapPtr map() const { return current()->map(); }
@@ -137,6 +139,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
 
   std::unique_ptr<Membership> make_membership();
   SessionPtr current() const { return session_.load(); }
+  node::PartitionTable& current_table() const { return current()->table(); }  ///< only on the strand
   /// Makes `next` the current session, and returns the former one. Call this under `sessions_mutex_`.
   SessionPtr replace_session(SessionPtr next);
   /// Returns the session in `cluster` or, if there is none, the current session.
@@ -201,6 +204,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   bool needs_former_ = false;  ///< keep `former_`: its entries are not dropped yet; on the strand
   SessionPtr founding_;        ///< the session in a new cluster of one, until it has its entries; on the strand
 
+  node::Scrubber scrubber_{
+      {options_, strand_, *parts_.storage, *membership_, std::bind_front(&Impl::current_table, this)}};
   std::unique_ptr<node::JoinUpload> copy_;
   std::unique_ptr<node::FoundingCopy> founding_copy_;
   std::unique_ptr<Scheduler::Timer> house_timer_;

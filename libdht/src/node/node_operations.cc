@@ -135,6 +135,7 @@ void Node::Impl::run_housekeeping() {
     if (!needs_former_ && !operations_.has(is_former)) forget_former();
   }
   broker_->run();
+  scrubber_.run();
   const Instant wake_at = session->tick(now);
   // Set the flag before looking for work. A thread that adds work later finds the flag set and wakes this function.
   housekeeping_sleeps_ = true;
@@ -176,6 +177,8 @@ void Node::Impl::on_view(const MembershipView& view) {
   const std::uint64_t pace = node::write_bytes_per_s(std::max(view.write_pressure, parts_.storage->write_pressure()));
   admission_.pace_writes(pace);
   copies_.set_pace(pace);
+  current()->suspects().on_view(view);
+  scrubber_.run(view.scrub_request.value_or(0));
   memory_.set_view(view, map()->nodes.size());
   if (!memory_.parts_of_members().empty()) wake_eviction();
 }

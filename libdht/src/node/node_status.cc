@@ -23,6 +23,14 @@ std::string describe_lack_of_members(const ClusterMap& map) {
       map.copies.minimum, cluster::count_members(map));
 }
 
+void add_own_damage(std::string damage, NodeStatus& status) {
+  const auto is_own = [&](const CopyFault& fault) {
+    return fault.kind == CopyFault::Kind::damaged && fault.node == status.id;
+  };
+  if (!damage.empty() && std::ranges::none_of(status.copy_faults, is_own))
+    status.copy_faults.push_back({.node = status.id, .cause = std::move(damage)});
+}
+
 constexpr const char* kHasLeft =
     "This node has left its cluster, and refuses clients (--refuse-after-leave). Send requests to a member, or let "
     "this node join again.";
@@ -124,6 +132,9 @@ NodeStatus Node::Impl::status() const {
   status.ready = is_ready(map);
   status.other_cluster = view.other_cluster;
   if (is_informed) status.warnings = view.warnings;
+  if (is_informed) status.copy_faults = view.copy_faults;
+  add_own_damage(parts_.storage->damage(), status);
+  status.scrub = scrubber_.status();
   status.symptoms = view.symptoms;
   status.outage = view.outage;
   if (status.outage.empty() && is_informed && lacks_members(map)) status.outage = describe_lack_of_members(map);

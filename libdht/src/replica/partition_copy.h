@@ -96,6 +96,7 @@ struct PartitionCopy {
   Epoch epoch = 0;               ///< of the partition, in the map that gave the role
   wire::StreamId stream;         ///< the stream that this replica follows; at a primary, its own term
   std::uint32_t min_copies = 1;  ///< see `CopySettings::minimum`
+  bool is_suspect = false;       ///< the copy may have lost acknowledged writes, and has not caught up since
 
   // The state that is stored with the entries. History, clock and merges are also sent with every copy.
   bool is_complete = false;  ///< the copy has every change up to its position

@@ -17,6 +17,8 @@ PartitionReport Replica::report() const {
   PartitionReport report{.partition = copy_.partition, .epoch = copy_.epoch};
   if (copy_.role == Role::primary) primary_->add_to(report);
   if (copy_.role == Role::backup && follower_->is_sealed() && follower_->is_idle()) report.sealed_at = position();
+  if (copy_.is_suspect) report.suspect = SuspectCopy{position(), last_version()};
+  report.has_hole = copy_.storage.has_hole();
   return report;
 }
 
@@ -31,7 +33,10 @@ void Replica::serve(const PartitionRecord& record, ReplicaActions& effects, cons
   DHT_ASSERT(record.primary_term > copy_.stream.term);
   copy_.journal.advance(time);
   copy_.stream = {.partition = copy_.partition, .term = record.primary_term};
+  // A new floor means that the leader or an operator has accepted the loss.
+  if (record.floor > last_version()) copy_.is_suspect = false;
   become_primary(record, effects).take_over(record);
+  if (copy_.is_suspect) primary_->stop_alone(effects);
   if (follower_) follower_->leave_stream();
   settle(effects);
 }

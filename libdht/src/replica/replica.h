@@ -80,6 +80,9 @@ class Replica final : public CopyOwner {
   static constexpr unsigned kExpectSteps = 2 + PartitionStorage::kExpectSteps;
   /// Counts from the next `serve` or `PrimaryRole::configure`.
   void set_min_copies(std::uint32_t minimum) noexcept { copy_.min_copies = minimum; }
+  /// A suspect primary stays stopped; see leader/suspect_partitions.h.
+  void set_suspect(bool is_suspect) noexcept { copy_.is_suspect = is_suspect; }
+  bool is_suspect() const noexcept { return copy_.is_suspect; }
   void note_written_keys(bool note) noexcept { copy_.notes_written_keys = note; }
   /// The newest version that the clock has seen or given. No entry of this replica has a newer version.
   Version last_version() const noexcept { return copy_.clock.last(); }

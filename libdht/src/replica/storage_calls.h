@@ -20,6 +20,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include <dht/error.h>
 #include <dht/storage.h>
 
 #include "base/assert.h"
@@ -44,9 +45,15 @@ class StorageCalls {
   StorageCalls(const StorageCalls&) = delete;
   StorageCalls& operator=(const StorageCalls&) = delete;
 
-  std::optional<StorageReadResult> get(std::string_view key) { return storage_->get(key, later<StorageReadResult>()); }
+  std::optional<StorageReadResult> get(std::string_view key) {
+    auto result = storage_->get(key, later<StorageReadResult>());
+    if (result) note_error(result->error);
+    return result;
+  }
   std::optional<StorageReadResult> get_version(std::string_view key) {
-    return storage_->get_version(key, later<StorageReadResult>());
+    auto result = storage_->get_version(key, later<StorageReadResult>());
+    if (result) note_error(result->error);
+    return result;
   }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state) {
     auto result = storage_->apply(changes, state, later<StorageWriteResult>());
@@ -58,10 +65,14 @@ class StorageCalls {
     return storage_->sync(purpose, later<StorageWriteResult>());
   }
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes) {
-    return storage_->scan(from, max_bytes, later<StorageScanResult>());
+    auto result = storage_->scan(from, max_bytes, later<StorageScanResult>());
+    if (result) note_error(result->error);
+    return result;
   }
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most) {
-    return storage_->scan_expired(up_to_ms, most, later<StorageScanResult>());
+    auto result = storage_->scan_expired(up_to_ms, most, later<StorageScanResult>());
+    if (result) note_error(result->error);
+    return result;
   }
   std::optional<StorageScanResult> scan_unread(ScanCursor from, std::size_t max_bytes) {
     return storage_->scan_unread(from, max_bytes, later<StorageScanResult>());
@@ -69,6 +80,7 @@ class StorageCalls {
   std::optional<StorageWriteResult> drop() {
     auto result = storage_->drop(later<StorageWriteResult>());
     if (index_ && !(result && result->error)) index_->note_drop();
+    has_hole_ = false;
     return result;
   }
   /// Like `scan`, but may skip keys without the prefix. No entry may change until it completes.
@@ -96,6 +108,8 @@ class StorageCalls {
   }
 
   ReplicaRunner& runner() const noexcept { return runner_; }
+  /// True if a read has met damage.
+  bool has_hole() const noexcept { return has_hole_; }
   bool is_idle() const noexcept {
     return std::apply([](const auto&... maps) { return (maps.empty() && ...); }, awaited_);
   }
@@ -118,6 +132,9 @@ class StorageCalls {
 
   struct IndexedScan;
 
+  void note_error(const std::error_code& error) noexcept {
+    if (error && error == Errc::corrupt) has_hole_ = true;
+  }
   std::optional<StorageScanResult> continue_scan(IndexedScan job);
 
   template <typename Result>
@@ -141,6 +158,7 @@ class StorageCalls {
   void resume(Ticket ticket, Result result, ReplicaActions& effects) {
     auto found = awaited<Result>().extract(ticket);
     if (found.empty()) return;
+    note_error(result.error);
     found.mapped()(std::move(result), effects);
     owner_.after_storage_call(effects);
   }
@@ -151,6 +169,7 @@ class StorageCalls {
   Ticket last_ticket_ = 0;
   std::unique_ptr<PrefixIndex> index_;  ///< null if no prefix is indexed
   bool is_filling_index_ = false;
+  bool has_hole_ = false;
   std::tuple<Awaited<StorageReadResult>, Awaited<StorageWriteResult>, Awaited<StorageScanResult>> awaited_;
   std::unique_ptr<PartitionStorage> storage_;  // last member: destroyed first, with the handlers that it still has
 };

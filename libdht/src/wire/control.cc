@@ -8,6 +8,7 @@
 #include "codec/list.h"
 #include "codec/tagged.h"
 #include "map/node_record.h"
+#include "wire/integrity.h"
 #include "wire/report.h"
 #include "wire/space.h"
 
@@ -87,6 +88,8 @@ enum : std::uint32_t {
   warning,
   least_room_bytes,
   draining,
+  copy_fault,
+  scrub_request,
 };
 }
 namespace hand_over_tag {
@@ -312,6 +315,12 @@ bool read(TaggedReader r, Answer& answer) {
       case answer_tag::least_room_bytes:
         answer.least_room_bytes = r.u64();
         break;
+      case answer_tag::copy_fault:
+        if (!read_copy_fault(r.message(), answer.copy_faults)) r.fail();
+        break;
+      case answer_tag::scrub_request:
+        answer.scrub_request = r.u64();
+        break;
       case answer_tag::draining:
         append_id(r, answer.draining);
         break;
@@ -417,6 +426,9 @@ std::string encode(const Answer& answer) {
   if (answer.least_room_bytes) w.put_u64(answer_tag::least_room_bytes, *answer.least_room_bytes);
   for (const NodeId node : answer.draining)
     w.put_id(answer_tag::draining, node);
+  for (const CopyFault& fault : answer.copy_faults)
+    w.put_message(answer_tag::copy_fault, write_copy_fault(fault));
+  if (answer.scrub_request) w.put_u64(answer_tag::scrub_request, *answer.scrub_request);
   return std::move(w).take();
 }
 

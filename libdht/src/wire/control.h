@@ -151,6 +151,8 @@ struct Answer {
   std::vector<Warning> warnings{};       ///< for `heartbeat`: without the full members
   std::optional<std::uint64_t> least_room_bytes{};  ///< for `heartbeat`: see MembershipView
   std::vector<NodeId> draining{};                   ///< the same
+  std::vector<CopyFault> copy_faults{};             ///< the same
+  std::optional<ScrubRequest> scrub_request{};      ///< the same
 };
 
 std::string encode(const Call& call);

@@ -3,6 +3,7 @@ dht_wire_sources = files(
   'control.cc',
   'fragment.cc',
   'handshake.cc',
+  'integrity.cc',
   'map_update.cc',
   'report.cc',
   'requested_settings.cc',

@@ -9,6 +9,7 @@
 
 #include "base/varint.h"
 #include "codec/list.h"
+#include "wire/integrity.h"
 #include "wire/space.h"
 
 namespace dht::wire {
@@ -32,6 +33,9 @@ enum : std::uint32_t {
   sync_recent_ms,
   write_pressure,
   copies,
+  damage,
+  difference,
+  suspect_for_ms,
 };  // never use 5 and 6 again
 }
 namespace symptom_tag {
@@ -50,7 +54,9 @@ enum : std::uint32_t {
   lost_backup,
   sealed_epoch,
   sealed_seq,
-  backup_ahead
+  backup_ahead,
+  suspect,
+  has_hole
 };
 }
 namespace learner_tag {
@@ -69,7 +75,8 @@ enum : std::uint32_t {
   free_disk_bytes,
   expiring_entries,
   space,
-  weight
+  weight,
+  scrub
 };
 }
 namespace cluster_statistics_tag {
@@ -178,6 +185,8 @@ TaggedWriter write(const PartitionReport& report) {
     w.put_u64(partition_tag::sealed_seq, report.sealed_at->seq);
   }
   if (report.backup_ahead) w.put_id(partition_tag::backup_ahead, report.backup_ahead);
+  if (report.suspect) w.put_message(partition_tag::suspect, write_suspect(*report.suspect));
+  if (report.has_hole) w.put_bool(partition_tag::has_hole, true);
   return w;
 }
 
@@ -207,6 +216,12 @@ bool read(TaggedReader r, PartitionReport& report) {
         break;
       case partition_tag::sealed_seq:
         sealed_at(report).seq = r.u64();
+        break;
+      case partition_tag::suspect:
+        if (!read_suspect(r.message(), report.suspect.emplace())) r.fail();
+        break;
+      case partition_tag::has_hole:
+        report.has_hole = r.boolean();
         break;
       case partition_tag::backup_ahead:
         report.backup_ahead = r.id<NodeId>();
@@ -268,6 +283,7 @@ TaggedWriter write(const NodeUsage& usage) {
   if (usage.expiring_entries != 0) w.put_u64(usage_tag::expiring_entries, usage.expiring_entries);
   if (usage.space) w.put_message(usage_tag::space, write_space(*usage.space));
   if (usage.weight != kDefaultWeight) w.put_u64(usage_tag::weight, usage.weight);
+  if (usage.scrub) w.put_message(usage_tag::scrub, write_scrub(*usage.scrub));
   return w;
 }
 
@@ -282,6 +298,7 @@ bool read(TaggedReader r, NodeUsage& usage) {
     if (r.tag() == usage_tag::expiring_entries) usage.expiring_entries = r.u64();
     if (r.tag() == usage_tag::space && !read_space(r.message(), usage.space.emplace())) r.fail();
     if (r.tag() == usage_tag::weight) usage.weight = std::clamp(r.u32(), 1U, kMostWeight);
+    if (r.tag() == usage_tag::scrub && !read_scrub(r.message(), usage.scrub.emplace())) r.fail();
   }
   return r.ok();
 }
@@ -324,6 +341,10 @@ TaggedWriter write(const NodeReport& report) {
   if (report.sync_recent_ms != 0) w.put_u64(report_tag::sync_recent_ms, capped_ms(report.sync_recent_ms));
   if (report.write_pressure != 0) w.put_u64(report_tag::write_pressure, report.write_pressure);
   if (report.copies != CopyReport{}) w.put_message(report_tag::copies, write_copies(report.copies));
+  if (!report.damage.empty()) w.put_bytes(report_tag::damage, report.damage);
+  for (const CopyFault& difference : report.differences)
+    w.put_message(report_tag::difference, write_copy_fault(difference));
+  if (report.suspect_for_ms != 0) w.put_u64(report_tag::suspect_for_ms, report.suspect_for_ms);
   return w;
 }
 
@@ -359,6 +380,15 @@ bool read(TaggedReader r, NodeReport& report) {
         break;
       case report_tag::write_pressure:
         report.write_pressure = r.u32();
+        break;
+      case report_tag::damage:
+        report.damage = r.string();
+        break;
+      case report_tag::difference:
+        if (!read_copy_fault(r.message(), report.differences)) r.fail();
+        break;
+      case report_tag::suspect_for_ms:
+        report.suspect_for_ms = r.u64();
         break;
       case report_tag::copies:
         if (!read_copies(r.message(), report.copies)) r.fail();

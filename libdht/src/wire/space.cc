@@ -26,7 +26,7 @@ namespace size_tag {
 enum : std::uint8_t { partition = 1, bytes };
 }
 namespace warning_tag {
-enum : std::uint8_t { kind = 1, node, count, missing_bytes };
+enum : std::uint8_t { kind = 1, node, count, missing_bytes, clock_ahead_ms };
 }
 
 bool read_size(TaggedReader r, PartitionSize& size) {
@@ -98,6 +98,8 @@ TaggedWriter write_warning(const Warning& warning) {
   if (warning.node) w.put_id(warning_tag::node, warning.node);
   if (warning.count != 0) w.put_u64(warning_tag::count, warning.count);
   if (warning.missing_bytes != 0) w.put_u64(warning_tag::missing_bytes, warning.missing_bytes);
+  if (warning.clock_ahead_ms != 0)
+    w.put_u64(warning_tag::clock_ahead_ms, static_cast<std::uint64_t>(warning.clock_ahead_ms));
   return w;
 }
 
@@ -109,6 +111,7 @@ bool read_warning(TaggedReader r, std::vector<Warning>& warnings) {
     if (r.tag() == warning_tag::node) warning.node = r.id<NodeId>();
     if (r.tag() == warning_tag::count) warning.count = r.u32();
     if (r.tag() == warning_tag::missing_bytes) warning.missing_bytes = r.u64();
+    if (r.tag() == warning_tag::clock_ahead_ms) warning.clock_ahead_ms = static_cast<std::int64_t>(r.u64());
   }
   if (!r.ok() || warnings.size() >= kMaxListed) return false;
   if (kind > static_cast<std::uint64_t>(Warning::kLastKind)) return true;

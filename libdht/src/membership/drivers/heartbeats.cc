@@ -105,10 +105,13 @@ void Heartbeats::log_loss() {
                     "refused until it has");
 }
 
-void Heartbeats::log_lack_of_room(const std::vector<Warning>& warnings) {
-  const auto found = std::ranges::find(warnings, Warning::Kind::no_room_for_copies, &Warning::kind);
-  const bool was_logged = std::exchange(logged_lack_of_room_, found != warnings.end());
-  if (logged_lack_of_room_ && !was_logged) member_.log(LogLevel::warning, describe(*found, *member_.map()));
+void Heartbeats::log_new_warnings(const std::vector<Warning>& warnings) {
+  for (const Warning& warning : warnings) {
+    if (warning.kind != Warning::Kind::no_room_for_copies && warning.kind != Warning::Kind::wrong_clock) continue;
+    const auto is_same = [&](const Warning& known) { return known.kind == warning.kind && known.node == warning.node; };
+    if (std::ranges::none_of(member_.view().warnings, is_same))
+      member_.log(LogLevel::warning, describe(warning, *member_.map()));
+  }
 }
 
 StorageStatistics Heartbeats::entries_for(const ClusterMap& target) const {
@@ -297,8 +300,10 @@ void Heartbeats::update_view(const wire::Answer& answer) {
   for (const Warning& warning : answer.warnings) {
     if (std::ranges::count(view.warnings, warning) == 0) view.warnings.push_back(warning);
   }
-  log_lack_of_room(view.warnings);
+  log_new_warnings(view.warnings);
   view.draining = answer.draining;
+  view.copy_faults = answer.copy_faults;
+  view.scrub_request = answer.scrub_request;
   view.least_room_bytes = answer.least_room_bytes;
   symptoms_.add_to(view);
   // An exclusion must be in force before the next renewal.

@@ -58,9 +58,9 @@ class Heartbeats {
   bool cluster_has_entries() const { return has_own_entries_ || member_.view().entries_elsewhere > 0; }
 
   bool holds_lease() const { return member_.scheduler().now() < lease_.until(); }
-  /// Call this when the node has another table than the one of its last report.
   /// The entries that a join would bring into the cluster of `target`. None if some may be copies from there.
   StorageStatistics entries_for(const ClusterMap& target) const;
+  /// Call this when the node has another table than the one of its last report.
   void forget_report() noexcept { report_.reset(); }
   /// True if requests see a lease at `now`.
   bool may_serve(Instant now) const {
@@ -78,7 +78,7 @@ class Heartbeats {
   void beat();
   /// If the lease has ended, logs once that the node refuses all requests.
   void log_loss();
-  void log_lack_of_room(const std::vector<Warning>& warnings);
+  void log_new_warnings(const std::vector<Warning>& warnings);
   void send();
   wire::LeaseRequest ask_with(lease::NodeLease& lease);
   void ask_for_report();
@@ -121,7 +121,6 @@ class Heartbeats {
   bool has_told_symptoms_ = false;  ///< the last view for the node had symptoms
   bool is_running_ = false;
   bool logged_loss_ = false;
-  bool logged_lack_of_room_ = false;
   bool has_given_lease_back_ = false;
   std::unique_ptr<Scheduler::Timer> timer_;
   std::unique_ptr<Scheduler::Timer> report_timer_;  ///< set while a heartbeat waits for a report

@@ -52,7 +52,8 @@ void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait, bool is_elect
                               .max_moves_per_node = member_.options().max_moves_per_node,
                               .return_patience = member_.options().return_patience,
                               .seed = member_.scheduler().random(),
-                              .symptoms = member_.view().symptoms};
+                              .symptoms = member_.view().symptoms,
+                              .cluster_time = member_.clock().at(now)};
   leads_since_ = now;
   is_looking_ = false;
   claimants_.clear();
@@ -275,10 +276,11 @@ void LeaderDriver::on_tick() {
 }
 
 void LeaderDriver::hand_over_if_excluded() {
-  if (!holds_lease() || !leader_->is_excluded() || std::exchange(is_handing_over_, true)) return;
+  if (!holds_lease() || !leader_->is_unfit(member_.scheduler().now()) || std::exchange(is_handing_over_, true)) return;
   hand_over([this](const Status& status) {
     is_handing_over_ = false;
-    if (!status) member_.log(LogLevel::warning, "this node has handed the leadership over, because it is excluded");
+    if (!status)
+      member_.log(LogLevel::warning, "this node has handed the leadership over, because it is excluded or damaged");
   });
 }
 

@@ -14,6 +14,17 @@ namespace {
 /// The log names all partitions.
 constexpr std::size_t kMostPartitionsInStatus = 32;
 
+std::string utc_text(std::uint64_t wall_ms) {
+  return fmt::format("{:%Y-%m-%dT%H:%M:%S}Z", fmt::gmtime(static_cast<std::time_t>(wall_ms / 1000)));
+}
+
+std::string list_of(std::span<const PartitionId> partitions, std::size_t most) {
+  std::string text;
+  for (const PartitionId partition : partitions.first(std::min(most, partitions.size())))
+    text += fmt::format("{} {}", text.empty() ? "" : ",", partition);
+  return text + (most < partitions.size() ? " and more." : ".");
+}
+
 }  // namespace
 
 void PossibleLoss::update(bool holds_lease) {
@@ -34,12 +45,15 @@ void PossibleLoss::on_new_map(const ClusterMapPtr& map) {
   if (map->table() != previous->table() || map->partitions.size() != previous->partitions.size()) {
     informed_until_ms_.reset();
     before_recovery_ = nullptr;
-    return publish({});
+    unsynced_.clear();
+    return publish();
   }
   const bool is_recovery = map->cluster != previous->cluster;
   if (is_recovery) {
     before_recovery_ = previous;
     lost_after_ms_ = informed_until_ms_;
+  } else {
+    note_suspect_primaries(*previous, *map);
   }
   if (!before_recovery_) return;
   std::vector<PartitionId> begun_empty;
@@ -49,26 +63,49 @@ void PossibleLoss::on_new_map(const ClusterMapPtr& map) {
   if (!is_recovery && begun_empty == begun_empty_) return;
   begun_empty_ = std::move(begun_empty);
   member_.log(LogLevel::warning, describe(begun_empty_.size()));
-  publish(describe(kMostPartitionsInStatus));
+  publish();
+}
+
+/// A force-removal raises the floor, too, but the new primary was no holder then.
+void PossibleLoss::note_suspect_primaries(const ClusterMap& before, const ClusterMap& map) {
+  bool is_news = false;
+  for (const std::size_t index : map.partitions.differing_indices(before.partitions)) {
+    const auto p = static_cast<PartitionId>(index);
+    const PartitionRecord& was = before.partitions[p];
+    const PartitionRecord& record = map.partitions[p];
+    const bool may_be_forced = !was.is_held_by(record.primary) || map.find(was.primary) == nullptr;
+    if (record.floor == was.floor || (may_be_forced && !member_.skips_syncs())) continue;
+    is_news = true;
+    if (!std::ranges::binary_search(unsynced_, p)) unsynced_.insert(std::ranges::lower_bound(unsynced_, p), p);
+  }
+  if (!is_news) return;
+  unsynced_before_ms_ = member_.scheduler().wall_ms();
+  member_.log(LogLevel::warning, describe_unsynced(unsynced_.size()));
+  publish();
+}
+
+std::string PossibleLoss::describe_unsynced(std::size_t most_partitions) const {
+  return fmt::format(
+      "If a machine lost power before {}, its last writes may be lost (--sync none). {} of {} partitions continued "
+      "without a holder that had stayed up:{}",
+      utc_text(unsynced_before_ms_), unsynced_.size(), seen_->partitions.size(), list_of(unsynced_, most_partitions));
 }
 
 std::string PossibleLoss::describe(std::size_t most_partitions) const {
   std::string text = "The cluster was recovered from the loss of a majority. ";
   if (lost_after_ms_) {
-    text += fmt::format("Writes after {:%Y-%m-%dT%H:%M:%S}Z may be lost.",
-                        fmt::gmtime(static_cast<std::time_t>(*lost_after_ms_ / 1000)));
+    text += fmt::format("Writes after {} may be lost.", utc_text(*lost_after_ms_));
   } else {
     text += "Writes since this node last served in it may be lost.";
   }
   if (begun_empty_.empty()) return text;
   text += fmt::format(" {} of {} partitions began empty:", begun_empty_.size(), seen_->partitions.size());
-  const auto named = std::span(begun_empty_).first(std::min(most_partitions, begun_empty_.size()));
-  for (const PartitionId partition : named)
-    text += fmt::format("{} {}", partition == named.front() ? "" : ",", partition);
-  return text + (named.size() < begun_empty_.size() ? " and more." : ".");
+  return text + list_of(begun_empty_, most_partitions);
 }
 
-void PossibleLoss::publish(std::string text) {
+void PossibleLoss::publish() {
+  std::string text = before_recovery_ ? describe(kMostPartitionsInStatus) : "";
+  if (!unsynced_.empty()) text += (text.empty() ? "" : " ") + describe_unsynced(kMostPartitionsInStatus);
   const std::lock_guard lock(mutex_);
   text_ = std::move(text);
 }

@@ -1,7 +1,9 @@
 // PossibleLoss: tells in log and status which data may be lost, after this node's cluster was recovered from the loss
 // of a majority. Some loss is always possible, because the lost members may have gone on without the survivors.
 //
-// Each member that lives through a recovery tells this until its process ends or it moves to another cluster.
+// The same holds for partitions that continue with a suspect copy (leader/suspect_partitions.h).
+//
+// Each member that lives through either tells this until its process ends or it moves to another cluster.
 //
 // Thread rule: the membership's strand; `text` from any thread.
 #pragma once
@@ -25,13 +27,15 @@ class PossibleLoss {
 
   /// Looks at the node's map. Call this several times in each lease.
   void update(bool holds_lease);
-  /// Empty if there was no recovery.
+  /// Empty if nothing can be lost.
   std::string text() const;
 
  private:
   void on_new_map(const ClusterMapPtr& map);
+  void note_suspect_primaries(const ClusterMap& before, const ClusterMap& map);
+  std::string describe_unsynced(std::size_t most_partitions) const;
   std::string describe(std::size_t most_partitions) const;
-  void publish(std::string text);
+  void publish();
 
   LocalMember& member_;
   ClusterMapPtr seen_;
@@ -41,6 +45,8 @@ class PossibleLoss {
   ClusterMapPtr before_recovery_;  ///< this node's last map before the latest recovery, or null
   std::optional<std::uint64_t> lost_after_ms_;
   std::vector<PartitionId> begun_empty_;
+  std::vector<PartitionId> unsynced_;  ///< in ascending order
+  std::uint64_t unsynced_before_ms_ = 0;
 
   mutable std::mutex mutex_;
   std::string text_;  ///< guarded by `mutex_`

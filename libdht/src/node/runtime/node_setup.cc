@@ -134,6 +134,9 @@ NodeOptions completed(NodeOptions options, const Address& address, const Partiti
                       const Storage& storage) {
   if (options.name.empty()) options.name = to_string(address);
   check_options(options, options.name);
+  if (options.scrub_interval.count() < 0) throw std::invalid_argument("scrub_interval cannot be negative");
+  if (options.scrub_bytes_per_s == 0)
+    throw std::invalid_argument("scrub_bytes_per_s cannot be 0; a scrub_interval of 0 switches the scrub off");
   if (options.weight == 0 || options.weight > kMostWeight)
     throw std::invalid_argument(
         fmt::format("weight cannot be {}; it must be from 1 to {}", options.weight, kMostWeight));

@@ -63,10 +63,10 @@ void MapFollower::begin_empty_table() {
   }
 }
 
-void MapFollower::restore() {
+void MapFollower::restore(bool are_suspect) {
   parts_.retained.note_absence();
   for (const StoredPartitionId& stored : parts_.storage.stored()) {
-    if (stored.cluster) restore_partition(stored);
+    if (stored.cluster) restore_partition(stored, are_suspect);
   }
   const ClusterMapPtr map = table_.map();
   for (PartitionId partition = 0; partition < table_.size(); ++partition)
@@ -74,9 +74,10 @@ void MapFollower::restore() {
 }
 
 /// Keeps the stored copy if it is usable. Drops it if it is incomplete or from another cluster.
-void MapFollower::restore_partition(const StoredPartitionId& stored) {
+void MapFollower::restore_partition(const StoredPartitionId& stored, bool are_suspect) {
   if (stored.cluster == table_.id() && stored.partition < table_.size()) {
     auto replica = table_.make_replica(stored.partition);
+    replica->set_suspect(are_suspect);
     const auto install = [&replica](PartitionSlot& slot) { slot.replica = std::move(replica); };
     if (replica->usable_at()) return table_.with_slot(stored.partition, install);
   }
@@ -226,11 +227,11 @@ void MapFollower::log_missing_copy(PartitionId partition, std::string_view role)
 /// With syncs, a change that this node has lost was never acknowledged.
 void MapFollower::log_lost_changes() {
   const std::size_t partitions = std::exchange(dropped_backups_ahead_, 0);
-  if (partitions == 0 || parts_.storage.syncs_answers()) return;
+  if (partitions == 0 || parts_.storage.syncs_answers() || parts_.membership.view().scrub_request) return;
   parts_.log(LogLevel::error,
              fmt::format("acknowledged writes of {} partitions are lost: this node had not synced "
                          "them before its restart (--sync none), and the leader has removed the backup that had them. "
-                         "That backup is down, or the leader runs release 0.3.0 or an older one",
+                         "Only a leader of release 0.4.0 or an older one does that",
                          partitions));
 }
 

@@ -32,14 +32,14 @@ class MapFollower {
   /// list of members.
   void begin_empty_table();
   /// Call this after a restart. Uses the stored copies that are usable, and drops the other stored copies.
-  void restore();
+  void restore(bool are_suspect);
   void adopt(const ClusterMapPtr& map);
   /// Begins the empty partitions that had to wait until their old data was dropped. Called regularly.
   void retry_beginnings();
   bool has_beginnings() const noexcept { return !to_begin_empty_.empty(); }
 
  private:
-  void restore_partition(const StoredPartitionId& stored);
+  void restore_partition(const StoredPartitionId& stored, bool are_suspect);
   /// The fast path for a partition that the new map does not affect. Returns false if `adopt_slot` is still needed.
   bool adopt_unchanged(PartitionId partition, Revision revision, bool nobody_joins);
   /// Applies `map` to one partition. `is_news` is true if the map may have changed for this partition.

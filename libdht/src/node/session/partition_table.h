@@ -105,6 +105,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   ClusterTime cluster_time(Instant now) const { return parts_.membership.cluster_time(now); }
   bool holds_lease(Instant now) const { return parts_.membership.may_serve(now); }
   bool is_durable() const { return parts_.storage.is_durable(); }
+  bool is_damaged() const { return !parts_.storage.damage().empty(); }
   /// True while the old storage of the partition is in use. A storage must not be open twice.
   bool is_dropping(PartitionId partition) const { return parts_.drops.is_under_way(id_, partition); }
   PartitionId size() const noexcept { return size_; }

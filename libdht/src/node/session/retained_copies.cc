@@ -44,7 +44,7 @@ bool RetainedCopies::retain(Replica& replica, const ClusterMap& map, ReplicaActi
   // Also in memory, and after the minimum was lowered: a force-removal may reopen the partition from this copy.
   const bool may_be_last = !has_primary && cluster::has_had_minimum(map);
   const bool is_kept = may_be_last || cluster::must_keep_copy(map, replica.partition(), table_.self()) ||
-                       (is_wanted && table_.is_durable());
+                       (is_wanted && table_.is_durable()) || table_.is_damaged();
   if (!is_kept || !replica.usable_at()) return false;
   replica.keep_without_role(effects);
   may_have_old_copies_ = true;
@@ -57,7 +57,7 @@ bool RetainedCopies::is_old_copy(const PartitionSlot& slot, const ClusterMap& ma
 
 /// While the leader carries out a plan, some partition is always moving. So no copy is dropped before the plan ends.
 void RetainedCopies::drop_old_copies(Instant now) {
-  if (!may_have_old_copies_ || is_about_to_stop_ || !table_.holds_lease(now)) {
+  if (!may_have_old_copies_ || is_about_to_stop_ || !table_.holds_lease(now) || table_.is_damaged()) {
     settled_since_ = quiet_since_ = std::nullopt;
     return;
   }

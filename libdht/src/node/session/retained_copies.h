@@ -2,7 +2,8 @@
 //
 // An *old copy* stays on the disk of a member that stops or returns, because the leader may use it again. The copy of a
 // short partition stays in memory, too. A *kept copy* has the entries of which a leaving member was the primary; the
-// node takes them along (founding_copy.h).
+// node takes them along (founding_copy.h). A damaged member keeps all its copies until an operator replaces its
+// directory.
 //
 // Thread rule: on the strand. Methods that get a slot run under its lock.
 #pragma once

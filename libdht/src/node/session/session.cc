@@ -183,6 +183,7 @@ NodeReport ClusterSession::report() {
   report.usage.free_disk_bytes = parts_.storage.free_disk_bytes();
   report.usage.memory_limit_bytes = parts_.memory.max_bytes();
   report.usage.operations_per_s = copies_.operations_per_s();
+  report.suspect_for_ms = suspects_.waited_ms();
   report.copies_of = origins_.all();
   return report;
 }

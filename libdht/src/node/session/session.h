@@ -20,6 +20,7 @@
 #include "node/session/peer_server.h"
 #include "node/session/request_router.h"
 #include "node/session/slot_reporter.h"
+#include "node/session/suspect_copies.h"
 
 namespace dht::node {
 
@@ -76,6 +77,7 @@ class ClusterSession final : private EffectRunner {
   PartitionHold& hold() noexcept { return hold_; }
   Evictor& evictor() noexcept { return evictor_; }
   RetainedCopies& retained() noexcept { return retained_; }
+  SuspectCopies& suspects() noexcept { return suspects_; }
   MapFollower& follower() noexcept { return follower_; }
   JoinSource& join_source() noexcept { return join_source_; }
   const MemoryLimit& memory() const noexcept { return parts_.memory; }
@@ -142,6 +144,7 @@ class ClusterSession final : private EffectRunner {
   PartitionHold hold_{table_, expiry_, parts_.scheduler};
   Evictor evictor_{table_, parts_.memory};
   RetainedCopies retained_{table_, parts_.drops};
+  SuspectCopies suspects_{table_, parts_.storage};
   SlotReporter reporter_{table_, retained_};
   MapFollower follower_{
       table_, {forwarder_, copies_, retained_, parts_.storage, parts_.drops, parts_.membership, parts_.host, log_}};

@@ -63,7 +63,7 @@ bool SlotReporter::add_state(PartitionId partition, const PartitionSlot& slot, c
   }
   PartitionReport state = slot.replica->report();
   const bool has_news = state.stopped || !state.level.empty() || !state.lost.empty() || !state.lost_backups.empty();
-  if (!has_news && !state.sealed_at) return false;
+  if (!has_news && !state.sealed_at && !state.suspect && !state.has_hole) return false;
   report.partitions.push_back(std::move(state));
   return true;
 }

@@ -210,6 +210,7 @@ void FollowerRole::note_applied(wire::StreamPiece piece) {
   copy_.clock.observe(piece.last_version);
   if (piece.start == wire::PieceKind::copied) {
     copy_.is_complete = true;
+    copy_.is_suspect = false;
     copy_.patched_from.reset();
   }
   if (piece.start == wire::PieceKind::compare) {
@@ -280,17 +281,24 @@ std::optional<StorageWriteResult> FollowerRole::read_ranges(RangeJob& job) {
     if (!scanned) {
       copy_.storage.await<StorageScanResult>(
           [this, job = std::move(job)](StorageScanResult later, ReplicaActions& effects) mutable {
-            if (later.error || followed_.current() == nullptr)
-              return go_on_after(StorageWriteResult{later.error}, effects);
+            if (followed_.current() == nullptr) return go_on_after(StorageWriteResult{later.error}, effects);
+            if (later.error) return go_on_after(fail_ranges(job, later.error), effects);
             job.take(later.chunk);
             go_on_after(read_ranges(job), effects);
           });
       return std::nullopt;
     }
-    if (scanned->error) return StorageWriteResult{scanned->error};
+    if (scanned->error) return fail_ranges(job, scanned->error);
     job.take(scanned->chunk);
   }
   return finish_ranges(job);
+}
+
+/// A scrub must not cost a backup its role, because the primary's copy may be damaged, too.
+StorageWriteResult FollowerRole::fail_ranges(const RangeJob& job, std::error_code error) {
+  if (!copy_.is_complete || job.replaces) return {error};
+  differing_.push_back(job.ranges.back().range);
+  return {};
 }
 
 std::optional<StorageWriteResult> FollowerRole::finish_ranges(RangeJob& job) {

@@ -59,6 +59,7 @@ class FollowerRole {
   void note_applied(wire::StreamPiece piece);
   std::optional<StorageWriteResult> begin_ranges(const wire::StreamPiece& piece);
   std::optional<StorageWriteResult> read_ranges(RangeJob& job);
+  StorageWriteResult fail_ranges(const RangeJob& job, std::error_code error);
   std::optional<StorageWriteResult> finish_ranges(RangeJob& job);
 
   PartitionCopy& copy_;

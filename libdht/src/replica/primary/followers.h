@@ -8,6 +8,7 @@
 
 #include <optional>
 #include <set>
+#include <span>
 #include <vector>
 
 #include "replica/partition_copy.h"
@@ -73,7 +74,8 @@ class Followers {
   /// Adds the followers that, by the last `check_followers`, have made no progress since `time` or earlier.
   void add_followers_silent_since(Instant time, std::set<NodeId>& followers) const;
 
-  // For the ChunkReader.
+  // For the ChunkReader and the Comparison.
+  std::span<StreamSender> streams() noexcept { return streams_; }
   StreamSender* find_stream(NodeId follower, const wire::StreamId& id) noexcept;
   void send(StreamSender& stream, wire::StreamPiece piece, ReplicaActions& effects);
   static void lose(StreamSender& stream, ReplicaActions& effects);

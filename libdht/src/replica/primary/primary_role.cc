@@ -87,6 +87,7 @@ void PrimaryRole::on_backup_down(NodeId backup, bool may_return, ReplicaActions&
 void PrimaryRole::on_ack(NodeId follower, const wire::StreamAck& ack, ReplicaActions& effects) {
   StreamSender* const stream = followers_.on_ack(follower, ack, effects);
   if (stream == nullptr) return;
+  comparison_.on_ack(follower, ack, effects);
   sequencer_.commit_what_is_acknowledged(effects);
   open_when_level(effects);
   followers_.feed(*stream, effects);

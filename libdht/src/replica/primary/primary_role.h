@@ -15,6 +15,7 @@
 #include <optional>
 
 #include "replica/primary/chunk_reader.h"
+#include "replica/primary/comparison.h"
 #include "replica/primary/eviction.h"
 #include "replica/primary/join_writes.h"
 #include "replica/primary/key_operations.h"
@@ -49,6 +50,7 @@ class PrimaryRole {
   Expiry& expiry() noexcept { return expiry_; }
   Followers& followers() noexcept { return followers_; }
   ChunkReader& chunks() noexcept { return chunks_; }
+  Comparison& comparison() noexcept { return comparison_; }
   Eviction evict(std::size_t most_bytes, ReplicaActions& effects) {
     return replica::evict(copy_, sequencer_, most_bytes, effects);
   }
@@ -95,6 +97,7 @@ class PrimaryRole {
   Polls polls_{copy_, sequencer_, expiry_};
   JoinWrites joins_{copy_, sequencer_, expiry_};
   ChunkReader chunks_{copy_, followers_, sequencer_};
+  Comparison comparison_{copy_, followers_, sequencer_};
   std::optional<PartitionRecord> to_activate_;
 };
 

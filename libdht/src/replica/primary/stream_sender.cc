@@ -35,6 +35,7 @@ StreamSender StreamSender::to_backup(PartitionId partition, Epoch primary_term, 
 
 void StreamSender::promote() noexcept {
   is_backup_ = true;
+  is_comparing_ = false;  // a difference that the scrub finds must overwrite nothing
   if (is_interrupted()) state_ = State::broken;
   forget_kept();
 }

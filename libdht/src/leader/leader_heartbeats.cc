@@ -1,0 +1,138 @@
+// Leader: takes the members' reports, and tells them the state of the cluster.
+#include <algorithm>
+#include <utility>
+
+#include "leader/copy_faults.h"
+#include "leader/leader.h"
+#include "leader/member_addresses.h"
+#include "leader/refusal.h"
+#include "leader/room.h"
+#include "leader/step_aside.h"
+#include "leader/wrong_clocks.h"
+
+namespace dht::cluster {
+
+void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, LeaderActions& effects, bool may_grant) {
+  advance_clock(now);
+  if (TrackedMember* member = members_.find(call.node.id)) take_report(call, *member, now);
+  if (forgets_.await_reports() || !suspects_.partitions().empty()) note_news();
+  // A leader without a lease may have been replaced. The error makes the caller look for another leader.
+  wire::Answer answer = holds_lease(now) ? wire::Answer{} : no_majority();
+  if (call.revision < map_->revision) answer.map = map_;
+  if (call.lease_ask) answer.grant = grant(call.node.id, *call.lease_ask, may_grant, now);
+  // Do not wait for the next tick: until then the member would be marked as active again.
+  const bool may_return = is_down(*map_, call.node.id) && !exclusions_.contains(call.node.id);
+  if (may_return && !call.report.symptoms.empty()) update_exclusions(now, effects);
+  answer.symptoms = exclusions_.symptoms();
+  answer.sync_median_ms = exclusions_.sync_median_ms();
+  // It seldom changes, so most answers go without it.
+  constexpr std::uint64_t kRemindedEach = 16;
+  const bool is_due = call.lease_ask && (!call.lease_ask->holds_lease || call.lease_ask->number % kRemindedEach == 0);
+  if (is_due || now < common_protocol_news_until_) answer.common_protocol = common_protocol_;
+  answer.write_pressure = exclusions_.write_pressure();
+  if (const NodeRecord* node = map_->find(call.node.id)) note_condition(*node, now);
+  answer.conditions = conditions_.changes_since(call.conditions_version);
+  answer.eviction_ppm = members_.evicting_backups(call.node.id, *map_);
+  answer.entries_elsewhere = members_.entries_besides(call.node.id);
+  answer.expiring_elsewhere = members_.expiring_besides(call.node.id);
+  answer.warnings = moves_.warnings();
+  answer.warnings.insert(answer.warnings.end(), outlook_.warnings().begin(), outlook_.warnings().end());
+  answer.warnings.insert(answer.warnings.end(), wrong_clocks_.begin(), wrong_clocks_.end());
+  std::ranges::stable_sort(answer.warnings, {}, &Warning::kind);
+  answer.draining = draining_;
+  answer.copy_faults = copy_faults_;
+  answer.scrub_request = scrub_request_;
+  answer.least_room_bytes = outlook_.least_room_bytes();
+  effects.replies.push_back({ticket, std::move(answer)});
+  advance(now, effects);
+}
+
+void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant now) {
+  const NodeRecord& listed = *map_->find(call.node.id);
+  member.protocol = call.protocol;
+  member.keeps_protocol = call.keeps_protocol;
+  member.skips_syncs = call.skips_syncs;
+  // Ignore a joining node's report: it is about the node's own cluster.
+  if (is_member(&listed)) {
+    if (member.acknowledge(call.revision)) note_news();
+    if (!member.reported_at || member.room_doubt.update(member.report, call.report, now, lease_)) {
+      moves_.note_room_news();
+      note_news();
+    }
+    if (listed.state == NodeState::active) outlook_.note_report(call.report);
+    if (members_.take_report(member, call.report, call.revision)) note_news();
+    member.reported_time = now;
+    member.wall_ms = call.wall_ms;
+    const bool is_suspect = std::ranges::any_of(call.report.partitions,
+                                                [](const PartitionReport& copy) { return copy.suspect.has_value(); });
+    member.suspect_since = is_suspect ? std::optional(member.suspect_since.value_or(now)) : std::nullopt;
+  } else if (listed.state == NodeState::down) {
+    member.take_symptoms(call.report);
+  }
+  if (note_address(call.node, listed, member)) note_news();
+  if (member.returned_at && call.revision >= *member.returned_at) {
+    member.returned_at.reset();
+    note_news();
+  }
+  if (member.awaited_report && call.revision >= *member.awaited_report) {
+    member.awaited_report.reset();
+    note_news();
+  }
+  if (call.lease_ask && end_step_aside(member, call.lease_ask->boot)) note_news();
+}
+
+void Leader::survey_members(const LeaderContext& at) {
+  const Instant now = at.now;
+  outlook_.update(at);
+  draining_.clear();
+  std::uint16_t common = UINT16_MAX;
+  for (const NodeRecord& node : map_->nodes) {
+    TrackedMember& member = *members_.find(node.id);
+    member.is_draining = is_draining(node.id, now);
+    if (member.is_draining && node.state == NodeState::active) draining_.push_back(node.id);
+    note_condition(node, now);
+    if (node.state != NodeState::down) common = std::min(common, member.protocol);
+  }
+  if (common != 0 && std::exchange(common_protocol_, common) != common) common_protocol_news_until_ = now + lease_ / 2;
+  wrong_clocks_ = warn_of_clocks(at, now - cluster_time_zero_);
+  copy_faults_ = list_copy_faults(at);
+  if (suspects_.waiting().count != 0) copy_faults_.push_back(suspects_.waiting());
+  scrub_request_ = newest_scrub_request(at);
+}
+
+void Leader::note_condition(const NodeRecord& node, Instant now) {
+  using enum wire::MemberCondition;
+  if (node.state == NodeState::down) return conditions_.set(node.id, normal);
+  if (!grants_.is_alive(node.id, now)) return conditions_.set(node.id, silent);
+  conditions_.set(node.id, members_.of(node.id).report.is_full ? full : normal);
+}
+
+ClusterStatistics Leader::statistics(Instant now) const {
+  ClusterStatistics result{.operations = operations(now)};
+  for (const auto& [node, member] : members_.all())
+    result.members.push_back({node, member.report.statistics, member.report.usage});
+  if (!has_limits(*map_, members_)) return result;
+  const RoomSurvey survey(*map_, members_);
+  for (MemberStatistics& member : result.members) {
+    const std::uint64_t room = survey.room(member.node, CopyPurpose::rebalance);
+    if (room != kUnlimitedRoom) member.room_bytes = room;
+  }
+  return result;
+}
+
+std::vector<JoinLeaveProgress> Leader::operations(Instant now) const {
+  const ClusterMap& newest = proposal_ ? *proposal_ : *map_;
+  std::vector<JoinLeaveProgress> result;
+  joins_.report(moves_.moves_left(), now, result);
+  leaves_.report(newest, now, result);
+  // `bytes_done` is what a joining node holds now, or what a leaving node has given away.
+  for (JoinLeaveProgress& operation : result) {
+    const TrackedMember& member = members_.of(operation.node);
+    const std::uint64_t held = member.report.statistics.bytes;
+    const std::uint64_t at_leave = member.bytes_at_leave.value_or(held);
+    operation.bytes_done = operation.is_join ? held : at_leave - std::min(at_leave, held);
+  }
+  return result;
+}
+
+}  // namespace dht::cluster

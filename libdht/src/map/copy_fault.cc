@@ -1,0 +1,109 @@
+#include <string>
+
+#include <fmt/format.h>
+
+#include <dht/integrity.h>
+
+namespace dht {
+namespace {
+
+std::string name_in(const ClusterMap& map, NodeId id) {
+  const NodeRecord* const node = map.find(id);
+  return node != nullptr ? node->name : to_string(id);
+}
+
+std::string counted_partitions(const CopyFault& fault) {
+  return fmt::format("{} {}", fault.count, fault.count == 1 ? "partition" : "partitions");
+}
+
+std::string listed_partitions(const CopyFault& fault) {
+  std::string list;
+  for (const PartitionId partition : fault.partitions)
+    list += (list.empty() ? "" : ", ") + std::to_string(partition);
+  return fmt::format("{} ({}{})", counted_partitions(fault), list,
+                     fault.partitions.size() < fault.count ? " and more" : "");
+}
+
+std::string advice_on_damage(const CopyFault& fault, const ClusterMap& map) {
+  constexpr std::string_view kKeep = "Keep this member running, and keep its data directory";
+  switch (fault.stage) {
+    case CopyFault::Stage::unmanaged:
+      return fmt::format("{}. Its copies move away only under a leader that is newer than release 0.4.0.", kKeep);
+    case CopyFault::Stage::draining:
+      return fmt::format("{}: other members must first take over {}.", kKeep, counted_partitions(fault));
+    case CopyFault::Stage::verifying:
+      return fmt::format(
+          "{}: the other copies of {} are being verified, among them those on \"{}\". A member of release 0.4.0 must "
+          "be upgraded for that.",
+          kKeep, counted_partitions(fault), name_in(map, fault.peer));
+    case CopyFault::Stage::needs_member:
+      return fmt::format("{}: too few other members can take its copies. Start or add a member.", kKeep);
+    case CopyFault::Stage::needs_voters:
+      return fmt::format(
+          "{}: the cluster needs its vote. Start the voters that are down, and replace damaged members one at a time.",
+          kKeep);
+    case CopyFault::Stage::last_copy:
+      return fmt::format(
+          "No running member has a whole copy of {0}, so requests for the unreadable keys fail. {1}, and start the "
+          "other holders. If there are none, or the damage stays: save what can be read with 'dht export --salvage "
+          "FILE' at \"{2}\", stop it, run 'dht forget {2}', and then 'dht import FILE'.",
+          listed_partitions(fault), kKeep, name_in(map, fault.node));
+    case CopyFault::Stage::replaceable:
+      break;
+  }
+  return "Its data directory may be replaced now, because the other copies are verified. Stop this member, check its "
+         "disk, move the directory aside, and start the member with an empty one and with --join.";
+}
+
+}  // namespace
+
+std::string_view to_string(CopyFault::Kind kind) noexcept {
+  switch (kind) {
+    case CopyFault::Kind::damaged:
+      return "damaged";
+    case CopyFault::Kind::different:
+      return "different";
+    case CopyFault::Kind::suspect:
+      return "suspect";
+  }
+  return "unknown";
+}
+
+std::string_view to_string(CopyFault::Stage stage) noexcept {
+  switch (stage) {
+    case CopyFault::Stage::unmanaged:
+      return "unmanaged";
+    case CopyFault::Stage::draining:
+      return "draining";
+    case CopyFault::Stage::verifying:
+      return "verifying";
+    case CopyFault::Stage::needs_member:
+      return "needs_member";
+    case CopyFault::Stage::needs_voters:
+      return "needs_voters";
+    case CopyFault::Stage::last_copy:
+      return "last_copy";
+    case CopyFault::Stage::replaceable:
+      return "replaceable";
+  }
+  return "unknown";
+}
+
+std::string describe(const CopyFault& fault, const ClusterMap& map) {
+  const std::string node = name_in(map, fault.node);
+  if (fault.kind == CopyFault::Kind::damaged)
+    return fmt::format("\"{}\" has a damaged file: {}. {}", node, fault.cause, advice_on_damage(fault, map));
+  if (fault.kind == CopyFault::Kind::different) {
+    return fmt::format(
+        "The copies of {} differ between \"{}\" and \"{}\", although no file is damaged. Nothing was overwritten, "
+        "and a failover may change what clients read. Take an export, check the hardware of both members, and replace "
+        "the data directory of the faulty one.",
+        listed_partitions(fault), node, name_in(map, fault.peer));
+  }
+  return fmt::format(
+      "The keys of {} wait, because \"{}\" may have lost unsynced writes (--sync none) that \"{}\" still has. Start "
+      "that member, or repair its network. After --return-patience the keys are served without it.",
+      counted_partitions(fault), node, name_in(map, fault.peer));
+}
+
+}  // namespace dht

@@ -1,0 +1,114 @@
+#include "node/scrub/scrub_pass.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace dht::node {
+namespace {
+
+constexpr Duration kFilePoll = std::chrono::milliseconds(50);
+/// Failed chunks are repeated this often, half a lease apart, which outlasts a failover.
+constexpr int kMostChunkFailures = 6;
+/// What a chunk costs besides its entries.
+constexpr std::uint64_t kChunkOverheadBytes = 4096;
+
+}  // namespace
+
+ScrubPass::ScrubPass(PartitionTable& table, Storage& storage, Scheduler& strand, const Pace& pace,
+                     const ScrubCursor& from, Function<void()> on_end)
+    : table_(table),
+      storage_(storage),
+      strand_(strand),
+      pace_(pace),
+      on_end_(std::move(on_end)),
+      is_done_(table_.size()) {
+  if (from.phase == ScrubCursor::Phase::copies) {
+    step_ = static_cast<std::uint32_t>(std::min<std::uint64_t>(from.next, table_.size()));
+    std::fill_n(is_done_.begin(), step_, true);
+  } else {
+    storage_.scrub_files(from.next, pace_.bytes_per_s);
+    files_ = storage_.file_scrub();
+  }
+  timer_ = strand_.call_later({}, [this] { await_files(); });
+}
+
+ScrubCursor ScrubPass::cursor() const {
+  if (files_.is_running) return {ScrubCursor::Phase::files, files_.cursor};
+  return {ScrubCursor::Phase::copies, step_};
+}
+
+void ScrubPass::add_progress(ScrubStatus& status) const {
+  status.is_running = true;
+  status.done_bytes = files_.done_bytes + done_bytes_;
+  status.total_bytes = std::max(files_.total_bytes + total_bytes_, status.done_bytes);
+}
+
+void ScrubPass::await_files() {
+  files_ = storage_.file_scrub();
+  if (!files_.is_running) return seek();
+  timer_ = strand_.call_later(kFilePoll, [this] { await_files(); });
+}
+
+void ScrubPass::seek() {
+  const ClusterMapPtr map = table_.map();
+  for (; step_ < 2 * table_.size(); ++step_) {
+    if (!is_done_[partition()] && map->partitions[partition()].primary == table_.self()) return compare();
+  }
+  std::exchange(on_end_, nullptr)();
+}
+
+void ScrubPass::compare() {
+  chunk_began_ = strand_.now();
+  awaited_ = std::make_shared<ScrubPass*>(this);
+  const auto answer = [&strand = strand_, awaited = std::weak_ptr(awaited_)](replica::ComparedChunk chunk) {
+    strand.post([awaited, chunk = std::move(chunk)] {
+      if (const auto pass = awaited.lock()) (*pass)->on_compared(chunk);
+    });
+  };
+  Duration timeout{0};
+  table_.step_primary(partition(), [&](PrimaryRole& primary, ReplicaActions& effects) {
+    if (!primary.takes_joins()) return;
+    primary.comparison().begin(from_, pace_.chunk_bytes, answer, effects);
+    timeout = 3 * table_.lease();
+  });
+  timer_ = strand_.call_later(timeout, [this] { on_compared({.error = Errc::not_applied}); });
+}
+
+void ScrubPass::on_compared(const replica::ComparedChunk& chunk) {
+  awaited_.reset();
+  const std::chrono::duration<double> time_at_rate(
+      static_cast<double>(footprint_bytes(chunk.size) + kChunkOverheadBytes) / static_cast<double>(pace_.bytes_per_s));
+  const Duration took = std::min(strand_.now() - chunk_began_, table_.lease());
+  Duration pause = std::max(std::chrono::duration_cast<Duration>(time_at_rate) - took, pace_.pause_factor * took);
+  if (chunk.error) {
+    is_done_[partition()] = chunk.error == Errc::corrupt;
+    const bool has_moved = table_.map()->partitions[partition()].primary != table_.self();
+    if (chunk.error != Errc::not_applied || has_moved || ++failures_ > kMostChunkFailures) return end_partition(pause);
+    pause = table_.lease() / 2;
+  } else if (!chunk.differing.empty() && !is_confirming_) {
+    is_confirming_ = true;
+  } else {
+    for (const NodeId backup : chunk.differing)
+      differences_.emplace(backup, partition());
+    is_confirming_ = false;
+    failures_ = 0;
+    done_bytes_ += chunk.size.bytes;
+    from_ = chunk.next;
+  }
+  if (from_ == kScanEnd) {
+    is_done_[partition()] = true;
+    ++compared_;
+    return end_partition(pause);
+  }
+  timer_ = strand_.call_later(pause, [this] { compare(); });
+}
+
+void ScrubPass::end_partition(Duration pause) {
+  ++step_;
+  from_ = 0;
+  is_confirming_ = false;
+  timer_ = strand_.call_later(pause, [this] { seek(); });
+}
+
+}  // namespace dht::node

@@ -1,0 +1,64 @@
+// ScrubPass: one pass of the scrub. The storage reads its files. Then this node compares the partitions of which it is
+// the primary with their backups, one chunk at a time. A second sweep takes the partitions that were not served in the
+// first one, or have moved here since.
+//
+// Thread rule: on the strand.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "node/scrub/scrub_record.h"
+#include "node/session/partition_table.h"
+
+namespace dht::node {
+
+class ScrubPass {
+ public:
+  struct Pace {
+    std::uint64_t bytes_per_s = 0;
+    std::size_t chunk_bytes = 0;  ///< requests for a partition wait while a chunk of it is read
+    int pause_factor = 0;         ///< the least pause after a chunk, in multiples of the time that it took
+  };
+
+  /// `on_end` may destroy this object.
+  ScrubPass(PartitionTable& table, Storage& storage, Scheduler& strand, const Pace& pace, const ScrubCursor& from,
+            Function<void()> on_end);
+
+  /// Where a later process can continue.
+  ScrubCursor cursor() const;
+  void add_progress(ScrubStatus& status) const;
+  std::uint32_t compared_partitions() const noexcept { return compared_; }
+  const Differences& differences() const noexcept { return differences_; }
+
+ private:
+  void await_files();
+  /// Continues with the next partition that this node must compare.
+  void seek();
+  void compare();
+  void on_compared(const replica::ComparedChunk& chunk);
+  void end_partition(Duration pause);
+  PartitionId partition() const noexcept { return step_ % table_.size(); }
+
+  PartitionTable& table_;
+  Storage& storage_;
+  Scheduler& strand_;
+  const Pace pace_;
+  Function<void()> on_end_;
+  FileScrub files_;
+  std::uint32_t step_ = 0;  ///< counts through all partitions twice
+  std::vector<bool> is_done_;
+  ScanCursor from_ = 0;
+  Instant chunk_began_{};
+  bool is_confirming_ = false;  ///< the chunk has differed once
+  int failures_ = 0;            ///< since the last chunk that was compared
+  std::uint32_t compared_ = 0;
+  std::uint64_t done_bytes_ = 0;
+  const std::uint64_t total_bytes_ = table_.statistics().bytes;
+  Differences differences_;
+  std::shared_ptr<ScrubPass*> awaited_;  ///< the answer to the present chunk holds this weakly
+  std::unique_ptr<Scheduler::Timer> timer_;
+};
+
+}  // namespace dht::node

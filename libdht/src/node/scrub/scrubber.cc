@@ -1,0 +1,154 @@
+#include "node/scrub/scrubber.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/saturating.h"
+
+namespace dht::node {
+namespace {
+
+/// A member repeats its own request for this long, which outlasts an election.
+constexpr int kRequestLeases = 10;
+/// A restart repeats at most this much of a pass.
+constexpr Duration kSaveDelay = std::chrono::seconds(30);
+/// Each heartbeat and its answer carry the text.
+constexpr std::size_t kLongestDamageText = 300;
+
+ScrubPass::Pace scrub_pace(std::uint64_t bytes_per_s, bool is_requested) {
+  constexpr std::uint64_t kSpeedUp = 16;
+  constexpr std::size_t kKiB = 1024;
+  if (!is_requested) return {.bytes_per_s = bytes_per_s, .chunk_bytes = 16 * kKiB, .pause_factor = 8};
+  return {.bytes_per_s = std::min(bytes_per_s, UINT64_MAX / kSpeedUp) * kSpeedUp, .chunk_bytes = 128 * kKiB};
+}
+
+}  // namespace
+
+Scrubber::Scrubber(Parts parts)
+    : parts_(std::move(parts)),
+      interval_ms_(parts_.storage.is_durable() ? static_cast<std::uint64_t>(parts_.options.scrub_interval.count()) : 0),
+      stored_(&parts_.storage, kScrubRecord, parts_.strand, [this] { return encode(record_); }) {
+  record_ = decode_scrub_record(stored_.stored());
+}
+
+ScrubRequest Scrubber::request() {
+  const Instant now = parts_.strand.now();
+  if (!parts_.membership.may_serve(now)) return 0;
+  const Duration lease = std::chrono::milliseconds(parts_.membership.map()->settings.lease_ms);
+  const base::Lock lock(mutex_);
+  repeats_until_ = now + kRequestLeases * lease;
+  parts_.strand.post([this] {
+    run();
+    parts_.membership.report_within(Duration::zero());
+  });
+  return newest_ = std::max(cluster_ms(), newest_ + 1);
+}
+
+void Scrubber::run(ScrubRequest told) {
+  const Instant now = parts_.strand.now();
+  if (!parts_.membership.may_serve(now)) return;  // the cluster time may be wrong
+  const PartitionTable& table = parts_.table();
+  if (record_.table != table.id()) enter(table.id());
+  if (for_damage_ == 0) note_damage();
+  ScrubRequest newest = 0;
+  bool is_own = false;
+  {
+    const base::Lock lock(mutex_);
+    newest = newest_ = std::max(newest_, told);
+    is_own = now < repeats_until_;
+  }
+  save_progress(table);
+  begin_due_pass(newest);
+  ScrubStatus status{.requested = is_own ? newest : std::max(running_, for_damage_),
+                     .completed = completed_,
+                     .compared_partitions = compared_partitions_,
+                     .age_ms = saturating_sub(cluster_ms(), record_.ended_at_ms),
+                     .interval_ms = interval_ms_};
+  if (pass_) pass_->add_progress(status);
+  const base::Lock lock(mutex_);
+  status_ = status;
+}
+
+/// The times and partitions of another cluster mean nothing here.
+void Scrubber::leave_table() {
+  pass_.reset();
+  running_ = completed_ = for_damage_ = 0;
+  const base::Lock lock(mutex_);
+  newest_ = 0;
+  status_ = {};
+}
+
+void Scrubber::enter(ClusterId table) {
+  record_ = {.table = table, .ended_at_ms = cluster_ms()};
+  stored_.note_change(kSaveDelay);
+}
+
+void Scrubber::note_damage() {
+  const std::string damage = parts_.storage.damage();
+  if (damage.empty()) return;
+  for_damage_ = request();
+  if (!parts_.options.log) return;
+  parts_.options.log(
+      LogLevel::error,
+      fmt::format("this node has a damaged file: {}. It serves no damaged entry, and hands over what other members can "
+                  "take. Keep it running, and keep its data directory, until 'dht status' says what to do",
+                  damage));
+}
+
+/// A requested pass replaces a regular one. It waits for another requested one, or frequent requests would end none.
+void Scrubber::begin_due_pass(ScrubRequest newest) {
+  const bool is_requested = newest > completed_ && running_ == 0;
+  const bool is_due =
+      record_.cursor.phase != ScrubCursor::Phase::idle || cluster_ms() >= record_.ended_at_ms + interval_ms_;
+  if (!is_requested && (pass_ || interval_ms_ == 0 || !is_due)) return;
+  if (is_requested) running_ = newest;
+  pass_.emplace(parts_.table(), parts_.storage, parts_.strand,
+                scrub_pace(parts_.options.scrub_bytes_per_s, is_requested),
+                is_requested ? ScrubCursor{} : record_.cursor, [this] { end_pass(); });
+}
+
+void Scrubber::end_pass() {
+  if (!pass_) return;
+  record_ = {.table = record_.table, .ended_at_ms = cluster_ms(), .differences = pass_->differences()};
+  compared_partitions_ = pass_->compared_partitions();
+  completed_ = std::max(completed_, std::exchange(running_, 0));
+  pass_.reset();
+  stored_.note_change();
+  if (!record_.differences.empty() && parts_.options.log) {
+    parts_.options.log(LogLevel::error,
+                       fmt::format("the scrub has found {} backup copies that differ from this node's, or cannot be "
+                                   "read. Nothing was overwritten. See 'dht status'",
+                                   record_.differences.size()));
+  }
+  run();
+  parts_.membership.report_within(Duration::zero());
+}
+
+void Scrubber::save_progress(const PartitionTable& table) {
+  if (pass_ && std::exchange(record_.cursor, pass_->cursor()) != pass_->cursor()) stored_.note_change(kSaveDelay);
+  // A replaced directory has another id. A copy that has only caught up still differs.
+  const ClusterMapPtr map = table.map();
+  std::erase_if(record_.differences, [&](const auto& difference) { return map->find(difference.first) == nullptr; });
+}
+
+ScrubStatus Scrubber::status() const {
+  const base::Lock lock(mutex_);
+  return status_;
+}
+
+void Scrubber::add_to(NodeReport& report, NodeId self) const {
+  ScrubStatus& scrub = report.usage.scrub.emplace(status());
+  report.damage = parts_.storage.damage().substr(0, kLongestDamageText);
+  // A pass from before the damage verifies nothing.
+  if (!report.damage.empty() && for_damage_ == 0) scrub.requested = 0;
+  for (const auto& [peer, partition] : record_.differences) {
+    if (report.differences.empty() || report.differences.back().peer != peer)
+      report.differences.push_back({.kind = CopyFault::Kind::different, .node = self, .peer = peer});
+    report.differences.back().add_partition(partition);
+  }
+}
+
+}  // namespace dht::node

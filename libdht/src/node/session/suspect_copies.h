@@ -1,0 +1,42 @@
+// SuspectCopies: follows this node's suspect copies until none is left. The leader decides on them
+// (leader/suspect_partitions.h).
+//
+// Thread rule: on the strand.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "node/session/partition_table.h"
+
+namespace dht::node {
+
+class SuspectCopies {
+ public:
+  SuspectCopies(PartitionTable& table, Storage& storage) : table_(table), storage_(storage) {}
+
+  /// Call this for each answer of a leader. Under a leader that knows no suspect copies, they would wait for ever.
+  void on_view(const MembershipView& view) {
+    if (!may_exist_) return;
+    if (!since_ && table_.holds_lease(table_.now())) since_ = table_.now();
+    may_exist_ = false;
+    table_.for_each_slot([&](PartitionId, PartitionSlot& slot) {
+      if (slot.replica && !view.scrub_request) slot.replica->set_suspect(false);
+      if (slot.replica && slot.replica->is_suspect()) may_exist_ = true;
+    });
+    if (!may_exist_) storage_.note_copies_compared();
+  }
+  std::uint64_t waited_ms() const {
+    return may_exist_ && since_ ? static_cast<std::uint64_t>((table_.now() - *since_) / std::chrono::milliseconds(1))
+                                : 0;
+  }
+
+ private:
+  PartitionTable& table_;
+  Storage& storage_;
+  bool may_exist_ = storage_.may_have_lost_writes();
+  std::optional<Instant> since_;
+};
+
+}  // namespace dht::node
