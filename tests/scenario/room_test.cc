@@ -1,5 +1,6 @@
 // Copies go only where they fit, and shares follow the weights.
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -12,6 +13,7 @@
 
 #include <dht/testing/cluster.h>
 
+#include "../../libdht/testing/src/simulation/room/finite_store.h"
 #include "support/cluster_checks.h"
 #include "support/durable_cluster.h"
 
@@ -168,6 +170,33 @@ TEST_CASE("a node whose entries do not fit fails to join, and keeps them") {
   for (const std::size_t node : {0U, 1U})
     CHECK(space_of(cluster, node).used_bytes <= space_of(cluster, node).rescue_level_bytes);
   CHECK(cluster.node(large).status().statistics.entries == static_cast<std::uint64_t>(entries));
+}
+
+TEST_CASE("a force-removed member without room keeps all its entries, and serves them when the disk grows") {
+  std::array<simulation::FiniteStore, 3> disks;
+  disks.fill({.kind = simulation::FiniteStore::Kind::disk});
+  ClusterOptions options = durable(3);
+  options.node.replicas = 1;
+  options.on_new_process = [&](const NewProcess& process) {
+    use_finite_store(process, disks.at(process.node), {[](const auto&...) {}, [](const auto&...) {}});
+    return nullptr;
+  };
+  Cluster cluster(std::move(options));
+  put_all(cluster, 0, 300, std::string(kValueBytes, 'v'));
+  const StorageStatistics own = cluster.node(2).status().statistics;
+  cluster.crash(2);
+  cluster.run_for(3s);
+  cluster.forget(0, "node2");
+  cluster.run_for(3s);
+  disks[2].limit_bytes = disks[2].used_bytes();
+  cluster.restart(2);
+  cluster.run_for(40s);
+  CHECK_FALSE(cluster.node(2).is_ready());
+  cluster.crash(2);
+  disks[2].limit_bytes *= 3;
+  cluster.restart(2);
+  cluster.run_for(5s);
+  CHECK(cluster.node(2).status().statistics == own);
 }
 
 TEST_CASE("a single node warns while it refuses puts") {

@@ -17,7 +17,7 @@ const std::string_view kUsage =
     "  --nodes N          begins with N members, up to 1000 (default: 1 to 5)\n"
     "  --only FAULTS      injects none but these, a list separated by commas\n"
     "  --without FAULTS   injects all but these\n"
-    "  --kind KIND        only runs of this kind: chaos, liveness or room (default: 72, 20 and 8 % of the seeds)\n"
+    "  --kind KIND        only runs of this kind: chaos, liveness, room, damage or twins (default: a mix)\n"
     "  --frozen FAULT     only liveness runs with this fault\n"
     "  --sizes SIZES      small, or default: 1024 partitions, default timers and limits (default: one in a hundred)\n"
     "\n"
@@ -74,8 +74,14 @@ std::string set(Options& options, std::string_view flag, std::string_view value)
     return options.frozen_fault ? "" : fmt::format("\"{}\" is no frozen fault; see --list-faults", value);
   }
   if (flag == "--kind") {
-    options.kind = value == "chaos" ? RunKind::chaos : value == "room" ? RunKind::room : RunKind::liveness;
-    return value == "chaos" || value == "liveness" || value == "room" ? "" : fmt::format("--kind cannot be {}", value);
+    using enum RunKind;
+    for (const auto& [name, kind] :
+         {std::pair("chaos", chaos), {"liveness", liveness}, {"room", room}, {"damage", damage}, {"twins", twins}}) {
+      if (value != name) continue;
+      options.kind = kind;
+      return "";
+    }
+    return fmt::format("--kind cannot be {}", value);
   }
   if (flag == "--sizes") {
     options.sizes = value == "small" ? RunSizes::small : RunSizes::defaults;

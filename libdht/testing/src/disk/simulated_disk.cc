@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include <dht/error.h>
 #include <dht/testing/simulated_disk.h>
 
 #include "base/assert.h"
@@ -70,6 +71,13 @@ struct SimulatedDisk::Contents {
   DiskLog log{};                    ///< empty without group commit
   bool fails_next_sync = false;
   std::uint64_t premature_syncs = 0;
+  /// What a copy of the disk has besides the partitions.
+  struct Marks {
+    std::map<StoredPartitionId, std::set<std::string, std::less<>>> flipped{};
+    bool is_damage_known = false;
+    bool skips_syncs = false;  ///< a process that skips syncs has the disk open
+    bool may_have_lost_writes = false;
+  } marks;
 };
 
 /// The storage of one process.
@@ -87,6 +95,7 @@ class SimulatedDisk::Opened final : public Storage, private SimulatedSyncer::Dev
   }
   ~Opened() override {
     DHT_ASSERT(open_.empty());
+    if (is_in_use() && !failure_) contents_->marks.skips_syncs = false;
     std::erase(contents_->hanging, &flushes_);
   }
 
@@ -94,6 +103,22 @@ class SimulatedDisk::Opened final : public Storage, private SimulatedSyncer::Dev
   bool is_durable() const noexcept override { return true; }
   bool syncs_answers() const noexcept override { return times().syncs_answers; }
   std::vector<StoredPartitionId> stored() const override { return stored_; }
+  void scrub_files(std::uint64_t /*cursor*/, std::uint64_t bytes_per_s) override {
+    std::uint64_t bytes = 0;
+    for (const auto& [name, partition] : contents_->partitions)
+      bytes += partition->statistics().bytes;
+    scrub_ = {.is_running = true, .total_bytes = bytes};
+    scrub_timer_ = scheduler_.call_later(std::chrono::milliseconds(bytes * 1000 / bytes_per_s), [this, bytes] {
+      if (is_in_use() && !contents_->marks.flipped.empty()) contents_->marks.is_damage_known = true;
+      scrub_ = {.done_bytes = bytes, .total_bytes = bytes};
+    });
+  }
+  FileScrub file_scrub() const override { return scrub_; }
+  std::string damage() const override { return contents_->marks.is_damage_known ? "a bit has flipped" : ""; }
+  bool may_have_lost_writes() const noexcept override { return contents_->marks.may_have_lost_writes; }
+  void note_copies_compared() override {
+    if (is_in_use()) contents_->marks.may_have_lost_writes = false;
+  }
   void on_failure(Function<void(std::string)> handler) override {
     on_failure_ = std::move(handler);
     if (failure_) report_failure();
@@ -155,6 +180,8 @@ class SimulatedDisk::Opened final : public Storage, private SimulatedSyncer::Dev
   Function<void(std::string)> on_failure_;
   LateCalls flushes_;
   SimulatedSyncer syncer_;
+  FileScrub scrub_;
+  std::unique_ptr<Scheduler::Timer> scrub_timer_;
 };
 
 /// A call takes effect when it is made; only its answer comes later.
@@ -174,6 +201,7 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
 
   std::optional<StorageReadResult> get(std::string_view key, StorageReadHandler later) override {
     if (writes_early()) write_own_changes();
+    if (meets_damage(key)) return answer<StorageReadResult>({.error = Errc::corrupt}, std::move(later));
     return answer<StorageReadResult>({.entry = content().get(key)}, std::move(later));
   }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
@@ -198,7 +226,15 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
   }
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later) override {
     write_own_changes();
-    return answer<StorageScanResult>({.chunk = content().scan(from, max_bytes)}, std::move(later));
+    StorageScanResult result{.chunk = content().scan(from, max_bytes)};
+    std::vector<ScannedEntry>& entries = result.chunk.entries;
+    const auto hole = std::ranges::find_if(entries, [this](const ScannedEntry& one) { return meets_damage(one.key); });
+    if (hole != entries.end()) {
+      result.error = Errc::corrupt;
+      result.chunk.next = hole->at + 1;
+      entries.erase(hole, entries.end());
+    }
+    return answer(std::move(result), std::move(later));
   }
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                 StorageScanHandler later) override {
@@ -210,6 +246,7 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
     if (!owner_.is_in_use()) return std::nullopt;
     if (owner_.failure()) return StorageWriteResult{owner_.failure()};
     const StorageWriteResult dropped = content().drop();
+    owner_.contents().marks.flipped.erase(name_);
     add_to_batch();
     return answer<StorageWriteResult>(dropped, std::move(later));
   }
@@ -219,6 +256,12 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
 
  private:
   Partition& content() const { return owner_.contents().at(name_); }
+  bool meets_damage(std::string_view key) {
+    Contents::Marks& marks = owner_.contents().marks;
+    const auto found = marks.flipped.find(name_);
+    if (found == marks.flipped.end() || !found->second.contains(key)) return false;
+    return marks.is_damage_known = true;
+  }
   bool writes_early() { return owner_.times().group_commit && owner_.contents().draw(kCallsPerEarlyWrite - 1) == 0; }
   void write_own_changes() {
     if (owner_.is_in_use() && !owner_.syncer().is_written(last_batch_)) owner_.syncer().write_batch();
@@ -275,6 +318,7 @@ SimulatedDisk::~SimulatedDisk() = default;
 std::unique_ptr<Storage> SimulatedDisk::open(Scheduler& scheduler, const DiskTimes& times) {
   contents_->settle();
   ++contents_->use;
+  if (std::exchange(contents_->marks.skips_syncs, !times.syncs_answers)) contents_->marks.may_have_lost_writes = true;
   return std::make_unique<Opened>(contents_, scheduler, times);
 }
 
@@ -299,13 +343,23 @@ void SimulatedDisk::resume() {
 
 void SimulatedDisk::wipe() {
   contents_->partitions.clear();
+  contents_->marks = {};
   contents_->log.wipe();
+}
+
+void SimulatedDisk::flip_bit(const StoredPartitionId& partition, const std::string& key) {
+  contents_->marks.flipped[partition].insert(key);
+}
+
+bool SimulatedDisk::has_flipped_bit(const StoredPartitionId& partition) const {
+  return contents_->marks.flipped.contains(partition);
 }
 
 void SimulatedDisk::copy_from(const SimulatedDisk& source) {
   contents_->partitions.clear();
   for (const auto& [name, partition] : source.contents_->partitions)
     contents_->partitions.emplace(name, std::make_unique<Partition>(*partition));
+  contents_->marks = source.contents_->marks;
   contents_->log = source.contents_->log;
   crash();
 }

@@ -11,7 +11,7 @@ constexpr unsigned kCutWhileJoiningPercent = 15;
 constexpr unsigned kStrikeShortPercent = 40;
 /// In a run about the minimum few disks may be lost, so most of these losses wait for a short partition.
 constexpr unsigned kAimlessLossPercent = 10;
-constexpr unsigned kUnsyncedCutPercent = 20;
+constexpr unsigned kSurvivorsPercent = 85;
 /// The weight of lease faults in a run about leases.
 constexpr std::size_t kDuelWeight = 8;
 
@@ -132,9 +132,7 @@ bool FaultSchedule::inject(Fault fault) {
       return operator_.give_up_any();
     case Fault::power_cut:
       if (!setting_.faults.contains(Fault::unsynced)) return processes_.power_cut();
-      // Only once: a holder that has lost changes is no survivor until the others have noticed that.
-      if (counts_[Fault::unsynced] != 0 || !dice_.percent(kUnsyncedCutPercent) ||
-          !processes_.power_cut_with_survivors())
+      if (!(dice_.percent(kSurvivorsPercent) ? processes_.power_cut_with_survivors() : processes_.power_cut()))
         return false;
       ++counts_[Fault::unsynced];
       return true;

@@ -41,7 +41,7 @@ constexpr std::array<FaultDescription, kFaults> kDescriptions{{
     {Fault::long_cut, "long_cut", "a single link is cut for up to twenty leases, one way or both"},
     {Fault::set_copies, "set_copies", "an operator changes the number of copies and their minimum"},
     {Fault::unsynced, "unsynced",
-     "no write is synced, and all but one holder of each partition lose power (needs disk, power_cut)"},
+     "no write is synced, so a power cut loses acknowledged writes (needs disk, power_cut)"},
 }};
 
 constexpr std::array<FrozenFaultDescription, kFrozenFaults> kFrozenDescriptions{{

@@ -44,8 +44,6 @@ Healing::Healing(OperationRecorder& recorder, Workload& workload, Lifecycle& lif
 
 bool Healing::run() {
   workload_.slow_down();
-  // Only a broken connection tells an idle primary that its backup has restarted, and may have lost unsynced changes.
-  if (setting_.faults.contains(Fault::unsynced)) world_.cluster().network().probe_idle_connections();
   // An attempt to connect that began during a cut hangs until its timeout, so a member may be excluded just after a
   // repair (doc/sick_members.md). Answers are judged during this wait, but not availability. The scenario "a cut that
   // is repaired at any moment" in gray_failure_test.cc checks that.

@@ -23,12 +23,14 @@ class LogWatch {
   void watch(const NewProcess& process);
   /// From now on copies may stall.
   void expect_faults() noexcept { expects_faults_ = true; }
+  void expect_damage() noexcept { expects_damage_ = true; }
 
  private:
   void judge(std::string_view line);
 
   std::function<void(std::string_view)> trace_;
   Findings& findings_;
+  bool expects_damage_ = false;
   bool expects_faults_ = false;
 };
 

@@ -27,11 +27,13 @@ void Losses::give_up(std::string_view name) {
   }
 }
 
+void Losses::accept_stale_copies() { recovered_ = word_of_all(); }
+
 /// Includes places without a process: missing members may bring their copies later.
-void Losses::accept_stale_copies() {
+Losses::GivenUp Losses::word_of_all() const {
   std::vector<std::size_t> places(recorder_.world().size());
   std::iota(places.begin(), places.end(), std::size_t{0});
-  recovered_ = word(places);
+  return word(places);
 }
 
 Losses::GivenUp Losses::word(const std::vector<std::size_t>& places) const {
@@ -40,7 +42,7 @@ Losses::GivenUp Losses::word(const std::vector<std::size_t>& places) const {
   for (const std::size_t place : places) {
     said.rooms.push_back(storage_watch_.room(place));
     // The disk may lack the last writes after a crash.
-    if (is_durable_ && !world.is_running(place)) said.rooms.push_back(world.cluster().disk(place).entries());
+    if (setting_.durable && !world.is_running(place)) said.rooms.push_back(world.cluster().disk(place).entries());
   }
   return said;
 }
@@ -50,8 +52,15 @@ void Losses::follow(const ClusterMapPtr& map, const std::set<std::string>& keys,
   const ClusterMapPtr before = std::exchange(map_, map);
   if (!before) return follow_holders(*map);
   std::map<PartitionId, const GivenUp*> losses;
+  std::optional<GivenUp> power_cut;
+  const Instant since = std::exchange(last_map_at_, recorder_.world().timeline().now());
   for (PartitionId partition = 0; partition < map->partitions.size(); ++partition) {
     if (const GivenUp* const loss = loss_between(*before, *map, partition)) losses.emplace(partition, loss);
+    const PartitionRecord& was = before->partitions[partition];
+    if (!setting_.faults.contains(Fault::unsynced) || map->partitions[partition].floor == was.floor) continue;
+    if (map->revision == before->revision + 1) judge_unsynced_loss(was, partition);
+    if (!power_cut) power_cut = GivenUp{since, word_of_all().rooms};
+    losses.emplace(partition, &*power_cut);
   }
   for (const auto& [partition, loss] : losses)
     lost_.insert(partition);
@@ -81,6 +90,16 @@ const Losses::GivenUp* Losses::loss_between(const ClusterMap& before, const Clus
   // Without an operator's command, no entry may be lost.
   const auto said = given_up_.find(old.primary);
   return now.floor != old.floor && said != given_up_.end() ? &said->second : nullptr;
+}
+
+void Losses::judge_unsynced_loss(const PartitionRecord& before, PartitionId partition) {
+  World& world = recorder_.world();
+  if (world.timeline().now() - began_ >= setting_.node.return_patience * 9 / 10) return;
+  for (const std::size_t place : world.running()) {
+    if (world.incarnation(place) != 0 || !before.is_held_by(world.id(place))) continue;
+    recorder_.findings().add("suspect copies wait", "partition " + std::to_string(partition) + " continues without " +
+                                                        world.name(place) + ", which has all its writes");
+  }
 }
 
 bool Losses::has_lost_data(NodeId member) const {

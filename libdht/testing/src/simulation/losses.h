@@ -5,6 +5,8 @@
 // With a minimum of copies no entry may be lost even then, unless as many holders of the partition have lost their
 // data.
 //
+// Without syncs a map may also declare a loss by itself, but only if no holder has stayed up, or after the patience.
+//
 // Thread rule: that of the timeline.
 #pragma once
 
@@ -25,8 +27,8 @@ namespace dht::testing::simulation {
 
 class Losses {
  public:
-  Losses(OperationRecorder& recorder, const StorageWatch& storage_watch, bool is_durable)
-      : recorder_(recorder), storage_watch_(storage_watch), is_durable_(is_durable) {}
+  Losses(OperationRecorder& recorder, const StorageWatch& storage_watch, const Setting& setting)
+      : recorder_(recorder), storage_watch_(storage_watch), setting_(setting) {}
 
   /// An operator gives up all members called `name` that are down. Several may have had this name, one after the other.
   void give_up(std::string_view name);
@@ -56,14 +58,18 @@ class Losses {
   bool may_lose_entries(PartitionId partition) const;
   void follow_holders(const ClusterMap& map);
   GivenUp word(const std::vector<std::size_t>& places) const;
+  GivenUp word_of_all() const;
   /// Returns the command by which the partition has lost entries between the two maps; null if it has lost none.
   const GivenUp* loss_between(const ClusterMap& before, const ClusterMap& map, PartitionId partition) const;
+  void judge_unsynced_loss(const PartitionRecord& before, PartitionId partition);
   void lose(const std::string& key, PartitionId partition, const GivenUp& word, bool is_certain);
   void allow_merges(const std::string& key, Instant since, bool is_arriving);
 
   OperationRecorder& recorder_;
   const StorageWatch& storage_watch_;
-  const bool is_durable_;
+  const Setting setting_;
+  const Instant began_ = recorder_.world().timeline().now();
+  Instant last_map_at_ = began_;
   ClusterMapPtr map_;
   std::set<PartitionId> lost_;  ///< partitions that may have lost entries
   std::map<NodeId, GivenUp> given_up_;

@@ -111,7 +111,7 @@ bool ProcessFaults::power_cut_with_survivors() {
   members.reserve(candidates.size());
   for (const std::size_t place : candidates)
     members.push_back(world_.cluster().node(place).status());
-  if (unrest(members) || unevenness(members)) return false;
+  if (members.empty() || unrest(members)) return false;
   std::vector<std::size_t> victims;
   std::set<NodeId> survivors = world_.running_ids();
   const auto has_survivor = [&](const PartitionRecord& record) {

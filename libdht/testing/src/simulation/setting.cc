@@ -63,13 +63,16 @@ FaultSet draw_faults_for_minimum(Dice& dice, FaultSet allowed) {
   return drawn;
 }
 
-/// Without syncs an entry survives a power cut only if a holder runs on, and is not marked down meanwhile.
+/// The checks of joins, leaves and old directories assume that a node keeps what it has acknowledged.
 FaultSet draw_faults_without_syncs(Dice& dice, FaultSet allowed) {
   using enum Fault;
-  FaultSet drawn = set_of({unsynced, disk, power_cut});
-  for (const Fault fault : {drift, wall_clock, slow_storage}) {
-    if (allowed.contains(fault) && dice.percent(50)) drawn.insert(fault);
-  }
+  FaultSet drawn =
+      draw_each(dice, allowed,
+                set_of({drift, wall_clock, slow_storage, delay, lost_connection, one_way_cut, two_way_cut, long_cut,
+                        small_frames, pause, machine_crash, restart, orderly_restart, zone_outage, slow_disk}),
+                50, 0);
+  for (const Fault fault : {unsynced, disk, power_cut})
+    drawn.insert(fault);
   return drawn;
 }
 
@@ -229,12 +232,9 @@ Setting draw_setting(Dice& dice, FaultSet allowed, std::size_t nodes, bool has_d
   if (setting.is_large()) scale_up(setting);
   if (has_default_sizes) use_default_sizes(setting);
   if (setting.is_large() || has_default_sizes) calm_down(setting);
-  // Without syncs, a survivor that cannot reach the restarted members within its lease is cut off, and loses writes.
-  if (setting.faults.contains(Fault::unsynced)) {
-    const Duration longest = setting.network.latency_max * 4 + *setting.node.lease / 8;
-    setting.network.connect_timeout = std::min(setting.network.connect_timeout, longest);
-    setting.network.backoff = std::min(setting.network.backoff, longest);
-  }
+  // In half of the runs without syncs the patience outlasts all faults, so one surviving holder must save every write.
+  if (setting.faults.contains(Fault::unsynced) && dice.percent(50)) setting.node.return_patience = 1min;
+  if (!has_default_sizes && !setting.is_large() && dice.percent(30)) setting.node.scrub_interval = 2s;
   return setting;
 }
 

@@ -5,6 +5,7 @@
 
 #include <dht/testing/simulation.h>
 
+#include "damage_run.h"
 #include "fault_schedule.h"
 #include "forced_recovery.h"
 #include "founding.h"
@@ -24,6 +25,7 @@ namespace {
 constexpr unsigned kLivenessPercent = 20;
 /// Of the seeds that would give a small chaos run.
 constexpr unsigned kRoomPercent = 10;
+constexpr unsigned kDamagePercent = 5;
 constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
@@ -46,7 +48,7 @@ class Run {
         world_(setting, dice.roll(), hook_of(options, storage_watch_, log_watch_)),
         trace_(options.trace, world_.timeline()),
         recorder_(world_, findings_),
-        losses_(recorder_, storage_watch_, setting.durable),
+        losses_(recorder_, storage_watch_, setting),
         workload_(recorder_, losses_, setting, dice.roll()),
         lifecycle_(recorder_, workload_, storage_watch_, trace_, setting, dice.roll()),
         operator_(recorder_, lifecycle_, losses_, trace_, *setting.node.lease, dice.roll()),
@@ -115,8 +117,7 @@ SimulationReport simulate_chaos(const SimulationOptions& options, bool has_defau
   Setting setting = draw_setting(dice, options.faults, options.nodes, has_default_sizes);
   setting.group_commit = setting.durable && Dice(options.seed ^ (std::uint64_t{1} << 63U)).percent(kGroupCommitPercent);
   setting.has_two_loops = LaggingLoops::dice_of(options.seed).percent(LaggingLoops::kPercent);
-  // Runs without syncs need short pauses; see `draw_setting`.
-  setting.has_tcp_backoff = draws_tcp_backoff(options.seed) && !setting.faults.contains(Fault::unsynced);
+  setting.has_tcp_backoff = draws_tcp_backoff(options.seed);
   if (options.trace) options.trace(describe(setting));
   return Run(options, dice, setting).run();
 }
@@ -130,11 +131,14 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   const bool has_default_sizes = draws_defaults || options.sizes == RunSizes::defaults;
   const bool is_liveness = draws_liveness || options.kind == RunKind::liveness || options.frozen_fault;
   if (is_liveness) return simulate_liveness(options, has_default_sizes);
-  // A room run cannot measure every storage that a user's hook may bring.
-  const bool draws_room = dice.percent(kRoomPercent) && may_draw && options.kind == RunKind::any &&
-                          !has_default_sizes && !options.on_new_process;
-  return draws_room || options.kind == RunKind::room ? simulate_room(options)
-                                                     : simulate_chaos(options, has_default_sizes);
+  // These runs cannot use every storage that a user's hook may bring.
+  const bool may_draw_small = may_draw && options.kind == RunKind::any && !has_default_sizes && !options.on_new_process;
+  const auto is_of = [&](RunKind kind, unsigned percent) {
+    return (dice.percent(percent) && may_draw_small) || options.kind == kind;
+  };
+  if (is_of(RunKind::room, kRoomPercent)) return simulate_room(options);
+  if (is_of(RunKind::damage, kDamagePercent)) return simulate_damage(options);
+  return simulate_chaos(options, has_default_sizes);
 }
 
 }  // namespace

@@ -66,6 +66,13 @@ class StorageWatch::WatchedStorage final : public Storage {
   std::uint64_t free_disk_bytes() const noexcept override { return inner_->free_disk_bytes(); }
   std::optional<DiskUsage> disk_usage() const noexcept override { return inner_->disk_usage(); }
   bool syncs_answers() const noexcept override { return inner_->syncs_answers(); }
+  void scrub_files(std::uint64_t cursor, std::uint64_t bytes_per_s) override {
+    inner_->scrub_files(cursor, bytes_per_s);
+  }
+  FileScrub file_scrub() const override { return inner_->file_scrub(); }
+  std::string damage() const override { return inner_->damage(); }
+  bool may_have_lost_writes() const noexcept override { return inner_->may_have_lost_writes(); }
+  void note_copies_compared() override { inner_->note_copies_compared(); }
   void on_failure(Function<void(std::string)> handler) override { inner_->on_failure(std::move(handler)); }
 
  private:

@@ -66,6 +66,13 @@ class FaultyStorage final : public Storage {
   bool syncs_answers() const noexcept override { return below_->syncs_answers(); }
   std::uint64_t free_disk_bytes() const noexcept override { return below_->free_disk_bytes(); }
   std::optional<DiskUsage> disk_usage() const noexcept override { return below_->disk_usage(); }
+  void scrub_files(std::uint64_t cursor, std::uint64_t bytes_per_s) override {
+    below_->scrub_files(cursor, bytes_per_s);
+  }
+  FileScrub file_scrub() const override { return below_->file_scrub(); }
+  std::string damage() const override { return below_->damage(); }
+  bool may_have_lost_writes() const noexcept override { return below_->may_have_lost_writes(); }
+  void note_copies_compared() override { below_->note_copies_compared(); }
   void on_failure(Function<void(std::string)> handler) override;
 
  private:

@@ -73,6 +73,11 @@ class SimulatedDisk {
   /// Ends the fault. Calls that hang complete as soon as time runs. Slow calls keep their time.
   void resume();
 
+  /// Damages the place of `key` until the disk is wiped or the partition is dropped. Reads of the key, scans over it
+  /// and scrubs find that; see "Damage" in dht/storage.h.
+  void flip_bit(const StoredPartitionId& partition, const std::string& key);
+  bool has_flipped_bit(const StoredPartitionId& partition) const;
+
   using Entries = std::map<std::string, StoredEntry, std::less<>>;
   /// All entries that are on the disk at this moment, synced or not.
   std::map<std::pair<ClusterId, PartitionId>, Entries> entries() const;

@@ -92,10 +92,12 @@
 namespace dht::testing {
 
 enum class RunKind : std::uint8_t {
-  any,  ///< 20 % liveness runs and 8 % room runs, unless `faults` or `nodes` is set
+  any,  ///< about 20 % liveness, 8 % room, 4 % damage and 4 % twin runs, unless `faults` or `nodes` is set
   chaos,
   liveness,
-  room,  ///< always of small sizes; `any` draws no room run if `on_new_process` is set
+  room,    ///< always of small sizes; `any` draws no room run if `on_new_process` is set
+  damage,  ///< bits flip on the disks; always of small sizes
+  twins,   ///< copies of data directories start beside the originals, and wall clocks jump; always of small sizes
 };
 
 enum class RunSizes : std::uint8_t {
