@@ -36,7 +36,8 @@ std::optional<Listing> Listing::begin(const ClusterMap& map, TableCursor from, c
       .page_bytes = static_cast<std::uint32_t>(std::clamp<std::size_t>(options.page_bytes, 1, kMaxValueBytes)),
       .page_entries = std::max<std::uint32_t>(options.page_entries, 1),
       .with_values = options.with_values,
-      .only_counts = options.only_counts};
+      .only_counts = options.only_counts,
+      .skips_damaged = options.skips_damaged && options.only_own};
   return listing;
 }
 

@@ -31,6 +31,7 @@ struct List {
   bool with_values = true;
   bool only_counts = false;
   std::string_view prefix{};
+  bool skips_damaged = false;  ///< is not sent to another node
 
   Facts facts() const { return {Effect::reads, Label::list}; }
   void for_each_view(auto visit) { visit(prefix); }

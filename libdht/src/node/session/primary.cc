@@ -52,6 +52,16 @@ request::PartitionPage page_of(ScanChunk chunk, const request::ListPartition& re
   return page;
 }
 
+/// Turns a scan from `from` that has met damage into a scan that has found nothing there.
+void skip_damage(StorageScanResult& scanned, ScanCursor from, std::uint64_t now_ms) {
+  scanned.error = {};
+  if (scanned.chunk.next <= from) scanned.chunk.next = kScanEnd;  // the storage names no readable place
+  // A failed scan erases no expired entries.
+  std::erase_if(scanned.chunk.entries, [&](const ScannedEntry& found) {
+    return found.entry.expires_at_ms != 0 && found.entry.expires_at_ms <= now_ms;
+  });
+}
+
 std::uint64_t bytes_added_by(std::span<const TransactionStep> steps) noexcept {
   std::uint64_t bytes = 0;
   for (const TransactionStep& step : steps) {
@@ -224,26 +234,35 @@ void Primary::list(const request::ListPartition& request, PageHandler handler) {
     const std::uint64_t wanted = all.bytes / (all.entries + 1) * std::min(request.page_entries, kLeastScannedKeys);
     scan_bytes = std::max<std::size_t>(scan_bytes, std::min(wanted, kMostKeyScanBytes));
   }
-  scan_for_page(request, scan_bytes, std::move(handler));
+  scan_for_page(request, {.next = request.from}, scan_bytes, std::move(handler));
 }
 
-void Primary::scan_for_page(const request::ListPartition& request, std::size_t scan_bytes, PageHandler handler) {
+void Primary::scan_for_page(const request::ListPartition& request, ScanChunk read, std::size_t scan_bytes,
+                            PageHandler handler) {
+  const ScanCursor from = read.next;
   const ClusterTime time = table_.cluster_time(now_);
   StorageScanHandler on_scanned = [&parts = parts_, partition = slot_.replica->partition(),
-                                   request = request::ListPartition(request), scan_bytes,
+                                   request = request::ListPartition(request), scan_bytes, read = std::move(read),
                                    now_ms = replica::upper_bound_ms(time), prefix = std::string(request.prefix),
                                    handler = std::move(handler)](StorageScanResult scanned) mutable {
+    // A storage that reports no damage has failed as a whole.
+    const bool skips = request.skips_damaged && scanned.error == Errc::corrupt && parts.table.is_damaged();
+    if (skips) skip_damage(scanned, read.next, now_ms);
     if (scanned.error) return handler(Errc::not_applied, {});
     request.prefix = prefix;
+    scanned.chunk.entries.insert(scanned.chunk.entries.end(), read.entries.begin(), read.entries.end());
     parts.table.scan_meter().note(prefix, partition, request.from, scanned.chunk);
     const bool has_whole_group = scanned.chunk.next == kScanEnd || first_in_group(scanned.chunk.next) > request.from;
     if (has_whole_group) return handler({}, page_of(std::move(scanned.chunk), request, now_ms));
+    if (skips) read = std::move(scanned.chunk);  // a cursor cannot name a place inside a group
     const auto scan_more = [&](Primary& primary) {
-      primary.scan_for_page(request, scan_bytes * 4, std::move(handler));
+      primary.scan_for_page(request, std::move(read), skips ? scan_bytes : scan_bytes * 4, std::move(handler));
     };
     if (!with_primary(parts, partition, scan_more, [](PartitionSlot&) {})) handler(Errc::not_applied, {});
   };
-  effects_.answer(on_scanned, role_.keys().scan(request.from, scan_bytes, on_scanned, effects_, time, request.prefix));
+  // A scan that uses the index of prefixes ends at the first damage.
+  const std::string_view indexed = request.skips_damaged ? std::string_view() : request.prefix;
+  effects_.answer(on_scanned, role_.keys().scan(from, scan_bytes, on_scanned, effects_, time, indexed));
 }
 
 }  // namespace dht::node

@@ -76,7 +76,9 @@ class Primary {
   /// Returns `write()`, and sets `ReplicaActions::grown_bytes`. `added_bytes` ignores the entries that are replaced.
   template <typename Write>
   auto measure_growth(std::uint64_t added_bytes, Write write);
-  void scan_for_page(const request::ListPartition& request, std::size_t scan_bytes, PageHandler handler);
+  /// `read` has the entries from `request.from` up to `read.next`, where the scan begins.
+  void scan_for_page(const request::ListPartition& request, ScanChunk read, std::size_t scan_bytes,
+                     PageHandler handler);
 
   const Parts& parts_;
   PartitionTable& table_ = parts_.table;
