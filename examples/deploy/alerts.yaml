@@ -130,6 +130,26 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no room to restore the copies of a lost member or zone. See 'dht status'."
 
+      - alert: DhtdCopiesFaulty
+        expr: max by (job, kind) (max_over_time(dhtd_copy_faults{kind=~"damaged|different"}[2m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has {{ $labels.kind }} copies. Keep all data directories, and see 'dht status'."
+
+      # The interval begins at the end of a pass, so the second interval is the time for the next pass.
+      - alert: DhtdScrubOverdue
+        expr: dhtd_scrub_age_seconds > 2 * (dhtd_scrub_interval_seconds > 0)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has ended no scrub for {{ $value | humanizeDuration }}. Run 'dht verify'."
+
+      - alert: DhtdClockWrong
+        expr: max by (job) (dhtd_warnings{kind="wrong_clock"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of a member of {{ $labels.job }} is over a minute off. 'dht status' names the member."
+
       - alert: DhtdCredentialsAtRisk
         expr: dhtd_certificate_expiry_timestamp_seconds - time() < 14 * 86400 or dhtd_credentials_refused == 1
         for: 5m

@@ -50,6 +50,7 @@ class OneEntryTable final : public dht::Table {
 /// Required by the router. These benchmarks never call it.
 class NoAdmin final : public ClusterAdmin {
  public:
+  dht::ScrubRequest verify() override { return 0; }
   void set_copies(dht::CopyCounts /*counts*/, dht::StatusHandler /*handler*/) override {}
   void raise_protocol(dht::StatusHandler /*handler*/) override {}
   void find_cut(dht::CutHandler /*handler*/) override {}

@@ -239,6 +239,28 @@ tests:
           - {labels: '{alertname="DhtdNoRoomForLoss", job="member"}', value: 1}
           - {labels: '{alertname="DhtdNoRoomForLoss", job="zone"}', value: 1}
 
+  - name: DhtdCopiesFaulty, DhtdScrubOverdue and DhtdClockWrong
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_copy_faults{job="damaged", kind="damaged"}', values: 0 1+0x70}
+      - {series: 'dhtd_copy_faults{job="different", kind="different"}', values: 0 1+0x70}
+      - {series: 'dhtd_copy_faults{job="power-cut", kind="suspect"}', values: 0 1 0+0x70}
+      - {series: 'dhtd_scrub_age_seconds{job="overdue"}', values: 1300000+60x70}
+      - {series: 'dhtd_scrub_interval_seconds{job="overdue"}', values: 604800+0x70}
+      - {series: 'dhtd_scrub_age_seconds{job="long-pass"}', values: 900000+60x70}
+      - {series: 'dhtd_scrub_interval_seconds{job="long-pass"}', values: 604800+0x70}
+      - {series: 'dhtd_scrub_age_seconds{job="off"}', values: 1300000+60x70}
+      - {series: 'dhtd_scrub_interval_seconds{job="off"}', values: 0+0x70}
+      - {series: 'dhtd_warnings{job="clock", kind="wrong_clock"}', values: 0 1 0+0x70}
+    promql_expr_test:
+      - expr: group by (alertname, job) (max_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="DhtdCopiesFaulty", job="damaged"}', value: 1}
+          - {labels: '{alertname="DhtdCopiesFaulty", job="different"}', value: 1}
+          - {labels: '{alertname="DhtdScrubOverdue", job="overdue"}', value: 1}
+          - {labels: '{alertname="DhtdClockWrong", job="clock"}', value: 1}
+
   - name: DhtdCredentialsAtRisk
     interval: 1m
     input_series:

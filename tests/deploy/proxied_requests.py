@@ -23,7 +23,7 @@ from support import RECIPES, ROOT, Credentials, Login, get
 
 # These paths are for one certain node, or change the cluster for good, so the proxy refuses them.
 DENIED = ("/dht/join", "/dht/leave", "/dht/forget", "/dht/recover", "/dht/safe-to-stop", "/dht/peer",
-          "/dht/raise-protocol", "/dht/set-copies")
+          "/dht/raise-protocol", "/dht/set-copies", "/dht/verify")
 QUERIES = {("get", "/dht/where"): "?key=k", ("head", "/dht/where"): "?key=k", ("post", "/dht/slow"): "?threshold=1",
            ("post", "/dht/clients"): "?close=a/999999"}
 SERVER_TIMEOUT_S = 10

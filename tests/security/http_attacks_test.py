@@ -82,7 +82,7 @@ class WebPageTest(NodeTest):
         for node in (self.start(), self.start(tokens, token=tokens.admin)):
             for fields in ({"Origin": "http://evil.example"}, {"Origin": "null"}, {"Sec-Fetch-Site": "cross-site"}):
                 for request in ("POST /kv/key?add=1", "POST /batch", "GET /dht/leave", "POST /dht/snapshot",
-                                "POST /dht/raise-protocol", "POST /dht/set-copies?replicas=1&force"):
+                                "POST /dht/raise-protocol", "POST /dht/verify", "POST /dht/set-copies?replicas=1&force"):
                     self.assertEqual(node.request(*request.split(), fields=fields).refusal(), (403, "cross_site"))
                 self.assertNotIn("Access-Control-Allow-Origin", node.request("GET", "/kv", fields=fields).fields)
             self.assertEqual(node.request("POST", "/kv/key?add=1", fields={"Origin": "http://localhost"}).body, b"1")

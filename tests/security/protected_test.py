@@ -31,7 +31,7 @@ class ProtectedTest(NodeTest):
         forged = {"X-Forwarded-For": "127.0.0.1", "Forwarded": "for=127.0.0.1", "Authorization": "Bearer any"}
         for request in ("GET /kv/key", "DELETE /kv/key", "GET /db", "GET /metrics", "GET /dht/status",
                         "POST /dht/leave", "GET /watch", "POST /dht/snapshot", "POST /dht/raise-protocol",
-                        "POST /dht/set-copies?replicas=1&force", "GET /healthz/../kv/key"):
+                        "POST /dht/set-copies?replicas=1&force", "POST /dht/verify", "GET /healthz/../kv/key"):
             with self.subTest(request):
                 answer = node.request(*request.split(), fields=forged, source=self.outside)
                 self.assertEqual(answer.refusal(), (403, "protected"))

@@ -139,6 +139,11 @@ export function clusterTests() {
       await shows(page, '#health', 'Healthy · puts are refused');
       await shows(page, '#notice', 'b is full. The same holds for 2 more members.');
 
+      changes = { copy_faults: [{ kind: 'damaged', message: 'Keep b.' }, { kind: 'different', message: 'Check c.' }] };
+      await shows(page, '#health', 'Damaged file · copies differ');
+      await shows(page, '#alert', 'Keep b.');
+      await shows(page, '#notice', 'Check c.');
+
       changes = { symptoms: Array(7).fill({ kind: 'slow_disk', message: 'b: sync pending for 3.2 s' }) };
       await shows(page, '#health', 'Slow disk');
       await shows(page, '#alert', /^(b: sync pending for 3.2 s. ){5}2 more symptoms.$/);

@@ -137,7 +137,7 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
     "name": "a", "id": "0000000000000001", "address": "localhost:9876", "cluster": "000000000000004c", "revision": 17,
     "leader": "a", "voters": ["a"], "replicas": 2, "min_copies": 1, "wanted_min_copies": 1,
     "lease_ms": 2500, "protocol": 2, "ready": true, "symptoms": [],
-    "warnings": [], "room_for_loss": {"member": null, "zone": null},
+    "warnings": [], "copy_faults": [], "room_for_loss": {"member": null, "zone": null},
     "partitions": {"total": 1024, "healthy": 1020, "under_replicated": 1, "unserved": 2, "moving": 1,
                    "no_durable_copy": 0, "below_minimum": 0},
     "zones": {"survives_loss": false, "advice": [
@@ -149,7 +149,7 @@ TEST_CASE("/dht/status has the fields that other programs rely on") {
                  "zone": "localhost", "primary": 342, "backup": 341, "only_copy": 5, "needed_for_minimum": 0,
                  "entries": 100012, "bytes": 11601392, "operations_per_s": 7, "memory_bytes": 8,
                  "memory_limit_bytes": 0, "version": "",
-                 "weight": null, "used_bytes": 0, "free_bytes": null, "room_bytes": null,
+                 "weight": null, "used_bytes": 0, "free_bytes": null, "room_bytes": null, "scrub": null,
                  "uptime_ms": 9, "durable": false, "dispensable": false, "excluded": false, "waits_for": ""}],
     "operations": [{"kind": "join", "node": "d", "done": 80, "total": 256, "bytes_done": 900000, "seconds": 0.5}]})"));
 

@@ -4,6 +4,7 @@
 #include <fstream>
 #include <map>
 #include <random>
+#include <set>
 #include <string>
 
 #include <doctest/doctest.h>
@@ -53,6 +54,28 @@ TEST_CASE("the defaults") {
   CHECK_FALSE(parsed.options->partitions.has_value());
   CHECK_FALSE(parsed.options->lease.has_value());
   CHECK(parsed.options->idle_timeout == std::chrono::seconds(60));
+}
+
+TEST_CASE("the options of the scrub") {
+  CHECK(parse({"--scrub-interval=30d"}).options.value().scrub_interval == std::chrono::days(30));
+  CHECK(parse({"--scrub-interval=0"}).options.value().scrub_interval.count() == 0);
+  CHECK(parse({"--scrub-rate=1M"}).options.value().scrub_bytes_per_s == 1U << 20U);
+  for (const char* bad : {"--scrub-interval=1us", "--scrub-interval=366d", "--scrub-interval=nan", "--scrub-rate=8"})
+    CHECK(parse({bad}).exit_code == 2);
+}
+
+TEST_CASE("no number wraps into the range of its option") {
+  const std::set<std::string> numeric{"N", "PORT", "MS", "MICROS", "SECONDS", "BYTES"};
+  const dht::CommandLineHelp help = parse({"--man"}).manual.value();
+  for (const dht::FlagHelp& flag : help.flags) {
+    if (!numeric.contains(flag.value_name)) continue;
+    // 100, 2 and 100, modulo 2^32 or 2^64
+    for (const char* number : {"-4294967196", "-18446744073709551614", "-18446744073709551516"}) {
+      const std::string argument = flag.names.substr(flag.names.find("--")) + "=" + number;
+      CAPTURE(argument);
+      CHECK(parse({argument, "--join=a:1"}).exit_code == 2);
+    }
+  }
 }
 
 TEST_CASE("the options of durable storage") {

@@ -235,6 +235,46 @@ TEST_CASE_FIXTURE(ThreeMembers, "the status says that a loss fits only if all me
   CHECK(verdict() == R"({"member":false,"zone":false})");
 }
 
+TEST_CASE_FIXTURE(ThreeMembers, "no member is safe to stop until the damaged one is replaceable") {
+  using enum dht::CopyFault::Stage;
+  for (const dht::NodeId damaged : {kMemberA, kMemberB}) {
+    for (const auto stage : {unmanaged, draining, verifying, needs_member, needs_voters, last_copy, replaceable}) {
+      status.copy_faults = {{.stage = stage, .node = damaged}};
+      CHECK(stop_verdict() == (stage == replaceable ? "safe" : dht::describe(status.copy_faults[0], map)));
+      CHECK(fetch("/readyz") == "ready\n");
+    }
+  }
+  status.under_replicated = 1;
+  CHECK(stop_verdict() != "safe");
+  status.copy_faults = {{.stage = needs_voters, .node = kMemberB}, {.stage = replaceable, .node = kMemberA}};
+  CHECK(stop_verdict() == "safe");
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "differing copies and a wrong clock are shown, but only suspect copies forbid a stop") {
+  status.copy_faults = {{.kind = dht::CopyFault::Kind::different, .node = kMemberA, .peer = kMemberB}};
+  status.copy_faults[0].add_partition(7);
+  status.warnings = {{.kind = dht::Warning::Kind::wrong_clock, .node = kMemberB, .clock_ahead_ms = -70'000}};
+  status.scrub = {.age_ms = 1500};
+  CHECK(stop_verdict() == "safe");
+  nlohmann::json fault = fetch_status().at("copy_faults").at(0);
+  CHECK(fault.erase("message") == 1);
+  CHECK(fault.dump() == R"({"count":1,"kind":"different","member":"a","partitions":[7],"peer":"b"})");
+  CHECK(fetch_status().at("warnings").at(0).at("clock_ahead_ms") == -70'000);
+  CHECK(contains(metrics_text(), "\ndhtd_copy_faults{kind=\"different\"} 1\n"));
+  CHECK(contains(metrics_text(), "\ndhtd_scrub_age_seconds 1.5\n"));
+  status.copy_faults[0].kind = dht::CopyFault::Kind::suspect;
+  CHECK(contains(stop_verdict(), "unsynced"));
+  CHECK_FALSE(contains(refusal(), "unsynced"));  // the key is in another partition
+  status.copy_faults[0].count = map.settings.partitions;
+  CHECK(contains(refusal(), "unsynced"));
+}
+
+TEST_CASE_FIXTURE(ThreeMembers, "only a node with a lease asks for a scrub") {
+  CHECK(body_of(exchange(http_request("POST /dht/verify"))) == "{\"request\":1}\n");
+  lose_lease();
+  CHECK(status_of(exchange(http_request("POST /dht/verify"))) == "503");
+}
+
 TEST_CASE("the status cache computes a status only when the kept one is too old") {
   StatusCache cache;
   std::uint32_t computed = 0;

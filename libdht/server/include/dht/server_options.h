@@ -94,6 +94,8 @@ struct ServerOptions {
   std::string advertise_redis{};
   std::vector<std::string> sentinel_names{};
   std::uint32_t weight = kDefaultWeight;
+  std::chrono::milliseconds scrub_interval = kDefaultScrubInterval;  ///< zero: no regular passes
+  std::uint64_t scrub_bytes_per_s = kDefaultScrubBytesPerS;          ///< --scrub-rate
 };
 
 /// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.

@@ -34,6 +34,7 @@ class ClusterAdmin {
   virtual void raise_protocol(dht::StatusHandler handler) = 0;
   virtual void set_copies(dht::CopyCounts counts, dht::StatusHandler handler) = 0;
   virtual void find_cut(dht::CutHandler handler) = 0;
+  virtual dht::ScrubRequest verify() = 0;
   virtual dht::NodeId id() const = 0;
   virtual dht::NodeStatus status() const = 0;
   /// Not in dht::Node: a status that may be a moment old. Error messages use it, because many requests fail at once.

@@ -42,6 +42,7 @@ class NodeClusterAdmin final : public ClusterAdmin {
     node_.set_copies(counts, std::move(handler));
   }
   void find_cut(dht::CutHandler handler) override { node_.find_cut(std::move(handler)); }
+  dht::ScrubRequest verify() override { return node_.verify(); }
   dht::NodeId id() const override { return is_detached_ ? last_status_->id : node_.id(); }
   dht::NodeStatus status() const override { return is_detached_ ? *last_status_ : node_.status(); }
   std::shared_ptr<const dht::NodeStatus> recent_status() const override {

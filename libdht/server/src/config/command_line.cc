@@ -129,6 +129,7 @@ class CommandLineParser {
   std::optional<std::uint32_t> lease_ms_;
   std::optional<std::uint32_t> batching_delay_us_;
   std::optional<double> return_seconds_;
+  std::optional<double> scrub_seconds_;
   std::optional<double> idle_seconds_;
   std::optional<double> header_seconds_;
   std::optional<double> stop_seconds_;
@@ -303,6 +304,16 @@ void CommandLineParser::add_storage() {
       "take over its copies and its vote (default: {})",
       options_.return_patience / kSecond)
       ->check(check_seconds);
+  add("--scrub-interval", scrub_seconds_, "SECONDS",
+      "With --data-dir: the time between two passes of the scrub, which reads\n"
+      "all files and compares the copies. 0: no regular passes (default: {}d)",
+      options_.scrub_interval / std::chrono::days(1))
+      ->check(check_scrub_interval);
+  add("--scrub-rate", options_.scrub_bytes_per_s, "BYTES",
+      "The most bytes that the scrub reads per second: 16K or more. 'dht verify'\n"
+      "reads up to 16 times as fast (default: {}M)",
+      options_.scrub_bytes_per_s >> 20)
+      ->check(check_scrub_rate);
 }
 
 void CommandLineParser::add_limits() {
@@ -401,6 +412,7 @@ dht::ServerOptions CommandLineParser::collect() const {
   options.adopts_cluster_lease = values_.was_lease_octal();
   if (batching_delay_us_) options.max_batching_delay = std::chrono::microseconds(*batching_delay_us_);
   if (return_seconds_) options.return_patience = milliseconds(*return_seconds_);
+  if (scrub_seconds_) options.scrub_interval = milliseconds(*scrub_seconds_);
   if (idle_seconds_) options.idle_timeout = milliseconds(*idle_seconds_);
   if (header_seconds_) options.header_timeout = milliseconds(*header_seconds_);
   if (stop_seconds_) options.stop_timeout = milliseconds(*stop_seconds_);
@@ -429,7 +441,7 @@ dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> argumen
   if (!config_.empty()) options_.former_zone = take_config_file(app_, config_, sources, values_);
   std::vector<std::string> warnings = values_.take_warnings();
   dht::ServerOptions options = collect();
-  for (const char* option : {"--sync", "--cache", "--read-threads", "--return-patience"}) {
+  for (const char* option : {"--sync", "--cache", "--read-threads", "--return-patience", "--scrub-interval"}) {
     if (!options.data_dir.empty() || app_.get_option(option)->empty()) continue;
     warnings.push_back(source_of(option, sources) +
                        " has no effect without --data-dir: this node keeps its entries in memory");

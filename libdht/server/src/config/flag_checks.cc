@@ -81,6 +81,19 @@ std::string check_move_rate(const std::string& text) {
   return fmt::format("{} bytes a second is too slow to move data; give at least 16K, such as 50M", bytes_per_s);
 }
 
+std::string check_scrub_interval(const std::string& text) {
+  const double longest = std::chrono::duration<double>(kLongestScrubInterval).count();
+  double seconds = 0;
+  if (CLI::detail::lexical_cast(text, seconds) && (seconds == 0 || (seconds >= 0.001 && seconds <= longest))) return "";
+  return fmt::format("'{}' is neither 0 nor a time from 1ms to {}d, such as 12h or 30d", text,
+                     kLongestScrubInterval.count());
+}
+
+std::string check_scrub_rate(const std::string& text) {
+  if (dht::parse_count(text) >= kLeastScrubBytesPerS) return "";
+  return "it must be at least 16K, such as 8M. To switch the scrub off, use --scrub-interval 0";
+}
+
 /// Also refuses "nan", because nan >= 0.001 is false.
 std::string check_seconds(const std::string& text) {
   double seconds = 0;

@@ -18,6 +18,8 @@ std::string check_partitions(const std::string& text);
 std::string check_replicas(const std::string& text);
 std::string check_lease(const std::string& text);
 std::string check_move_rate(const std::string& text);
+std::string check_scrub_interval(const std::string& text);
+std::string check_scrub_rate(const std::string& text);
 std::string check_seconds(const std::string& text);
 std::string check_time(const std::string& text);
 std::string check_file_name(const std::string& text);

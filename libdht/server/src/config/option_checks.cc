@@ -89,6 +89,10 @@ void check_ranges(const dht::ServerOptions& options) {
     throw std::invalid_argument("--max-request-memory must be at least 1M");
   if (options.move_bytes_per_s != 0 && options.move_bytes_per_s < kLeastMoveBytesPerS)
     throw std::invalid_argument("--move-rate must be at least 16K");
+  check_range<std::int64_t>("--scrub-interval", options.scrub_interval.count(), 0,
+                            std::chrono::milliseconds(kLongestScrubInterval).count(), " ms");
+  if (options.scrub_bytes_per_s < kLeastScrubBytesPerS)
+    throw std::invalid_argument("--scrub-rate must be at least 16K");
   if (const std::string_view bad = http::find_bad_host(options.allowed_hosts);
       !options.allowed_hosts.empty() && !bad.empty())
     throw std::invalid_argument(fmt::format("'{}' in --allowed-hosts is not a host name", bad));

@@ -22,6 +22,8 @@ inline constexpr std::size_t kMostInFlight = 1'000'000;
 inline constexpr std::size_t kLeastRequestMemoryBytes = std::size_t{1} << 20;
 /// A lower rate is most likely a number of megabytes without its unit.
 inline constexpr std::uint64_t kLeastMoveBytesPerS = std::uint64_t{16} << 10;
+inline constexpr std::uint64_t kLeastScrubBytesPerS = std::uint64_t{16} * 1024;
+inline constexpr std::chrono::days kLongestScrubInterval{365};
 
 /// For error messages: where an option's value comes from if it is not on the command line. The key is the option's
 /// name, the value is the environment variable or the line in the file.

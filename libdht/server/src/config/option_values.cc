@@ -49,6 +49,9 @@ std::string OptionValues::normalize(std::string_view option, std::string_view va
     warn(
         fmt::format("{} is {}, exactly as it is written: no variable is replaced, and no quote removed", option, text));
   if (is_path(value_name)) return normalize_path(option, text);
+  // CLI11 reads a negative text into an unsigned number modulo 2^64, so a huge one would pass the check of the range.
+  const bool is_unsigned = value_name == "N" || value_name == "PORT" || value_name == "MS" || value_name == "MICROS";
+  if (is_unsigned && http::trim(text).starts_with('-')) return fmt::format("'{}' must not be negative", text);
   if (value_name == "N" || value_name == "PORT") return normalize_count(option, text);
   if (value_name == "BYTES") return normalize_size(option, text);
   if (value_name == "MS") return normalize_lease(text);

@@ -399,6 +399,8 @@ dht::NodeOptions Service::node_options() {
   node.zone = options_.zone;
   node.former_zone = options_.former_zone;
   node.weight = options_.weight;
+  node.scrub_interval = options_.scrub_interval;
+  node.scrub_bytes_per_s = options_.scrub_bytes_per_s;
   node.partitions = options_.partitions;
   node.replicas = options_.replicas;
   node.min_copies = options_.min_copies;

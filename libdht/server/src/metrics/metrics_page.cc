@@ -115,7 +115,8 @@ void write_symptoms(PageWriter& page, const MetricsSources& sources) {
 void write_warnings(PageWriter& page, const MetricsSources& sources) {
   using Kind = dht::Warning::Kind;
   const dht::NodeStatus& status = sources.status;
-  page.gauge("dhtd_warnings", "Warnings of a lack of room, in the whole cluster as this node sees it.");
+  page.gauge("dhtd_warnings",
+             "Warnings of a lack of room or a wrong clock, in the whole cluster as this node sees it.");
   for (int number = 0; number <= static_cast<int>(dht::Warning::kLastKind); ++number) {
     const auto kind = static_cast<Kind>(number);
     page.value(std::ranges::count(status.warnings, kind, &dht::Warning::kind), label("kind", to_string(kind)));
@@ -123,6 +124,19 @@ void write_warnings(PageWriter& page, const MetricsSources& sources) {
   const dht::Warning* waiting = find_warning(status, Kind::no_room_for_copies);
   page.gauge("dhtd_partitions_waiting_for_room", "Partitions that need a copy for which no member has room.")
       .value(waiting == nullptr ? 0 : waiting->count);
+}
+
+void write_integrity(PageWriter& page, const MetricsSources& sources) {
+  using enum dht::CopyFault::Kind;
+  const dht::NodeStatus& status = sources.status;
+  page.gauge("dhtd_copy_faults", "Faults of copies, in the whole cluster as this node sees it.");
+  for (const dht::CopyFault::Kind kind : {damaged, different, suspect})
+    page.value(std::ranges::count(status.copy_faults, kind, &dht::CopyFault::kind), label("kind", to_string(kind)));
+  page.gauge("dhtd_scrub_age_seconds", "Time since this node ended a pass of the scrub, or else since its first start.")
+      .value(static_cast<double>(status.scrub.age_ms) / 1000);
+  page.gauge("dhtd_scrub_interval_seconds",
+             "Time between two passes of the scrub. 0 if this node begins none by itself.")
+      .value(static_cast<double>(status.scrub.interval_ms) / 1000);
 }
 
 void write_request_counts(PageWriter& page, const RequestMetrics& protocol) {
@@ -232,8 +246,8 @@ void write_process(PageWriter& page, const MetricsSources& sources) {
 
 std::string metrics_page(const MetricsSources& sources) {
   PageWriter page;
-  for (const auto write :
-       {write_cluster, write_symptoms, write_warnings, write_clients, write_room, write_waits, write_process})
+  for (const auto write : {write_cluster, write_symptoms, write_warnings, write_integrity, write_clients, write_room,
+                           write_waits, write_process})
     write(page, sources);
   return page.text();
 }

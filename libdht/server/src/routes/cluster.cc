@@ -102,6 +102,8 @@ void ClusterHandler::handle(HttpOperation operation, const http::Request& reques
           audited("raise-protocol", request, answer_with(std::move(responder), kRaised, describe_cluster_error)));
     case HttpOperation::set_copies:
       return set_copies(request, std::move(responder));
+    case HttpOperation::verify:
+      return verify(request, std::move(responder));
     default:
       DHT_ASSERT(operation == HttpOperation::peer);
       return take_peer(request, std::move(responder));
@@ -198,6 +200,20 @@ void ClusterHandler::set_copies(const http::Request& request, Responder responde
                                     answer_with(std::move(responder),
                                                 "Set: " + numbers + ". GET /dht/status shows when all copies are made.",
                                                 describe_cluster_error)));
+}
+
+void ClusterHandler::verify(const http::Request& request, Responder responder) {
+  ParameterReader reader(request.query);
+  reader.refuse_others();
+  if (reader.failure()) return responder.fail(*reader.failure());
+  const std::string subject = audit_.log_request("verify", request.client_name());
+  const dht::ScrubRequest scrub = admin_.has_cluster() ? admin_.verify() : 0;
+  audit_.log_result(subject, scrub == 0 ? "this node holds no lease" : "");
+  if (scrub == 0) {
+    return send_failure(responder, {503, "not_applied",
+                                    "No scrub has begun, because this node holds no lease. GET /readyz tells why."});
+  }
+  responder.send({200, ContentType::json, 0, {}, fmt::format("{{\"request\":{}}}\n", scrub)});
 }
 
 void ClusterHandler::peers(Responder responder) {

@@ -36,6 +36,7 @@ class ClusterHandler {
   void forget(const http::Request& request, http::Responder responder);
   void recover(const http::Request& request, http::Responder responder);
   void set_copies(const http::Request& request, http::Responder responder);
+  void verify(const http::Request& request, http::Responder responder);
   static void take_client(const http::Request& request, http::Responder responder);
   void take_peer(const http::Request& request, http::Responder responder);
 

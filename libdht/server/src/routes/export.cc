@@ -28,8 +28,9 @@ constexpr std::size_t kLargestExportPieceBytes = std::size_t{2} << 20U;
 /// the more pages has the next one.
 class ExportSource final : public http::BodySource {
  public:
-  ExportSource(dht::Table& table, const ClusterAdmin& admin, const WallClock& clock, std::string prefix)
-      : table_(table), admin_(admin), clock_(clock), prefix_(std::move(prefix)) {
+  ExportSource(dht::Table& table, const ClusterAdmin& admin, const WallClock& clock, std::string prefix,
+               bool is_salvage)
+      : table_(table), admin_(admin), clock_(clock), prefix_(std::move(prefix)), is_salvage_(is_salvage) {
     for (std::uint32_t number = 0; number < kExportSegments; ++number)
       segments_.push_back({.number = number});
   }
@@ -43,6 +44,7 @@ class ExportSource final : public http::BodySource {
     for (std::size_t i = 0; i < width; ++i) {
       Segment& segment = segments_[i];
       dht::ListOptions options{.prefix = prefix_, .segment = segment.number, .segments = kExportSegments};
+      options.only_own = options.skips_damaged = is_salvage_;
       options.deadline = admin_.deadline();
       table_.list(segment.from, options, [this, &segment, shared](std::error_code error, const dht::TablePage& page) {
         take(segment, error, page);
@@ -70,6 +72,13 @@ class ExportSource final : public http::BodySource {
       append_exported_fields(segment.lines.append("{"), listed, time_ms);
   }
 
+  std::string header() const {
+    std::string line;
+    dht::append_export_header(line, to_string(cluster_), now_ms(), prefix_);
+    if (is_salvage_) line.insert(line.rfind('}'), R"(,"salvage":true)");
+    return line;
+  }
+
   http::BodyPiece make_piece() {
     const auto asked = std::span(segments_).first(width_);
     for (const Segment& segment : asked) {
@@ -82,8 +91,7 @@ class ExportSource final : public http::BodySource {
            "This node has joined or left a cluster during the export. Export again, from a member."});
     }
     http::BodyPiece piece;
-    if (!std::exchange(has_begun_, true))
-      dht::append_export_header(piece.bytes, to_string(cluster_), now_ms(), prefix_);
+    if (!std::exchange(has_begun_, true)) piece.bytes = header();
     for (Segment& segment : asked) {
       piece.bytes += std::exchange(segment.lines, {});
       count_ += segment.count;
@@ -105,6 +113,7 @@ class ExportSource final : public http::BodySource {
   const ClusterAdmin& admin_;
   const WallClock& clock_;
   const std::string prefix_;
+  const bool is_salvage_;
   const dht::ClusterId cluster_ = admin_.map()->cluster;
   std::vector<Segment> segments_;  ///< those that are not complete
   std::size_t width_ = 1;
@@ -128,10 +137,12 @@ std::string read_exported_prefix(ParameterReader& reader, const http::Limits& li
 void send_export(const ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
                  const http::Request& request, http::Responder responder) {
   ParameterReader reader(request.query);
+  const bool is_salvage = reader.flag("salvage");
   std::string prefix = read_exported_prefix(reader, limits, request);
   if (reader.failure()) return responder.fail(*reader.failure());
-  send_long_answer(std::move(responder), http::ContentType::json_lines,
-                   std::make_unique<ExportSource>(request.account->table(), admin, clock, std::move(prefix)));
+  send_long_answer(
+      std::move(responder), http::ContentType::json_lines,
+      std::make_unique<ExportSource>(request.account->table(), admin, clock, std::move(prefix), is_salvage));
 }
 
 }  // namespace dhtd

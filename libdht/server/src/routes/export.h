@@ -1,5 +1,6 @@
 // send_export: answers `GET /dht/export` with a header, a line for each entry, and a trailer with their count and a
 // checksum. libdht/doc/tool.md describes the format. The export is sent page by page as the client reads.
+// With `salvage` it has only what this node can read of the partitions of which it is the primary.
 //
 // Thread rule: call it on the connection's thread, inside RequestHandler::handle.
 #pragma once
@@ -21,7 +22,7 @@ using WallClock = std::function<std::chrono::system_clock::time_point()>;
 void send_export(const ClusterAdmin& admin, const http::Limits& limits, const WallClock& clock,
                  const http::Request& request, http::Responder responder);
 
-/// Reads the only parameter of an export, and narrows it to the token's prefix.
+/// Reads the last parameter of an export, and narrows it to the token's prefix.
 std::string read_exported_prefix(ParameterReader& reader, const http::Limits& limits, const http::Request& request);
 
 }  // namespace dhtd

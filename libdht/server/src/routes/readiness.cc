@@ -15,10 +15,6 @@ namespace {
 /// Returns this node's record in the map; null if the map does not list this node.
 const dht::NodeRecord* find_self(const ClusterAdmin& admin, const dht::ClusterMap& map) { return map.find(admin.id()); }
 
-const dht::PartitionRecord& partition_of(const dht::ClusterMap& map, std::uint32_t slot) {
-  return map.partitions.at(slot * map.settings.partitions / dht::kHashSlots);
-}
-
 /// The number of partitions of which only this node has a current copy.
 std::uint32_t only_copies(const dht::NodeStatus& status) {
   const auto self = std::ranges::find(status.members, status.id, &dht::MemberStatus::id);
@@ -99,6 +95,19 @@ std::string advise_on_down_member(const dht::NodeStatus& status, const dht::Memb
                      member.name);
 }
 
+/// Nullopt if the usual rules decide. They count a damaged copy as a whole one, so they hold only when the damaged
+/// members have no copies left.
+std::optional<std::string> why_copy_faults_forbid_stop(const dht::NodeStatus& status) {
+  using enum dht::CopyFault::Kind;
+  std::optional<std::string> reason;
+  for (const dht::CopyFault& fault : status.copy_faults) {
+    const bool forbids = fault.kind != different && fault.stage != dht::CopyFault::Stage::replaceable;
+    if (fault.kind == damaged && fault.node == status.id) return forbids ? dht::describe(fault, *status.map) : "";
+    if (forbids && !reason) reason = dht::describe(fault, *status.map);
+  }
+  return reason;
+}
+
 }  // namespace
 
 dht::NodeStatus current_status(const ClusterAdmin& admin, const SharedServiceState& state) {
@@ -145,6 +154,7 @@ std::string describe_risk(const ClusterAdmin& admin) {
 
 std::string why_not_safe_to_stop(const dht::NodeStatus& status) {
   if (!status.outage.empty()) return status.outage;
+  if (const auto reason = why_copy_faults_forbid_stop(status)) return *reason;
   if (!status.symptoms.empty()) return why_symptoms_forbid_stop(status);
   if (!status.ready) return "This node is not ready: wait until GET /readyz says ready.";
   const std::string no_room = why_copies_wait(status);
@@ -180,6 +190,16 @@ std::string why_refused(const ClusterAdmin& admin) {
   return cause.empty() ? cause : "The request was not carried out, because this node is not ready. " + cause;
 }
 
+std::string why_copy_fails(const ClusterAdmin& admin, std::optional<dht::PartitionId> partition) {
+  const auto status = admin.recent_status();
+  for (const dht::CopyFault& fault : status->copy_faults) {
+    if (fault.kind != dht::CopyFault::Kind::suspect && fault.stage != dht::CopyFault::Stage::last_copy) continue;
+    if (!partition || fault.count > fault.partitions.size() || std::ranges::count(fault.partitions, *partition) > 0)
+      return "The request was not carried out. " + dht::describe(fault, *status->map);
+  }
+  return {};
+}
+
 std::string why_not_applied(const ClusterAdmin& admin, std::uint32_t slot) {
   if (std::string message = why_refused(admin); !message.empty()) return message;
   const bool ready = admin.is_ready();
@@ -189,7 +209,9 @@ std::string why_not_applied(const ClusterAdmin& admin, std::uint32_t slot) {
     return "The request was not carried out: this node holds no lease, because it has no contact with a majority of "
            "the voters. No entry is lost. Send the request to another member, or again when GET /readyz says ready.";
   }
-  const dht::PartitionRecord& partition = partition_of(*map, slot);
+  const dht::PartitionId number = slot * map->settings.partitions / dht::kHashSlots;
+  if (std::string message = why_copy_fails(admin, number); !message.empty()) return message;
+  const dht::PartitionRecord& partition = map->partitions.at(number);
   const dht::NodeRecord& holder = *map->find(partition.primary);
   if (holder.state != dht::NodeState::down && map->is_short(partition)) {
     const std::string no_room = why_copies_wait(*admin.recent_status());

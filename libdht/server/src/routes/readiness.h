@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "admin/cluster_admin.h"
@@ -24,6 +25,7 @@ std::string describe_risk(const ClusterAdmin& admin);
 /// Returns a sentence that says why this node should not be stopped now, and what to wait for. Empty if no member and
 /// no copy is missing, the other members can serve all partitions, and there is no symptom. Also empty if all symptoms
 /// involve this node, and the other members need neither its copies nor its vote.
+/// A damaged node may stop exactly if its directory may be replaced, and until then no other node may.
 std::string why_not_safe_to_stop(const dht::NodeStatus& status);
 
 /// Returns what this node waits for while it has no cluster; empty if it has a cluster.
@@ -31,6 +33,10 @@ std::string why_no_cluster(const ClusterAdmin& admin);
 
 /// Returns the message for a request that this node has refused for a known cause; empty if there is no such cause.
 std::string why_refused(const ClusterAdmin& admin);
+
+/// Returns the message for a request that may have met a damaged last copy or a suspect one; empty if there is none.
+/// `partition` is that of the request's key, if it has one.
+std::string why_copy_fails(const ClusterAdmin& admin, std::optional<dht::PartitionId> partition = {});
 
 /// Returns the message for a request that no primary took in time: the reason, and what to do. `slot` is the hash slot
 /// of the request's key.

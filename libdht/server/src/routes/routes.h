@@ -44,6 +44,7 @@ enum class HttpOperation : std::uint8_t {
   recover,
   raise_protocol,
   set_copies,
+  verify,
   top,
   slow,
   clients,

@@ -67,9 +67,31 @@ Json warnings_to_json(const dht::NodeStatus& status) {
     if (warning.node) entry["node"] = name_of(*status.map, warning.node);
     entry["count"] = warning.count;
     entry["missing_bytes"] = warning.missing_bytes;
+    if (warning.kind == dht::Warning::Kind::wrong_clock) entry["clock_ahead_ms"] = warning.clock_ahead_ms;
     entry["message"] = dht::describe(warning, *status.map);
   }
   return list;
+}
+
+Json copy_faults_to_json(const dht::NodeStatus& status) {
+  Json list = Json::array();
+  for (const dht::CopyFault& fault : status.copy_faults) {
+    Json& entry = list.emplace_back(Json{{"kind", to_string(fault.kind)}});
+    if (fault.kind == dht::CopyFault::Kind::damaged) entry["stage"] = to_string(fault.stage);
+    entry["member"] = name_of(*status.map, fault.node);
+    if (fault.peer) entry["peer"] = name_of(*status.map, fault.peer);
+    entry["count"] = fault.count;
+    entry["partitions"] = fault.partitions;
+    entry["message"] = dht::describe(fault, *status.map);
+  }
+  return list;
+}
+
+Json scrub_to_json(const dht::ScrubStatus& scrub) {
+  return {{"requested", scrub.requested},     {"completed", scrub.completed},
+          {"running", scrub.is_running},      {"done_bytes", scrub.done_bytes},
+          {"total_bytes", scrub.total_bytes}, {"compared_partitions", scrub.compared_partitions},
+          {"age_ms", scrub.age_ms},           {"interval_ms", scrub.interval_ms}};
 }
 
 /// The lack of a warning means that a loss fits only if the leader knows the limits of all members.
@@ -211,6 +233,7 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
   if (!status.other_cluster.empty()) json["other_cluster"] = status.other_cluster;
   json["symptoms"] = symptoms_to_json(status);
   json["warnings"] = warnings_to_json(status);
+  json["copy_faults"] = copy_faults_to_json(status);
   json["room_for_loss"] = room_for_loss_to_json(status, statistics);
   if (!status.outage.empty()) json["outage"] = status.outage;
   if (const std::string cause = refusal_cause(status); !cause.empty()) json["refusal_cause"] = cause;
@@ -232,6 +255,7 @@ std::string to_json(const dht::NodeStatus& status, const dht::ClusterStatistics&
         json["members"].emplace_back(to_json(member, member.id == status.id ? status.statistics : reported.statistics,
                                              member.lease ? reported.usage : dht::NodeUsage{}));
     entry.update(space_to_json(status, member, reported));
+    entry["scrub"] = member.lease && reported.usage.scrub ? scrub_to_json(*reported.usage.scrub) : Json();
     entry["durable"] = status.map->is_durable(member.id);
     entry["dispensable"] = member.is_dispensable;
     entry["excluded"] = find_exclusion(status, member.id) != nullptr;

@@ -10,6 +10,7 @@ namespace dhtd {
 http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin) {
   if (error == dht::Errc::not_applied) {
     if (std::string message = why_refused(admin); !message.empty()) return {503, "not_applied", std::move(message)};
+    if (std::string message = why_copy_fails(admin); !message.empty()) return {503, "not_applied", std::move(message)};
     return {503, "not_applied", "The request was not carried out and may be sent again: no primary took it in time."};
   }
   if (error == dht::Errc::no_cluster) {
@@ -84,8 +85,9 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
 
 http::HttpFailure describe_watch_error(const dht::Status& status, const ClusterAdmin& admin) {
   if (status.message.empty()) return describe_table_error(status.code, admin);
-  // A node without a lease knows a better cause than a partition that does not answer.
-  if (status.code == dht::Errc::not_applied && !admin.is_ready()) return describe_table_error(status.code, admin);
+  // A missing lease or a faulty copy is a better cause than a partition that does not answer.
+  if (status.code == dht::Errc::not_applied && (!admin.is_ready() || !why_copy_fails(admin).empty()))
+    return describe_table_error(status.code, admin);
   return describe_cluster_error(status);
 }
 

@@ -13,7 +13,9 @@ const WARNING_TITLES = {
   no_room_for_copies: 'no room for copies',
   no_room_for_member_loss: 'no room to lose a member',
   no_room_for_zone_loss: 'no room to lose a zone',
+  wrong_clock: 'a clock is wrong',
 };
+const COPY_FAULT_TITLES = { damaged: 'Damaged file', suspect: 'Keys wait for a member' };
 const MOST_SYMPTOMS_SHOWN = 5;
 
 function describeSymptoms(symptoms) {
@@ -21,6 +23,10 @@ function describeSymptoms(symptoms) {
   const hidden = symptoms.length - shown.length;
   return shown.join(' ') + (hidden > 0 ? ` ${counted(hidden, 'more symptom')}.` : '');
 }
+
+/** A node of version 0.4.0 reports no copy faults. */
+const copyFaultsOf = (status) => status.copy_faults ?? [];
+const differencesOf = (status) => copyFaultsOf(status).filter(({ kind }) => kind === 'different');
 
 function worstFault(status) {
   const { name, search, ready, members, partitions, zones, other_cluster: otherCluster } = status;
@@ -40,7 +46,12 @@ function worstFault(status) {
   // Nobody expects a cluster in one zone to survive the loss of this zone.
   const hasZones = zones.list.length > 1;
   const advice = hasZones ? zones.advice.join(' ') : '';
-  const causes = describeSymptoms(symptoms);
+  const copyFaults = copyFaultsOf(status).filter(({ kind }) => kind in COPY_FAULT_TITLES);
+  const causes = [...copyFaults.map(({ message }) => message), describeSymptoms(symptoms)].join(' ').trim();
+  if (copyFaults.length > 0) {
+    const text = COPY_FAULT_TITLES[copyFaults[0].kind];
+    return { tone: 'bad', text: unserved > 0 ? `${counted(unserved, 'partition')} unserved · ${text}` : text, alert: causes };
+  }
   if (unserved > 0 && unserved === partitions.below_minimum) {
     const alert = `They have fewer copies than the minimum of ${status.min_copies}. Start or add members.`;
     return { tone: 'bad', text: `${counted(unserved, 'partition')} unserved`, alert: causes || alert };
@@ -61,16 +72,18 @@ function worstFault(status) {
 /** Returns {tone, text, alert} for the worst thing in an answer of /dht/status. */
 export function healthOf(status) {
   const health = worstFault(status);
+  if (differencesOf(status).length > 0) return { ...health, tone: 'bad', text: `${health.text} · copies differ` };
   const { warnings = [] } = status;
-  const title = WARNING_TITLES[warnings[0]?.kind];
+  const title = warnings.map(({ kind }) => WARNING_TITLES[kind]).find(Boolean);
   if (!title) return health;
   const tone = health.tone === 'bad' || warnings[0].kind === 'puts_refused' ? 'bad' : 'warning';
   return { ...health, tone, text: `${health.text} · ${title}` };
 }
 
-/** A possible loss, and the first warning of each kind. A node of version 0.4.0 reports no warnings. */
-export function noticeOf({ possible_loss: possibleLoss, warnings = [] }) {
+/** A possible loss, differing copies, and the first warning of each kind. A node of version 0.4.0 reports no warnings. */
+export function noticeOf(status) {
+  const { possible_loss: possibleLoss, warnings = [] } = status;
   const messages = Array.from(Map.groupBy(warnings, ({ kind }) => kind).values(), ([first, ...others]) =>
     first.message + (others.length > 0 ? ` The same holds for ${counted(others.length, 'more member')}.` : ''));
-  return [possibleLoss, ...messages].filter(Boolean).join('\n');
+  return [possibleLoss, ...differencesOf(status).map(({ message }) => message), ...messages].filter(Boolean).join('\n');
 }

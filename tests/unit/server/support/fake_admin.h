@@ -51,6 +51,7 @@ class FakeAdmin final : public ClusterAdmin {
   dht::Status protocol_status{};
   /// The cut is after all changes of a FakeTable.
   void find_cut(dht::CutHandler handler) override { handler({}, {{.revision = 1}}); }
+  dht::ScrubRequest verify() override { return node_status.holds_lease ? ++node_status.scrub.requested : 0; }
   dht::NodeId id() const override { return node_status.id; }
   dht::NodeStatus status() const override { return node_status; }
   dht::ClusterMapPtr map() const override { return node_status.map; }
