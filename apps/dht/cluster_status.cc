@@ -17,6 +17,16 @@ std::optional<std::uint64_t> number_if_known(const Json& json, const char* field
   return json.at(field).get<std::uint64_t>();
 }
 
+std::optional<ScrubRow> to_scrub(const Json& json) {
+  if (json.is_null()) return std::nullopt;
+  return ScrubRow{.requested = json.at("requested"),
+                  .completed = json.at("completed"),
+                  .running = json.at("running"),
+                  .done_bytes = json.at("done_bytes"),
+                  .total_bytes = json.at("total_bytes"),
+                  .compared_partitions = json.at("compared_partitions")};
+}
+
 MemberRow to_member(const Json& json) {
   // A server of version 0.4.0 tells only what members in memory use.
   const bool uses_memory_bytes =
@@ -42,7 +52,8 @@ MemberRow to_member(const Json& json) {
           .weight = number_if_known(json, "weight"),
           .used_bytes = number_if_known(json, uses_memory_bytes ? "memory_bytes" : "used_bytes"),
           .free_bytes = number_if_known(json, "free_bytes"),
-          .room_bytes = number_if_known(json, "room_bytes")};
+          .room_bytes = number_if_known(json, "room_bytes"),
+          .scrub = to_scrub(json.value("scrub", Json()))};
 }
 
 }  // namespace
@@ -93,12 +104,37 @@ std::vector<std::string> ClusterStatus::warnings(std::string_view kind) const {
   return messages;
 }
 
+std::vector<CopyFaultRow> ClusterStatus::copy_faults(std::string_view kind) const {
+  std::vector<CopyFaultRow> faults;
+  for (const Json& fault : json_.value("copy_faults", Json::array())) {
+    if (!kind.empty() && fault.at("kind").get<std::string>() != kind) continue;
+    faults.push_back({.kind = fault.at("kind"),
+                      .stage = fault.value("stage", ""),
+                      .member = fault.at("member"),
+                      .message = fault.at("message")});
+  }
+  return faults;
+}
+
+bool ClusterStatus::is_damaged(const std::string& member) const {
+  return std::ranges::count(copy_faults("damaged"), member, &CopyFaultRow::member) > 0;
+}
+
 std::string ClusterStatus::why_copies_wait() const {
   const std::vector<std::string> messages = warnings("no_room_for_copies");
   return messages.empty() || partitions("unserved") + partitions("under_replicated") == 0 ? "" : messages.front();
 }
 
 std::string ClusterStatus::why_not_healthy(std::size_t least_members) const {
+  std::string reason;
+  for (const CopyFaultRow& fault : copy_faults("damaged"))
+    reason += fmt::format("\"{}\" has a damaged file. ", fault.member);
+  reason += why_not_healthy_besides_damage(least_members);
+  if (reason.ends_with(' ')) reason.pop_back();
+  return reason;
+}
+
+std::string ClusterStatus::why_not_healthy_besides_damage(std::size_t least_members) const {
   const std::string no_room = why_copies_wait();
   return worst_fault(least_members) + (no_room.empty() ? "" : " " + no_room);
 }
@@ -107,6 +143,7 @@ std::string ClusterStatus::worst_fault(std::size_t least_members) const {
   if (std::string cause = refusal_cause(); !cause.empty()) return cause;
   if (json_.contains("search")) return json_.at("search").at("summary");
   if (!has_majority()) return fmt::format("\"{}\" has no contact with a majority of the voters.", name());
+  if (const auto suspect = copy_faults("suspect"); !suspect.empty()) return suspect.front().message;
   const std::vector<std::string> messages = symptoms();
   if (const auto count = partitions("unserved")) {
     const std::uint64_t below = json_.at("partitions").value("below_minimum", std::uint64_t{0});

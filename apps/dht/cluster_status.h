@@ -15,7 +15,23 @@
 
 namespace dht_tool {
 
-/// The fields have the names and meanings of the JSON: see libdht/doc/http.md.
+/// The fields of these three have the names and meanings of the JSON: see libdht/doc/http.md.
+struct ScrubRow {
+  std::uint64_t requested = 0;
+  std::uint64_t completed = 0;
+  bool running = false;
+  std::uint64_t done_bytes = 0;
+  std::uint64_t total_bytes = 0;
+  std::uint64_t compared_partitions = 0;
+};
+
+struct CopyFaultRow {
+  std::string kind;
+  std::string stage;
+  std::string member;
+  std::string message;
+};
+
 struct MemberRow {
   std::string name;
   std::string id;
@@ -39,6 +55,10 @@ struct MemberRow {
   std::optional<std::uint64_t> used_bytes;
   std::optional<std::uint64_t> free_bytes;
   std::optional<std::uint64_t> room_bytes;
+  std::optional<ScrubRow> scrub;
+
+  /// True if this member or the leader runs release 0.4.0 or an older one.
+  bool reports_no_scrub() const noexcept { return uptime_ms != 0 && !scrub; }
 };
 
 class ClusterStatus {
@@ -64,13 +84,17 @@ class ClusterStatus {
   std::vector<std::string> symptoms() const;
   /// The messages of the warnings of one kind, or of all. A server of version 0.4.0 reports none.
   std::vector<std::string> warnings(std::string_view kind = {}) const;
+  /// Those of one kind, or all. A server of version 0.4.0 reports none.
+  std::vector<CopyFaultRow> copy_faults(std::string_view kind = {}) const;
+  bool is_damaged(const std::string& member) const;
   /// The cause and the cure if partitions lack a copy for which no member has room. Otherwise empty.
   std::string why_copies_wait() const;
   /// Why the node refuses requests, if it knows more than that it has no lease. Otherwise empty.
   std::string refusal_cause() const { return json_.value("refusal_cause", ""); }
   /// Returns a sentence, or an empty text if all members with a copy or a vote are active, all copies exist, nothing
-  /// moves, and there is no symptom.
+  /// moves, and there is no symptom, no suspect copy and no damaged member.
   std::string why_not_healthy(std::size_t least_members = 1) const;
+  std::string why_not_healthy_besides_damage(std::size_t least_members) const;
 
  private:
   explicit ClusterStatus(Json json);

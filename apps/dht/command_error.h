@@ -11,7 +11,8 @@ namespace dht_tool {
 /// Scripts rely on these numbers.
 enum class ExitCode {
   done = 0,
-  negative_answer = 1,  ///< the key is absent, a condition does not hold, or no member is left to stop
+  negative_answer =
+      1,  ///< the key is absent, a condition does not hold, a copy is faulty, or no member is left to stop
   bad_usage = 2,
   unavailable = 3,      ///< the command may be repeated
   outcome_unknown = 4,  ///< a change may have been made or not

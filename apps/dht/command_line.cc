@@ -40,8 +40,8 @@ constexpr const char* kFooter =
     "\n"
     "Exit codes:\n"
     "  0  done\n"
-    "  1  the key is absent, a condition does not hold, or\n"
-    "     stop-next has no member left\n"
+    "  1  the key is absent, a condition does not hold, verify has\n"
+    "     found a fault, or stop-next has no member left\n"
     "  2  wrong usage\n"
     "  3  unavailable or timed out: the command may be retried\n"
     "  4  outcome unknown: the change may have been applied\n"
@@ -70,6 +70,11 @@ std::string check_seconds(const std::string& text) {
 std::string check_time(const std::string& text) {
   return text == "0" || dht::parse_duration(text, {}) ? ""
                                                       : fmt::format("'{}' is no time with a unit, such as 50ms", text);
+}
+
+/// CLI11 reads a negative text into an unsigned number modulo 2^64, so a huge one would pass the check of the range.
+std::string check_not_negative(const std::string& text) {
+  return CLI::detail::trim_copy(text).starts_with('-') ? fmt::format("'{}' must not be negative", text) : "";
 }
 
 CLI::Validator up_to(int most) { return CLI::Range(1, most).description(""); }
@@ -121,6 +126,7 @@ class ToolParser {
     return with_type(last_->add_option_function<std::string>(names, set, description), type);
   }
   static CLI::Option* with_type(CLI::Option* option, const char* type) {
+    if (std::string_view(type) == "N") option->check(check_not_negative);
     return option->type_name(type)->transform([type](std::string text) { return normalize(type, std::move(text)); });
   }
   CLI::Option* flag(const char* names, bool& value, const char* description) {
@@ -181,7 +187,8 @@ void ToolParser::add_common_options() {
   option("--tls-authority", server.tls_authority_file, "FILE",
          "Use TLS, and trust the CA in this PEM file\n(default: $DHT_TLS_AUTHORITY, or the system's trust store)");
   option("--timeout", server.timeout_s, "SECONDS",
-         "How long to wait for an answer (default: 30), and for the cluster\nin --wait, stop-next, join, leave and "
+         "How long to wait for an answer (default: 30), and for the cluster\nin --wait, stop-next, verify, join, leave "
+         "and "
          "forget (default: no limit)")
       ->check(check_seconds);
   flag("-q,--quiet", call_.quiet, "Show no progress and no summary");
@@ -261,6 +268,11 @@ void ToolParser::add_cluster_commands() {
   add_least_members();
   last_->get_option("--members")->needs("--wait");
   json("Print the answer of /dht/status");
+
+  command("verify", run_verify, "Let all members read their files and compare their copies",
+          "Needs the role operate. The exit code is 1 if a file is damaged or copies differ, and otherwise 3 if a part "
+          "of the cluster could not be verified. The members continue if dht is interrupted.");
+  json("Print the result as JSON");
 
   command("join", run_join, "Let the node at --server join the cluster of PEER",
           "The node's entries are merged into that cluster. The join continues if dht is interrupted.");
@@ -371,7 +383,10 @@ void ToolParser::add_file_commands() {
   option("--prefix", call_.prefix, "TEXT", "Only keys of database 0 that begin with this text");
   flag("--consistent", call_.is_consistent,
        "Write the entries as they are at one instant. Needs the role operate,\nand room for the entries in $TMPDIR");
-  flag("--force", call_.force, "Also replace an export of another cluster");
+  flag("--salvage", call_.is_salvage,
+       "Write only what the damaged member at --server can still read of the\npartitions of which it is the primary")
+      ->excludes("--consistent");
+  flag("--force", call_.force, "Also replace an export of another cluster, or with --salvage any export");
 
   command("backup", run_backup, "Add a dated export to a directory, and delete the oldest ones",
           "The file has the entries of one instant, and is verified and synced. Needs the role operate. On protocol "
@@ -427,7 +442,7 @@ void ToolParser::finish_server_options() {
   }
   server.address = server.nodes.front();
   if (server.nodes.size() == 1) server.nodes.clear();
-  const bool concerns_one_node = chosen_ == run_join || (chosen_ == run_leave && !call_.name) ||
+  const bool concerns_one_node = call_.is_salvage || chosen_ == run_join || (chosen_ == run_leave && !call_.name) ||
                                  (chosen_ == run_plan_leave && call_.names.empty()) ||
                                  (chosen_ == run_plan_join && !call_.peer.empty());
   if (concerns_one_node && !server.nodes.empty()) {

@@ -36,7 +36,7 @@ void download_snapshot(HttpClient& client, const Invocation& call, std::function
 
 void download_export(HttpClient& client, const Invocation& call, const ClusterStatus& status, EntryFile& reader,
                      ReplacingFile& file) {
-  const std::uint64_t expected = call.prefix.empty() ? status.entries() : 0;
+  const std::uint64_t expected = call.prefix.empty() && !call.is_salvage ? status.entries() : 0;
   ProgressBar bar("Exporting", "entries", call.quiet || (call.file == "-" && ::isatty(STDOUT_FILENO) == 1));
   const auto take = [&](std::string_view piece) {
     check_answer([&] { reader.feed(piece); });
@@ -51,10 +51,13 @@ void download_export(HttpClient& client, const Invocation& call, const ClusterSt
     });
     spool.write_export(take);
   } else {
-    client.send({.target = "/dht/export?prefix=" + percent_encode(call.prefix), .take_body = take});
+    client.send({.target = "/dht/export?prefix=" + percent_encode(call.prefix) + (call.is_salvage ? "&salvage" : ""),
+                 .take_body = take});
   }
   check_answer([&] { reader.finish(); });
   if (!reader.report().is_verified) throw CommandError(ExitCode::unavailable, "The answer is no complete export.");
+  if (call.is_salvage && !reader.report().is_salvage)
+    throw CommandError(ExitCode::refused, "The node has ignored --salvage.");
 }
 
 }  // namespace dht_tool

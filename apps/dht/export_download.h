@@ -9,7 +9,7 @@
 
 namespace dht_tool {
 
-/// Follows `prefix`, `is_consistent` and `quiet` of `call`. Does not commit the file.
+/// Follows `prefix`, `is_consistent`, `is_salvage` and `quiet` of `call`. Does not commit the file.
 void download_export(HttpClient& client, const Invocation& call, const ClusterStatus& status, EntryFile& reader,
                      ReplacingFile& file);
 

@@ -247,6 +247,7 @@ NodeAnswer HttpClient::send_once(const NodeRequest& request, bool& has_passed_on
   if (answer.status / 100 != 2 && answer.status != 304) throw to_command_error(answer.status, answer.body);
   answer.version = field_of(curl, "ETag");
   answer.ttl = field_of(curl, "DHT-TTL");
+  if (const auto date = curl_getdate(field_of(curl, "Date").c_str(), nullptr); date > 0) answer.time_s = date;
   return std::move(answer);
 }
 

@@ -7,8 +7,10 @@
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -42,6 +44,7 @@ struct NodeAnswer {
   std::string version{};  ///< from ETag; empty if there is no entry
   std::string ttl{};      ///< from DHT-TTL; empty if the entry does not end
   std::string body{};
+  std::optional<std::int64_t> time_s{};  ///< from Date, since 1970
 };
 
 class HttpClient {

@@ -82,6 +82,7 @@ struct Invocation {
   ImportRule rule = ImportRule::newer;
   JsonReading reading = JsonReading::by_look;
   bool is_consistent = false;
+  bool is_salvage = false;
   bool only_check = false;
   bool restart_ttl = false;
   bool no_checksum = false;

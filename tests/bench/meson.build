@@ -13,6 +13,7 @@ endif
 if builds_apps and dht_rocksdb_dep.found()
   benchmark('real_size', python, env: harness_env, timeout: 600,
             args: ['-B', files('real_size/run.py'), dhtd_exe, dht_exe, '--brief'])
+  benchmark('scrub', python, env: harness_env, timeout: 300, args: ['-B', files('scrub.py'), dhtd_exe, '--brief'])
   benchmark('room', python, env: harness_env, timeout: 600,
             args: ['-B', files('room/run.py'), dhtd_exe, dht_exe, '--megabytes=200', '--memory=70', '--disk=70',
                    '--refill=5000'])

@@ -75,5 +75,9 @@ class CommandLine(ToolTest):
         self.assertEqual(complete("dht import "), ["files"])
         self.assertEqual(complete("dht get "), [])
 
+    def test_a_negative_number_does_not_wrap(self):
+        for flag in ("plan join --weight", "set-copies --replicas", "get key --db", "stop-next --members"):
+            self.dht(NOWHERE, *flag.split(), str(2 - 2**64), code=BAD_USAGE, says="must not be negative")
+
 
 unittest.main()

@@ -17,12 +17,13 @@ def crc32c(data):
     return crc ^ 0xffffffff
 
 
-def make_export(*entries, format_number=1):
+def make_export(*entries, format_number=1, **header):
     """Writes an export by the description in tool.md."""
     def line(fields):
         return json.dumps(fields).encode() + b"\n"
 
-    body = line({"dht_export": format_number, "prefix": ""}) + b"".join(line({"version": "1", **one}) for one in entries)
+    body = line({"dht_export": format_number, "prefix": "", **header})
+    body += b"".join(line({"version": "1", **one}) for one in entries)
     return body + line({"count": len(entries), "crc32c": f"{crc32c(body):08x}"})
 
 
@@ -90,6 +91,22 @@ class Export(ToolTest):
         for rule, from_file in (("absent", b"absent"), ("newer", b"absent older"), ("always", b"absent older same later")):
             self.dht(self.b, "import", "-", "--if", rule, stdin=export)
             self.assertEqual({line.split()[0] for line in self.entries(self.b) if b"file" in line}, set(from_file.split()))
+
+    def test_versions_from_a_wrong_clock_do_not_beat_later_writes(self):
+        old_ms = int(self.json(self.b, "put", "old", "cluster")["version"]) >> 16
+        self.servers.wait_for("a later write", lambda: int(self.json(self.b, "put", "new", "cluster")["version"]) >> 16
+                              > old_ms + 1)
+        entries = [{"key": key, "value": "file", "version": str((old_ms + 86_400_000) << 16)} for key in ("old", "new")]
+        foreign, own = (make_export(*entries, time_ms=old_ms + 1, cluster=node.status()["cluster"])
+                        for node in (self.a, self.b))
+        for export, rule, keys in ((foreign, "absent", b""), (foreign, "newer", b"old"),
+                                   (foreign, "always", b"old new"), (own, "newer", b"old new")):
+            planned = self.dht(self.b, "import", "-", "--dry-run", "--if", rule, stdin=export, says="fencing tokens")
+            self.assertEqual(planned.split()[1::2], keys.split())
+        self.dht(self.b, "import", "-", "--quiet", stdin=foreign, says="s ahead of the cluster")
+        self.assertEqual(self.entries(self.b), {b"old\tfile", b"new\tcluster"})
+        self.dht(self.b, "export", self.file)
+        self.assertNotIn("ahead", self.on_terminal(self.a, "import", self.file))
 
     def test_time_passes_between_export_and_import(self):
         now_ms = int(time.time() * 1000)

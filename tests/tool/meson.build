@@ -14,6 +14,12 @@ foreach name : ['advice', 'backup', 'cluster', 'command_line', 'copies', 'databa
   test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach
+if dht_rocksdb_dep.found()
+  test('tool_damage', python, args: ['-B', files('damage_test.py')], env: tool_env,
+       depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
+  test('tool_flipped_bits', python, args: ['-B', files('damage_test.py'), 'FlippedBits'],
+       env: tool_env + {'DHT_FLIPS': '20'}, depends: [dht_exe, dhtd_exe], suite: 'long', timeout: 1800)
+endif
 if builds_examples
   test('tool_client', python, args: ['-B', files('client_test.py')],
        env: tool_env + {'CLIENT_EXAMPLE': client_example_exe.full_path(),

@@ -2,9 +2,10 @@
 import http.server
 import json
 import threading
+import time
 import unittest
 
-from tool_case import HOST, REFUSED, UNAVAILABLE, ToolTest
+from tool_case import HOST, NO, REFUSED, UNAVAILABLE, ToolTest
 
 KINDS = ("slow_disk", "broken_link", "small_frames_only", "stalled_copies", "excluded")
 
@@ -13,15 +14,28 @@ class Symptoms(ToolTest):
 
     def setUp(self):
         super().setUp()
-        self.status = status = self.json(self.node(), "status", "--wait", "healthy")
+        node = self.node()
+        self.servers.wait_for("the first report", lambda: node.status()["members"][0]["scrub"])
+        self.status = status = self.json(node, "status", "--wait", "healthy")
         self.own = status["members"][0]
+
+        self.on_verify = on_verify = []
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
+                for member in status["members"]:
+                    member["uptime_ms"] += 1
+                self.answer(status)
+
+            def do_POST(self):
+                status.update(on_verify.pop(0) if on_verify else {})
+                self.answer({"request": 7})
+
+            def answer(self, body):
                 self.send_response(200)
                 self.send_header("Content-Type", "application/json")
                 self.end_headers()
-                self.wfile.write(json.dumps(status).encode())
+                self.wfile.write(json.dumps(body).encode())
 
             def log_message(self, *_):
                 pass
@@ -65,6 +79,45 @@ class Symptoms(ToolTest):
         self.status.update(ready=False, refusal_cause="a excluded: its disk is slow.")
         self.check_not_healthy("a excluded: its disk is slow.")
         self.assertNotIn("voters", self.report())
+
+    def add_fault(self, kind, **fields):
+        self.status["copy_faults"] = [{"kind": kind, "member": self.own["name"], "message": f"It is {kind}.", **fields}]
+
+    def test_suspect_copies_rule_out_healthy_and_differing_ones_do_not(self):
+        self.own.update(only_copy=0)
+        self.add_fault("suspect")
+        self.check_not_healthy("It is suspect.")
+        self.add_fault("different")
+        self.assertRegex(self.report(), r"(?s)^Healthy, but copies differ\.\n.*It is different")
+        self.dht(self.server, "stop-next", says="It is different.")
+
+    def test_stop_next_names_the_member_that_the_repair_waits_for(self):
+        self.own.update(only_copy=0)
+        b, c = ({**self.own, "name": name, "id": name, "uptime_ms": 10**power} for name, power in (("b", 7), ("c", 8)))
+        self.status["members"] += [b, c]
+        self.add_fault("damaged", stage="verifying")
+        self.dht(self.server, "stop-next", "--timeout=0", code=UNAVAILABLE, says="It is damaged.")
+        b["scrub"] = None  # as of release 0.4.0
+        self.assertEqual(self.json(self.server, "stop-next")["name"], "b")
+        self.add_fault("damaged", stage="replaceable")
+        self.assertEqual(self.json(self.server, "stop-next")["name"], self.own["name"])
+        self.assertEqual(self.json(self.server, "stop-next", f"--started-before={time.time() - 1000}")["name"], "c")
+
+    def test_verify_asks_again_and_says_what_it_could_not_verify(self):
+        self.status["lease_ms"] = 10
+        done = {**self.own, "scrub": {**self.own["scrub"], "completed": 7, "compared_partitions": 60}}
+        old = {**self.own, "name": "old", "id": "2", "scrub": None}
+        down = {**old, "name": "down", "id": "3", "state": "down", "lease": False}
+        self.on_verify += [{}, {"members": [done, old, down]}]
+        self.assertRegex(self.dht(self.server, "verify", code=UNAVAILABLE),
+                         rb'"down" is down.*\n.*"old" runs release 0.4.0.*\n.*4 of 64 partitions')
+        self.add_fault("different")
+        self.assertIn(b"It is different.", self.dht(self.server, "verify", code=NO))
+        self.status["leader"] = "old"
+        self.dht(self.server, "verify", code=REFUSED, says='the leader "old" runs release 0.4.0')
+        del self.status["copy_faults"]
+        self.dht(self.server, "verify", code=REFUSED, says="Nothing was verified: the node")
+        self.dht(self.server, "export", "--salvage", "-", code=REFUSED, says="cannot salvage")
 
     def test_a_possible_loss_is_only_a_notice(self):
         self.status["possible_loss"] = "Later writes may be lost."

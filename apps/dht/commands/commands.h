@@ -32,6 +32,9 @@ void run_forget(const Invocation& call);
 void run_raise_protocol(const Invocation& call);
 void run_set_copies(const Invocation& call);
 
+// verify.cc
+void run_verify(const Invocation& call);
+
 // plan.cc
 void run_plan_join(const Invocation& call);
 void run_plan_leave(const Invocation& call);

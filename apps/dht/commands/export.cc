@@ -16,14 +16,18 @@ namespace {
 
 /// A node that has left its cluster is in another cluster, with few entries or none. So are nodes that have lost their
 /// data. Their export must not replace the backup that is needed just then.
-void protect_old_export(const std::string& path, const ClusterStatus& status) {
+void protect_old_export(const std::string& path, const ClusterStatus& status, bool is_salvage) {
   std::error_code ignored;
   if (path == "-" || status.members().empty() || !std::filesystem::is_regular_file(path, ignored)) return;
   std::string begin(128, '\0');
   std::ifstream(path).read(begin.data(), std::ssize(begin));
-  if (begin.find(kExportBegin) == std::string::npos ||
-      begin.find(status.json().at("cluster").dump()) != std::string::npos)
-    return;
+  if (begin.find(kExportBegin) == std::string::npos) return;
+  if (is_salvage) {
+    throw CommandError(ExitCode::refused, fmt::format("{} is an export, and may have entries that cannot be read any "
+                                                      "more. Salvage into another file, or add --force.",
+                                                      path));
+  }
+  if (begin.find(status.json().at("cluster").dump()) != std::string::npos) return;
   throw CommandError(
       ExitCode::refused,
       fmt::format("{} is an export of another cluster. \"{}\" may have left that cluster or lost its data. "
@@ -31,13 +35,25 @@ void protect_old_export(const std::string& path, const ClusterStatus& status) {
                   path, status.name()));
 }
 
-/// Returns the number of members.
-std::size_t download(const Invocation& call, EntryFile& reader, ReplacingFile& file) {
+/// The operator removes the damaged member next, so a file from any other member would lose its entries.
+void require_damage(const ClusterStatus& status) {
+  if (status.is_damaged(status.name())) return;
+  throw CommandError(
+      ExitCode::refused,
+      fmt::format("\"{}\" {}. Give the damaged member's own address as --server.", status.name(),
+                  status.json().contains("copy_faults") ? "has no damaged file"
+                                                        : "runs release 0.4.0 or an older one, which cannot salvage"));
+}
+
+/// Returns where the entries are from.
+std::string download(const Invocation& call, EntryFile& reader, ReplacingFile& file) {
   HttpClient client(call.server);
   const ClusterStatus status = ClusterStatus::fetch(client);
-  if (!call.force) protect_old_export(call.file, status);
+  if (call.is_salvage) require_damage(status);
+  if (!call.force) protect_old_export(call.file, status, call.is_salvage);
   download_export(client, call, status, reader, file);
-  return status.members().size();
+  if (call.is_salvage) return fmt::format("\"{}\"", status.name());
+  return "a cluster of " + counted(status.members().size(), "member", "members");
 }
 
 }  // namespace
@@ -46,16 +62,19 @@ void run_export(const Invocation& call) {
   const Stopwatch time;
   ReplacingFile file(call.file);
   EntryFile reader("the export from " + call.server.address);
-  std::size_t members = 0;
+  std::string source;
   try {
-    members = download(call, reader, file);
+    source = download(call, reader, file);
   } catch (const CommandError& error) {
     throw CommandError(error.code(), fmt::format("{} The export has failed, and has replaced no file.", error.what()));
   }
   file.commit();
   if (!call.quiet)
-    print_notice(fmt::format("Exported {} from a cluster of {} in {:.1f} s.", reader.summary(),
-                             counted(members, "member", "members"), time.seconds()));
+    print_notice(fmt::format("Exported {} from {} in {:.1f} s.", reader.summary(), source, time.seconds()));
+  if (call.is_salvage)
+    print_notice(
+        "Warning: the file is partial, and no backup. It lacks the unreadable entries, and the partitions of other "
+        "primaries.");
 }
 
 }  // namespace dht_tool

@@ -29,6 +29,9 @@ constexpr std::size_t kBatchesInFlight = 8;
 constexpr std::size_t kBatchEntries = 2048;
 constexpr std::size_t kBatchBytes = 256 * 1024;
 
+/// A version is a time in milliseconds, followed by a counter with this many bits.
+constexpr unsigned kVersionCounterBits = 16;
+
 /// Collects entries into batches, and writes each batch on another thread.
 class ImportPipeline {
  public:
@@ -91,8 +94,9 @@ struct CheckedFile {
   FileReport report;
   std::string summary;
   std::uint64_t selected = 0;
-  std::size_t longest_key_bytes = 0;  ///< of the selected entries, as is the next one
+  std::size_t longest_key_bytes = 0;  ///< of the selected entries, as are the next two
   std::size_t largest_value_bytes = 0;
+  std::uint64_t newest_version = 0;
 };
 
 /// The notices are printed even with --quiet, because the user may rely on a check that was not made.
@@ -113,6 +117,7 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
     if (selected != Selected::yes || !entry.value) return;
     checked.longest_key_bytes = std::max(checked.longest_key_bytes, entry.key.size());
     checked.largest_value_bytes = std::max(checked.largest_value_bytes, entry.value->size());
+    checked.newest_version = std::max(checked.newest_version, entry.version);
   };
   EntryFile reader(file.name(), take, !call.no_checksum, call.reading);
   try {
@@ -141,13 +146,35 @@ CheckedFile check_file(const Invocation& call, File& file, File* copy) {
   return checked;
 }
 
-ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t entries) {
+void warn_of_future_versions(HttpClient& client, const CheckedFile& checked, bool is_foreign) {
+  // The node tells whole seconds. A cluster's own versions jump a minute ahead when it may have lost writes.
+  const std::int64_t tolerance_s = is_foreign ? 2 : 120;
+  const std::int64_t now_s = client.send({.target = "/dht/peers"}).time_s.value_or(wall_ms() / 1000);
+  const std::int64_t ahead_s = static_cast<std::int64_t>(checked.newest_version >> kVersionCounterBits) / 1000 - now_s;
+  if (ahead_s <= tolerance_s) return;
+  print_notice(
+      fmt::format("Warning: the file's versions are up to {} s ahead of the cluster's clock. Imported entries get new "
+                  "versions, so fencing tokens may fall. Reset the services that remember the highest token.",
+                  ahead_s));
+}
+
+/// Versions stay in the future after a wrong clock was corrected. In another cluster they would beat later writes.
+std::uint64_t capped_version(std::uint64_t version, std::optional<std::uint64_t> export_ms) {
+  if (!export_ms || version >> kVersionCounterBits <= *export_ms) return version;
+  return *export_ms << kVersionCounterBits;
+}
+
+ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile& checked) {
   HttpClient client(call.server);
+  const std::string cluster = fetch_cluster_id(client);
+  const bool is_foreign = checked.report.cluster != cluster;
+  if (checked.newest_version != 0) warn_of_future_versions(client, checked, is_foreign);
   ProgressBar bar("Importing", "entries", call.quiet || call.is_dry_run);
-  ImportPipeline pipeline(call, fetch_cluster_id(client));
+  ImportPipeline pipeline(call, cluster);
   const auto take = [&](JsonLine entry) {
     if (selection_of(call, entry.key) != Selected::yes) return;
     if (call.database) entry.key.erase(0, dht::RedisDatabase(*call.database).prefix_bytes());
+    if (is_foreign) entry.version = capped_version(entry.version, checked.report.time_ms);
     pipeline.add(std::move(entry));
   };
   EntryFile reader(file.name(), take, !call.no_checksum, call.reading);
@@ -155,7 +182,7 @@ ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t ent
     file.rewind();
     file.read([&](std::string_view piece) {
       reader.feed(piece);
-      bar.show(pipeline.counts().total(), entries);
+      bar.show(pipeline.counts().total(), checked.selected);
     });
     reader.finish();
     pipeline.finish();
@@ -169,7 +196,8 @@ ImportCounts write_entries(const Invocation& call, File& file, std::uint64_t ent
 }
 
 void only_check(const Invocation& call, File& file) {
-  const auto [report, summary, selected, longest_key_bytes, largest_value_bytes] = check_file(call, file, nullptr);
+  const auto [report, summary, selected, longest_key_bytes, largest_value_bytes, newest_version] =
+      check_file(call, file, nullptr);
   // Scripts check their backups in this way, and a lost line looks like a filter.
   if (report.is_filtered && !call.no_checksum) {
     throw CommandError(ExitCode::bad_file,
@@ -186,7 +214,8 @@ void only_check(const Invocation& call, File& file) {
   }
   if (call.quiet) return;
   print_notice(fmt::format("The {}: {}. Nothing was imported.",
-                           report.is_verified ? "export is complete" : "file can be imported", summary));
+                           report.is_verified && !report.is_salvage ? "export is complete" : "file can be imported",
+                           summary));
 }
 
 void print_counts(const ImportCounts& counts, bool is_dry_run, bool only_if_absent, double seconds) {
@@ -212,7 +241,7 @@ void run_import(const Invocation& call) {
   if (call.only_check) return only_check(call, file);
   const std::unique_ptr<File> copy(file.size_if_rewindable() > 0 ? nullptr : new File(File::temporary()));
   const CheckedFile checked = check_file(call, file, copy.get());
-  const ImportCounts counts = write_entries(call, copy ? *copy : file, checked.selected);
+  const ImportCounts counts = write_entries(call, copy ? *copy : file, checked);
   if (!call.quiet)
     print_counts(counts, call.is_dry_run, call.rule == ImportRule::absent || checked.report.lacks_versions,
                  time.seconds());

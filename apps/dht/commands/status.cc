@@ -20,14 +20,18 @@ namespace {
 std::string describe_state(const ClusterStatus& status, const MemberRow& member) {
   if (member.excluded) return "excluded";
   if (!status.has_majority()) return member.name == status.name() ? "no-lease" : "unknown";
+  if (member.state == "active" && member.lease && status.is_damaged(member.name)) return "damaged";
   return member.state == "active" && !member.lease ? "silent" : member.state;
 }
 
 std::string first_line(const ClusterStatus& status, const std::string& fault) {
   const std::size_t full = status.warnings("puts_refused").size();
-  if (full == 0) return fault.empty() ? "Healthy." : "Not healthy: " + fault;
-  const std::string refusal = fmt::format("puts are refused: {} full.", counted(full, "member is", "members are"));
-  return fault.empty() ? "Healthy, but " + refusal : fmt::format("Not healthy, and {} {}", refusal, fault);
+  std::string risk = status.copy_faults("different").empty() ? ""
+                     : full == 0                             ? "copies differ."
+                                                             : "copies differ, and ";
+  if (full != 0) risk += fmt::format("puts are refused: {} full.", counted(full, "member is", "members are"));
+  if (risk.empty()) return fault.empty() ? "Healthy." : "Not healthy: " + fault;
+  return fault.empty() ? "Healthy, but " + risk : fmt::format("Not healthy, and {} {}", risk, fault);
 }
 
 std::string size_cell(const std::optional<std::uint64_t>& bytes) { return bytes ? dht::format_byte_size(*bytes) : "-"; }
@@ -58,10 +62,18 @@ void print_section(const char* title, const std::vector<std::string>& messages) 
     print_line("  " + message);
 }
 
+std::vector<std::string> copy_fault_messages(const ClusterStatus& status) {
+  std::vector<std::string> messages;
+  for (const CopyFaultRow& fault : status.copy_faults())
+    messages.push_back(fault.message);
+  return messages;
+}
+
 /// A loss that does not fit has a warning.
 void print_room_for_loss(const ClusterStatus& status) {
   const Json fits = status.json().value("room_for_loss", Json::object());
-  if (fits.empty() || fits.at("member") != true || !status.warnings().empty()) return;
+  const bool lacks_room = status.warnings().size() > status.warnings("wrong_clock").size();
+  if (fits.empty() || fits.at("member") != true || lacks_room) return;
   print_line(fmt::format("\nThere is room for the {} of any one member{}.",
                          status.json().at("replicas") == 1 ? "leave" : "loss",
                          fits.at("zone") == true ? " or zone" : ""));
@@ -92,7 +104,7 @@ const MemberRow& longest_running(const ClusterStatus& status) {
 }
 
 std::string why_none_may_stop(const ClusterStatus& status, std::size_t least_members) {
-  if (std::string reason = status.why_not_healthy(least_members); !reason.empty()) return reason;
+  if (std::string reason = status.why_not_healthy_besides_damage(least_members); !reason.empty()) return reason;
   for (const MemberRow& member : status.members()) {
     if (member.dispensable) continue;
     if (member.uptime_ms == 0) return fmt::format("The leader has no report from \"{}\" yet.", member.name);
@@ -107,6 +119,42 @@ std::string why_none_may_stop(const ClusterStatus& status, std::size_t least_mem
     }
   }
   return {};
+}
+
+bool awaits_restart(const MemberRow& member, const Invocation& call) {
+  const double started_s = (static_cast<double>(wall_ms()) - static_cast<double>(member.uptime_ms)) / 1000;
+  return !call.started_before_s || started_s < *call.started_before_s;
+}
+
+/// The member of release 0.4.0 that keeps a damaged member from becoming replaceable, or null.
+const MemberRow* find_needed_upgrade(const ClusterStatus& status, const CopyFaultRow& damage) {
+  const std::string leader = status.json().at("leader");
+  for (const MemberRow& member : status.members()) {
+    const bool is_awaited = damage.stage == "verifying" || (damage.stage == "unmanaged" && member.name == leader);
+    if (is_awaited && member.reports_no_scrub()) return &member;
+  }
+  return nullptr;
+}
+
+struct NextStop {
+  MemberRow member{};
+  std::string obstacle{};
+};
+
+NextStop choose_next_stop(const ClusterStatus& status, const Invocation& call) {
+  const std::vector<CopyFaultRow> damages = status.copy_faults("damaged");
+  for (const CopyFaultRow& damage : damages) {
+    if (damage.stage == "replaceable" && awaits_restart(status.member(damage.member), call))
+      return {.member = status.member(damage.member)};
+  }
+  const MemberRow* upgraded = nullptr;
+  for (const CopyFaultRow& damage : damages) {
+    if (damage.stage == "replaceable") continue;
+    upgraded = find_needed_upgrade(status, damage);
+    if (upgraded == nullptr || !awaits_restart(*upgraded, call)) return {.obstacle = damage.message};
+  }
+  if (std::string reason = why_none_may_stop(status, call.least_members); !reason.empty()) return {.obstacle = reason};
+  return {.member = upgraded != nullptr ? *upgraded : longest_running(status)};
 }
 
 /// Only for a cluster with durable members, in which an operator expects every partition on a disk.
@@ -134,6 +182,7 @@ void run_status(const Invocation& call) {
                          status.json().at("leader").dump(),
                          counted(status.partitions("total"), "partition", "partitions"), status.describe_copies()));
   print_members(status);
+  print_section("Faults of copies", copy_fault_messages(status));
   print_section("Symptoms", status.symptoms());
   print_section("Warnings", status.warnings());
   if (fault.empty()) print_room_for_loss(status);
@@ -176,24 +225,26 @@ void run_where(const Invocation& call) {
 void run_stop_next(const Invocation& call) {
   // A member that has just crashed counts as alive until its lease ends. So each member must send a new heartbeat.
   std::map<std::string, std::uint64_t> first_uptimes_ms;
+  NextStop next;
   const ClusterStatus status = wait_for_status(call, [&](const ClusterStatus& now) {
-    std::string reason = why_none_may_stop(now, call.least_members);
+    next = choose_next_stop(now, call);
+    std::string reason = next.obstacle;
     if (!reason.empty()) {
       first_uptimes_ms.clear();
       return reason;
     }
     for (const MemberRow& member : now.members()) {
-      if (member.dispensable) continue;
+      if (member.state == "down") continue;
       if (first_uptimes_ms.try_emplace(member.id, member.uptime_ms).first->second == member.uptime_ms)
         reason = fmt::format("\"{}\" has not sent its next heartbeat yet.", member.name);
     }
     return reason;
   });
-  const MemberRow& member = longest_running(status);
-  const double started_s = (static_cast<double>(wall_ms()) - static_cast<double>(member.uptime_ms)) / 1000;
-  if (call.started_before_s && started_s >= *call.started_before_s)
+  const MemberRow& member = next.member;
+  if (!awaits_restart(member, call))
     throw CommandError(ExitCode::negative_answer,
                        "No member is left to stop: all have started after the time of --started-before.");
+  print_warnings(copy_fault_messages(status));
   print_warnings(status.warnings());
   print_line(call.json ? Json{{"name", member.name}, {"address", member.address}, {"zone", member.zone}}.dump()
                        : member.name);

@@ -29,6 +29,10 @@ struct FileReport {
   bool is_verified = false;  ///< the file is an export with the right checksum
   bool is_filtered = false;  ///< the file is an export with fewer entries than its last line counts
   bool lacks_versions = false;
+  // These three are from the header of an export.
+  bool is_salvage = false;
+  std::string cluster{};
+  std::optional<std::uint64_t> time_ms{};
   std::string prefix{};             ///< of an export, in quotes
   std::set<std::string> notices{};  ///< sentences about what was left out
 };

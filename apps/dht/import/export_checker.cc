@@ -46,6 +46,10 @@ ExportChecker::ExportChecker(FileReport& report, bool needs_checksum, simdjson::
   const bool is_base64 = header["prefix"].get(prefix) != simdjson::SUCCESS;
   if (is_base64 && header["prefix64"].get(prefix) != simdjson::SUCCESS) prefix = {};
   if (!prefix.empty()) report_.prefix = fmt::format("\"{}\"{}", printable(prefix), is_base64 ? " in base64" : "");
+  if (std::string_view cluster; header["cluster"].get(cluster) == simdjson::SUCCESS) report_.cluster = cluster;
+  if (std::uint64_t time_ms = 0; header["time_ms"].get(time_ms) == simdjson::SUCCESS) report_.time_ms = time_ms;
+  if (header["salvage"].get(report_.is_salvage) == simdjson::SUCCESS && report_.is_salvage)
+    report_.notices.insert("The file is partial: it has only what one damaged member could read (--salvage).");
   report_.format = "an export";
   add_entry(header, text);
 }
