@@ -45,10 +45,10 @@ class DamageTest(ToolTest):
         node.launch([*(word for word in node.process.args if not word.startswith("--join")), f"--join={address(seed)}"])
         self.servers.wait_for(f"{node} is ready", node.is_ready)
 
-    def flip_bit(self, node, role):
-        """Damages a value of which the node is the "primary", or one of the "backups". Returns the key and the file."""
+    def flip_bit(self, node, is_wanted):
+        """Damages a value in a partition that `is_wanted`. Returns the key and the file."""
         for key, value in self.random.sample(list(self.values[0].items()), 100):
-            if node.name not in json.loads(node.get(f"/dht/where?key={key}"))[role]:
+            if not is_wanted(json.loads(node.get(f"/dht/where?key={key}"))):
                 continue
             for path in sorted((self.directory / node.name).glob("*.sst"), reverse=True):
                 with contextlib.suppress(FileNotFoundError), path.open("r+b") as file:
@@ -58,10 +58,13 @@ class DamageTest(ToolTest):
                         return key, path
         return None, None
 
-    def damage(self, node, role, asked):
-        """Flips a bit, checks that `dht verify` finds it, and returns the key."""
+    def damage(self, node, role, asked, is_last_copy=False):
+        """Flips a bit where the node is the "primary" or one of the "backups". Returns the key if verify finds it."""
+        def is_wanted(partition):
+            return node.name in partition[role] and is_last_copy != bool(partition["backups"])
+
         def flip_and_verify():
-            self.key, path = self.flip_bit(node, role)
+            self.key, path = self.flip_bit(node, is_wanted)
             if not path:
                 return False  # the node has not got its role back yet
             verify = self.begin(asked, "verify", "--json", "--timeout=90")
@@ -77,6 +80,19 @@ class DamageTest(ToolTest):
 
     def wait_for_advice(self, node, advice):
         self.servers.wait_for(advice, lambda: any(advice in fault["message"] for fault in node.status()["copy_faults"]))
+
+    def salvage(self, victim, other):
+        self.wait_for_advice(victim, "dht export --salvage")
+        self.assertIsNone(victim.get("/dht/safe-to-stop"))
+        file = self.directory / "salvaged"
+        self.dht(other, "export", "--salvage", file, code=REFUSED, says="has no damaged file")
+        self.dht(victim, "export", "--salvage", file, says="the file is partial")
+        self.dht(victim, "export", "--salvage", file, code=REFUSED, says="Salvage into another file")
+        victim.stop()
+        self.servers.wait_for(f"{victim} is down",
+                              lambda: any(member["state"] == "down" for member in other.status()["members"]))
+        self.dht(other, "forget", victim.name)
+        self.dht(other, "import", file, says="The file is partial")
 
 
 class FlippedBits(DamageTest):
@@ -134,19 +150,6 @@ class FlippedBits(DamageTest):
 
 class LastCopy(DamageTest):
 
-    def salvage(self, victim, other):
-        self.wait_for_advice(victim, "dht export --salvage")
-        self.assertIsNone(victim.get("/dht/safe-to-stop"))
-        file = self.directory / "salvaged"
-        self.dht(other, "export", "--salvage", file, code=REFUSED, says="has no damaged file")
-        self.dht(victim, "export", "--salvage", file, says="the file is partial")
-        self.dht(victim, "export", "--salvage", file, code=REFUSED, says="Salvage into another file")
-        victim.stop()
-        self.servers.wait_for(f"{victim} is down",
-                              lambda: any(member["state"] == "down" for member in other.status()["members"]))
-        self.dht(other, "forget", victim.name)
-        self.dht(other, "import", file, says="The file is partial")
-
     def test_only_a_salvage_leaves_the_unreadable_entries_out(self):
         self.start_cluster("--replicas=1")
         other, _, victim = self.nodes
@@ -154,7 +157,7 @@ class LastCopy(DamageTest):
         self.dht(other, "raise-protocol")
         victim.stop()
         self.start_again(victim, other)
-        key = self.damage(victim, "primary", other)
+        key = self.damage(victim, "primary", other, is_last_copy=True)
         self.wait_for_advice(other, "dht export --salvage")
         commands = (("get", key), ("export", self.directory / "export"), ("backup", self.directory, "--timeout=15"))
         for process in [self.begin(other, *command) for command in commands]:
@@ -165,6 +168,27 @@ class LastCopy(DamageTest):
         self.assertIn((0, key), lost)
         self.assertEqual(set(lost.values()), {None})
         self.assertLess(len(lost), 20)  # one block of the file
+
+
+class OlderCopy(DamageTest):
+
+    def test_a_salvage_replaces_the_values_of_an_older_copy(self):
+        self.start_cluster("--return-patience=1000")
+        other, absent, victim = self.nodes
+        older = self.values[0]
+        absent.stop()
+        self.write_all(other)
+        victim.kill()
+        self.start_again(victim, other)
+        key = self.damage(victim, "primary", other, is_last_copy=True)
+        self.start_again(absent, other)
+        self.servers.wait_for("the whole partitions have caught up",
+                              lambda: other.status()["partitions"]["under_replicated"] <= 2)
+        self.salvage(victim, other)
+        lost = {name: value for name, value in self.read_all(other).items() if value != self.values[0][name]}
+        self.assertIn(key, lost)
+        self.assertEqual(lost, {name: older[name] for name in lost})
+        self.assertLess(len(lost), 20)
 
 
 unittest.main()
