@@ -42,6 +42,13 @@ if rocksdb_dep.found()
     'src/thread_pool.cc',
     'src/tuning.cc',
     'src/unpartitioned_files.cc',
+    'src/file_scrubber.cc',
+    'src/lenient_opening.cc',
+    'src/log_order.cc',
+    'src/table_checks.cc',
+    'src/table_damage.cc',
+    'src/table_verification.cc',
+    'src/unsynced_marker.cc',
   )
   dht_rocksdb_lib = library('dht-rocksdb', dht_rocksdb_sources,
     include_directories: [dht_include, dht_rocksdb_include, dht_src], link_with: dht_lib,

@@ -16,8 +16,10 @@
 #include "base/threads.h"
 #include "deletion_guard.h"
 #include "directory.h"
+#include "lenient_opening.h"
 #include "opening.h"
 #include "reserve_file_system.h"
+#include "table_checks.h"
 
 namespace dht::rocks {
 namespace {
@@ -58,10 +60,11 @@ Database::Database(const RocksdbOptions& options, const Tuning& tuning)
       sync_answers_(options.sync_answers),
       sync_durations_(options.sync_durations),
       failure_(options.directory),
+      damage_(options.directory),
       reserve_(options.directory, tuning.most_reserve_bytes, options.log),
       descriptors_(std::make_shared<DescriptorFileSystem>(tuning.env->GetFileSystem(), options.directory, options.log)),
-      files_(with_reserve(with_deletion_guard(descriptors_, KeptFiles::current_manifest), reserve_, *compaction_writes_,
-                          options.sync_answers ? LogErrors::at_next_sync : LogErrors::at_once)) {
+      files_(with_reserve(with_deletion_guard(with_table_checks(descriptors_), KeptFiles::current_manifest), reserve_,
+                          *compaction_writes_, options.sync_answers ? LogErrors::at_next_sync : LogErrors::at_once)) {
   open(options, tuning);
 }
 
@@ -69,26 +72,46 @@ void Database::open(const RocksdbOptions& options, const Tuning& tuning) {
   const base::BlockedSignals for_threads_of_rocksdb;
   const DirectoryState state = prepare_directory(directory_);
   exclusive_use_.emplace(directory_);
+  try {
+    open_rocks_as(Opening::strict, state, options, tuning);
+  } catch (const OpenError& error) {
+    if (error.damage().empty() || state != DirectoryState::used) throw;
+    rocks_.reset();
+    // This fails too, unless the damage is in a table file.
+    open_rocks_as(Opening::lenient, state, options, tuning);
+    damage_.note(error.damage());
+  }
+  sync_file_.emplace(directory_, mark_);
+  if (state == DirectoryState::founded) sync_directory(directory_);
+  unsynced_.emplace(directory_, sync_answers_, reserve_);
+}
+
+void Database::open_rocks_as(Opening opening, DirectoryState state, const RocksdbOptions& options,
+                             const Tuning& tuning) {
   const std::optional<std::uint64_t> synced = read_sync_file(directory_);
   UnpartitionedFiles old_files;
-  if (state == DirectoryState::used && synced) old_files = check_whole(directory_, *synced, tuning);
+  if (state == DirectoryState::used && (synced || opening == Opening::lenient))
+    old_files = check_whole(directory_, synced.value_or(0), tuning, opening);
   block_cache_ = make_block_cache(options.cache_bytes);
-  rocksdb::Options made = writing_options(options, tuning, failure_, block_cache_, old_files);
+  rocksdb::Options made = writing_options(options, tuning, failure_, damage_, block_cache_, old_files);
   made.env = files_.get();
   made.listeners.push_back(compaction_writes_);
   made.sst_partitioner_factory = file_boundaries_;
   if (reserve_.bytes() != 0) fit_to_reserve(made, reserve_.bytes());
   made.create_if_missing = state == DirectoryState::founded;
+  if (opening == Opening::lenient) make_lenient(made);
   rocks_ = open_rocks(directory_, made);
   skip_rocksdb_at_exit_of_child();
   // `open_rocks` has moved the log's contents, with the number of the last sync, into files that are synced.
   mark_ = mark_in(*rocks_, directory_, FileChanges::all_that_is_readable);
-  sync_file_.emplace(directory_, mark_);
-  if (state == DirectoryState::founded) sync_directory(directory_);
+  check_mark(mark_, synced.value_or(0), directory_, FileChanges::all_that_is_readable);
+  partitions_ = read_partitions();
 }
 
 Database::~Database() {
-  if (synced() < written() && !failure_.failed()) sync();
+  if ((synced() < written() || !sync_answers_) && !failure_.failed()) sync();
+  if (!failure_.failed()) unsynced_->remove_unless_suspect();
+  damage_.save();
   if (rocks_ != nullptr) rocks_->Close();
 }
 
@@ -121,15 +144,20 @@ rocksdb::Status Database::read(std::string_view key, ReadScope reach, rocksdb::P
   // Before 9.1, RocksDB answers OK and no value if the table file is not open. No stored value is empty.
   if (reach == ReadScope::memory && (status.IsIncomplete() || (status.ok() && value.empty())))
     return rocksdb::Status::Incomplete();
-  if (!status.ok() && !status.IsNotFound()) failure_.fail(status, "cannot read an entry");
+  if (!status.ok() && !status.IsNotFound()) note_read_error(status, "cannot read an entry");
   return status;
 }
 
-bool Database::scan(std::string_view begin, std::string_view end, RangeVisitor visit) {
+std::error_code Database::scan(std::string_view begin, std::string_view end, RangeVisitor visit) {
   const WithoutPerfCounters uncounted;
   const rocksdb::Status status = scan_range(*rocks_, begin, end, std::move(visit));
-  if (!status.ok()) failure_.fail(status, "cannot read entries");
-  return !failure_.failed();
+  if (!status.ok()) note_read_error(status, "cannot read entries");
+  if (failure_.failed()) return failure_.code();
+  return status.ok() ? std::error_code() : code_of(status);
+}
+
+void Database::note_read_error(const rocksdb::Status& status, std::string_view what) {
+  status.IsCorruption() ? damage_.note(status.ToString()) : failure_.fail(status, what);
 }
 
 void Database::malformed_entry() {

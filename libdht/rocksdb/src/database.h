@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <rocksdb/db.h>
 #include <rocksdb/write_batch.h>
@@ -19,6 +20,7 @@
 
 #include "compaction_writes.h"
 #include "descriptor_file_system.h"
+#include "directory.h"
 #include "disk_reserve.h"
 #include "failure.h"
 #include "file_boundaries.h"
@@ -27,7 +29,9 @@
 #include "range_scan.h"
 #include "storage/log_progress.h"
 #include "sync_number_file.h"
+#include "table_damage.h"
 #include "tuning.h"
+#include "unsynced_marker.h"
 #include "write_throttle.h"
 
 namespace dht::rocks {
@@ -48,6 +52,10 @@ class Database {
   Database& operator=(const Database&) = delete;
 
   StorageFailure& failure() noexcept { return failure_; }
+  TableDamage& damage() noexcept { return damage_; }
+  const TableDamage& damage() const noexcept { return damage_; }
+  UnsyncedMarker& unsynced() noexcept { return *unsynced_; }
+  const UnsyncedMarker& unsynced() const noexcept { return *unsynced_; }
   DiskReserve& reserve() noexcept { return reserve_; }
   const DiskReserve& reserve() const noexcept { return reserve_; }
   rocksdb::DB& rocks() noexcept { return *rocks_; }
@@ -55,18 +63,18 @@ class Database {
   FileBoundaries& file_boundaries() noexcept { return *file_boundaries_; }
   bool syncs_answers() const noexcept { return sync_answers_; }
   void resize_block_cache(std::uint64_t bytes);
-  /// Returns all partitions that have entries or a state. Throws OpenError if the database is damaged.
-  std::map<StoredPartitionId, StoredPartitionState> read_partitions();
+  /// Returns all partitions that had entries or a state at the opening. Call this once.
+  std::map<StoredPartitionId, StoredPartitionState> take_partitions() noexcept { return std::move(partitions_); }
 
   /// Reads the value of `key`. Returns NotFound if the key does not exist. Returns Incomplete if `reach` is `memory`
-  /// and the read needs the disk. All other errors are already reported to `failure()`.
+  /// and the read needs the disk. Corruption is already reported to `damage()`, and any other error to `failure()`.
   rocksdb::Status read(std::string_view key, ReadScope reach, rocksdb::PinnableSlice& value);
-  /// Like `scan_range`. Returns false after an error, which is already reported to `failure()`.
-  bool scan(std::string_view begin, std::string_view end, RangeVisitor visit);
+  /// Like `scan_range`. Errors are reported as in `read`.
+  std::error_code scan(std::string_view begin, std::string_view end, RangeVisitor visit);
   /// Reports to `failure()` that an entry on disk is malformed.
   void malformed_entry();
   /// Writes without waiting. Returns Incomplete if nothing was written, because writes must wait for a flush or a
-  /// compaction. Other errors are as in `read`. Only OpenBatch calls this, so a write has the number of its batch.
+  /// compaction. Other errors go to `failure()`. Only OpenBatch calls this, so a write has the number of its batch.
   rocksdb::Status write(rocksdb::WriteBatch& batch);
   /// Limits the bytes per second of `write`. Zero lifts the limit, except while the reserve is short.
   void limit_writes(std::uint64_t bytes_per_s) noexcept { write_rate_ = bytes_per_s; }
@@ -85,6 +93,9 @@ class Database {
 
  private:
   void open(const RocksdbOptions& options, const Tuning& tuning);
+  void open_rocks_as(Opening opening, DirectoryState state, const RocksdbOptions& options, const Tuning& tuning);
+  std::map<StoredPartitionId, StoredPartitionState> read_partitions();
+  void note_read_error(const rocksdb::Status& status, std::string_view what);
   std::uint64_t write_rate() const noexcept;
 
   const std::string directory_;
@@ -92,6 +103,7 @@ class Database {
   const bool sync_answers_;
   DurationHistogram* const sync_durations_;
   StorageFailure failure_;
+  TableDamage damage_;
   DiskReserve reserve_;
   const std::shared_ptr<CompactionWrites> compaction_writes_ = std::make_shared<CompactionWrites>();
   const std::shared_ptr<FileBoundaries> file_boundaries_ = std::make_shared<FileBoundaries>();
@@ -100,6 +112,8 @@ class Database {
   std::shared_ptr<rocksdb::Cache> block_cache_;
   std::unique_ptr<rocksdb::DB> rocks_;
   std::optional<SyncNumberFile> sync_file_;
+  std::optional<UnsyncedMarker> unsynced_;
+  std::map<StoredPartitionId, StoredPartitionState> partitions_;
   std::uint64_t mark_ = 0;
   storage::LogProgress progress_;
   std::atomic<std::uint64_t> write_rate_ = 0;

@@ -90,11 +90,9 @@ DirectoryState state_of(const std::string& directory, const std::vector<std::str
     has_data = has_data || name.ends_with(".sst") || name == "synced";
   }
   if (!has_data) return DirectoryState::founded;
-  throw OpenError(
-      Errc::corrupt,
-      fmt::format("The file {}/CURRENT is missing, but there is data. Nothing was changed. Move the directory aside, "
-                  "and start the node with an empty one: it copies its entries from the other members.",
-                  directory));
+  throw OpenError(Errc::corrupt,
+                  fmt::format("The file {}/CURRENT is missing, but there is data. Nothing was changed. {}", directory,
+                              kDamageAdvice));
 }
 
 void write_format(const std::string& directory, std::uint32_t format) {

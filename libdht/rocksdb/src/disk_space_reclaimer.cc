@@ -103,6 +103,11 @@ void DiskSpaceReclaimer::check() {
   using Reason = ReclaimPolicy::Reason;
   const std::lock_guard lock(mutex_);
   if (database_.failure().failed()) return;
+  if (database_.damage().is_found()) {
+    is_cancelled_ = true;
+    options_.suspend_compactions(true);
+    return;
+  }
   const std::optional<DiskUsage> disk = meter_.usage();
   if (disk && !needs_steps_) needs_steps_ = lacks_compaction_room(*disk);
   const SpaceUsage usage = space_usage();

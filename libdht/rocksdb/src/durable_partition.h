@@ -128,6 +128,8 @@ class DurablePartition : public std::enable_shared_from_this<DurablePartition> {
   std::optional<StorageScanResult> scan_on_thread(Scan scan, StorageScanHandler later);
   StorageScanResult scan_now(ScanCursor from, std::size_t max_bytes);
   StorageScanResult scan_expired_now(std::uint64_t up_to_ms, std::size_t most);
+  ScanCursor readable_after(ScanCursor damaged);
+  bool has_readable_entry(const ExpiryKeyView& expiry);
   void count_expiring();
   bool is_synced(SyncPurpose purpose) const noexcept;
   void submit_sync(PendingHandlers::Number call, OpenBatch::Number batch);

@@ -8,6 +8,7 @@
 #include <dht/error.h>
 
 #include "base/threads.h"
+#include "open_error.h"
 
 namespace dht::rocks {
 
@@ -37,10 +38,8 @@ std::string StorageFailure::sentence_for(const rocksdb::Status& status, std::str
   constexpr std::string_view kKept = "Every write that was confirmed as durable is kept.";
   const std::string cause = fmt::format("{} ({})", what, status.ToString());
   if (status.IsCorruption()) {
-    return fmt::format(
-        "Damaged data was found in {}: {}. It was not sent to clients or other nodes. Check the disk, move the "
-        "directory aside, and start the node with an empty one: it copies its entries from the other members.",
-        directory_, cause);
+    return fmt::format("Damaged data was found in {}: {}. It was not sent to clients or other nodes. {}", directory_,
+                       cause, kDamageAdvice);
   }
   if (status.IsNoSpace()) {
     return fmt::format("The disk of {} is full: {}. {} Make space on the disk and start the node again.", directory_,

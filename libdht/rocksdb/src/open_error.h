@@ -5,19 +5,30 @@
 
 #include <cerrno>
 #include <string>
+#include <string_view>
 #include <system_error>
 #include <utility>
 
 namespace dht::rocks {
 
+/// What to do about damage that ends the node. The directory may hold last copies, or a vote that a majority needs.
+inline constexpr std::string_view kDamageAdvice =
+    "Keep the directory, and check the disk. Only if 'dht status' shows that the other members serve all partitions "
+    "and have a majority of the voters, move the directory aside and start the node with an empty one. Otherwise first "
+    "start the members that are down, or restore a backup.";
+
 /// This class exists because std::system_error would append the text of the code to the sentence.
 class OpenError final : public std::system_error {
  public:
-  OpenError(std::error_code code, std::string sentence) : std::system_error(code), sentence_(std::move(sentence)) {}
+  OpenError(std::error_code code, std::string sentence, std::string damage = {})
+      : std::system_error(code), sentence_(std::move(sentence)), damage_(std::move(damage)) {}
   const char* what() const noexcept override { return sentence_.c_str(); }
+  /// What is damaged in RocksDB's files. Empty for any other error.
+  const std::string& damage() const noexcept { return damage_; }
 
  private:
   std::string sentence_;
+  std::string damage_;
 };
 
 inline std::error_code system_code(int number) noexcept { return {number, std::generic_category()}; }

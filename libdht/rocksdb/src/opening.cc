@@ -1,6 +1,7 @@
 #include "opening.h"
 
 #include <string_view>
+#include <vector>
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -11,7 +12,9 @@
 #include "deletion_guard.h"
 #include "failure.h"
 #include "layout.h"
+#include "lenient_opening.h"
 #include "rocksdb_version.h"
+#include "table_checks.h"
 
 namespace dht::rocks {
 namespace {
@@ -26,9 +29,9 @@ OpenError in_use(const std::string& directory) {
 OpenError damaged(const std::string& directory, std::string_view how, FileChanges kept) {
   const std::string_view what_is_kept =
       kept == FileChanges::as_they_were ? "Nothing was changed." : "All that could be read is kept.";
-  return {Errc::corrupt, fmt::format("The data in {} is damaged: {}. {} Check the disk, move the directory aside, and "
-                                     "start the node with an empty one: it copies its entries from the other members.",
-                                     directory, how, what_is_kept)};
+  return {Errc::corrupt,
+          fmt::format("The data in {} is damaged: {}. {} {}", directory, how, what_is_kept, kDamageAdvice),
+          std::string(how)};
 }
 
 /// Holds RocksDB's own lock on the directory. RocksDB takes this lock only when it opens a database for writing.
@@ -60,6 +63,19 @@ std::unique_ptr<rocksdb::DB> open_with(Open open, const std::string& directory, 
 #endif
   if (!status.ok()) throw cannot_open(directory, status, kept);
   return database;
+}
+
+/// A MANIFEST that has lost its end also names missing files, and an opening for writing would delete their successors.
+/// So a file may be missing only if a running storage has found that.
+void check_tables_exist(rocksdb::DB& database, const std::string& directory) {
+  const std::string known = TableDamage(directory).text();
+  std::vector<rocksdb::LiveFileMetaData> files;
+  database.GetLiveFilesMetaData(&files);
+  for (const rocksdb::LiveFileMetaData& file : files) {
+    if (!known.starts_with(file.relative_filename) && !database.GetEnv()->FileExists(directory + file.name).ok())
+      throw damaged(directory, fmt::format("the file {} is missing", file.relative_filename),
+                    FileChanges::as_they_were);
+  }
 }
 
 }  // namespace
@@ -104,20 +120,28 @@ std::uint64_t mark_in(rocksdb::DB& database, const std::string& directory, FileC
   return *number;
 }
 
-UnpartitionedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning) {
-  const DirectoryLock lock(directory, *tuning.env);
-  const auto files = rocksdb::NewCompositeEnv(with_deletion_guard(tuning.env->GetFileSystem(), KeptFiles::all));
-  rocksdb::Options options = looking_options(tuning);
-  options.env = files.get();
-  const auto open = [&](auto* opened) { return rocksdb::DB::OpenForReadOnly(options, directory, opened); };
-  const std::unique_ptr<rocksdb::DB> database = open_with(open, directory, FileChanges::as_they_were);
-  const std::uint64_t mark = mark_in(*database, directory, FileChanges::as_they_were);
-  if (mark >= synced) return measure_unpartitioned_files(*database);
+void check_mark(std::uint64_t mark, std::uint64_t synced, const std::string& directory, FileChanges kept) {
+  if (mark >= synced) return;
   throw damaged(
       directory,
       fmt::format("writes that were confirmed cannot be read, because the log ends at sync {}, and not at sync {}",
                   mark, synced),
-      FileChanges::as_they_were);
+      kept);
+}
+
+UnpartitionedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning,
+                               Opening opening) {
+  const DirectoryLock lock(directory, *tuning.env);
+  const auto files =
+      rocksdb::NewCompositeEnv(with_deletion_guard(with_table_checks(tuning.env->GetFileSystem()), KeptFiles::all));
+  rocksdb::Options options = looking_options(tuning);
+  options.env = files.get();
+  if (opening == Opening::lenient) make_lenient(options);
+  const auto open = [&](auto* opened) { return rocksdb::DB::OpenForReadOnly(options, directory, opened); };
+  const std::unique_ptr<rocksdb::DB> database = open_with(open, directory, FileChanges::as_they_were);
+  if (opening == Opening::lenient) check_tables_exist(*database, directory);
+  check_mark(mark_in(*database, directory, FileChanges::as_they_were), synced, directory, FileChanges::as_they_were);
+  return measure_unpartitioned_files(*database);
 }
 
 std::unique_ptr<rocksdb::DB> open_rocks(const std::string& directory, const rocksdb::Options& options) {

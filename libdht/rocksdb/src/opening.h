@@ -21,6 +21,9 @@ namespace dht::rocks {
 /// database for writing changes its files, because RocksDB moves the contents of the log into other files.
 enum class FileChanges : unsigned char { as_they_were, all_that_is_readable };
 
+/// See lenient_opening.h.
+enum class Opening : unsigned char { strict, lenient };
+
 /// Keeps every other storage out of a directory. RocksDB's own lock does not, because within one process it compares
 /// only the text of the path. A file system without `flock` has only RocksDB's lock.
 class ExclusiveUse {
@@ -39,10 +42,14 @@ class ExclusiveUse {
 /// read.
 std::uint64_t mark_in(rocksdb::DB& database, const std::string& directory, FileChanges kept);
 
+/// Throws OpenError if the database's `mark` is below the number in the file `synced`.
+void check_mark(std::uint64_t mark, std::uint64_t synced, const std::string& directory, FileChanges kept);
+
 /// Checks the database. Throws OpenError if synced writes are missing or other damage is found. Opens the files only
 /// for reading: opening them for writing would delete everything after the damage. Returns what the
 /// options for writing depend on.
-UnpartitionedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning);
+UnpartitionedFiles check_whole(const std::string& directory, std::uint64_t synced, const Tuning& tuning,
+                               Opening opening);
 
 /// Opens the database for writing. Throws OpenError.
 std::unique_ptr<rocksdb::DB> open_rocks(const std::string& directory, const rocksdb::Options& options);

@@ -59,7 +59,9 @@ std::optional<StorageReadResult> DurablePartition::read_from(ScanCursor position
   if (!await_written(batch, engine_.readers)) return StorageReadResult{read_failure(), std::nullopt};
   rocksdb::PinnableSlice bytes;
   std::optional<EntryValueView> entry;
-  if (read_entry(position, key, reach, bytes, entry).IsIncomplete() && is_owner) return std::nullopt;
+  const rocksdb::Status status = read_entry(position, key, reach, bytes, entry);
+  if (status.IsIncomplete() && is_owner) return std::nullopt;
+  if (status.IsCorruption()) return StorageReadResult{Errc::corrupt, std::nullopt};
   StorageReadResult read;
   std::optional<ReplacedEntry> found;
   if (entry) {
@@ -94,7 +96,8 @@ bool DurablePartition::find_replaced(ScanCursor position, std::string_view key, 
   std::optional<EntryValueView> entry;
   const rocksdb::Status status = read_entry(position, key, reach, bytes, entry);
   if (entry) found = {entry->value.size(), entry->expires_at_ms};
-  return status.ok() || status.IsNotFound();
+  if (status.IsCorruption() && !failed()) found = {.is_unreadable = true};
+  return found || status.IsNotFound();
 }
 
 /// Runs `task` on one of `threads`, when RocksDB has the changes at `position`, or else all changes. While RocksDB
@@ -183,8 +186,24 @@ StorageScanResult DurablePartition::scan_now(ScanCursor from, std::size_t max_by
     chunk.entries.push_back({std::string(short_key), stored_entry(*entry, true), position});
     return true;
   };
-  if (!engine_.database.scan(entries_from(name_, from), entries_end(name_), take)) return {failure(), {}};
-  return {{}, std::move(chunk)};
+  const std::error_code error = engine_.database.scan(entries_from(name_, from), entries_end(name_), take);
+  if (error && !failed()) chunk.next = readable_after(chunk.entries.empty() ? from : chunk.entries.back().at);
+  if (failed()) return {failure(), {}};
+  return {error, std::move(chunk)};
+}
+
+/// Returns the first place behind `damaged` at which a scan can begin, after fewer than 100 probes. The steps first
+/// double, because a bisection of the whole rest could skip all entries up to a second damaged block.
+ScanCursor DurablePartition::readable_after(ScanCursor damaged) {
+  constexpr ScanCursor kFirstStep = ScanCursor{1} << 36U;
+  ScanCursor readable = kScanEnd;
+  for (ScanCursor step = kFirstStep; readable - damaged > 1 && !failed(); step *= 2) {
+    step = std::min(step, (readable - damaged) / 2);
+    const ScanCursor probe = damaged + step;
+    const auto stop = [](std::string_view, std::string_view) { return false; };
+    (engine_.database.scan(entries_from(name_, probe), entries_end(name_), stop) ? damaged : readable) = probe;
+  }
+  return readable;
 }
 
 std::uint64_t DurablePartition::expiring_entries() {
@@ -212,7 +231,7 @@ void DurablePartition::count_expiring() try {
       return is_exact = expiring_ == before;
     };
     if (!await_written(batch, engine_.counter) ||
-        !engine_.database.scan(expiries_from(name_, 0), expiries_from(name_, ExpiryBound::kNever), take))
+        engine_.database.scan(expiries_from(name_, 0), expiries_from(name_, ExpiryBound::kNever), take))
       return;
     lock.lock();
     if (!is_exact || count_ != ExpiringCount::running) continue;
@@ -221,6 +240,15 @@ void DurablePartition::count_expiring() try {
   }
 } catch (const std::bad_alloc&) {
   // Only a statistic stays too low.
+}
+
+/// A write that replaces an unreadable entry cannot delete the key of its expiry. Neither such a key nor an unreadable
+/// entry may hold up the expiry of other entries.
+bool DurablePartition::has_readable_entry(const ExpiryKeyView& expiry) {
+  if (!engine_.database.damage().is_found()) return true;
+  std::optional<ReplacedEntry> found;
+  find_replaced(expiry.position, expiry.key, ReadScope::disk, found);
+  return found && found->expires_at_ms == expiry.expires_at_ms;
 }
 
 StorageScanResult DurablePartition::scan_expired_now(std::uint64_t up_to_ms, std::size_t most) {
@@ -237,22 +265,25 @@ StorageScanResult DurablePartition::scan_expired_now(std::uint64_t up_to_ms, std
       engine_.database.malformed_entry();
       return false;
     }
+    if (expiry->expires_at_ms <= up_to_ms && !has_readable_entry(*expiry)) return true;
     first_ms = std::min(first_ms, expiry->expires_at_ms);
     if (expiry->expires_at_ms > up_to_ms || chunk.entries.size() == most) return false;
     chunk.entries.push_back({std::string(expiry->key), {.expires_at_ms = expiry->expires_at_ms}, expiry->position});
     return true;
   };
-  bool is_whole = false;
+  std::error_code error;
   try {
-    is_whole = range.from_ms >= range.to_ms ||
-               (await_written(batch, engine_.scanners) &&
-                engine_.database.scan(expiries_from(name_, range.from_ms), expiries_from(name_, range.to_ms), take));
+    if (range.from_ms < range.to_ms) {
+      error = await_written(batch, engine_.scanners)
+                  ? engine_.database.scan(expiries_from(name_, range.from_ms), expiries_from(name_, range.to_ms), take)
+                  : read_failure();
+    }
   } catch (const std::bad_alloc&) {
-    // Every search must be ended, so the error is returned below.
+    error = out_of_memory();  // every search must be ended
   }
   lock.lock();
-  expiry_.end_search(is_whole ? first_ms : range.from_ms, first_ms <= up_to_ms);
-  if (!is_whole) return {failed() ? failure() : out_of_memory(), {}};
+  expiry_.end_search(error ? range.from_ms : first_ms, first_ms <= up_to_ms);
+  if (error) return {error, {}};
   return {{}, std::move(chunk)};
 }
 

@@ -16,7 +16,7 @@ namespace dht::rocks {
 using RangeVisitor = Function<bool(std::string_view key, std::string_view value)>;
 
 /// Visits the keys from `begin` up to, but without, `end`, in ascending order. The scan may or may not see a write that
-/// runs at the same time. After an error the caller must discard what it has seen.
+/// runs at the same time. What the scan has visited before an error is right.
 rocksdb::Status scan_range(rocksdb::DB& database, std::string_view begin, std::string_view end, RangeVisitor visit);
 
 }  // namespace dht::rocks

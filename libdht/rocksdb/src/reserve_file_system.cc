@@ -9,6 +9,8 @@
 
 #include <rocksdb/file_system.h>
 
+#include "log_order.h"
+
 namespace dht::rocks {
 namespace {
 
@@ -115,6 +117,7 @@ class ReserveFileSystem final : public rocksdb::FileSystemWrapper {
                                  [&] { return reserve_.free_file(); });
     if (!status.ok()) return status;
     file = std::make_unique<WritableFile>(std::move(file), reserve_, is_compaction ? &compactions_ : nullptr);
+    if (path.ends_with(".log")) file = log_order_.wrap(std::move(file));
     if (log_errors_ == LogErrors::at_next_sync && path.ends_with(".log")) {
       file = std::make_unique<WriteAheadLogFile>(std::move(file));
     }
@@ -126,6 +129,7 @@ class ReserveFileSystem final : public rocksdb::FileSystemWrapper {
   DiskReserve& reserve_;
   CompactionWrites& compactions_;
   const LogErrors log_errors_;
+  LogOrder log_order_;
 };
 
 }  // namespace

@@ -2,7 +2,7 @@
 //
 // RocksDB cannot go on after a failed write to its log. So if a write finds no space, this file system frees space from
 // the reserve and tries the write again. RocksDB sees the error only when the reserve is used up. The writes of
-// compactions pass `CompactionWrites` first.
+// compactions pass `CompactionWrites` first, and those of logs `LogOrder`.
 //
 // Thread rule: the result may be used from any thread.
 #pragma once

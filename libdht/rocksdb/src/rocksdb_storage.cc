@@ -72,10 +72,11 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       cache_limit_bytes_(options.cache_bytes),
       database_(options, tuning),
       batches_(database_, database_.rocks().GetOptions().write_buffer_size / kBatchesInWriteBuffer),
-      closed_(database_.read_partitions()),
+      closed_(database_.take_partitions()),
       meter_(directory_, database_, batches_),
       options_(database_.rocks()),
       reclaimer_(database_, meter_, options_, tuning.reclaim, sum_of(closed_)),
+      scrubber_(database_, tuning.env->GetFileSystem()),
       syncer_(database_, batches_),
       writer_(1),
       readers_(std::max(1U, options.read_threads)),
@@ -134,6 +135,8 @@ void RocksdbStorage::watch_disk_and_memory(std::chrono::milliseconds each) {
     meter_.measure();
     fit_to_disk();
     reclaimer_.check();
+    database_.damage().save();
+    if (database_.syncs_answers()) database_.unsynced().remove_unless_suspect();
   } while (watcher_.pause(each));
 }
 
@@ -146,7 +149,7 @@ void RocksdbStorage::fit_to_disk() {
 
 void RocksdbStorage::measure_write_pressure() {
   // Writes cannot stop then, and pressure would slow down only the cure: deletes, and copies to other members.
-  if (is_full() && options_.is_suspended()) {
+  if (database_.damage().is_found() || (is_full() && options_.is_suspended())) {
     write_pressure_ = 0;
     return;
   }

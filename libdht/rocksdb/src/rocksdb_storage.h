@@ -24,6 +24,7 @@
 #include "disk_meter.h"
 #include "disk_space_reclaimer.h"
 #include "durable_partition.h"
+#include "file_scrubber.h"
 #include "mutable_options.h"
 #include "syncer.h"
 #include "thread_pool.h"
@@ -52,6 +53,11 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   bool syncs_answers() const noexcept override { return database_.syncs_answers(); }
   std::uint64_t free_disk_bytes() const noexcept override { return meter_.room_bytes(); }
   std::optional<DiskUsage> disk_usage() const noexcept override { return meter_.usage(); }
+  void scrub_files(std::uint64_t cursor, std::uint64_t bytes_per_s) override { scrubber_.begin(cursor, bytes_per_s); }
+  FileScrub file_scrub() const override { return scrubber_.progress(); }
+  std::string damage() const override { return database_.damage().text(); }
+  bool may_have_lost_writes() const noexcept override { return database_.unsynced().is_suspect(); }
+  void note_copies_compared() override { database_.unsynced().note_compared(); }
 
   /// Writes the open batch, and returns the database.
   rocksdb::DB& rocks() noexcept {
@@ -82,6 +88,7 @@ class RocksdbStorage final : public Storage, public base::KeptAfterFork<RocksdbS
   DiskMeter meter_;
   MutableOptions options_;
   DiskSpaceReclaimer reclaimer_;
+  FileScrubber scrubber_;
   Syncer syncer_;
   ThreadPool writer_;
   ThreadPool readers_;

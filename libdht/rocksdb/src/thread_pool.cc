@@ -52,6 +52,11 @@ void ThreadPool::wake() {
   stopped_.notify_all();
 }
 
+bool ThreadPool::is_stopping() {
+  const std::lock_guard lock(mutex_);
+  return stopping_;
+}
+
 void ThreadPool::run() {
   std::unique_lock lock(mutex_);
   for (;;) {

@@ -27,6 +27,7 @@ class ThreadPool {
   bool pause(std::chrono::milliseconds time);
   /// Ends the present `pause` early, or else the next one.
   void wake();
+  bool is_stopping();
   /// Waits for running tasks. No further task begins.
   void stop() noexcept;
 

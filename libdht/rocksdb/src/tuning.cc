@@ -52,13 +52,16 @@ int open_table_files(const RocksdbOptions& options, const Tuning& tuning, const 
 }
 
 /// Treats a failed flush or compaction as a failure of the whole storage. Confirmed writes are still in the log, but
-/// the storage cannot go on. There is one exception: a compaction that finds no disk space has changed nothing, and
-/// `DiskSpaceReclaimer` repeats it in smaller steps.
+/// the storage cannot go on. There are two exceptions, in which a compaction has changed nothing. If it finds no disk
+/// space, `DiskSpaceReclaimer` repeats it in smaller steps. If it meets damage, the reclaimer suspends compactions.
 class BackgroundErrorListener final : public rocksdb::EventListener {
  public:
-  explicit BackgroundErrorListener(StorageFailure& failure) : failure_(failure) {}
+  BackgroundErrorListener(StorageFailure& failure, TableDamage& damage) : failure_(failure), damage_(damage) {}
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override {
     if (reason == rocksdb::BackgroundErrorReason::kCompaction && status->IsNoSpace()) {
+      *status = rocksdb::Status::OK();
+    } else if (reason == rocksdb::BackgroundErrorReason::kCompaction && status->IsCorruption()) {
+      damage_.note(status->ToString());
       *status = rocksdb::Status::OK();
     } else {
       failure_.fail(*status, "cannot write");
@@ -67,6 +70,7 @@ class BackgroundErrorListener final : public rocksdb::EventListener {
 
  private:
   StorageFailure& failure_;
+  TableDamage& damage_;
 };
 
 /// Lets RocksDB remember two places in memory for each partition: its record, and its last written entry. The search
@@ -186,7 +190,8 @@ rocksdb::Options looking_options(const Tuning& tuning) {
 }
 
 rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
-                                 std::shared_ptr<rocksdb::Cache> block_cache, const UnpartitionedFiles& old_files) {
+                                 TableDamage& damage, std::shared_ptr<rocksdb::Cache> block_cache,
+                                 const UnpartitionedFiles& old_files) {
   rocksdb::Options made;
   made.env = tuning.env;
   made.write_buffer_size = tuning.write_buffer_bytes;
@@ -202,6 +207,7 @@ rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tu
   set_log(made, options.sync_answers);
   set_quiet(made);
   made.paranoid_checks = true;
+  made.disable_auto_compactions = damage.is_found();
   made.level_compaction_dynamic_level_bytes = true;
   made.max_background_jobs = 2;  // one flush and one compaction: nodes have few cores, and requests need these cores
   // Table files go to the disk in small steps, one after the other, so that a sync of the log waits behind little.
@@ -213,7 +219,7 @@ rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tu
   made.skip_stats_update_on_db_open = true;
   made.avoid_unnecessary_blocking_io = true;
   made.max_bgerror_resume_count = 0;  // after a background error RocksDB must not try again
-  made.listeners.push_back(std::make_shared<BackgroundErrorListener>(failure));
+  made.listeners.push_back(std::make_shared<BackgroundErrorListener>(failure, damage));
   return made;
 }
 

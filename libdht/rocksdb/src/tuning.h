@@ -17,6 +17,7 @@
 
 #include "failure.h"
 #include "reclaim_policy.h"
+#include "table_damage.h"
 #include "unpartitioned_files.h"
 
 namespace dht::rocks {
@@ -46,9 +47,11 @@ constexpr std::uint64_t entry_cache_bytes(std::uint64_t cache_bytes, std::uint64
 std::uint32_t write_pressure_at(std::uint64_t level0_files, std::uint64_t pending_compaction_bytes) noexcept;
 
 std::shared_ptr<rocksdb::Cache> make_block_cache(std::uint64_t bytes);
-/// Returns options to open a database for writing. `failure` gets background failures, and must outlive the database.
+/// Returns options to open a database for writing. `failure` and `damage` get background errors, and must outlive the
+/// database.
 rocksdb::Options writing_options(const RocksdbOptions& options, const Tuning& tuning, StorageFailure& failure,
-                                 std::shared_ptr<rocksdb::Cache> block_cache, const UnpartitionedFiles& old_files);
+                                 TableDamage& damage, std::shared_ptr<rocksdb::Cache> block_cache,
+                                 const UnpartitionedFiles& old_files);
 /// Limits the sizes of a flush and of the MANIFEST to a part of the reserve.
 void fit_to_reserve(rocksdb::Options& options, std::uint64_t reserve_bytes);
 /// Returns options to open a database for reading. No file is changed.

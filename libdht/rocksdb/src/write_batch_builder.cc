@@ -23,7 +23,7 @@ bool WriteBatchBuilder::look_up(const base::ScanOrder& order, Find find) {
     } else if (!find(target.position, change.key, target.before)) {
       return false;
     }
-    if (target.before) {
+    if (target.before && !target.before->is_unreadable) {
       --statistics_.entries;
       if (target.before->expires_at_ms != 0) --added_expiring_;
       statistics_.bytes -= change.key.size() + target.before->value_bytes;

@@ -25,6 +25,8 @@ namespace dht::rocks {
 struct ReplacedEntry {
   std::uint64_t value_bytes = 0;
   std::uint64_t expires_at_ms = 0;
+  /// Damage hides whether the entry exists. The statistics then keep it, because they must never be too low.
+  bool is_unreadable = false;
 };
 
 /// A key that was looked up or changed, and its entry, if there is one.

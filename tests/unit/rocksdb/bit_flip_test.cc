@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
-#include <future>
 #include <map>
 #include <memory>
 #include <random>
@@ -13,7 +12,7 @@
 #include <dht/error.h>
 #include <dht/node.h>
 
-#include "many_files.h"
+#include "damaged_files.h"
 
 namespace dht::testing {
 namespace {
@@ -57,16 +56,19 @@ std::vector<Contents> fill_levels(Trial& trial) {
 
 bool check_scan(PartitionStorage& partition, const Contents& expected) {
   Contents found;
+  bool is_whole = true;
   for (ScanCursor cursor = 0; cursor != kScanEnd;) {
     const auto scanned = await<StorageScanResult>(
         [&](StorageScanHandler later) { return partition.scan(cursor, 40'000, std::move(later)); });
-    if (scanned.error) return false;
+    is_whole = is_whole && !scanned.error;
     for (const ScannedEntry& entry : scanned.chunk.entries)
       found.emplace(entry.key, entry.entry);
     cursor = scanned.chunk.next;
   }
-  CHECK(found == expected);
-  return true;
+  for (const auto& [key, entry] : found)
+    CHECK((expected.contains(key) && expected.at(key) == entry));
+  if (is_whole) CHECK(found == expected);
+  return is_whole;
 }
 
 bool check_expiry_scan(PartitionStorage& partition, const Contents& expected) {
@@ -77,20 +79,22 @@ bool check_expiry_scan(PartitionStorage& partition, const Contents& expected) {
     found.insert(entry.key);
   std::set<std::string> expiring;
   for (const auto& [key, entry] : expected) {
-    if (entry.expires_at_ms != 0) expiring.insert(key);
+    if (entry.expires_at_ms != 0 && (found.contains(key) || !get(partition, key).error)) expiring.insert(key);
   }
   CHECK(found == expiring);
   return true;
 }
 
 bool check_reads(PartitionStorage& partition, const Contents& expected) {
+  bool is_whole = true;
   for (int i = 0; i < 300; ++i) {
     const std::string key = "key " + std::to_string(i);
     const StorageReadResult read = get(partition, key);
-    if (read.error) return false;
+    is_whole = is_whole && !read.error;
+    if (read.error == Errc::corrupt) continue;
     CHECK(read.entry == (expected.contains(key) ? std::optional(expected.at(key)) : std::nullopt));
   }
-  return true;
+  return is_whole;
 }
 
 /// Opens a copy of the directory with one flipped bit, and runs `check` on each partition. Returns false after an
@@ -163,20 +167,18 @@ TEST_CASE("a node with a damaged table file neither lists nor copies a part of i
   trial.close();
   flip_byte(trial.path() / files[2].relative_filename, 100);
 
-  std::promise<std::string> failure;
-  const auto on_failure = [&](std::string_view message) { failure.set_value(std::string(message)); };
-  Node node{{.listen = "localhost:0", .on_failure = on_failure}, {.storage = &trial.open()}};
+  const auto on_failure = [](std::string_view message) { FAIL_CHECK(message); };
+  Storage& storage = trial.open();
+  Node node{{.listen = "localhost:0", .on_failure = on_failure}, {.storage = &storage}};
   SUBCASE("a listing, as for an export") {
     CHECK_THROWS_AS(static_cast<void>(node.list(0, {.page_bytes = 1U << 20U, .page_entries = kKeys})),
                     std::system_error);
-    CHECK(failure.get_future().get().starts_with("Damaged data"));
+    CHECK(storage.damage().starts_with(files[2].relative_filename));
   }
   SUBCASE("a copy for a new member") {
     Node joiner{{.listen = "localhost:0"}};
     joiner.join(to_string(node.address()), [](const Status&) {});
-    std::future<std::string> message = failure.get_future();
-    REQUIRE(message.wait_for(std::chrono::seconds(60)) == std::future_status::ready);
-    CHECK(message.get().starts_with("Damaged data"));
+    require_eventually([&] { return !storage.damage().empty(); });
     CHECK_FALSE(node.map()->partitions[0].is_held_by(joiner.id()));
   }
 }

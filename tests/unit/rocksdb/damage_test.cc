@@ -136,39 +136,22 @@ TEST_CASE("a file of the last sync that is older than the log does not keep the 
   require_all_there(trial);
 }
 
-TEST_CASE("damage in a file of entries is found when the file is read, and the storage fails for good") {
+TEST_CASE("a malformed entry with a right checksum makes the storage fail for good") {
   Trial trial;
-  trial.open();
-  {
-    const auto partition = trial.partition();
-    for (int i = 0; i < 2000; ++i)
-      REQUIRE_FALSE(put(*partition, "key " + std::to_string(i), std::string(100, static_cast<char>('a' + i % 26))));
-    REQUIRE(trial.rocks().Flush({}).ok());
-  }
-  trial.close();
-  const std::filesystem::path table = trial.largest(".sst");
-  for (std::uint64_t at = 5000; at < std::filesystem::file_size(table) / 2; at += 4000)
-    flip_byte(table, at);
-  const auto before = files_in(trial.path()).at(table.filename().string());
   Storage& storage = trial.open();
   std::promise<std::string> told;
   storage.on_failure([&](std::string sentence) { told.set_value(std::move(sentence)); });
-  {
-    const auto partition = trial.partition();
-    const StorageScanResult scanned = scan(*partition);
-    CHECK(scanned.error == Errc::corrupt);
-    CHECK(scanned.chunk.entries.empty());
-    const std::string sentence = told.get_future().get();
-    CHECK(sentence.starts_with("Damaged data was found in " + trial.options.directory));
-    CHECK(sentence.find("Corruption") != std::string::npos);
-    CHECK(sentence.find("start the node with an empty one") != std::string::npos);
-    const StorageChange change{StorageChange::Kind::put, "k", "v", 1, {}};
-    CHECK(partition->apply({&change, 1}, {}, nullptr)->error == Errc::corrupt);
-    CHECK(partition->get("key 1", nullptr)->error == Errc::corrupt);
-    CHECK(partition->sync(SyncPurpose::role, nullptr)->error == Errc::corrupt);
-  }
-  trial.close();
-  CHECK(files_in(trial.path()).at(table.filename().string()) == before);
+  const auto partition = trial.partition();
+  REQUIRE_FALSE(put(*partition, "k", "v"));
+  REQUIRE(trial.rocks().Put({}, rocks::entry_key({ClusterId{1}, 0}, 1, "malformed"), "?").ok());
+  CHECK(scan(*partition).error == Errc::corrupt);
+  const std::string sentence = told.get_future().get();
+  storage.on_failure(nullptr);
+  CHECK(sentence.starts_with("Damaged data was found in " + trial.options.directory));
+  CHECK(sentence.find("Keep the directory") != std::string::npos);
+  CHECK(put(*partition, "k", "v") == Errc::corrupt);
+  CHECK(get(*partition, "k").error == Errc::corrupt);
+  CHECK(sync(*partition) == Errc::corrupt);
 }
 
 }  // namespace

@@ -158,6 +158,7 @@ IOStatus FaultFileSystem::before(Action action, const std::string& path) {
   }
   if (frozen_ && action != Action::read && action != Action::open_for_reading)
     return IOStatus::IOError("the disk is gone");
+  if (concerns(failing_)) ++failures_;
   return concerns(failing_) ? failing_->status : IOStatus::OK();
 }
 
@@ -165,12 +166,15 @@ void FaultFileSystem::appended(const std::string& path, std::uint64_t bytes) {
   const std::lock_guard lock(mutex_);
   written_[path].bytes += bytes;
   written_bytes_ += bytes;
+  if (path.ends_with(".log")) unsynced_logs_.insert(path);
+  if (unsynced_logs_.size() > most_unsynced_logs_) most_unsynced_logs_ = unsynced_logs_.size();
 }
 
 void FaultFileSystem::synced(const std::string& path) {
   const std::lock_guard lock(mutex_);
   if (frozen_) return;
   ++syncs_;
+  unsynced_logs_.erase(path);
   written_[path].synced = written_[path].bytes;
 }
 

@@ -14,6 +14,7 @@
 #include <mutex>
 #include <optional>
 #include <random>
+#include <set>
 #include <string>
 
 #include <rocksdb/env.h>
@@ -38,6 +39,10 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   bool is_holding() const;
   /// How many syncs there were.
   std::uint64_t syncs() const;
+  /// How many actions `fail` has made fail.
+  std::uint64_t failures() const { return failures_; }
+  /// The most logs that had unsynced bytes at one time, deleted ones included.
+  std::uint64_t most_unsynced_logs() const { return most_unsynced_logs_; }
   /// How many files were deleted.
   std::uint64_t deletions() const;
   /// Waits until more than `count` files were deleted. Returns false if that takes too long.
@@ -96,6 +101,9 @@ class FaultFileSystem final : public rocksdb::FileSystemWrapper {
   std::uint64_t deletions_ = 0;
   std::uint64_t written_bytes_ = 0;
   std::atomic<std::uint64_t> read_bytes_ = 0;
+  std::atomic<std::uint64_t> failures_ = 0;
+  std::atomic<std::uint64_t> most_unsynced_logs_ = 0;
+  std::set<std::string> unsynced_logs_;
   std::uint64_t created_table_files_ = 0;
   bool frozen_ = false;
   std::map<std::string, Written> written_;

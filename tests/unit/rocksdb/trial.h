@@ -79,10 +79,10 @@ inline void write_file(const std::filesystem::path& path, std::string_view bytes
   REQUIRE(file.flush());
 }
 
-inline void flip_byte(const std::filesystem::path& path, std::uint64_t at) {
+inline void flip_byte(const std::filesystem::path& path, std::uint64_t at, int bits = 0x10) {
   std::fstream file(path, std::ios::binary | std::ios::in | std::ios::out);
   file.seekg(static_cast<std::streamoff>(at));
-  const char flipped = static_cast<char>(file.get() ^ 0x10);
+  const char flipped = static_cast<char>(file.get() ^ bits);
   file.seekp(static_cast<std::streamoff>(at));
   file.put(flipped);
   REQUIRE(file.flush());

@@ -1,0 +1,85 @@
+#include "table_damage.h"
+
+#include <cstddef>
+#include <utility>
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/read_file.h"
+#include "directory.h"
+#include "file_handle.h"
+#include "open_error.h"
+
+namespace dht::rocks {
+namespace {
+
+std::string damage_path(const std::string& directory) { return directory + "/damaged"; }
+
+void erase_each(std::string& text, std::string_view part) {
+  for (std::size_t at = text.find(part); at != std::string::npos; at = text.find(part, at))
+    text.erase(at, part.size());
+}
+
+/// The text travels in heartbeats and in JSON, and may come from a damaged file.
+std::string printable_clause(std::string text) {
+  constexpr std::size_t kLongest = 240;
+  text = text.substr(0, text.find('\n')).substr(0, kLongest);
+  std::erase_if(text, [](char letter) { return letter < ' ' || letter > '~'; });
+  text.erase(text.find_last_not_of(". ") + 1);
+  return text.empty() ? "a table file cannot be read" : text;
+}
+
+/// Puts the file's name first, and leaves out the directory and the checksums.
+std::string describe_damage(std::string cause, const std::string& directory) {
+  constexpr std::string_view kEnding = ".sst";
+  erase_each(cause, directory + "/");
+  erase_each(cause, "Corruption: ");
+  const std::size_t ending = cause.find(kEnding);
+  if (ending == std::string::npos) return "a table file: " + cause;
+  const std::size_t begin = cause.find_last_not_of("0123456789", ending - 1) + 1;
+  const std::string name = cause.substr(begin, ending + kEnding.size() - begin);
+  const std::size_t offset = cause.rfind(" offset ");
+  if (cause.find("block checksum mismatch") != std::string::npos && offset != std::string::npos)
+    cause = "block checksum mismatch at" + cause.substr(offset, cause.find(" size", offset) - offset);
+  erase_each(cause, name + ": ");
+  // RocksDB blames the MANIFEST for each table file that a start cannot open.
+  return name + ": " + cause.substr(0, cause.find(" The file ")).substr(0, cause.find(" in file MANIFEST"));
+}
+
+}  // namespace
+
+TableDamage::TableDamage(std::string directory) : directory_(std::move(directory)) {
+  if (::access(damage_path(directory_).c_str(), F_OK) != 0) return;
+  text_ = printable_clause(base::read_file(damage_path(directory_)));
+  is_saved_ = true;
+  is_found_ = true;
+}
+
+void TableDamage::note(std::string_view cause) {
+  if (is_found_) return;
+  {
+    const std::lock_guard lock(mutex_);
+    if (is_found_) return;
+    text_ = printable_clause(describe_damage(std::string(cause), directory_));
+    is_found_ = true;
+  }
+  save();
+}
+
+void TableDamage::save() {
+  const std::lock_guard lock(mutex_);
+  if (!is_found_ || is_saved_) return;
+  // A full disk leaves an empty file, which still says that there is damage.
+  const FileHandle file(::open(damage_path(directory_).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644));
+  const std::string line = text_ + '\n';
+  if (!file || ::write(file.number(), line.data(), line.size()) != std::ssize(line)) return;
+  try {
+    sync_directory(directory_);
+    is_saved_ = ::fsync(file.number()) == 0;
+  } catch (const OpenError&) {
+    is_saved_ = false;
+  }
+}
+
+}  // namespace dht::rocks
