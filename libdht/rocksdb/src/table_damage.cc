@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "base/read_file.h"
-#include "directory.h"
 #include "file_handle.h"
-#include "open_error.h"
 
 namespace dht::rocks {
 namespace {
+
+constexpr std::string_view kTableEnding = ".sst";
 
 std::string damage_path(const std::string& directory) { return directory + "/damaged"; }
 
@@ -32,19 +32,19 @@ std::string printable_clause(std::string text) {
 
 /// Puts the file's name first, and leaves out the directory and the checksums.
 std::string describe_damage(std::string cause, const std::string& directory) {
-  constexpr std::string_view kEnding = ".sst";
   erase_each(cause, directory + "/");
   erase_each(cause, "Corruption: ");
-  const std::size_t ending = cause.find(kEnding);
+  // RocksDB blames the MANIFEST for each table file that a start cannot open.
+  cause = cause.substr(0, cause.find(" The file ")).substr(0, cause.find(" in file MANIFEST"));
+  const std::size_t ending = cause.find(kTableEnding);
   if (ending == std::string::npos) return "a table file: " + cause;
   const std::size_t begin = cause.find_last_not_of("0123456789", ending - 1) + 1;
-  const std::string name = cause.substr(begin, ending + kEnding.size() - begin);
+  const std::string name = cause.substr(begin, ending + kTableEnding.size() - begin);
   const std::size_t offset = cause.rfind(" offset ");
   if (cause.find("block checksum mismatch") != std::string::npos && offset != std::string::npos)
     cause = "block checksum mismatch at" + cause.substr(offset, cause.find(" size", offset) - offset);
   erase_each(cause, name + ": ");
-  // RocksDB blames the MANIFEST for each table file that a start cannot open.
-  return name + ": " + cause.substr(0, cause.find(" The file ")).substr(0, cause.find(" in file MANIFEST"));
+  return name + ": " + cause;
 }
 
 }  // namespace
@@ -52,34 +52,36 @@ std::string describe_damage(std::string cause, const std::string& directory) {
 TableDamage::TableDamage(std::string directory) : directory_(std::move(directory)) {
   if (::access(damage_path(directory_).c_str(), F_OK) != 0) return;
   text_ = printable_clause(base::read_file(damage_path(directory_)));
-  is_saved_ = true;
+  saved_ = text_;
   is_found_ = true;
 }
 
 void TableDamage::note(std::string_view cause) {
-  if (is_found_) return;
   {
-    const std::lock_guard lock(mutex_);
-    if (is_found_) return;
+    const std::lock_guard lock(text_mutex_);
+    if (text_.find(kTableEnding) != std::string::npos) return;
+    if (is_found_ && cause.find(kTableEnding) == std::string_view::npos) return;
     text_ = printable_clause(describe_damage(std::string(cause), directory_));
     is_found_ = true;
   }
   save();
 }
 
+std::string TableDamage::text() const {
+  const std::lock_guard lock(text_mutex_);
+  return text_;
+}
+
 void TableDamage::save() {
-  const std::lock_guard lock(mutex_);
-  if (!is_found_ || is_saved_) return;
+  const std::lock_guard lock(saving_mutex_);
+  const std::string found = text();
+  if (found == saved_) return;
   // A full disk leaves an empty file, which still says that there is damage.
-  const FileHandle file(::open(damage_path(directory_).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0644));
-  const std::string line = text_ + '\n';
+  const FileHandle file(::open(damage_path(directory_).c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
+  const std::string line = found + '\n';
   if (!file || ::write(file.number(), line.data(), line.size()) != std::ssize(line)) return;
-  try {
-    sync_directory(directory_);
-    is_saved_ = ::fsync(file.number()) == 0;
-  } catch (const OpenError&) {
-    is_saved_ = false;
-  }
+  const FileHandle directory(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (directory && ::fsync(file.number()) == 0 && ::fsync(directory.number()) == 0) saved_ = found;
 }
 
 }  // namespace dht::rocks

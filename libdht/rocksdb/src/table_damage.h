@@ -15,20 +15,21 @@ class TableDamage {
   /// Loads what an earlier process has found. `directory` need not exist yet.
   explicit TableDamage(std::string directory);
 
-  /// `cause` is the text of RocksDB's error.
+  /// `cause` is the text of RocksDB's error. It replaces an earlier cause only if that names no file.
   void note(std::string_view cause);
   /// Writes the file if that is due. Call this regularly, because the disk may have been full.
   void save();
   bool is_found() const noexcept { return is_found_; }
   /// See `Storage::damage`.
-  std::string text() const { return is_found_ ? text_ : std::string(); }
+  std::string text() const;
 
  private:
   const std::string directory_;
-  std::mutex mutex_;
-  std::string text_;  ///< does not change after `is_found_` is set
   std::atomic<bool> is_found_ = false;
-  bool is_saved_ = false;
+  mutable std::mutex text_mutex_;
+  std::string text_;
+  std::mutex saving_mutex_;
+  std::string saved_;
 };
 
 }  // namespace dht::rocks

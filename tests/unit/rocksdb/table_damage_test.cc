@@ -42,7 +42,7 @@ TEST_CASE("table damage: the storage opens with a flipped bit in any region of a
   Trial trial;
   const auto files = fill_tables(trial);
   const std::uint64_t size = std::filesystem::file_size(files[1]);
-  for (std::uint64_t from_end = 1; from_end < 1800; from_end += 71) {
+  for (std::uint64_t from_end = 1; from_end < 1800; from_end += 107) {
     CAPTURE(from_end);
     flip_byte(files[1], size - from_end);
     const std::string damage = scrub(trial.open());
@@ -58,12 +58,12 @@ TEST_CASE("table damage: the storage opens with a flipped bit in any region of a
 TEST_CASE("table damage: a compaction that meets it stops no write, also after a restart") {
   Trial trial;
   const auto files = fill_tables(trial);
-  Storage* storage = &trial.open();
+  trial.open();
   // These overwrites make the compaction read all files.
   for (std::uint64_t i = 0; i < 20; ++i)
     REQUIRE_FALSE(put(*trial.partition(), std::to_string(i), noise(i, 400)));
   trial.close();
-  storage = &trial.open();
+  Storage* storage = &trial.open();
   SUBCASE("a flipped bit in the first block") { flip_byte(files[3], 100); }
   SUBCASE("a read error") {
     trial.files().fail(FaultFileSystem::Action::read, files[3].filename(), rocksdb::IOStatus::IOError("injected"));

@@ -3,7 +3,8 @@
 //
 // Besides RocksDB's files, the directory has these: `format` has the number of the layout, and `synced` helps to detect
 // damage of the log. The files `reserve.*` reserve disk space for the time when the disk is full: an eighth of the
-// disk, at most 128 MiB. Only one process at a time may use the directory.
+// disk, at most 128 MiB. `damaged` names a damaged table file, and `unsynced` says that answered writes may be missing.
+// Only one process at a time may use the directory.
 //
 // Thread rule: the function may be called from any thread. The storage follows the thread rule of dht/storage.h. Calls
 // that do not complete inline complete on the storage's own threads.
