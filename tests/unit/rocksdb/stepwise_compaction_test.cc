@@ -56,7 +56,7 @@ class Uncompacted {
   }
   void check_entries() {
     std::map<std::string, std::string> found;
-    REQUIRE(database_.scan("e", "f", [&](auto name, auto value) { return found.emplace(name, value).second; }));
+    REQUIRE_FALSE(database_.scan("e", "f", [&](auto name, auto value) { return found.emplace(name, value).second; }));
     CHECK(found == expected_);
     std::uint64_t bytes = 0;
     REQUIRE(database_.rocks().GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &bytes));
