@@ -44,6 +44,7 @@ class DamageTest(ToolTest):
         """A start turns the log into a table file."""
         node.launch([*(word for word in node.process.args if not word.startswith("--join")), f"--join={address(seed)}"])
         self.servers.wait_for(f"{node} is ready", node.is_ready)
+        self.servers.wait_for(f"{seed} has a leader", lambda: seed.status()["has_statistics"])
 
     def flip_bit(self, node, is_wanted):
         """Damages a value in a partition that `is_wanted`. Returns the key and the file."""
@@ -68,7 +69,9 @@ class DamageTest(ToolTest):
             if not path:
                 return False  # the node has not got its role back yet
             verify = self.begin(asked, "verify", "--json", "--timeout=90")
-            faults = json.loads(verify.communicate()[0])["copy_faults"]
+            output, errors = verify.communicate()
+            self.assertTrue(output, errors)
+            faults = json.loads(output)["copy_faults"]
             if not faults and not path.exists():
                 return False  # a compaction had read the file before
             self.assertEqual([(fault["kind"], fault["member"]) for fault in faults], [("damaged", node.name)])

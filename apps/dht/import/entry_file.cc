@@ -7,6 +7,7 @@
 #include <dht/units.h>
 
 #include "command_error.h"
+#include "import/export_checker.h"
 #include "output.h"
 
 namespace dht_tool {
@@ -69,13 +70,16 @@ void EntryFile::finish() {
 
 void EntryFile::take_text(std::string_view text, bool is_last) {
   if (format_) return format_->feed(text);
-  if (beginning_.append(text).size() < kBeginningBytes && !is_last) return;
+  // An export that fails early must show the node's error, which comes just before the connection breaks.
+  const bool is_export = beginning_.append(text).starts_with(kExportBegin);
+  if (beginning_.size() < kBeginningBytes && !is_last && !is_export) return;
   const std::string_view beginning = std::string_view(beginning_).substr(0, kBeginningBytes);
   const std::size_t first = beginning.find_first_not_of(" \t\r\n");
   if (first == std::string_view::npos && beginning.size() < kBeginningBytes) refuse_file("it is empty");
   const bool is_json = first == std::string_view::npos || beginning[first] == '{' || beginning[first] == '[';
   // Text may have a signature by chance, but no zero byte.
-  const bool is_binary = beginning.find('\0') != std::string_view::npos || beginning.starts_with("BZh");
+  const bool is_binary =
+      !is_export && (beginning.find('\0') != std::string_view::npos || beginning.starts_with("BZh"));
   for (const auto& [offset, signature, advice] : kForeignFormats) {
     if ((offset == 0 || is_binary) && offset < beginning.size() && beginning.substr(offset).starts_with(signature))
       refuse_file("{}", advice);
