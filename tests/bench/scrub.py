@@ -40,7 +40,7 @@ def measure(node: Node, entries: int, value_bytes: int, seconds: float) -> dict[
     end = time.monotonic() + seconds
     with Connection(node.port) as redis:
         while time.monotonic() < end:
-            for command, *value in (("GET",), ("SET", random.randbytes(value_bytes))):
+            for command, value in (("GET", []), ("SET", [random.randbytes(value_bytes)])):
                 begin = time.perf_counter()
                 reply = redis.raw(command, random.randrange(entries), *value)
                 times[command].append(1000 * (time.perf_counter() - begin))
@@ -60,6 +60,7 @@ def compare(arguments: argparse.Namespace, entries: int, value_bytes: int) -> No
         fill(nodes[0], entries, value_bytes)
         for scrubs in (False, True) * arguments.runs:
             restart(servers, nodes, scrubs)
+            measure(nodes[0], entries, value_bytes, arguments.seconds / 3)  # takeovers and cold caches do not count
             for command, times in measure(nodes[0], entries, value_bytes, arguments.seconds).items():
                 p99s.setdefault((command, scrubs), []).append(sorted(times)[len(times) * 99 // 100])
     for command in ("GET", "SET"):

@@ -30,6 +30,8 @@ void require_scrub_reports(const ClusterStatus& status) {
                                  is_old_node ? "node" : "leader", is_old_node ? status.name() : leader));
 }
 
+bool serves_request(const ScrubRow& scrub) { return scrub.running && scrub.requested != 0; }
+
 bool may_hold_copies(const MemberRow& member) { return !member.dispensable && member.state != "joining"; }
 
 /// Follows one request until each running member has served it.
@@ -111,7 +113,7 @@ class Verification {
       if (!pass.is_done) advance(pass, scrub);
       // A new leader has a member's findings only with its next report.
       if (!pass.is_done || !member.scrub) is_any_awaited_ = true;
-      is_any_idle = is_any_idle || (!pass.is_done && !(scrub.running && scrub.requested != 0));
+      is_any_idle = is_any_idle || (!pass.is_done && !serves_request(scrub));
     }
     // A restarted member has forgotten the request. Any later one serves as well.
     if (is_repeated || !is_any_idle) since_request_seen_ = {};
@@ -123,7 +125,7 @@ class Verification {
   void advance(Pass& pass, const ScrubRow& scrub) const {
     if (scrub.completed >= request_) {
       pass = {true, pass.total_bytes, pass.total_bytes, scrub.compared_partitions};
-    } else if (scrub.running && scrub.requested != 0) {
+    } else if (serves_request(scrub)) {
       pass = {.done_bytes = scrub.done_bytes, .total_bytes = scrub.total_bytes};
     }
   }
