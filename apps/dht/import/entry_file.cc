@@ -78,8 +78,7 @@ void EntryFile::take_text(std::string_view text, bool is_last) {
   if (first == std::string_view::npos && beginning.size() < kBeginningBytes) refuse_file("it is empty");
   const bool is_json = first == std::string_view::npos || beginning[first] == '{' || beginning[first] == '[';
   // Text may have a signature by chance, but no zero byte.
-  const bool is_binary =
-      !is_export && (beginning.find('\0') != std::string_view::npos || beginning.starts_with("BZh"));
+  const bool is_binary = !is_export && (beginning.find('\0') != std::string_view::npos || beginning.starts_with("BZh"));
   for (const auto& [offset, signature, advice] : kForeignFormats) {
     if ((offset == 0 || is_binary) && offset < beginning.size() && beginning.substr(offset).starts_with(signature))
       refuse_file("{}", advice);
