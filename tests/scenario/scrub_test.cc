@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -79,17 +80,18 @@ TEST_CASE("a requested scrub compares every partition once, on disk and in memor
 
 TEST_CASE("a regular pass keeps its rate, and continues after a restart") {
   ClusterOptions options = durable(1);
-  options.node.scrub_interval = 10min;
+  options.node.scrub_interval = 3min;
+  options.node.lease = 4s;
   options.node.scrub_bytes_per_s = 1000;
   Cluster cluster(std::move(options));
-  cluster.run_for(9min);
+  cluster.run_for(2min);
   CHECK_FALSE(cluster.node(0).status().scrub.is_running);
   cluster.run_for(160s);  // 32 empty partitions take 131 s
   CHECK(cluster.node(0).status().scrub.is_running);
   cluster.crash(0);
   cluster.restart(0);
   cluster.run_for(5s);
-  CHECK(cluster.node(0).status().scrub.age_ms > 700'000);
+  CHECK(cluster.node(0).status().scrub.age_ms > 280'000);
   cluster.run_for(60s);
   CHECK(cluster.node(0).status().scrub.age_ms < 60'000);
 }
@@ -101,7 +103,7 @@ TEST_CASE("a damaged member hands over, keeps its vote and its copies, and may t
   put_all(cluster, 0, 100, "v");
   SUBCASE("the scrub finds it on a backup") { flip_on(cluster, 1, 0); }
   SUBCASE("a client finds it on a primary") { CHECK(value_of(cluster, 1, flip_on(cluster, 0, 0)) == "right"); }
-  const std::size_t stored = cluster.disk(0).entries().size();
+  const auto stored = cluster.disk(0).entries();
   REQUIRE(reaches(cluster, 0, replaceable));
   cluster.run_for(20s);
   CHECK(cluster.node(0).is_ready());
@@ -113,7 +115,8 @@ TEST_CASE("a damaged member hands over, keeps its vote and its copies, and may t
   cluster.restart(2);
   REQUIRE(reaches(cluster, 0, replaceable));
   cluster.crash(0);
-  CHECK(cluster.disk(0).entries().size() >= stored);
+  auto kept = cluster.disk(0).entries();
+  CHECK(std::ranges::all_of(stored, [&](const auto& partition) { return kept[partition.first] == partition.second; }));
   cluster.disk(0).wipe();
   cluster.restart(0);
   REQUIRE_FALSE(cluster.join_and_wait(0, 1));
@@ -131,10 +134,20 @@ TEST_CASE("two members with damage in different partitions lose nothing") {
   CHECK(value_of(cluster, 0, hidden) == "right");
   REQUIRE_FALSE(cluster.join_and_wait(cluster.add_node(), 0));
   cluster.run_for(10s);
-  CHECK((fault_of(cluster, 0).stage == replaceable) != (fault_of(cluster, 1).stage == replaceable));
+  CHECK(fault_of(cluster, 0).stage == replaceable);
+  CHECK(fault_of(cluster, 1).stage == replaceable);
   CHECK(cluster.node(2).status().serving.size() == 32);
   CHECK(value_of(cluster, 2, hidden) == "right");
   CHECK(value_of(cluster, 2, met) == "right");
+}
+
+TEST_CASE("of two damaged voters only one may be replaced at a time") {
+  Cluster cluster(durable(3));
+  flip_on(cluster, 2, 0);
+  flip_on(cluster, 2, 1);
+  cluster.node(2).verify();
+  cluster.run_for(10s);
+  CHECK(std::set{fault_of(cluster, 0).stage, fault_of(cluster, 1).stage} == std::set{needs_voters, replaceable});
 }
 
 TEST_CASE("a damaged last copy serves what it can read, until its other holder returns") {

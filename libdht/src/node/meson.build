@@ -16,7 +16,6 @@ dht_node_sources = files(
   'runtime/readiness_poll.cc',
   'runtime/node_setup.cc',
   'scrub/scrub_pass.cc',
-  'scrub/scrub_record.cc',
   'scrub/scrubber.cc',
   'session/admission.cc',
   'session/copy_gate.cc',

@@ -7,6 +7,7 @@ dht_wire_sources = files(
   'map_update.cc',
   'report.cc',
   'requested_settings.cc',
+  'scrub_record.cc',
   'space.cc',
 )
 dht_wire_node_lib = static_library('dht_wire', dht_wire_sources, cpp_args: fuzzed,

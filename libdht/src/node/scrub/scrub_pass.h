@@ -9,10 +9,12 @@
 #include <memory>
 #include <vector>
 
-#include "node/scrub/scrub_record.h"
 #include "node/session/partition_table.h"
+#include "wire/scrub_record.h"
 
 namespace dht::node {
+
+using wire::ScrubCursor;
 
 class ScrubPass {
  public:
@@ -30,7 +32,7 @@ class ScrubPass {
   ScrubCursor cursor() const;
   void add_progress(ScrubStatus& status) const;
   std::uint32_t compared_partitions() const noexcept { return compared_; }
-  const Differences& differences() const noexcept { return differences_; }
+  const wire::CopyDifferences& differences() const noexcept { return differences_; }
 
  private:
   void await_files();
@@ -56,7 +58,7 @@ class ScrubPass {
   std::uint32_t compared_ = 0;
   std::uint64_t done_bytes_ = 0;
   const std::uint64_t total_bytes_ = table_.statistics().bytes;
-  Differences differences_;
+  wire::CopyDifferences differences_;
   std::shared_ptr<ScrubPass*> awaited_;  ///< the answer to the present chunk holds this weakly
   std::unique_ptr<Scheduler::Timer> timer_;
 };

@@ -31,7 +31,7 @@ Scrubber::Scrubber(Parts parts)
     : parts_(std::move(parts)),
       interval_ms_(parts_.storage.is_durable() ? static_cast<std::uint64_t>(parts_.options.scrub_interval.count()) : 0),
       stored_(&parts_.storage, kScrubRecord, parts_.strand, [this] { return encode(record_); }) {
-  record_ = decode_scrub_record(stored_.stored());
+  record_ = wire::decode_scrub_record(stored_.stored());
 }
 
 ScrubRequest Scrubber::request() {

@@ -49,7 +49,7 @@ class Scrubber {
 
   Parts parts_;
   const std::uint64_t interval_ms_;  ///< zero without regular passes
-  ScrubRecord record_;
+  wire::ScrubRecord record_;
   cluster::DurableRecord stored_;
   std::optional<ScrubPass> pass_;
   ScrubRequest running_ = 0;  ///< the request that `pass_` serves

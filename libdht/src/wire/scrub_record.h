@@ -11,10 +11,10 @@
 
 #include <dht/types.h>
 
-namespace dht::node {
+namespace dht::wire {
 
 /// The partitions whose copy on a member differs from this node's.
-using Differences = std::set<std::pair<NodeId, PartitionId>>;
+using CopyDifferences = std::set<std::pair<NodeId, PartitionId>>;
 
 struct ScrubCursor {
   enum class Phase : std::uint8_t { idle, files, copies };
@@ -28,7 +28,7 @@ struct ScrubRecord {
   ClusterId table{};
   std::uint64_t ended_at_ms = 0;  ///< the cluster time at the end of the last pass, or at the node's first start
   ScrubCursor cursor{};
-  Differences differences{};
+  CopyDifferences differences{};
 
   bool operator==(const ScrubRecord&) const = default;
 };
@@ -37,4 +37,4 @@ std::string encode(const ScrubRecord& record);
 /// Returns an empty record if the bytes are malformed.
 ScrubRecord decode_scrub_record(std::string_view bytes);
 
-}  // namespace dht::node
+}  // namespace dht::wire

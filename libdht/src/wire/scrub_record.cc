@@ -1,8 +1,8 @@
-#include "node/scrub/scrub_record.h"
+#include "wire/scrub_record.h"
 
 #include "codec/tagged.h"
 
-namespace dht::node {
+namespace dht::wire {
 namespace {
 
 namespace scrub_record_tag {
@@ -13,7 +13,7 @@ enum : std::uint8_t { table = 1, ended_at_ms, phase, next, peer, partition };
 }  // namespace
 
 std::string encode(const ScrubRecord& record) {
-  wire::TaggedWriter w;
+  TaggedWriter w;
   w.put_id(scrub_record_tag::table, record.table);
   w.put_u64(scrub_record_tag::ended_at_ms, record.ended_at_ms);
   w.put_enum(scrub_record_tag::phase, record.cursor.phase);
@@ -28,7 +28,7 @@ std::string encode(const ScrubRecord& record) {
 ScrubRecord decode_scrub_record(std::string_view bytes) {
   ScrubRecord record;
   NodeId peer;
-  wire::TaggedReader r(bytes);
+  TaggedReader r(bytes);
   while (r.next()) {
     if (r.tag() == scrub_record_tag::table) record.table = r.id<ClusterId>();
     if (r.tag() == scrub_record_tag::ended_at_ms) record.ended_at_ms = r.u64();
@@ -40,4 +40,4 @@ ScrubRecord decode_scrub_record(std::string_view bytes) {
   return r.ok() ? record : ScrubRecord{};
 }
 
-}  // namespace dht::node
+}  // namespace dht::wire
