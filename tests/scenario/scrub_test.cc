@@ -141,6 +141,19 @@ TEST_CASE("two members with damage in different partitions lose nothing") {
   CHECK(value_of(cluster, 2, met) == "right");
 }
 
+TEST_CASE("a leaving backup takes over from a primary that cannot copy the partition") {
+  Cluster cluster(durable(4));
+  const std::string key = flip_on(cluster, 1, 1);
+  const NodeId backup = cluster.node(0).map()->partitions[place_of(cluster, key).partition].backups.front();
+  std::size_t leaver = 0;
+  while (cluster.node(leaver).id() != backup)
+    ++leaver;
+  const PendingStatus leave = cluster.leave(leaver);
+  cluster.run_for(15s);
+  CHECK(leave.is_done());
+  CHECK(value_of(cluster, 1, key) == "right");
+}
+
 TEST_CASE("of two damaged voters only one may be replaced at a time") {
   Cluster cluster(durable(3));
   flip_on(cluster, 2, 0);

@@ -26,6 +26,11 @@ TEST_CASE("a primary that has lost writes in a power cut does not erase them fro
     ClusterOptions options = durable(nodes, seed);
     options.node.replicas = static_cast<std::uint32_t>(nodes);
     options.syncs_answers = false;
+    // Without suspect copies, as under a leader of release 0.4.0, only the takeover compares the positions.
+    options.on_new_process = [seed](const NewProcess& process) {
+      if (seed % 3 == 1) process.parts.storage->note_copies_compared();
+      return nullptr;
+    };
     Cluster cluster(std::move(options));
     cluster.run_for(1s + seed * 37ms);
     const std::size_t survivor = (scenario::leader_of(cluster, 0) + 1) % nodes;

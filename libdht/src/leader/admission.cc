@@ -89,7 +89,7 @@ std::optional<Answer> judge_entries(const wire::Call& join, const LeaderContext&
     added = saturating_sub(added, footprint_bytes(member.report.statistics));
   if (added == 0 || !has_limits(map, context.members)) return std::nullopt;
   const RoomSurvey survey(map, context.members);
-  for (const NodeId node : staying_members(map, context)) {
+  for (const NodeId node : answering_members(map, context)) {
     const std::uint64_t held =
         std::min<std::uint64_t>(context.members.of(node).report.copies.held, map.partitions.size());
     const std::uint64_t share = added / map.partitions.size() * held;

@@ -218,6 +218,8 @@ std::vector<NodeId> Leader::successors(Instant now) const {
   for (const NodeRecord& node : map_->nodes) {
     if (node.id == self_ || node.state != NodeState::active || unfit.contains(node.id)) continue;
     if (waiting_.has(CallKind::leave, node.id)) continue;
+    // A leader of release 0.4.0 would move nothing off this damaged member.
+    if (members_.of(self_).is_damaged() && !members_.of(node.id).report.usage.scrub) continue;
     if (grants_.is_alive(node.id, now) && !exclusions_.contains(node.id)) nodes.push_back(node.id);
   }
   // Voters come first: any other node needs a change of voters to lead. Among equals, nodes with the newest map come

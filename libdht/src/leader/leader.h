@@ -125,8 +125,8 @@ class Leader {
   void note_condition(const NodeRecord& node, Instant now);
   void note_news() noexcept { has_news_ = must_check_orders_ = true; }
   LeaderContext context(Instant now, LeaderActions& effects);
-  /// Handles the report in a heartbeat.
   void survey_members(const LeaderContext& at);
+  /// Handles the report in a heartbeat.
   void take_report(const wire::Call& call, TrackedMember& member, Instant now);
   LeaderContext begin_call(wire::CallKind kind, Ticket ticket, NodeId node, Instant now, LeaderActions& effects);
   /// True for every node of the map, and for a node that has asked to join.

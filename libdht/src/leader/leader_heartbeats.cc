@@ -65,6 +65,7 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant 
     member.wall_ms = call.wall_ms;
     const bool is_suspect = std::ranges::any_of(call.report.partitions,
                                                 [](const PartitionReport& copy) { return copy.suspect.has_value(); });
+    if (!member.suspect_since) member.suspect_since_revision = map_->revision;
     member.suspect_since = is_suspect ? std::optional(member.suspect_since.value_or(now)) : std::nullopt;
   } else if (listed.state == NodeState::down) {
     member.take_symptoms(call.report);

@@ -24,8 +24,8 @@ void TrackedMember::take_symptoms(const NodeReport& newer) {
 }
 
 const PartitionReport* TrackedMember::find(PartitionId partition) const {
-  const auto found = std::ranges::find(report.partitions, partition, &PartitionReport::partition);
-  return found != report.partitions.end() ? &*found : nullptr;
+  const auto found = std::ranges::lower_bound(report.partitions, partition, {}, &PartitionReport::partition);
+  return found != report.partitions.end() && found->partition == partition ? &*found : nullptr;
 }
 
 bool TrackedMember::has_hole(PartitionId partition) const {
@@ -91,6 +91,7 @@ void MemberTracker::count_entries(const ClusterMap& map) {
 }
 
 bool MemberTracker::take_report(TrackedMember& member, NodeReport report, Revision revision) {
+  std::ranges::stable_sort(report.partitions, {}, &PartitionReport::partition);
   const bool has_settled = std::erase_if(member.released_at, [&](const auto& at) { return at.second <= revision; }) > 0;
   const auto completed_scrub = [](const NodeReport& of) { return of.usage.scrub.value_or(ScrubStatus{}).completed; };
   const bool has_news = has_settled || !member.reported_at || member.report.partitions != report.partitions ||

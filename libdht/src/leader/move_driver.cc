@@ -91,7 +91,8 @@ std::vector<PartitionId> with_holes(const std::set<PartitionId>& unsettled, cons
   std::vector<PartitionId> partitions(unsettled.begin(), unsettled.end());
   for (const auto& [node, member] : inputs.members.all()) {
     for (const PartitionReport& report : member.report.partitions) {
-      if (report.has_hole && report.partition < map.partitions.size()) partitions.push_back(report.partition);
+      if (report.has_hole && report.partition < map.partitions.size() && !unsettled.contains(report.partition))
+        partitions.push_back(report.partition);
     }
   }
   return partitions;
@@ -272,14 +273,13 @@ NodeId MoveDriver::successor_of(const PartitionStatus& at, const MoveInputs& inp
   for (const NodeId backup : at.record.backups) {
     if (is_target(map, backup, inputs)) return backup;
   }
-  // A damaged member is the last choice. Its damage may lie in another partition.
+  // A member that is damaged elsewhere, or is leaving, is the last choice.
+  const bool has_hole = inputs.members.of(at.record.primary).has_hole(at.partition);
   for (const NodeId backup : at.record.backups) {
     const TrackedMember& member = inputs.members.of(backup);
-    const bool is_better =
-        inputs.is_stepping_aside(at.record.primary) ||
-        (inputs.members.of(at.record.primary).has_hole(at.partition) && !member.has_hole(at.partition));
-    if (is_better && member.is_damaged() && is_alive(map, backup, inputs) && !inputs.is_stepping_aside(backup))
-      return backup;
+    const bool is_better = (member.is_damaged() && inputs.is_stepping_aside(at.record.primary)) ||
+                           (has_hole && !member.has_hole(at.partition) && !member.returned_at);
+    if (is_better && is_alive(map, backup, inputs) && !inputs.is_stepping_aside(backup)) return backup;
   }
   return {};
 }
@@ -310,7 +310,7 @@ void MoveDriver::promote(const PartitionStatus& at, const MoveInputs& inputs, Ma
 /// copies.
 void MoveDriver::trim(const PartitionStatus& at, const MoveInputs& inputs, MapChange& change) {
   const PartitionRecord record = change.map().partitions[at.partition];
-  if (!is_complete(record, *at.target)) return;
+  if (!is_complete(record, *at.target) || inputs.members.of(record.primary).has_hole(at.partition)) return;
   if (!have_answered(*at.target, inputs)) {
     awaits_answers_ = true;
     return;

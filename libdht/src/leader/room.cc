@@ -125,12 +125,17 @@ bool has_limits(const ClusterMap& map, const MemberTracker& members) {
   });
 }
 
-std::vector<NodeId> staying_members(const ClusterMap& map, const LeaderContext& context) {
+std::vector<NodeId> answering_members(const ClusterMap& map, const LeaderContext& context) {
   std::vector<NodeId> nodes;
   for (const NodeRecord& node : map.nodes) {
-    if (node.state == NodeState::active && context.is_alive(node.id) && !context.members.of(node.id).is_draining)
-      nodes.push_back(node.id);
+    if (node.state == NodeState::active && context.is_alive(node.id)) nodes.push_back(node.id);
   }
+  return nodes;
+}
+
+std::vector<NodeId> staying_members(const ClusterMap& map, const LeaderContext& context) {
+  std::vector<NodeId> nodes = answering_members(map, context);
+  std::erase_if(nodes, [&](NodeId node) { return context.members.of(node).is_draining; });
   return nodes;
 }
 

@@ -21,6 +21,8 @@ namespace dht::cluster {
 
 /// True if any member limits the copies that it takes. Otherwise no survey is needed.
 bool has_limits(const ClusterMap& map, const MemberTracker& members);
+/// The active members that answer.
+std::vector<NodeId> answering_members(const ClusterMap& map, const LeaderContext& context);
 /// The active members that answer, and are not draining.
 std::vector<NodeId> staying_members(const ClusterMap& map, const LeaderContext& context);
 

@@ -79,7 +79,7 @@ void RoomOutlook::update(const LeaderContext& context) {
   const ClusterMap& map = *context.map;
   const std::vector<NodeId> staying = staying_members(map, context);
   least_room_bytes_.reset();
-  for (const NodeId node : staying)
+  for (const NodeId node : answering_members(map, context))
     note_report(context.members.of(node).report);
   if (context.now < next_survey_ || !context.members.have_reported(staying)) return;
   next_survey_ = context.now + kSurveyInterval * std::max(1U, map.settings.partitions / kPartitionsPerInterval);

@@ -16,6 +16,16 @@ bool reports_no_copy(NodeId backup, PartitionId partition, const LeaderContext& 
   return report != nullptr && contains(report->lost_backups, backup);
 }
 
+/// The clock of a machine that has just lost power may be far off.
+std::uint64_t median_wall_ms(const LeaderContext& context) {
+  std::vector<std::uint64_t> clocks;
+  for (const auto& [node, member] : context.members.all()) {
+    if (member.wall_ms != 0 && context.is_alive(node)) clocks.push_back(member.wall_ms);
+  }
+  std::ranges::sort(clocks);
+  return clocks.empty() ? 0 : clocks[clocks.size() / 2];
+}
+
 }  // namespace
 
 void SuspectPartitions::resolve(const LeaderContext& context, MapChange& change) {
@@ -43,8 +53,12 @@ void SuspectPartitions::resolve(PartitionId partition, const std::vector<Holder>
   const PartitionRecord record = change.map().partitions[partition];
   const auto is_suspect = [&](NodeId node) { return std::ranges::count(suspects, node, &Holder::node) != 0; };
   Instant since{Duration::min()};
-  for (const Holder& holder : suspects)
-    since = std::max(since, context.members.of(holder.node).suspect_since.value_or(context.now));
+  Revision revision = 0;
+  for (const Holder& holder : suspects) {
+    const TrackedMember& member = context.members.of(holder.node);
+    since = std::max(since, member.suspect_since.value_or(context.now));
+    revision = std::max(revision, member.suspect_since_revision);
+  }
   std::vector<NodeId> trusted;
   NodeId absent;
   for (const NodeId node : everybody({record.primary, record.backups})) {
@@ -53,8 +67,8 @@ void SuspectPartitions::resolve(PartitionId partition, const std::vector<Holder>
     if (is_down(*context.map, node) && is_down(change.map(), node)) {
       absent = node;
     } else if (is_down(*context.map, node) || is_down(change.map(), node) || member.returned_at ||
-               member.reported_time <= since) {
-      return;  // the last report may be from before the same power cut
+               member.reported_time <= since || member.reported_at < revision) {
+      return;  // the last report may be from before the same power cut, or follow a map without this role
     } else if (!reports_no_copy(node, partition, context)) {
       trusted.push_back(node);
     }
@@ -89,7 +103,7 @@ void SuspectPartitions::accept_newest(PartitionId partition, const std::vector<H
       suspects, {}, [&](const Holder& holder) { return std::pair(holder.copy.at, holder.node == record.primary); });
   // A clock that is ahead of the wall clock only counts, and a second has room for 65 million versions.
   const Version above_clock = std::max(record.floor, newest.copy.last_version) + HybridClock::version_at(1000);
-  const Version above_wall = floor_above({}, context.members.of(newest.node).wall_ms);
+  const Version above_wall = floor_above({}, median_wall_ms(context));
   change.accept_suspect(partition, newest.node,
                         std::min(std::max({record.floor, above_clock, above_wall}), HybridClock::kLimit - 1));
 }

@@ -28,7 +28,10 @@ std::string advice_on_damage(const CopyFault& fault, const ClusterMap& map) {
   constexpr std::string_view kKeep = "Keep this member running, and keep its data directory";
   switch (fault.stage) {
     case CopyFault::Stage::unmanaged:
-      return fmt::format("{}. Its copies move away only under a leader that is newer than release 0.4.0.", kKeep);
+      return fmt::format(
+          "{}. No leader moves its copies away yet. If that lasts, check that a majority runs, and upgrade a leader of "
+          "release 0.4.0.",
+          kKeep);
     case CopyFault::Stage::draining:
       return fmt::format("{}: other members must first take over {}.", kKeep, counted_partitions(fault));
     case CopyFault::Stage::verifying:
@@ -45,8 +48,9 @@ std::string advice_on_damage(const CopyFault& fault, const ClusterMap& map) {
     case CopyFault::Stage::last_copy:
       return fmt::format(
           "No running member has a whole copy of {0}, so requests for the unreadable keys fail. {1}, and start the "
-          "other holders. If there are none, or the damage stays: save what can be read with 'dht export --salvage "
-          "FILE' at \"{2}\", stop it, run 'dht forget {2}', and then 'dht import FILE'.",
+          "other holders. If that does not help, stop the clients' writes, and save what can be read into a new file "
+          "with 'dht export --salvage FILE' at \"{2}\". When the other voters are a majority (start or add members "
+          "for that), stop \"{2}\", run 'dht forget {2}', and then 'dht import FILE'. Deleted keys may return.",
           listed_partitions(fault), kKeep, name_in(map, fault.node));
     case CopyFault::Stage::replaceable:
       break;
@@ -95,9 +99,9 @@ std::string describe(const CopyFault& fault, const ClusterMap& map) {
     return fmt::format("\"{}\" has a damaged file: {}. {}", node, fault.cause, advice_on_damage(fault, map));
   if (fault.kind == CopyFault::Kind::different) {
     return fmt::format(
-        "The copies of {} differ between \"{}\" and \"{}\", although no file is damaged. Nothing was overwritten, "
-        "and a failover may change what clients read. Take an export, check the hardware of both members, and replace "
-        "the data directory of the faulty one.",
+        "The copies of {} differ between \"{}\" and \"{}\", although neither reports a damaged file. Nothing was "
+        "overwritten, and a failover may change what clients read. Take an export, and check the hardware of both "
+        "members. Replace the data directory of the faulty one only when it is safe to stop.",
         listed_partitions(fault), node, name_in(map, fault.peer));
   }
   return fmt::format(

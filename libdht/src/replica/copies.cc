@@ -40,13 +40,15 @@ class StorageCopier : public std::enable_shared_from_this<StorageCopier> {
       });
       if (!scanned || !write(*scanned)) return;
     }
-    done_({});
+    done_(damage_);
   }
 
  private:
   /// Writes one chunk. Returns false if `run` must stop: the copy has failed, or the storage completes later.
   bool write(const StorageScanResult& scanned) {
-    if (scanned.error) return fail(scanned.error);
+    // The entries behind a hole may be the only copies.
+    if (scanned.error && (scanned.error != Errc::corrupt || scanned.chunk.next <= cursor_)) return fail(scanned.error);
+    if (scanned.error) damage_ = scanned.error;
     std::vector<StorageChange> changes;
     StorageStatistics size;
     changes.reserve(scanned.chunk.entries.size());
@@ -83,6 +85,7 @@ class StorageCopier : public std::enable_shared_from_this<StorageCopier> {
   Done done_;
   HasRoom has_room_;
   ScanCursor cursor_ = 0;
+  std::error_code damage_;
 };
 
 }  // namespace

@@ -12,6 +12,9 @@
 
 namespace dht::replica {
 
+/// The keys and values in one range of a regular scrub.
+inline constexpr std::size_t kScrubChunkBytes = std::size_t{16} * 1024;
+
 class Digest {
  public:
   Digest() noexcept : hash_(kKey0, kKey1) {}

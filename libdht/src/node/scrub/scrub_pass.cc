@@ -16,11 +16,12 @@ constexpr std::uint64_t kChunkOverheadBytes = 4096;
 }  // namespace
 
 ScrubPass::ScrubPass(PartitionTable& table, Storage& storage, Scheduler& strand, const Pace& pace,
-                     const ScrubCursor& from, Function<void()> on_end)
+                     const ScrubCursor& from, wire::CopyDifferences& differences, Function<void()> on_end)
     : table_(table),
       storage_(storage),
       strand_(strand),
       pace_(pace),
+      differences_(differences),
       on_end_(std::move(on_end)),
       is_done_(table_.size()) {
   if (from.phase == ScrubCursor::Phase::copies) {
@@ -55,6 +56,10 @@ void ScrubPass::seek() {
   for (; step_ < 2 * table_.size(); ++step_) {
     if (!is_done_[partition()] && map->partitions[partition()].primary == table_.self()) return compare();
   }
+  // The pass of the new primary finds these again.
+  std::erase_if(differences_, [&](const auto& known) {
+    return known.second >= table_.size() || map->partitions[known.second].primary != table_.self();
+  });
   std::exchange(on_end_, nullptr)();
 }
 
@@ -90,7 +95,7 @@ void ScrubPass::on_compared(const replica::ComparedChunk& chunk) {
     is_confirming_ = true;
   } else {
     for (const NodeId backup : chunk.differing)
-      differences_.emplace(backup, partition());
+      found_.emplace(backup, partition());
     is_confirming_ = false;
     failures_ = 0;
     done_bytes_ += chunk.size.bytes;
@@ -99,12 +104,14 @@ void ScrubPass::on_compared(const replica::ComparedChunk& chunk) {
   if (from_ == kScanEnd) {
     is_done_[partition()] = true;
     ++compared_;
+    std::erase_if(differences_, [this](const auto& known) { return known.second == partition(); });
     return end_partition(pause);
   }
   timer_ = strand_.call_later(pause, [this] { compare(); });
 }
 
 void ScrubPass::end_partition(Duration pause) {
+  differences_.merge(std::exchange(found_, {}));
   ++step_;
   from_ = 0;
   is_confirming_ = false;

@@ -24,15 +24,14 @@ class ScrubPass {
     int pause_factor = 0;         ///< the least pause after a chunk, in multiples of the time that it took
   };
 
-  /// `on_end` may destroy this object.
+  /// Updates `differences` after each partition that it has compared. `on_end` may destroy this object.
   ScrubPass(PartitionTable& table, Storage& storage, Scheduler& strand, const Pace& pace, const ScrubCursor& from,
-            Function<void()> on_end);
+            wire::CopyDifferences& differences, Function<void()> on_end);
 
   /// Where a later process can continue.
   ScrubCursor cursor() const;
   void add_progress(ScrubStatus& status) const;
   std::uint32_t compared_partitions() const noexcept { return compared_; }
-  const wire::CopyDifferences& differences() const noexcept { return differences_; }
 
  private:
   void await_files();
@@ -47,6 +46,7 @@ class ScrubPass {
   Storage& storage_;
   Scheduler& strand_;
   const Pace pace_;
+  wire::CopyDifferences& differences_;
   Function<void()> on_end_;
   FileScrub files_;
   std::uint32_t step_ = 0;  ///< counts through all partitions twice
@@ -58,7 +58,7 @@ class ScrubPass {
   std::uint32_t compared_ = 0;
   std::uint64_t done_bytes_ = 0;
   const std::uint64_t total_bytes_ = table_.statistics().bytes;
-  wire::CopyDifferences differences_;
+  wire::CopyDifferences found_;          ///< in the present partition
   std::shared_ptr<ScrubPass*> awaited_;  ///< the answer to the present chunk holds this weakly
   std::unique_ptr<Scheduler::Timer> timer_;
 };

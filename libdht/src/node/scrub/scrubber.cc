@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/saturating.h"
+#include "replica/range_digest.h"
 
 namespace dht::node {
 namespace {
@@ -20,9 +21,9 @@ constexpr std::size_t kLongestDamageText = 300;
 
 ScrubPass::Pace scrub_pace(std::uint64_t bytes_per_s, bool is_requested) {
   constexpr std::uint64_t kSpeedUp = 16;
-  constexpr std::size_t kKiB = 1024;
-  if (!is_requested) return {.bytes_per_s = bytes_per_s, .chunk_bytes = 16 * kKiB, .pause_factor = 8};
-  return {.bytes_per_s = std::min(bytes_per_s, UINT64_MAX / kSpeedUp) * kSpeedUp, .chunk_bytes = 128 * kKiB};
+  if (!is_requested) return {.bytes_per_s = bytes_per_s, .chunk_bytes = replica::kScrubChunkBytes, .pause_factor = 8};
+  return {.bytes_per_s = std::min(bytes_per_s, UINT64_MAX / kSpeedUp) * kSpeedUp,
+          .chunk_bytes = 9 * replica::kScrubChunkBytes};
 }
 
 }  // namespace
@@ -87,7 +88,7 @@ void Scrubber::enter(ClusterId table) {
 }
 
 void Scrubber::note_damage() {
-  const std::string damage = parts_.storage.damage();
+  const std::string damage = parts_.storage.damage() + unnamed_damage_;
   if (damage.empty()) return;
   for_damage_ = request();
   if (!parts_.options.log) return;
@@ -107,12 +108,13 @@ void Scrubber::begin_due_pass(ScrubRequest newest) {
   if (is_requested) running_ = newest;
   pass_.emplace(parts_.table(), parts_.storage, parts_.strand,
                 scrub_pace(parts_.options.scrub_bytes_per_s, is_requested),
-                is_requested ? ScrubCursor{} : record_.cursor, [this] { end_pass(); });
+                is_requested ? ScrubCursor{} : record_.cursor, record_.differences, [this] { end_pass(); });
 }
 
 void Scrubber::end_pass() {
   if (!pass_) return;
-  record_ = {.table = record_.table, .ended_at_ms = cluster_ms(), .differences = pass_->differences()};
+  record_.ended_at_ms = cluster_ms();
+  record_.cursor = {};
   compared_partitions_ = pass_->compared_partitions();
   completed_ = std::max(completed_, std::exchange(running_, 0));
   pass_.reset();
@@ -141,7 +143,10 @@ ScrubStatus Scrubber::status() const {
 
 void Scrubber::add_to(NodeReport& report, NodeId self) const {
   ScrubStatus& scrub = report.usage.scrub.emplace(status());
-  report.damage = parts_.storage.damage().substr(0, kLongestDamageText);
+  report.damage = (parts_.storage.damage() + unnamed_damage_).substr(0, kLongestDamageText);
+  // A wrapper of the storage may pass its errors on, but not `damage`.
+  if (report.damage.empty() && std::ranges::any_of(report.partitions, &PartitionReport::has_hole))
+    report.damage = unnamed_damage_ = "the storage cannot read some entries";
   // A pass from before the damage verifies nothing.
   if (!report.damage.empty() && for_damage_ == 0) scrub.requested = 0;
   for (const auto& [peer, partition] : record_.differences) {

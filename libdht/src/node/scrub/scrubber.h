@@ -55,6 +55,7 @@ class Scrubber {
   ScrubRequest running_ = 0;  ///< the request that `pass_` serves
   ScrubRequest completed_ = 0;
   ScrubRequest for_damage_ = 0;
+  mutable std::string unnamed_damage_;  ///< set by the first report with a hole of which the storage says nothing
   std::uint32_t compared_partitions_ = 0;
 
   mutable base::Mutex mutex_;

@@ -8,7 +8,6 @@
 #include <optional>
 #include <system_error>
 
-#include "map/node_roles.h"
 #include "node/session/session.h"
 
 namespace dht::node {
@@ -38,8 +37,7 @@ class FoundingCopy {
   Scheduler& strand_;
   const LogSink& log_;
   /// Such a node may have the only copy of an entry, so it drops no original early and leaves nothing out.
-  const bool is_force_removed_ =
-      cluster::is_active(*left_.map(), table_.self()) || cluster::is_down(*left_.map(), table_.self());
+  const bool is_force_removed_ = left_.map()->find(table_.self()) != nullptr;
   bool has_dropped_followers_ = false;
   Function<void()> done_;
   PartitionId partition_ = 0;             ///< the partition that is being copied

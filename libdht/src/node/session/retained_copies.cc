@@ -44,7 +44,7 @@ bool RetainedCopies::retain(Replica& replica, const ClusterMap& map, ReplicaActi
   // Also in memory, and after the minimum was lowered: a force-removal may reopen the partition from this copy.
   const bool may_be_last = !has_primary && cluster::has_had_minimum(map);
   const bool is_kept = may_be_last || cluster::must_keep_copy(map, replica.partition(), table_.self()) ||
-                       (is_wanted && table_.is_durable()) || table_.is_damaged();
+                       (is_wanted && table_.is_durable()) || replica.is_suspect() || table_.is_damaged();
   if (!is_kept || !replica.usable_at()) return false;
   replica.keep_without_role(effects);
   may_have_old_copies_ = true;

@@ -21,9 +21,12 @@ class SuspectCopies {
     if (!may_exist_) return;
     if (!since_ && table_.holds_lease(table_.now())) since_ = table_.now();
     may_exist_ = false;
-    table_.for_each_slot([&](PartitionId, PartitionSlot& slot) {
+    table_.for_each_slot([&, map = table_.map()](PartitionId partition, PartitionSlot& slot) {
       if (slot.replica && !view.scrub_request) slot.replica->set_suspect(false);
-      if (slot.replica && slot.replica->is_suspect()) may_exist_ = true;
+      // An old copy serves only after a catch-up, or after a force-removal, which accepts any loss.
+      const PartitionRecord& record = map->partitions[partition];
+      const bool may_count = !since_ || record.is_held_by(table_.self()) || record.has_learner(table_.self());
+      if (may_count && slot.replica && slot.replica->is_suspect()) may_exist_ = true;
     });
     if (!may_exist_) storage_.note_copies_compared();
   }
