@@ -66,11 +66,11 @@ FaultSet draw_faults_for_minimum(Dice& dice, FaultSet allowed) {
 /// The checks of joins, leaves and old directories assume that a node keeps what it has acknowledged.
 FaultSet draw_faults_without_syncs(Dice& dice, FaultSet allowed) {
   using enum Fault;
-  FaultSet drawn =
-      draw_each(dice, allowed,
-                set_of({drift, wall_clock, slow_storage, delay, lost_connection, one_way_cut, two_way_cut, long_cut,
-                        small_frames, pause, machine_crash, restart, orderly_restart, zone_outage, slow_disk}),
-                50, 0);
+  FaultSet drawn = draw_each(
+      dice, allowed,
+      set_of({drift, wall_clock, slow_storage, delay, lost_connection, one_way_cut, two_way_cut, long_cut, small_frames,
+              pause, machine_crash, process_crash, restart, orderly_restart, zone_outage, slow_disk}),
+      50, 0);
   for (const Fault fault : {unsynced, disk, power_cut})
     drawn.insert(fault);
   return drawn;
@@ -88,7 +88,8 @@ void draw_kind(Setting& setting, Dice& dice, FaultSet allowed) {
   setting.faults.erase(Fault::unsynced);
   const bool may_skip_syncs =
       allowed.contains(Fault::unsynced) && allowed.contains(Fault::disk) && allowed.contains(Fault::power_cut);
-  if (drawn >= 100 - kUnsyncedPercent && may_skip_syncs) {
+  const bool is_asked_for = !allowed.contains(Fault::join) && !allowed.contains(Fault::lost_disk);
+  if ((drawn >= 100 - kUnsyncedPercent || is_asked_for) && may_skip_syncs) {
     setting.faults = draw_faults_without_syncs(dice, allowed);
   } else if (drawn >= 100 - kUnsyncedPercent - kMinimumPercent && allowed.contains(Fault::set_copies)) {
     setting.first_minimum = dice.percent(80) ? 2 : 3;
@@ -164,7 +165,6 @@ void draw_clients(Setting& setting, Dice& dice) {
 void draw_replicas(Setting& setting, Dice& dice) {
   const std::size_t drawn = dice.below(100);
   setting.node.replicas = drawn < 25 ? 1 : drawn < 70 ? 2 : 3;
-  if (setting.faults.contains(Fault::unsynced)) setting.node.replicas = std::max(*setting.node.replicas, 2U);
   if (setting.first_minimum > 1) setting.node.replicas = setting.first_minimum + 1;
 }
 
