@@ -27,11 +27,9 @@ class LogOrder::Log {
     file_ = nullptr;
   }
 
-  /// Leaves out the last page, because an append may have to wait for a page that is being written.
+  /// A real sync, because `sync_file_range` leaves the bytes in the disk's cache. The next `sync` reports an error.
   void write_back() {
-    const std::lock_guard lock(mutex_);
-    const std::uint64_t end = size_ / kStepBytes * kStepBytes;
-    if (file_ != nullptr && status_.ok() && end > synced_) status_ = file_->RangeSync(0, end, {}, nullptr);
+    if (synced_ + kStepBytes <= size_) sync();
   }
   rocksdb::IOStatus sync() {
     const std::lock_guard lock(mutex_);
@@ -44,7 +42,7 @@ class LogOrder::Log {
   }
 
  private:
-  static constexpr std::uint64_t kStepBytes = std::uint64_t{256} << 10U;
+  static constexpr std::uint64_t kStepBytes = std::uint64_t{1} << 20U;
 
   std::mutex mutex_;
   rocksdb::FSWritableFile* file_;

@@ -1,7 +1,7 @@
 // LogOrder: syncs RocksDB's old log before the first byte goes to the new one.
 //
 // Otherwise a power cut could keep the new log and lose the end of the old one, and RocksDB would replay both. The
-// write that begins a log may run on an event loop. So a thread writes each log back while it grows, and the sync finds
+// write that begins a log may run on an event loop. So a thread syncs each log while it grows, and the last sync finds
 // little to do.
 //
 // Thread rule: as RocksDB uses its logs: one append at a time among all logs, and syncs from any thread.
