@@ -121,6 +121,9 @@ struct Trouble {
     }
     fmt::print("{} of {} answers before its end, all right\n", answered, entries.size());
   }
+  bool is_last_replaceable() {
+    return cluster[0].new_client().get("/dht/status").body.find("replaceable") != std::string::npos;
+  }
   std::optional<int> last_exit() { return cluster.nodes()[2].process().wait(kPatience); }
 
   DurableCluster cluster;
@@ -144,19 +147,20 @@ Entries fill_tables(Trouble& trouble) {
   return entries;
 }
 
-TEST_CASE("a node whose files are damaged while it runs ends when it reads them, and the others have all entries") {
+TEST_CASE(
+    "a node whose files are damaged while it runs hands over and keeps running, and the others have all entries") {
   Trouble trouble;
   const Entries entries = fill_tables(trouble);
   REQUIRE(damage_tables(trouble.cluster.directory(2), 8192) > 0);
   TestNode& last = trouble.cluster.nodes()[2];
-  last.expect_end();
-  trouble.check_nothing_wrong_from_last(entries);
-  CHECK(trouble.last_exit() == kStorageFailed);
-  CHECK_MESSAGE(last.log().find("Damaged data was found") != std::string::npos, last.log());
+  CHECK(difference(last, entries) == "");
+  CHECK_MESSAGE(last.log().find("has a damaged file") != std::string::npos, last.log());
+  CHECK(eventually([&] { return trouble.is_last_replaceable(); }, kComebackPatience));
+  last.crash();
   trouble.check_others_go_on(entries);
 }
 
-TEST_CASE("a node whose files were damaged while it was down refuses to run, and the others have all entries") {
+TEST_CASE("a node whose files were damaged while it was down serves nothing wrong, and the others have all entries") {
   Trouble trouble;
   const Entries entries = fill_tables(trouble);
   trouble.cluster[2].crash();
@@ -167,14 +171,16 @@ TEST_CASE("a node whose files were damaged while it was down refuses to run, and
   last.start_as(setup);
   last.expect_end();
   std::optional<int> code;
-  eventually([&] {
-    if (last.log().find("listening on") != std::string::npos) trouble.check_nothing_wrong_from_last(entries);
-    return (code = last.process().wait(0ms)).has_value();
-  });
-  REQUIRE(code);
-  CHECK((code == kStorageFailed || code == kCannotStart));
+  eventually(
+      [&] {
+        if (last.log().find("listening on") != std::string::npos) trouble.check_nothing_wrong_from_last(entries);
+        return (code = last.process().wait(0ms)).has_value() || trouble.is_last_replaceable();
+      },
+      kComebackPatience);
+  // The node starts unless the damage has hit the records of its partitions.
+  CHECK((code ? code == kCannotStart : trouble.is_last_replaceable()));
   CHECK_MESSAGE(last.log().find("amaged") != std::string::npos, last.log());
-  fmt::print("ended with {}\n", *code);
+  if (!code) last.crash();
   trouble.check_others_go_on(entries);
 }
 

@@ -24,6 +24,18 @@ std::string listed_partitions(const CopyFault& fault) {
                      fault.partitions.size() < fault.count ? " and more" : "");
 }
 
+std::string way_out_of_last_copy(const std::string& name, const ClusterMap& map) {
+  const std::string salvage = fmt::format(
+      "the clients' writes, {}and save what can be read into a new file with 'dht export --salvage FILE' at \"{}\"",
+      map.copies.minimum > 1 ? "run 'dht set-copies --min 1', " : "", name);
+  if (map.nodes.size() == 1)
+    return fmt::format("Stop {}. Then start the member with an empty directory, and run 'dht import FILE'.", salvage);
+  return fmt::format(
+      "Start the other holders. If that does not help, stop {0}. When the other voters are a majority, stop \"{1}\", "
+      "run 'dht forget {1}', and then 'dht import FILE'. Deleted keys may return.",
+      salvage, name);
+}
+
 std::string advice_on_damage(const CopyFault& fault, const ClusterMap& map) {
   constexpr std::string_view kKeep = "Keep this member running, and keep its data directory";
   switch (fault.stage) {
@@ -46,12 +58,8 @@ std::string advice_on_damage(const CopyFault& fault, const ClusterMap& map) {
           "{}: the cluster needs its vote. Start the voters that are down, and replace damaged members one at a time.",
           kKeep);
     case CopyFault::Stage::last_copy:
-      return fmt::format(
-          "No running member has a whole copy of {0}, so requests for the unreadable keys fail. {1}, and start the "
-          "other holders. If that does not help, stop the clients' writes, and save what can be read into a new file "
-          "with 'dht export --salvage FILE' at \"{2}\". When the other voters are a majority (start or add members "
-          "for that), stop \"{2}\", run 'dht forget {2}', and then 'dht import FILE'. Deleted keys may return.",
-          listed_partitions(fault), kKeep, name_in(map, fault.node));
+      return fmt::format("No running member has a whole copy of {}, so requests for the unreadable keys fail. {}. {}",
+                         listed_partitions(fault), kKeep, way_out_of_last_copy(name_in(map, fault.node), map));
     case CopyFault::Stage::replaceable:
       break;
   }
