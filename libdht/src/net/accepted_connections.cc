@@ -22,6 +22,7 @@ void AcceptedConnections::add(asio::ip::tcp::socket socket, AcceptedConnection::
 }
 
 std::shared_ptr<AcceptedConnection> AcceptedConnections::admit(const std::shared_ptr<AcceptedConnection>& connection) {
+  on_peer_(connection->info().node);
   std::lock_guard lock(mutex_);
   if (stopped_) return nullptr;
   entries_.at(connection->id()).admitted = true;

@@ -21,7 +21,9 @@ namespace dht::net {
 
 class AcceptedConnections : public std::enable_shared_from_this<AcceptedConnections> {
  public:
-  explicit AcceptedConnections(std::shared_ptr<TransportContext> context) : context_(std::move(context)) {}
+  /// `on_peer` is called for each node that has completed a handshake, from any thread.
+  AcceptedConnections(std::shared_ptr<TransportContext> context, Function<void(NodeId)> on_peer)
+      : context_(std::move(context)), on_peer_(std::move(on_peer)) {}
 
   /// Takes over a new socket and begins the handshake. After `stop`, closes the socket instead.
   void add(asio::ip::tcp::socket socket, AcceptedConnection::Prelude prelude);
@@ -45,6 +47,7 @@ class AcceptedConnections : public std::enable_shared_from_this<AcceptedConnecti
   };
 
   const std::shared_ptr<TransportContext> context_;
+  Function<void(NodeId)> on_peer_;
   mutable base::StripedMutex mutex_;
   bool stopped_ = false;
   LinkId last_id_ = 0;

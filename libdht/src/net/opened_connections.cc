@@ -125,6 +125,15 @@ void OpenedConnections::set_backoff(Slot& slot, const OpenedConnection& ended) {
   }
 }
 
+void OpenedConnections::end_backoff(NodeId node) {
+  const auto now = Clock::now();
+  std::lock_guard lock(mutex_);
+  // Keep the count of failures, because the link may work in one direction only.
+  for (auto& [key, slot] : slots_) {
+    if (key.peer.node == node && slot.failures != 0) slot.not_before = std::min(slot.not_before, now);
+  }
+}
+
 void OpenedConnections::forget_idle_slots() {
   const auto now = Clock::now();
   std::erase_if(slots_, [&](const auto& item) {

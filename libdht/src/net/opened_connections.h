@@ -32,6 +32,8 @@ class OpenedConnections : public std::enable_shared_from_this<OpenedConnections>
   std::uint16_t protocol_of(const Peer& peer, Lane lane) const;
   bool is_congested(const Peer& peer, Lane lane) const;
   void disconnect(const Peer& peer);
+  /// Allows the next attempt to connect to `node` at once, because that node has just connected to this one.
+  void end_backoff(NodeId node);
   /// Ends all connections, and refuses later frames.
   void stop();
 

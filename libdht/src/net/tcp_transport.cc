@@ -29,7 +29,8 @@ class TcpTransportImpl final : public TcpTransport, public base::KeptAfterFork<T
                    NameResolver::LookUp look_up)
       : context_(std::make_shared<TransportContext>(std::move(options), std::move(look_up))),
         peers_(std::make_shared<OpenedConnections>(context_, loops)),
-        links_(std::make_shared<AcceptedConnections>(context_)),
+        links_(std::make_shared<AcceptedConnections>(context_,
+                                                     [peers = peers_](NodeId node) { peers->end_backoff(node); })),
         resolve_strand_(asio::make_strand(*loops.front())) {
     for (asio::io_context* const loop : loops)
       loops_.emplace_back(*loop);

@@ -146,6 +146,28 @@ rlim_t open_descriptors() {
   return count;
 }
 
+TEST_CASE("the pause after a failed attempt ends when that peer connects, and not when another one does") {
+  TcpWorld world;
+  world.backoff = std::chrono::hours(1);
+  Party anna(world, kAnna);
+  Party bert(world, kBert);
+  Party carl(world, NodeId{3});
+  const auto call_bert = [&] { return anna.transport().send(bert.peer(), Lane::replication, {1, "x"}).error; };
+  bert.transport().set_identity({kBert, ClusterId{8}, bert.identity.address});
+  REQUIRE_FALSE(call_bert());
+  REQUIRE(world.run_until([&] { return anna.heard.count(Event::Kind::broken) == 1; }));
+  bert.transport().set_identity(bert.identity);
+
+  REQUIRE_FALSE(carl.transport().send(anna.peer(), Lane::control, {1, "x"}).error);
+  REQUIRE(world.run_until([&] { return anna.heard.count(Event::Kind::request) == 1; }));
+  CHECK(call_bert() == Errc::unreachable);
+
+  REQUIRE_FALSE(bert.transport().send({.address = anna.identity.address}, Lane::control, {1, "x"}).error);
+  REQUIRE(world.run_until([&] { return anna.heard.count(Event::Kind::request) == 2; }));
+  REQUIRE_FALSE(call_bert());
+  CHECK(world.run_until([&] { return bert.heard.count(Event::Kind::request) == 1; }));
+}
+
 TEST_CASE("without free file descriptors a transport pauses accepting, logs that once, and goes on later") {
   TcpWorld world;
   Party bert(world, kBert);

@@ -51,8 +51,8 @@ class TcpWorld final : public TransportWorld {
   TcpTransportOptions options() {
     return {.listen = Address{"localhost", 0},
             .max_queue_bytes = kMaxQueueBytes,
-            .backoff_min = std::chrono::milliseconds(50),
-            .backoff_max = std::chrono::milliseconds(100),
+            .backoff_min = backoff,
+            .backoff_max = 2 * backoff,
             .security = security,
             .secret_check_interval = std::chrono::milliseconds(10),
             .max_unauthenticated = 32,
@@ -61,7 +61,8 @@ class TcpWorld final : public TransportWorld {
             }};
   }
 
-  PeerSecurity security;  ///< of the next transports
+  PeerSecurity security;                  ///< of the next transports
+  std::chrono::milliseconds backoff{50};  ///< the same
   asio::io_context loop;
   std::vector<std::string> log;  ///< warnings and errors
 

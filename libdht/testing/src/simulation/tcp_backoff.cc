@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <map>
+#include <set>
 #include <utility>
 
 #include <dht/transport.h>
@@ -67,9 +68,20 @@ class TcpBackoff final : public Transport, private TransportReceiver {
     }
     receiver_->on_broken(peer, lane, connection, reason);
   }
-  void on_request(const LinkInfo& from, Frame frame) override { receiver_->on_request(from, frame); }
+  void on_request(const LinkInfo& from, Frame frame) override {
+    if (links_.insert(from.link).second) end_backoff(from.node);
+    receiver_->on_request(from, frame);
+  }
   void on_reply(const Peer& peer, Lane lane, Frame frame) override { receiver_->on_reply(peer, lane, frame); }
-  void on_link_closed(const LinkInfo& link) override { receiver_->on_link_closed(link); }
+  void on_link_closed(const LinkInfo& link) override {
+    links_.erase(link.link);
+    receiver_->on_link_closed(link);
+  }
+  void end_backoff(NodeId node) {
+    for (auto& [key, attempts] : attempts_) {
+      if (key.first.node == node && attempts.failures != 0) attempts.not_before = {Duration::min()};
+    }
+  }
 
   Transport& inner_;
   Scheduler& scheduler_;
@@ -77,6 +89,7 @@ class TcpBackoff final : public Transport, private TransportReceiver {
   const std::chrono::microseconds most_;
   TransportReceiver* receiver_ = nullptr;
   std::map<std::pair<Peer, Lane>, Attempts> attempts_;
+  std::set<LinkId> links_;
 };
 
 }  // namespace

@@ -1,5 +1,5 @@
 // use_tcp_backoff: makes a process pause between attempts to connect as the TCP transport does. The pause doubles with
-// each failure in a row, so a peer that returns may stay out of reach for a while. A MemoryNetwork has a fixed pause.
+// each failure in a row, and ends when that peer connects. A MemoryNetwork has a fixed pause.
 //
 // Thread rule: that of the timeline.
 #pragma once
