@@ -203,6 +203,26 @@ Answer sample_answer_with_room() {
           .draining = {kC}};
 }
 
+Call sample_call_with_integrity() {
+  return {.node = {.id = kA},
+          .report = {.partitions = {{.partition = 1, .epoch = 2, .suspect = SuspectCopy{{3, 4}, 5}, .has_hole = true}},
+                     .usage = {.scrub = ScrubStatus{6, 7, true, 8, 9, 10, 11, 12}},
+                     .damage = "000013.sst",
+                     .differences = {{.kind = CopyFault::Kind::different, .node = kA, .peer = kB}},
+                     .suspect_for_ms = 14},
+          .sender = Sender{kA, ClusterId{15}, 16, 17, 18, {19, 20}, 21, true},
+          .fenced = {{"b.example", 22}, {"::1", 23}}};
+}
+
+Answer sample_answer_with_integrity() {
+  return {.warnings = {{.kind = Warning::Kind::wrong_clock, .node = kB, .clock_ahead_ms = -1}},
+          .copy_faults = {{CopyFault::Kind::damaged, CopyFault::Stage::last_copy, kA, kC, 2, {3, 4}, "000005.sst"}},
+          .scrub_request = 6,
+          .sender = Sender{.node = kB},
+          .fenced = {{"c.example", 7}},
+          .is_forked = true};
+}
+
 ClusterMap sample_map_with_copies() {
   ClusterMap map = sample_map();
   map.revision = 301;

@@ -226,11 +226,13 @@ void add_messages(WireSamples& all, MessageType type) {
           Lane::control);
       add("call.health", sample_of(decode_call, sample_call_with_health()), Lane::control);
       add("call.room", sample_of(decode_call, sample_call_with_room()), Lane::control);
+      add("call.integrity", sample_of(decode_call, sample_call_with_integrity()), Lane::control);
       break;
     case MessageType::answer:
       add("answer", sample_of(decode_answer, sample_answer()), Lane::control);
       add("answer.health", sample_of(decode_answer, sample_answer_with_health()), Lane::control);
       add("answer.room", sample_of(decode_answer, sample_answer_with_room()), Lane::control);
+      add("answer.integrity", sample_of(decode_answer, sample_answer_with_integrity()), Lane::control);
       add("answer.defaults", sample_of(decode_answer, {}), Lane::control);
       break;
     case MessageType::poll:

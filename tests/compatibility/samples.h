@@ -36,6 +36,8 @@ Call sample_call_with_health();
 Call sample_call_with_room();
 Answer sample_answer_with_health();
 Answer sample_answer_with_room();
+Call sample_call_with_integrity();
+Answer sample_answer_with_integrity();
 ClusterMap sample_map_with_copies();
 
 /// The queries that servers send each other, and their edits of sorted sets.

@@ -66,6 +66,13 @@ TEST_CASE("this version writes the same bytes as the release, and reads each fie
   }
 }
 
+TEST_CASE("this version reads its own samples, also those that no release has recorded") {
+  for (const auto& item : all_samples()) {
+    INFO("sample ", item.first);
+    if (item.second.check_decoding) item.second.check_decoding(item.second.bytes);
+  }
+}
+
 // Only record.py runs this case.
 TEST_CASE("record" * doctest::skip()) {
   std::ofstream file(wire_file());

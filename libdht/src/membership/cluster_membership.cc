@@ -48,6 +48,7 @@ void ClusterMembership::end_as_crashed(const std::string& sentence) {
 }
 
 void ClusterMembership::begin() {
+  member_.note_start();
   if (member_.has_past()) {
     member_.log(LogLevel::info, fmt::format("this node continues with its stored data: {} members at revision {}",
                                             member_.map()->nodes.size(), member_.map()->revision));
@@ -171,6 +172,7 @@ void ClusterMembership::tick() {
     pause = std::min(pause, voter_.on_tick(symptoms.election_delay()).value_or(pause));
     roll_call_.on_tick();
   }
+  member_.confinement().on_tick();
   possible_loss_.update(heartbeats_.holds_lease());
   copies_.on_map();
   tick_due_ = now + pause;
@@ -259,8 +261,10 @@ void ClusterMembership::on_request(const LinkInfo& from, std::uint16_t type, std
   }
   const std::uint64_t id = call->id;
   const std::uint64_t known_digest = call->known_digest;
-  answer_call(from, std::move(*call), [this, link = from.link, id, known_digest](wire::Answer answer) {
+  const wire::CallKind kind = call->kind;
+  answer_call(from, std::move(*call), [this, link = from.link, id, known_digest, kind](wire::Answer answer) {
     answer.id = id;
+    member_.filter().describe(answer, kind);
     member_.shorten_map(answer, known_digest);
     const std::string bytes = wire::encode(answer);
     static_cast<void>(member_.transport().reply(link, {static_cast<std::uint16_t>(wire::MessageType::answer), bytes}));
@@ -273,13 +277,17 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
     return answer(refusal(Errc::conflict,
                           "the node has no address that others can connect to; start it with --advertise HOST:PORT"));
   }
+  std::optional<wire::Answer> rejected = member_.filter().check_caller(call);
   if (call.kind == hello) {
     // Use the caller's address only while there is no leader. Later the map's address counts, because the caller may be
     // a second process of a member.
     const bool has_leader = heartbeats_.holds_lease();
-    if (!has_leader && call.node.id != member_.id()) member_.note_address(call.node.id, call.node.address);
-    return answer(greet(call));
+    if (!has_leader && !rejected && call.node.id != member_.id()) member_.note_address(call.node.id, call.node.address);
+    wire::Answer greeting = greet(call);
+    greeting.is_forked = rejected && rejected->is_forked;
+    return answer(std::move(greeting));
   }
+  if (rejected) return answer(*std::move(rejected));
   // Refuse for now: after a forced recovery, this node's vote could give a former leader its lease back.
   if (check_.is_running() || is_renewing_ || recovery_.is_following()) {
     return answer(refusal_for_now(Errc::not_applied,
@@ -302,6 +310,7 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   }
   member_.note_address(call.node.id, call.node.address);
   if (auto refused = member_.expand_map(call)) return answer(*std::move(refused));
+  if (auto refused = member_.filter().check_map(call)) return answer(*std::move(refused));
   if (call.map) member_.exclude_older_peers(*call.map);
   switch (call.kind) {
     case push_map:

@@ -63,6 +63,10 @@ class ClusterMembership final : public Membership {
       leader_.on_call(std::move(call), std::move(answer));
     });
     member_.set_map_handlers([this] { on_adopted(); }, [this] { on_forgotten(); });
+    // A lease shows that the leader has this process as the member, whatever another node remembers.
+    member_.filter().set_replaced_handler([this] {
+      if (!heartbeats_.holds_lease() && !is_unsettled()) on_superseded();
+    });
   }
 
   void start(MembershipCallbacks& client) override {

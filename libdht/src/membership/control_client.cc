@@ -9,10 +9,11 @@
 
 namespace dht::cluster {
 
-ControlClient::ControlClient(Scheduler& scheduler, Transport& transport, Function<void(const Peer&)> on_silence,
-                             Function<MapHistory&(const Peer&)> history_for)
+ControlClient::ControlClient(Scheduler& scheduler, Transport& transport, PeerFilter& filter,
+                             Function<void(const Peer&)> on_silence, Function<MapHistory&(const Peer&)> history_for)
     : scheduler_(scheduler),
       transport_(transport),
+      filter_(filter),
       on_silence_(std::move(on_silence)),
       history_for_(std::move(history_for)) {}
 
@@ -22,11 +23,15 @@ void ControlClient::call(const Peer& peer, wire::Call call, Duration timeout, Ha
   const std::uint64_t id = call.id = ++last_id_;
   const MapWithDigest& known = history_for_(peer).newest();
   call.known_digest = known.digest;
+  filter_.describe(call);
   const std::string payload = wire::encode(call);
   const SendResult sent =
-      transport_.send(peer, Lane::control, {static_cast<std::uint16_t>(wire::MessageType::call), payload});
+      !filter_.may_send(call, peer.address)
+          ? SendResult{.error = Errc::unreachable}
+          : transport_.send(peer, Lane::control, {static_cast<std::uint16_t>(wire::MessageType::call), payload});
   Pending& pending = pending_[id];
   pending.peer = peer;
+  pending.kind = call.kind;
   pending.known = known;
   pending.connection = sent.connection;
   pending.handler = std::move(handler);
@@ -57,11 +62,15 @@ void ControlClient::on_answer(std::string_view payload) {
   auto answer = wire::decode_answer(payload);
   if (!answer) return;
   const std::uint64_t id = answer->id;
-  if (const auto found = pending_.find(id); found != pending_.end() && answer->map_update) {
+  const auto found = pending_.find(id);
+  if (found == pending_.end()) return;
+  if (answer->map_update) {
     answer->map = history_for_(found->second.peer).apply(*answer->map_update, found->second.known);
     if (!answer->map) return;  // malformed; a lease in this answer must not count without its map
   }
-  end(id, {}, std::move(*answer));
+  const wire::CallKind kind = found->second.kind;
+  if (filter_.accepts(*answer, kind)) return end(id, {}, std::move(*answer));
+  end(id, Errc::conflict, kind == wire::CallKind::hello ? std::move(*answer) : wire::Answer{});
 }
 
 void ControlClient::on_broken(ConnectionId connection, std::error_code reason) {

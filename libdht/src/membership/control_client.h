@@ -15,6 +15,7 @@
 #include <dht/transport.h>
 
 #include "membership/map_history.h"
+#include "membership/twins/peer_filter.h"
 #include "wire/control.h"
 
 namespace dht::cluster {
@@ -22,12 +23,13 @@ namespace dht::cluster {
 class ControlClient {
  public:
   /// Receives the answer, or an error: unreachable or incompatible (the call was certainly not delivered),
-  /// outcome_unknown (the connection broke, or no answer came in time), overloaded, too_large, stopped.
+  /// outcome_unknown (the connection broke, or no answer came in time), overloaded, too_large, stopped. If the
+  /// PeerFilter rejects the answer, the error is conflict, and only the answer to a `hello` is passed on with it.
   using Handler = Function<void(std::error_code, wire::Answer)>;
 
   /// `on_silence` gets the peer when a call fails (except by `stop`). `history_for` returns this node's history of the
   /// peer's cluster. If this node has no such history, `history_for` returns the history of this node's own cluster.
-  ControlClient(Scheduler& scheduler, Transport& transport, Function<void(const Peer&)> on_silence,
+  ControlClient(Scheduler& scheduler, Transport& transport, PeerFilter& filter, Function<void(const Peer&)> on_silence,
                 Function<MapHistory&(const Peer&)> history_for);
   ~ControlClient();
 
@@ -37,6 +39,7 @@ class ControlClient {
   /// Like `call`, for `push_map` and `accept` to a member of this node's cluster. Sends only the last difference.
   /// If the peer cannot apply it, sends all differences from the peer's map. If that fails, too, sends the whole map.
   void send_map(const Peer& peer, wire::Call call, Duration timeout, Handler handler) {
+    filter_.describe(call);
     send_map_from(std::nullopt, peer, std::move(call), timeout, std::move(handler));
   }
   void on_answer(std::string_view payload);
@@ -47,6 +50,7 @@ class ControlClient {
  private:
   struct Pending {
     Peer peer{};
+    wire::CallKind kind{};
     ConnectionId connection = 0;
     MapWithDigest known{};  ///< this node's map at the time of the call; the answer may have differences from it
     Handler handler{};
@@ -58,6 +62,7 @@ class ControlClient {
 
   Scheduler& scheduler_;
   Transport& transport_;
+  PeerFilter& filter_;
   Function<void(const Peer&)> on_silence_;
   Function<MapHistory&(const Peer&)> history_for_;
   std::uint64_t last_id_ = 0;

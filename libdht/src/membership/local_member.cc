@@ -19,6 +19,9 @@ namespace {
 
 constexpr Duration kAskAgain = std::chrono::milliseconds(50);
 
+/// In the year 2200. A later time could overflow as nanoseconds.
+constexpr std::chrono::milliseconds kLatestEstimate = std::chrono::years(230);
+
 ClusterMapPtr founded(const MemberOptions& options, Scheduler& scheduler) {
   const auto cluster = base::random_id<ClusterId>(scheduler);
   ClusterSettings settings;
@@ -47,13 +50,12 @@ LocalMember::LocalMember(MemberOptions options, Scheduler& scheduler, Transport&
       scheduler_(scheduler),
       transport_(transport),
       calls_(
-          scheduler, transport, [this](const Peer& peer) { on_silence(peer); },
+          scheduler, transport, filter_, [this](const Peer& peer) { on_silence(peer); },
           [this](const Peer& peer) -> MapHistory& { return history_for(peer); }),
       store_(options_.storage, scheduler),
       rollbacks_(options_.storage, scheduler),
       boot_(scheduler.random() | 1),
-      clock_(scheduler.now(), std::chrono::milliseconds(scheduler.wall_ms()) +
-                                  (options_.past ? options_.past->time_ahead_of_wall : std::chrono::milliseconds(0))),
+      clock_(scheduler.now(), estimate_time(scheduler.wall_ms())),
       map_(options_.past ? options_.past->map : founded(options_, scheduler)),
       history_(map_) {
   exclude_older_peers(*map_);
@@ -63,6 +65,21 @@ LocalMember::LocalMember(MemberOptions options, Scheduler& scheduler, Transport&
 }
 
 LocalMember::~LocalMember() = default;
+
+bool LocalMember::has_moved() {
+  if (!options_.past) return false;
+  if (const Address& last = restart_record_.content().address; last != Address{}) return last != options_.address;
+  const NodeRecord* const listed = options_.past->map->find(id());
+  return listed != nullptr && listed->address != options_.address;
+}
+
+void LocalMember::note_start() {
+  RestartRecord::Content& stored = restart_record_.content();
+  const auto& gaps = rollbacks_.restore_gaps(stored.gaps, has_moved(), boot_);
+  stored.address = options_.address;
+  if (std::exchange(stored.gaps, gaps) != gaps) restart_record_.note_change();
+  confinement_.start();
+}
 
 ClusterMapPtr LocalMember::map() const {
   std::lock_guard lock(mutex_);
@@ -133,6 +150,7 @@ void LocalMember::note_time(ClusterId cluster, const wire::Answer& answer, Insta
   } else if (cluster == map()->cluster && map()->leader != id() && now - asked <= lease()) {
     // An older answer grants no lease, and would only set the lower bound back.
     clock_.on_told(told, asked, now);
+    trust_clock();
   }
 }
 
@@ -143,8 +161,50 @@ std::chrono::milliseconds LocalMember::target_time_ahead() const noexcept {
 }
 
 void LocalMember::keep_time() {
+  if (!clock_table_) return;  // an estimate may come from the wrong clock of another node
   const auto time = std::chrono::duration_cast<std::chrono::milliseconds>(clock_.at(scheduler_.now()));
   store_.keep_time(time - std::chrono::milliseconds(scheduler_.wall_ms()));
+  std::chrono::milliseconds& stored = restart_record_.content().cluster_time;
+  if (std::chrono::abs(time - stored) < std::chrono::minutes(1)) return;
+  stored = time;
+  restart_record_.note_change();
+}
+
+/// The stored time limits the harm of a wall clock that was set back: the earlier of two estimates counts.
+std::chrono::milliseconds LocalMember::estimate_time(std::uint64_t wall_ms) {
+  const std::chrono::milliseconds wall(std::min(wall_ms, static_cast<std::uint64_t>(kLatestEstimate.count())));
+  if (!options_.past) return wall;
+  return std::min(std::max(wall + options_.past->time_ahead_of_wall, restart_record_.content().cluster_time),
+                  kLatestEstimate);
+}
+
+void LocalMember::tell_time(wire::Sender& sender) const {
+  const Instant now = scheduler_.now();
+  if (clock_table_ && clock_table_ != map()->table()) return;
+  sender.is_time_estimate = !clock_table_;
+  // Never pass on the result of the poll, because one wrong clock would then count twice.
+  sender.time_ns =
+      static_cast<std::uint64_t>((clock_table_ ? clock_.at(now) : now.since_start + estimate_ahead_).count());
+}
+
+void LocalMember::poll_time(const wire::Sender& sender) {
+  if (clock_table_ || sender.time_ns == 0) return;
+  const ClusterMapPtr own = map();
+  const std::chrono::nanoseconds told(static_cast<std::int64_t>(sender.time_ns));
+  if (sender.cluster != own->cluster || told.count() < 0 || told > kLatestEstimate) return;
+  const Instant now = scheduler_.now();
+  time_poll_.note(sender.node, told, sender.is_time_estimate, now);
+  time_poll_.note(id(), now.since_start + estimate_ahead_, true, now);
+  if (const auto time = time_poll_.time_at(now, *own)) clock_.continue_from({now, *time}, now);
+}
+
+void LocalMember::poll_wall_clock(NodeId node, std::uint64_t wall_ms) {
+  if (wall_ms == 0 || !map()->is_voter(node)) return;
+  const std::chrono::nanoseconds time = estimate_time(wall_ms);
+  poll_time({.node = node,
+             .cluster = map()->cluster,
+             .time_ns = static_cast<std::uint64_t>(time.count()),
+             .is_time_estimate = true});
 }
 
 Instant LocalMember::leader_heard(ClusterId cluster) const {
@@ -379,6 +439,7 @@ void LocalMember::stop() {
   calls_.stop();
   store_.stop();
   rollbacks_.stop();
+  restart_record_.stop();
   data_.fall_silent();
   delayed_.clear();
 }

@@ -21,13 +21,19 @@
 #include <dht/transport.h>
 
 #include "lease/cluster_clock.h"
+#include "lease/time_poll.h"
 #include "membership/control_client.h"
 #include "membership/data_plane.h"
 #include "membership/loop_watchdog.h"
 #include "membership/membership_store.h"
+#include "membership/restart_record.h"
 #include "membership/rollback_detector.h"
+#include "membership/twins/confinement.h"
+#include "membership/twins/peer_filter.h"
 
 namespace dht::cluster {
+
+class FencedTransport;
 
 struct MemberOptions {
   NodeId id{};
@@ -60,6 +66,7 @@ struct MemberOptions {
   Scheduler* data_strand = nullptr;
   std::vector<Scheduler*> watched_loops{};   ///< see LoopWatchdog
   DurationHistogram* loop_delays = nullptr;  ///< see NodeMetrics::loop_delay
+  FencedTransport* data_lanes = nullptr;     ///< see Confinement
 };
 
 /// In a cluster of up to this size, each node greets all other nodes and stores their counts of claims. In a larger
@@ -80,6 +87,12 @@ class LocalMember {
   ControlClient& calls() noexcept { return calls_; }
   MembershipStore& store() noexcept { return store_; }
   RollbackDetector& rollbacks() noexcept { return rollbacks_; }
+  RestartRecord& restart_record() noexcept { return restart_record_; }
+  Confinement& confinement() noexcept { return confinement_; }
+  PeerFilter& filter() noexcept { return filter_; }
+  const MapHistory& history() const noexcept { return history_; }
+  /// Stores what a start at a new address has changed. Call it before the node makes a claim or takes a map.
+  void note_start();
 
   /// A random number, never zero, that identifies this process of the node.
   std::uint64_t boot() const noexcept { return boot_; }
@@ -141,6 +154,14 @@ class LocalMember {
   std::chrono::milliseconds target_time_ahead() const noexcept;
   /// Stores the cluster's time, for the case that all members are restarted.
   void keep_time();
+  /// From now on `clock()` shows the time of this node's cluster, and is no estimate.
+  void trust_clock() { clock_table_ = map()->table(); }
+  /// Fills in this node's reading for the TimePoll of another node.
+  void tell_time(wire::Sender& sender) const;
+  /// Corrects the estimate of a restarted node by the reading of another member.
+  void poll_time(const wire::Sender& sender);
+  /// The same for a member of release 0.4.0, which tells only its wall clock.
+  void poll_wall_clock(NodeId node, std::uint64_t wall_ms);
 
   /// Returns a call with this node's record filled in.
   wire::Call make_call(wire::CallKind kind) const;
@@ -186,6 +207,8 @@ class LocalMember {
     return target_ && peer.cluster == target_->cluster ? *target_history_ : history_;
   }
   void set_least_protocol(std::uint16_t version) { transport_.set_least_protocol(least_protocol_ = version); }
+  bool has_moved();
+  std::chrono::milliseconds estimate_time(std::uint64_t wall_ms);
   void ask(std::shared_ptr<RetriedCall> question);
   ClusterMapPtr newest_of(const ClusterMapPtr& known) const;
   void on_word(std::shared_ptr<RetriedCall> question, std::error_code error, wire::Answer answer);
@@ -193,9 +216,12 @@ class LocalMember {
   const MemberOptions options_;
   Scheduler& scheduler_;
   Transport& transport_;
+  PeerFilter filter_{*this};
   ControlClient calls_;
   MembershipStore store_;
   RollbackDetector rollbacks_;
+  RestartRecord restart_record_{options_.storage, scheduler_};
+  Confinement confinement_{*this, has_moved()};
   const std::uint64_t boot_;
   DataPlane data_{scheduler_, options_.data_strand};
   LoopWatchdog loops_{options_.watched_loops, options_.loop_delays, options_.log};
@@ -206,6 +232,10 @@ class LocalMember {
   std::uint16_t least_protocol_ = kBaseProtocol;
   ClusterMapPtr target_;
   lease::ClusterClock clock_;
+  const Duration estimate_ahead_ =
+      clock_.at({});         ///< of `Instant::since_start`, by this node's wall clock at its start
+  ClusterId clock_table_{};  ///< see `trust_clock`
+  lease::TimePoll time_poll_;
   std::optional<lease::ClusterClock> target_clock_;  ///< set when the leader of `target_` has told its time
   std::map<ClusterId, Instant> heard_;
   struct MovedAddress {

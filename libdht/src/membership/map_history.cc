@@ -9,6 +9,8 @@ namespace dht::cluster {
 
 namespace {
 
+constexpr std::size_t kMostDigests = 1024;
+
 /// About the size of the encoded map. Small maps count as 4 KiB.
 std::size_t estimated_bytes(const ClusterMap& map) {
   return std::max<std::size_t>(4096, 64 * map.nodes.size() + 10 * map.partitions.size());
@@ -16,7 +18,13 @@ std::size_t estimated_bytes(const ClusterMap& map) {
 
 }  // namespace
 
-MapHistory::MapHistory(ClusterMapPtr chosen) : newest_{chosen, digest_of(*chosen)} {}
+MapHistory::MapHistory(ClusterMapPtr chosen)
+    : newest_{chosen, digest_of(*chosen)}, digests_{{chosen->revision, newest_.digest}} {}
+
+std::optional<std::uint64_t> MapHistory::digest_at(Revision revision) const {
+  const auto found = digests_.find(revision);
+  return found == digests_.end() ? std::nullopt : std::optional(found->second);
+}
 
 void MapHistory::Successor::advance(ClusterMapPtr next, std::string difference) {
   const std::uint64_t digest = result.digest + change_of_digest(*result.map, *next);
@@ -37,6 +45,8 @@ void MapHistory::add(const ClusterMapPtr& chosen) {
   }
   cache_successor(chosen);
   for (HistoryStep& change : expected_->changes) {
+    digests_[change.revision] = change.digest;
+    if (digests_.size() > kMostDigests) digests_.erase(digests_.begin());
     bytes_ += change.difference.bytes.size();
     changes_.push_back(std::move(change));
   }

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -27,6 +28,8 @@ class MapHistory {
   explicit MapHistory(ClusterMapPtr chosen);
 
   const MapWithDigest& newest() const noexcept { return newest_; }
+  /// The digest of the chosen map of `revision`, if this process has seen that map lately.
+  std::optional<std::uint64_t> digest_at(Revision revision) const;
   /// Makes `chosen` the newest map. Drops all differences unless `chosen` is a later map of the same cluster.
   void add(const ClusterMapPtr& chosen);
 
@@ -59,6 +62,7 @@ class MapHistory {
   void cache_successor(const ClusterMapPtr& map);
 
   MapWithDigest newest_;
+  std::map<Revision, std::uint64_t> digests_;
   std::deque<HistoryStep> changes_;  ///< lead to `newest_`
   std::size_t bytes_ = 0;            ///< of the differences in `changes_`
   /// The successor of `newest_` that was sent or received last. Usually it is the next chosen map.

@@ -77,6 +77,8 @@ std::vector<ClusterMembership::Request> ClusterMembership::take_requests() {
 }
 
 void ClusterMembership::begin(Request request) {
+  for (const NamedAddress& peer : request.peers)
+    member_.confinement().release(peer.address);
   const bool has_nothing_yet = check_.is_running() || rejoin_.is_running();
   if (has_nothing_yet && request.kind == Request::Kind::step_aside) return request.handler({});
   if (is_unsettled() && request.kind != Request::Kind::recover) {

@@ -32,4 +32,7 @@ dht_membership_sources = files(
   'recovery/possible_loss.cc',
   'recovery/roll_call.cc',
   'recovery/roll_call_verdict.cc',
+  'restart_record.cc',
+  'twins/confinement.cc',
+  'twins/peer_filter.cc',
 )

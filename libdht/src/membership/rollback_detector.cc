@@ -9,6 +9,19 @@
 #include "codec/fixed.h"
 
 namespace dht::cluster {
+namespace {
+
+/// A node needs decades for so many claims.
+constexpr std::uint64_t kLeastGap = std::uint64_t{1} << 33U;
+constexpr std::uint64_t kGapSpread = std::uint64_t{1} << 41U;
+constexpr std::size_t kMostGaps = 16;
+
+}  // namespace
+
+bool is_of_other_copy(std::uint64_t remembered, std::uint64_t claims, const wire::ClaimGap& gap) noexcept {
+  constexpr std::uint64_t kMostDelayedClaims = std::uint64_t{1} << 24U;
+  return gap.contains(remembered) || remembered > std::max(claims, gap.end) + kMostDelayedClaims;
+}
 
 std::uint64_t ClaimCounts::of(NodeId node) const {
   const auto found = remembered.find(node);
@@ -55,13 +68,28 @@ RollbackDetector::RollbackDetector(Storage* storage, Scheduler& strand)
 
 void RollbackDetector::claim() {
   if (!record_.is_durable()) return;
-  ++claims_.own;
+  claims_.own = std::max(claims_.own, last_gap().end) + 1;
   record_.note_change();
 }
 
 void RollbackDetector::claim(Function<void(std::uint64_t claims)> then) {
   claim();
   record_.when_durable([claims = claims_.own, then = std::move(then)]() mutable { then(claims); });
+}
+
+const std::vector<wire::ClaimGap>& RollbackDetector::restore_gaps(std::vector<wire::ClaimGap> gaps, bool has_moved,
+                                                                  std::uint64_t random) {
+  gaps_ = std::move(gaps);
+  // Renew a gap that no claim has skipped yet, because release 0.4.0 may have counted into it since.
+  const bool was_pending = std::erase_if(gaps_, [this](const auto& gap) { return claims_.own < gap.end; }) != 0;
+  if (has_moved || was_pending) gaps_.push_back({claims_.own, claims_.own + kLeastGap + random % kGapSpread});
+  if (gaps_.size() > kMostGaps) gaps_.erase(gaps_.begin());
+  return gaps_;
+}
+
+bool RollbackDetector::lacks(std::uint64_t remembered) const noexcept {
+  return remembered > claims_.own ||
+         std::ranges::any_of(gaps_, [remembered](const wire::ClaimGap& gap) { return gap.contains(remembered); });
 }
 
 void RollbackDetector::remember(NodeId node, std::uint64_t claims) {

@@ -5,6 +5,9 @@
 // stores the new count on disk before it tells other nodes of a claim. The other nodes remember the highest count that
 // they have heard. If the node starts with a lower count, it has forgotten claims that others rely on.
 //
+// Two copies of a directory would count through the same numbers, and a copy that is cut off could outbid the one that
+// serves. So a directory at a new address skips a large, random *gap* of counts. A count then shows which copy made it.
+//
 // Not detected: lost claims that no other node has stored yet (those of the last quarter of a lease, or more
 // with slow disks), and a whole cluster that was restored to one earlier moment.
 //
@@ -16,10 +19,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <dht/cluster_map.h>
 
 #include "membership/durable_record.h"
+#include "wire/agreement.h"
 
 namespace dht::cluster {
 
@@ -34,6 +39,10 @@ std::string encode(const ClaimCounts& claims);
 /// `bytes` are malformed.
 ClaimCounts decode_claims(std::string_view bytes);
 
+/// True if the count `remembered` is from another copy of the directory that has `claims` and `gap`. These two may come
+/// from a delayed message.
+bool is_of_other_copy(std::uint64_t remembered, std::uint64_t claims, const wire::ClaimGap& gap) noexcept;
+
 class RollbackDetector {
  public:
   /// Continues with the counts that an earlier process of the node has stored. Without durable storage, a restart loses
@@ -46,6 +55,13 @@ class RollbackDetector {
   void claim();
   std::uint64_t claims() const noexcept { return claims_.own; }
   std::uint64_t stored_claims() const noexcept { return stored_claims_; }
+
+  /// Continues with the stored `gaps`, and returns those to store. After a move, the next claim skips a new gap.
+  const std::vector<wire::ClaimGap>& restore_gaps(std::vector<wire::ClaimGap> gaps, bool has_moved,
+                                                  std::uint64_t random);
+  wire::ClaimGap last_gap() const noexcept { return gaps_.empty() ? wire::ClaimGap{} : gaps_.back(); }
+  /// True if this directory has never had the count that another node remembers of it.
+  bool lacks(std::uint64_t remembered) const noexcept;
 
   /// Notes how many claims `node` has made.
   void remember(NodeId node, std::uint64_t claims);
@@ -65,6 +81,7 @@ class RollbackDetector {
 
  private:
   ClaimCounts claims_;
+  std::vector<wire::ClaimGap> gaps_;
   std::uint64_t claims_in_flight_ = 0;  ///< the own count in the last write
   std::uint64_t stored_claims_ = 0;
   DurableRecord record_;

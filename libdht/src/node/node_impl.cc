@@ -100,6 +100,7 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
 std::unique_ptr<Membership> Node::Impl::make_membership() {
   cluster::MemberOptions options =
       node::member_options(options_, id_, address_, *parts_.storage, *parts_.partitioner, past_);
+  options.data_lanes = &data_lanes_;
   if (own_control_) {
     options.data_strand = &strand_;
     options.watched_loops = parts_.watched_loops;
@@ -130,10 +131,9 @@ void Node::Impl::stop() {
 
 Node::Impl::SessionPtr Node::Impl::make_session(ClusterMapPtr map) {
   return std::make_shared<node::ClusterSession>(
-      node::SessionParts{id_, *this, strand_, *parts_.transport, *parts_.storage, drops_, *parts_.partitioner,
-                         *membership_, operations_, admission_, memory_, *request_memory_, metrics_, options_.log,
-                         view_, options_.index_prefixes, journal_bytes(), options_.max_value_bytes,
-                         &inspection_.large_values},
+      node::SessionParts{id_, *this, strand_, data_lanes_, *parts_.storage, drops_, *parts_.partitioner, *membership_,
+                         operations_, admission_, memory_, *request_memory_, metrics_, options_.log, view_,
+                         options_.index_prefixes, journal_bytes(), options_.max_value_bytes, &inspection_.large_values},
       std::move(map));
 }
 

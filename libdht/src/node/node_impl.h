@@ -23,6 +23,7 @@
 #include "base/striped.h"
 #include "membership/cluster_membership.h"
 #include "membership/membership_store.h"
+#include "membership/twins/fenced_transport.h"
 #include "node/edit_fallback.h"
 #include "node/join/copy_throttle.h"
 #include "node/join/join_upload.h"
@@ -171,6 +172,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   const NodeOptions options_;
   const std::optional<cluster::StoredMembership> past_;
   const NodeId id_;
+  cluster::FencedTransport data_lanes_{*parts_.transport};
   NodeMetrics metrics_;
   base::ClosableScheduler strand_;
   const base::ForkGuard fork_{&strand_};
@@ -180,7 +182,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   node::PartitionDropper drops_;
   const std::shared_ptr<RequestMemory> request_memory_;
   node::MemoryLimit memory_;
-  detail::Inspection inspection_{{id_, strand_, *parts_.transport}};
+  detail::Inspection inspection_{{id_, strand_, data_lanes_}};
   node::Admission admission_{strand_, std::bind_front(&Impl::start_admitted, this)};
   std::atomic<std::size_t> list_calls_ = 0;
   node::OperationTable operations_;
@@ -194,7 +196,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
                                      std::bind_front(&Impl::route_in_current_session, this)}};
   const std::shared_ptr<pubsub::ClusterBroker> broker_ =
       std::make_shared<pubsub::ClusterBroker>(pubsub::ClusterBroker::Parts{
-          id_, strand_, *parts_.transport, *request_memory_, metrics_, options_.max_value_bytes, options_.log,
+          id_, strand_, data_lanes_, *request_memory_, metrics_, options_.max_value_bytes, options_.log,
           [this] { wake_housekeeping(); }, [this] { return membership_->may_serve(strand_.now()); }});
 
   mutable std::mutex sessions_mutex_;

@@ -32,6 +32,15 @@ enum : std::uint32_t {
 namespace lease_tag {
 enum : std::uint32_t { number = 1, echo, boot, claims, holds_lease };
 }
+namespace address_tag {
+enum : std::uint32_t { host = 1, port };
+}
+namespace gap_tag {
+enum : std::uint32_t { after = 1, end };
+}
+namespace sender_tag {
+enum : std::uint32_t { node = 1, cluster, revision, digest, claims, gap, time_ns, is_time_estimate };
+}
 namespace grant_tag {
 enum : std::uint32_t { number = 1, length_ms };
 }
@@ -51,6 +60,84 @@ ClusterMapPtr read_map(TaggedReader& r) {
   if (map) return std::make_shared<const ClusterMap>(*std::move(map));
   r.fail();
   return nullptr;
+}
+
+TaggedWriter write_address(const Address& address) {
+  TaggedWriter w;
+  w.put_bytes(address_tag::host, address.host);
+  w.put_u64(address_tag::port, address.port);
+  return w;
+}
+
+Address read_address(TaggedReader& r) {
+  Address address;
+  TaggedReader fields = r.message();
+  while (fields.next()) {
+    if (fields.tag() == address_tag::host) address.host = fields.string();
+    if (fields.tag() == address_tag::port) address.port = fields.u16();
+  }
+  if (!fields.ok()) r.fail();
+  return address;
+}
+
+TaggedWriter write(const ClaimGap& gap) {
+  TaggedWriter w;
+  w.put_u64(gap_tag::after, gap.after);
+  w.put_u64(gap_tag::end, gap.end);
+  return w;
+}
+
+bool read(TaggedReader r, ClaimGap& gap) {
+  while (r.next()) {
+    if (r.tag() == gap_tag::after) gap.after = r.u64();
+    if (r.tag() == gap_tag::end) gap.end = r.u64();
+  }
+  return r.ok();
+}
+
+TaggedWriter write(const Sender& sender) {
+  TaggedWriter w;
+  w.put_id(sender_tag::node, sender.node);
+  w.put_id(sender_tag::cluster, sender.cluster);
+  w.put_u64(sender_tag::revision, sender.revision);
+  w.put_u64(sender_tag::digest, sender.digest);
+  if (sender.claims != 0) w.put_u64(sender_tag::claims, sender.claims);
+  if (sender.gap != ClaimGap{}) w.put_message(sender_tag::gap, write(sender.gap));
+  if (sender.time_ns != 0) w.put_u64(sender_tag::time_ns, sender.time_ns);
+  if (sender.is_time_estimate) w.put_bool(sender_tag::is_time_estimate, true);
+  return w;
+}
+
+bool read(TaggedReader r, Sender& sender) {
+  while (r.next()) {
+    switch (r.tag()) {
+      case sender_tag::node:
+        sender.node = r.id<NodeId>();
+        break;
+      case sender_tag::cluster:
+        sender.cluster = r.id<ClusterId>();
+        break;
+      case sender_tag::revision:
+        sender.revision = r.u64();
+        break;
+      case sender_tag::digest:
+        sender.digest = r.u64();
+        break;
+      case sender_tag::claims:
+        sender.claims = r.u64();
+        break;
+      case sender_tag::gap:
+        if (!read(r.message(), sender.gap)) r.fail();
+        break;
+      case sender_tag::time_ns:
+        sender.time_ns = r.u64();
+        break;
+      case sender_tag::is_time_estimate:
+        sender.is_time_estimate = r.boolean();
+        break;
+    }
+  }
+  return r.ok();
 }
 
 TaggedWriter write(const Ballot& ballot) {

@@ -1,6 +1,6 @@
 // VoterRequest, VoterReply: a request to a voter, from a leader or from the proposer of a map, and the voter's answer.
 // LeaseRequest, LeaseGrant: a node's request for a lease, and the leader's answer. Control messages (wire/control.h)
-// carry them.
+// carry them. Sender: the process that votes, asks or grants.
 //
 // Thread rule: plain values.
 #pragma once
@@ -67,12 +67,40 @@ struct LeaseGrant {
   bool operator==(const LeaseGrant&) const = default;
 };
 
+/// The counts of claims that a data directory has skipped when it moved: those above `after` and below `end`.
+struct ClaimGap {
+  std::uint64_t after = 0;
+  std::uint64_t end = 0;
+
+  bool contains(std::uint64_t claims) const noexcept { return after < claims && claims < end; }
+  bool operator==(const ClaimGap&) const = default;
+};
+
+/// See membership/twins/peer_filter.h.
+struct Sender {
+  NodeId node{};
+  // The next three fields belong to the sender's newest chosen map.
+  ClusterId cluster{};
+  Revision revision = 0;
+  std::uint64_t digest = 0;
+  std::uint64_t claims = 0;       ///< the count on the sender's disk
+  ClaimGap gap{};                 ///< of its last move
+  std::uint64_t time_ns = 0;      ///< for `hello` and `prepare`: the cluster time; zero if unknown
+  bool is_time_estimate = false;  ///< see lease::TimePoll
+
+  bool operator==(const Sender&) const = default;
+};
+
+TaggedWriter write(const ClaimGap& gap);
+TaggedWriter write(const Sender& sender);
 TaggedWriter write(const Ballot& ballot);
 TaggedWriter write(const VoterRequest& request);
 TaggedWriter write(const VoterReply& reply);
 TaggedWriter write(const LeaseRequest& ask);
 TaggedWriter write(const LeaseGrant& grant);
 /// Reads one message. Returns false if the bytes are malformed.
+bool read(TaggedReader r, ClaimGap& gap);
+bool read(TaggedReader r, Sender& sender);
 bool read(TaggedReader r, Ballot& ballot);
 bool read(TaggedReader r, VoterRequest& request);
 bool read(TaggedReader r, VoterReply& reply);
@@ -80,5 +108,8 @@ bool read(TaggedReader r, LeaseRequest& ask);
 bool read(TaggedReader r, LeaseGrant& grant);
 /// Reads the map in the reader's current field. If the map is malformed, returns null, and the reader has failed.
 ClusterMapPtr read_map(TaggedReader& r);
+TaggedWriter write_address(const Address& address);
+/// Reads the address in the reader's current field. If it is malformed, the reader has failed.
+Address read_address(TaggedReader& r);
 
 }  // namespace dht::wire

@@ -48,6 +48,8 @@ enum : std::uint32_t {
   min_copies,
   skips_syncs,
   checks_room,
+  sender,
+  fenced,
 };
 }
 namespace answer_tag {
@@ -90,6 +92,9 @@ enum : std::uint32_t {
   draining,
   copy_fault,
   scrub_request,
+  sender,
+  fenced,
+  is_forked,
 };
 }
 namespace hand_over_tag {
@@ -115,6 +120,12 @@ bool read(TaggedReader r, HandOverOrder& order) {
     }
   }
   return r.ok();
+}
+
+void add_fenced(TaggedReader& r, std::set<Address>& fenced) {
+  constexpr std::size_t kMostFenced = 65536;
+  if (fenced.size() >= kMostFenced) return r.fail();
+  fenced.insert(read_address(r));
 }
 
 bool read(TaggedReader r, Call& call) {
@@ -203,6 +214,12 @@ bool read(TaggedReader r, Call& call) {
         break;
       case call_tag::min_copies:
         call.requested.min_copies = r.u32();
+        break;
+      case call_tag::sender:
+        if (!read(r.message(), call.sender.emplace())) r.fail();
+        break;
+      case call_tag::fenced:
+        add_fenced(r, call.fenced);
         break;
       case call_tag::checks_room:
         call.checks_room = r.boolean();
@@ -321,6 +338,15 @@ bool read(TaggedReader r, Answer& answer) {
       case answer_tag::scrub_request:
         answer.scrub_request = r.u64();
         break;
+      case answer_tag::sender:
+        if (!read(r.message(), answer.sender.emplace())) r.fail();
+        break;
+      case answer_tag::fenced:
+        add_fenced(r, answer.fenced);
+        break;
+      case answer_tag::is_forked:
+        answer.is_forked = r.boolean();
+        break;
       case answer_tag::draining:
         append_id(r, answer.draining);
         break;
@@ -382,6 +408,9 @@ std::string encode(const Call& call) {
   if (call.requested.min_copies) w.put_u64(call_tag::min_copies, *call.requested.min_copies);
   if (call.skips_syncs) w.put_bool(call_tag::skips_syncs, true);
   if (call.checks_room) w.put_bool(call_tag::checks_room, true);
+  if (call.sender) w.put_message(call_tag::sender, write(*call.sender));
+  for (const Address& address : call.fenced)
+    w.put_message(call_tag::fenced, write_address(address));
   return std::move(w).take();
 }
 
@@ -429,6 +458,10 @@ std::string encode(const Answer& answer) {
   for (const CopyFault& fault : answer.copy_faults)
     w.put_message(answer_tag::copy_fault, write_copy_fault(fault));
   if (answer.scrub_request) w.put_u64(answer_tag::scrub_request, *answer.scrub_request);
+  if (answer.sender) w.put_message(answer_tag::sender, write(*answer.sender));
+  for (const Address& address : answer.fenced)
+    w.put_message(answer_tag::fenced, write_address(address));
+  if (answer.is_forked) w.put_bool(answer_tag::is_forked, true);
   return std::move(w).take();
 }
 

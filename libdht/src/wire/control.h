@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -103,6 +104,8 @@ struct Call {
   std::uint16_t wanted_protocol = 0;
   bool skips_syncs = false;  ///< see `Storage::syncs_answers`
   bool checks_room = false;  ///< for `leave`: refuse it if the other members lack the room
+  std::optional<Sender> sender{};
+  std::set<Address> fenced{};  ///< the addresses in `map` that the caller avoids (membership/twins/confinement.h)
 };
 
 struct Answer {
@@ -153,6 +156,9 @@ struct Answer {
   std::vector<NodeId> draining{};                   ///< the same
   std::vector<CopyFault> copy_faults{};             ///< the same
   std::optional<ScrubRequest> scrub_request{};      ///< the same
+  std::optional<Sender> sender{};
+  std::set<Address> fenced{};  ///< as in Call, for `map` and `reply->map`
+  bool is_forked = false;      ///< the two nodes follow different chains of maps
 };
 
 std::string encode(const Call& call);

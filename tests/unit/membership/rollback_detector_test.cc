@@ -81,6 +81,28 @@ TEST_CASE("claims are decoded as they were encoded, and no bytes mean no claims"
   CHECK(decode_claims("").remembered.empty());
 }
 
+TEST_CASE("a directory that has moved lacks the later claims of its original, however far it counts") {
+  GuardBench bench;
+  bench.claim();
+  const wire::ClaimGap gap = bench.guard->restore_gaps({}, true, 5).back();
+  bench.claim();
+  const std::uint64_t claims = bench.guard->claims();
+  CHECK_FALSE(bench.guard->lacks(1));
+  CHECK(bench.guard->lacks(2));
+  CHECK_FALSE(bench.guard->lacks(claims));
+  CHECK(cluster::is_of_other_copy(2, claims, gap));
+  CHECK(cluster::is_of_other_copy(claims, 1'000'000'000, {}));
+  CHECK_FALSE(cluster::is_of_other_copy(claims, 1, gap));  // a delayed message of the same process
+}
+
+TEST_CASE("a gap does not cover the claims that an older release has made since") {
+  GuardBench bench;
+  bench.claim();
+  bench.claim();
+  CHECK(bench.guard->restore_gaps({{.after = 1, .end = 1000}}, false, 5).back().after == 2);
+  CHECK_FALSE(bench.guard->lacks(2));
+}
+
 TEST_CASE("truncated claims and trailing bytes are refused") {
   const std::string whole = encode(ClaimCounts{.own = 5, .remembered = {{{2}, 3}, {{4}, 9}, {{7}, 1}}});
   REQUIRE(refusal_of(whole).empty());

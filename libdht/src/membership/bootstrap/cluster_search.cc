@@ -125,6 +125,7 @@ void ClusterSearch::resolve(const Address& name) {
 
 void ClusterSearch::greet(const Address& address) {
   if (!greeting_.insert(address).second) return;
+  member_.confinement().release(address);
   member_.calls().call(
       Peer{.address = address}, member_.make_call(CallKind::hello), kAnswerTime,
       [this, address, asked_at = member_.scheduler().now()](std::error_code error, const wire::Answer& answer) {

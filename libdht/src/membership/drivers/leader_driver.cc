@@ -47,6 +47,7 @@ bool LeaderDriver::holds_lease() const { return lease_ && member_.scheduler().no
 void LeaderDriver::begin_leading(ClusterMapPtr map, Duration wait, bool is_elected) {
   DHT_ASSERT(map->leader == member_.id());
   ++times_led_;
+  member_.trust_clock();
   const Instant now = member_.scheduler().now();
   const LeaderOptions options{.lease = member_.lease(),
                               .max_moves_per_node = member_.options().max_moves_per_node,

@@ -27,7 +27,8 @@ void DirectoryCheck::start(Function<void(Result)> done) {
   newest_ = member_.map();
   majority_seen_.reset();
   addresses_.clear();
-  remembered_.clear();
+  compared_.clear();
+  is_outdated_ = false;
   baseline_.reset();
   other_cluster_.reset();
   has_logged_ = false;
@@ -82,6 +83,12 @@ void DirectoryCheck::ask(const Address& address) {
   if (std::exchange(status.is_asked, true)) return;
   wire::Call call = member_.make_call(wire::CallKind::hello);
   call.boot = member_.boot();
+  const NodeRecord* const self = newest_->find(member_.id());
+  if (self != nullptr && self->address == address && member_.confinement().is_fenced(address)) {
+    // Only probe for a twin. No release notes an empty address, so the call leaves no trace.
+    call.node.address = {};
+    call.wants_no_map = true;
+  }
   member_.calls().call(Peer{.address = address}, std::move(call), member_.lease(),
                        [this, address, round = round_](std::error_code error, const wire::Answer& answer) {
                          if (is_running() && round == round_) on_word(address, error, answer);
@@ -90,10 +97,12 @@ void DirectoryCheck::ask(const Address& address) {
 
 void DirectoryCheck::on_word(const Address& address, std::error_code error, const wire::Answer& answer) {
   addresses_[address] = {.is_settled = true};
-  if (!error && answer.map) {
-    if (answer.who == member_.id()) {
-      if (answer.boot != member_.boot()) return end(Verdict::other_process_lives, address);
-    } else if (answer.map->is_or_was(member_.map()->cluster)) {
+  if (answer.who == member_.id()) {
+    if (answer.boot != member_.boot()) return end(Verdict::other_process_lives, address);
+  } else if (is_restored(answer)) {
+    return end(Verdict::ahead);
+  } else if (answer.map && (!error || (!answer.is_forked && member_.rollbacks().lacks(answer.remembered)))) {
+    if (answer.map->is_or_was(member_.map()->cluster)) {
       member_.note_address(answer.who, address);
       compare(answer);
     } else if (answer.holds_lease && member_.map()->is_or_was(answer.map->cluster)) {
@@ -105,27 +114,30 @@ void DirectoryCheck::on_word(const Address& address, std::error_code error, cons
   if (is_running()) look();
 }
 
+bool DirectoryCheck::is_restored(const wire::Answer& answer) const {
+  if (!answer.map || answer.map->cluster != member_.map()->cluster || !answer.holds_lease) return false;
+  const std::uint64_t remembered = member_.rollbacks().remembered(answer.who);
+  return answer.claims < remembered || (answer.sender && answer.sender->gap.contains(remembered));
+}
+
 void DirectoryCheck::compare(const wire::Answer& answer) {
   const bool is_own_cluster = answer.map->cluster == member_.map()->cluster;
-  if (is_own_cluster && answer.holds_lease && answer.claims < member_.rollbacks().remembered(answer.who))
-    return end(Verdict::ahead);
   const bool is_further = answer.map->former.size() > newest_->former.size() ||
                           (answer.map->cluster == newest_->cluster && answer.map->revision > newest_->revision);
   if (is_further) newest_ = answer.map;
   if (answer.holds_lease && is_own_cluster) majority_seen_ = member_.scheduler().now();
-  std::uint64_t& highest = remembered_[answer.who];
-  highest = std::max(highest, answer.remembered);
+  compared_.insert(answer.who);
+  if (member_.rollbacks().lacks(answer.remembered)) is_outdated_ = true;
   if (answer.map->leader != answer.who || !answer.holds_lease || running_for() < member_.lease() / kSettling) return;
   if (!baseline_) baseline_ = answer.remembered;
-  if (answer.remembered <= std::max(*baseline_, member_.rollbacks().claims())) return;
+  if (answer.remembered <= *baseline_ || !member_.rollbacks().lacks(answer.remembered)) return;
   const NodeRecord* self = answer.map->find(member_.id());
   end(Verdict::other_process_lives, self != nullptr ? self->address : Address{});
 }
 
 bool DirectoryCheck::has_quorum() const {
-  std::set<NodeId> compared{member_.id()};
-  for (const auto& [node, claims] : remembered_)
-    compared.insert(node);
+  std::set<NodeId> compared = compared_;
+  compared.insert(member_.id());
   if (agreement::is_quorum(*newest_, compared)) return true;
   // The last map that this node has accepted may be chosen without its knowledge. So a majority of that map's voters is
   // enough, too.
@@ -135,23 +147,22 @@ bool DirectoryCheck::has_quorum() const {
 
 void DirectoryCheck::look() {
   const ClusterMapPtr own = member_.map();
-  const bool is_outdated = std::any_of(remembered_.begin(), remembered_.end(),
-                                       [this](const auto& item) { return item.second > member_.rollbacks().claims(); });
+  if (member_.restart_record().is_writing()) return;  // the fence must be on disk before a newer map is
   // If the directory seems old, wait half a lease more. If another process of this node runs, it requests its lease
   // twice in that time, and the number that the leader remembers grows.
-  const bool has_waited = running_for() >= member_.lease() + (is_outdated ? member_.lease() / kSettling : Duration{});
+  const bool has_waited = running_for() >= member_.lease() + (is_outdated_ ? member_.lease() / kSettling : Duration{});
   const bool are_settled =
       std::all_of(addresses_.begin(), addresses_.end(), [](const auto& item) { return item.second.is_settled; });
   const NodeRecord* self = newest_->find(member_.id());
   // True if no former process of this node can hold a lease.
   const bool is_free = self == nullptr || self->state == NodeState::down || newest_->nodes.size() == 1;
-  if (!has_waited && (is_outdated || !is_free || !are_settled)) return;
+  if (!has_waited && (is_outdated_ || !is_free || !are_settled)) return;
   // If a majority still runs under the old cluster id, keep this id: the forced recovery was a mistake.
   const bool was_recovered = newest_->cluster != own->cluster;
   const bool has_majority = majority_seen_ && member_.scheduler().now() - *majority_seen_ < member_.lease();
   if (was_recovered && has_majority) newest_ = own;
   if (!has_quorum() && newest_->cluster == own->cluster) return log_waiting();
-  end(is_outdated ? Verdict::outdated : Verdict::current);
+  end(is_outdated_ ? Verdict::outdated : Verdict::current);
 }
 
 void DirectoryCheck::log_divided(const Address& address) {
@@ -165,9 +176,15 @@ void DirectoryCheck::log_divided(const Address& address) {
 void DirectoryCheck::log_waiting() {
   if (has_logged_ || running_for() < kSilence * member_.lease()) return;
   has_logged_ = true;
+  const auto is_fenced = [this](const NodeRecord& node) { return member_.confinement().is_fenced(node.address); };
+  if (std::ranges::any_of(newest_->nodes, is_fenced)) {
+    member_.log(LogLevel::warning,
+                "this node avoids the stored addresses of its cluster, because its directory is at a new address, and "
+                "--join leads to none of them. If the directory was moved, not copied, add a running member to --join");
+  }
   std::string missing;
   for (const NodeId voter : agreement::all_voters(*newest_)) {
-    if (voter != member_.id() && !remembered_.contains(voter))
+    if (voter != member_.id() && !compared_.contains(voter))
       missing += (missing.empty() ? "" : ", ") + newest_->find(voter)->name;
   }
   member_.log(LogLevel::warning,

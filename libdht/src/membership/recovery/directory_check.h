@@ -68,6 +68,8 @@ class DirectoryCheck {
   void ask_all();
   void ask(const Address& address);
   void on_word(const Address& address, std::error_code error, const wire::Answer& answer);
+  /// True if the answering member serves with a directory that lacks claims which this node remembers.
+  bool is_restored(const wire::Answer& answer) const;
   void compare(const wire::Answer& answer);
   /// Ends the check if enough is known.
   void look();
@@ -89,11 +91,12 @@ class DirectoryCheck {
   std::optional<Instant> majority_seen_;
   std::vector<Address> also_;
   std::map<Address, AddressStatus> addresses_;
-  std::map<NodeId, std::uint64_t> remembered_;  ///< by member: how many claims of this node it remembers
+  std::set<NodeId> compared_;  ///< the members that have told how many claims of this node they remember
   /// How many claims of this node the leader remembered half a lease after the start. If this number grows, another
   /// process of this node runs.
   std::optional<std::uint64_t> baseline_;
   std::optional<Address> other_cluster_;  ///< where a node of another cluster answers
+  bool is_outdated_ = false;
   bool has_logged_ = false;
   std::unique_ptr<Scheduler::Timer> timer_;
 };

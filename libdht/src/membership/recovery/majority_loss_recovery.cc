@@ -51,13 +51,14 @@ void MajorityLossRecovery::on_word(const NodeRecord& from, std::error_code error
   if (!done_) return;
   if (error == Errc::stopped) return std::exchange(done_, nullptr)({error, "the node is being stopped"});
   const ClusterId own = member_.map()->cluster;
-  if (!error && answer.map && answer.map->is_or_was(own)) {
+  const bool is_replaced = !answer.is_forked && member_.rollbacks().lacks(answer.remembered);
+  if ((!error || is_replaced) && answer.map && answer.map->is_or_was(own)) {
     survivors_.insert(answer.who);
     if (answer.map->cluster != own) {
       obstacle_ = fmt::format("the cluster was recovered already, at {}: this node follows by itself", from.name);
     } else if (answer.holds_lease && !parts_.leader.is_leading()) {
       obstacle_ = fmt::format("{} holds a lease, so a majority of the voters runs", from.name);
-    } else if (answer.remembered > member_.rollbacks().claims()) {
+    } else if (member_.rollbacks().lacks(answer.remembered)) {
       obstacle_ =
           fmt::format("the directory of this node is an old copy; recover the cluster at {} instead", from.name);
     }

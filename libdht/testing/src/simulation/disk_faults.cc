@@ -10,6 +10,8 @@ namespace dht::testing::simulation {
 namespace {
 
 constexpr unsigned kSnapshotPercent = 50;
+/// Each one adds a place, which makes the run slower.
+constexpr unsigned kMostDuplicates = 3;
 
 std::optional<cluster::StoredMembership> record_on(const SimulatedDisk& disk) {
   return cluster::decode_remembered(disk.synced_state(kNodeRecord));
@@ -118,8 +120,8 @@ bool DiskFaults::double_directory() {
     return !world_.is_running(place) || world_.cluster().is_paused(place) || !world_.cluster().node(place).is_ready() ||
            world_.has_old_directory(place);
   });
-  if (had_duplicate_ || members.size() < 2) return false;
-  had_duplicate_ = true;
+  if (duplicate_ || duplicates_ == kMostDuplicates || members.size() < 2) return false;
+  ++duplicates_;
   const std::size_t original = dice_.pick(members);
   duplicate_ = Duplicate{.place = world_.start_duplicate(original),
                          .original = original,
@@ -131,17 +133,17 @@ bool DiskFaults::double_directory() {
 }
 
 /// Reports a second process that serves. Ends the second process if the others do not hear of the original's new claims
-/// in time: it could then not notice the original.
+/// in time: it might then take the original's place, which only a twin run can follow.
 void DiskFaults::watch_duplicate() {
   const std::size_t original = duplicate_->original;
   const bool lives = world_.is_running(original) && world_.incarnation(original) == duplicate_->incarnation &&
                      !world_.cluster().is_paused(original) && world_.cluster().node(original).is_ready();
-  const bool is_due = world_.timeline().now() - duplicate_->since > lease_ * 3 / 4;
+  const bool is_due = !lives || world_.timeline().now() - duplicate_->since > lease_ * 3 / 4;
   // Reading all disks of a large cluster takes long. So there, skip the check once it has succeeded.
   if (is_due && (!duplicate_->was_recognizable || world_.size() <= cluster::kSmallCluster))
     duplicate_->was_recognizable = is_recognizable(original, world_.cluster().disk(duplicate_->place), witnesses());
   const bool is_known = !is_due || duplicate_->was_recognizable;
-  if (!lives || !is_known || world_.is_unusable(duplicate_->place)) return end_duplicate();
+  if (!is_known || world_.is_unusable(duplicate_->place)) return end_duplicate();
   if (world_.cluster().node(duplicate_->place).is_ready()) {
     findings_.add({Ending::wrong_answer,
                    "one process",

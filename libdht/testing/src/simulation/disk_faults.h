@@ -82,7 +82,7 @@ class DiskFaults {
   PlannedTasks planned_;
   std::map<std::size_t, Snapshot> snapshots_;  ///< by place
   std::optional<Duplicate> duplicate_;         ///< the second process, while it runs
-  bool had_duplicate_ = false;
+  unsigned duplicates_ = 0;
 };
 
 }  // namespace dht::testing::simulation

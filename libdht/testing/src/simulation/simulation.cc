@@ -16,6 +16,7 @@
 #include "observer.h"
 #include "room/room_run.h"
 #include "tcp_backoff.h"
+#include "twins/twin_run.h"
 #include "verdict.h"
 
 namespace dht::testing {
@@ -26,6 +27,7 @@ constexpr unsigned kLivenessPercent = 20;
 /// Of the seeds that would give a small chaos run.
 constexpr unsigned kRoomPercent = 10;
 constexpr unsigned kDamagePercent = 5;
+constexpr unsigned kTwinsPercent = 6;
 constexpr unsigned kDefaultSizesPercent = 1;
 /// Of the runs with disks. In the others each partition loses its changes by itself, as dht/storage.h allows.
 constexpr unsigned kGroupCommitPercent = 50;
@@ -138,6 +140,7 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
   };
   if (is_of(RunKind::room, kRoomPercent)) return simulate_room(options);
   if (is_of(RunKind::damage, kDamagePercent)) return simulate_damage(options);
+  if (is_of(RunKind::twins, kTwinsPercent)) return simulate_twins(options);
   return simulate_chaos(options, has_default_sizes);
 }
 

@@ -42,6 +42,7 @@
 //                        majority of the voters
 //   equal copies         at rest every backup has exactly the entries of its primary
 //   one process          of two processes with copies of one directory, the second never serves while the first does
+//   suspect copies wait  before `return_patience` no partition continues without a holder that has all its writes
 //   progress             after the faults the cluster comes to rest, and every operation on every member succeeds
 //
 // A *liveness run* is the second kind of run. A healthy cluster gets one frozen fault for tens of leases, and sometimes
@@ -67,6 +68,24 @@
 //   copies return        when there is room again, each partition gets all its copies
 //   old copies stay      a learner that ends its catch-up keeps its old copy while the partition lacks a copy
 //   whole copies         no map counts on a partial copy, neither as a holder's nor as an old copy
+//
+// In a *damage run* bits flip on one or two disks, and an operator does what the status says. The properties of maps,
+// answers and histories hold, and these:
+//
+//   damage ends no process       a damaged member keeps running
+//   damage is found              after a scrub no copy has a flipped bit that the status does not name
+//   damage loses nothing         no read takes a damaged entry for an absent one
+//   safe replacement             a directory is called replaceable only if each of its partitions has another whole
+//   copy damage is repaired           the cluster gets all its copies back, unless a last copy is damaged readable
+//   entries are served  a damaged last copy refuses only the damaged keys
+//
+// In a *twin run* copies of data directories start at any moment, or one wall clock jumps while members restart. The
+// originals stay linearizable beside copies with seeds of their own, and if a copy replaces a silent original. Also:
+//
+//   confined drills      copies with seeds of their own send only probes to the originals, and end none of them
+//   one process          two processes of a member never hold leases of one leader
+//   chains apart         nodes that had different maps of one revision never share a later map
+//   one wrong clock      with three or more voters no entry expires early, and the time does not go back
 //
 // In three runs of ten each node has two event loops, as in dhtd: one for its membership and one for its data. They
 // fall behind independently. A member whose data loop stands still is failed over within four leases, or five if it

@@ -1,0 +1,59 @@
+// PeerFilter: describes this process in each control message (wire::Sender), and rejects the messages of two kinds of
+// peers. A *replaced* process uses a data directory, of which another copy has acted as the member since. A *forked*
+// node follows another chain of maps under the same cluster id. Neither may vote, hold a lease or supply a map here.
+//
+// The filter passes the fence and the time in the other messages to the Confinement and to the clock.
+//
+// Thread rule: the membership's strand.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include <dht/function.h>
+
+#include "wire/control.h"
+
+namespace dht::cluster {
+
+class LocalMember;
+
+class PeerFilter {
+ public:
+  explicit PeerFilter(LocalMember& member) : member_(member) {}
+
+  /// `handler` is called whenever an answer shows that this process is replaced.
+  void set_replaced_handler(Function<void()> handler) { on_replaced_ = std::move(handler); }
+
+  /// False if the address is fenced. A call that names no address of its own is the probe for a twin, and passes.
+  bool may_send(const wire::Call& call, const Address& to) const;
+  /// Call these while the message has its whole map.
+  void describe(wire::Call& call) const;
+  void describe(wire::Answer& answer, wire::CallKind kind) const;
+
+  /// Returns the refusal, if the caller is replaced or forked.
+  std::optional<wire::Answer> check_caller(const wire::Call& call);
+  /// The same for `call.map`, which must be whole.
+  std::optional<wire::Answer> check_map(const wire::Call& call);
+  /// False if the answer must not be used. Sets `answer.is_forked` if that is the reason.
+  bool accepts(wire::Answer& answer, wire::CallKind kind);
+
+ private:
+  std::optional<wire::Sender> self(wire::CallKind kind) const;
+  bool is_replaced(const wire::Sender& sender) const;
+  bool is_forked(const ClusterMapPtr& map) const;
+  /// `is_proven`: the message has shown the fork in another way.
+  bool is_forked(const std::optional<wire::Sender>& sender, bool is_proven);
+  void note(const wire::Sender& sender, wire::CallKind kind);
+
+  LocalMember& member_;
+  Function<void()> on_replaced_;
+  /// Only the node with the later map can see a fork, and only until it restarts. So both nodes remember it. The number
+  /// is the end of the gap, which tells the copies of a directory apart.
+  std::set<std::tuple<ClusterId, NodeId, std::uint64_t>> forked_;
+};
+
+}  // namespace dht::cluster
