@@ -13,6 +13,8 @@ test('deploy_service', sh, args: ['-c', 'systemd-analyze verify --man=no "$0"', 
      kwargs: deploy_test)
 
 test('deploy_backup', system_python, args: ['-B', files('backup_recipes_test.py'), dhtd_exe, dht_exe], kwargs: deploy_test)
+test('deploy_restore_drill', system_python, args: ['-B', files('restore_drill_test.py'), dhtd_exe, dht_exe],
+     kwargs: deploy_test)
 
 foreach name : ['check_recipes', 'founding']
   test('deploy_' + name, sh, args: [only_isolated, system_python.full_path(), '-B', files(name + '.py'), dhtd_exe],

@@ -15,8 +15,6 @@
 #include <dht/cluster_map.h>
 #include <dht/scheduler.h>
 
-#include "map/voters.h"
-
 namespace dht::lease {
 
 class TimePoll {
@@ -34,7 +32,7 @@ class TimePoll {
       if (!reading.is_estimate) known.push_back(reading.ahead);
       if (reading.is_estimate && map.is_voter(node)) estimates.push_back(reading.ahead);
     }
-    const bool has_enough_voters = std::max(map.voters.size(), map.next_voters.size()) >= cluster::kFewestSafeVoters;
+    const bool has_enough_voters = std::max(map.voters.size(), map.next_voters.size()) >= kFewestVoters;
     if (known.empty() && (!has_enough_voters || estimates.size() < 2)) return std::nullopt;
     std::vector<Duration>& best = known.empty() ? estimates : known;
     std::ranges::sort(best);
@@ -42,6 +40,8 @@ class TimePoll {
   }
 
  private:
+  static constexpr std::size_t kFewestVoters = 3;  ///< of fewer, one clock is no minority
+
   struct Reading {
     Duration ahead{};  ///< of `Instant::since_start`
     bool is_estimate = false;

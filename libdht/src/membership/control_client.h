@@ -15,7 +15,7 @@
 #include <dht/transport.h>
 
 #include "membership/map_history.h"
-#include "membership/twins/peer_filter.h"
+#include "membership/peer_filter.h"
 #include "wire/control.h"
 
 namespace dht::cluster {

@@ -28,8 +28,8 @@
 #include "membership/membership_store.h"
 #include "membership/restart_record.h"
 #include "membership/rollback_detector.h"
-#include "membership/twins/confinement.h"
-#include "membership/twins/peer_filter.h"
+#include "membership/confinement.h"
+#include "membership/peer_filter.h"
 
 namespace dht::cluster {
 

@@ -33,6 +33,6 @@ dht_membership_sources = files(
   'recovery/roll_call.cc',
   'recovery/roll_call_verdict.cc',
   'restart_record.cc',
-  'twins/confinement.cc',
-  'twins/peer_filter.cc',
+  'confinement.cc',
+  'peer_filter.cc',
 )

@@ -23,7 +23,7 @@
 #include "base/striped.h"
 #include "membership/cluster_membership.h"
 #include "membership/membership_store.h"
-#include "membership/twins/fenced_transport.h"
+#include "membership/fenced_transport.h"
 #include "node/edit_fallback.h"
 #include "node/join/copy_throttle.h"
 #include "node/join/join_upload.h"

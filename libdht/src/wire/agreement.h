@@ -76,7 +76,7 @@ struct ClaimGap {
   bool operator==(const ClaimGap&) const = default;
 };
 
-/// See membership/twins/peer_filter.h.
+/// See membership/peer_filter.h.
 struct Sender {
   NodeId node{};
   // The next three fields belong to the sender's newest chosen map.

@@ -105,7 +105,7 @@ struct Call {
   bool skips_syncs = false;  ///< see `Storage::syncs_answers`
   bool checks_room = false;  ///< for `leave`: refuse it if the other members lack the room
   std::optional<Sender> sender{};
-  std::set<Address> fenced{};  ///< the addresses in `map` that the caller avoids (membership/twins/confinement.h)
+  std::set<Address> fenced{};  ///< the addresses in `map` that the caller avoids (membership/confinement.h)
 };
 
 struct Answer {

@@ -1,4 +1,4 @@
-#include "membership/twins/peer_filter.h"
+#include "membership/peer_filter.h"
 
 #include <fmt/format.h>
 

@@ -1,10 +1,10 @@
-#include "membership/twins/confinement.h"
+#include "membership/confinement.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "membership/local_member.h"
-#include "membership/twins/fenced_transport.h"
+#include "membership/fenced_transport.h"
 
 namespace dht::cluster {
 namespace {
