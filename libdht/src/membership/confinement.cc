@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "membership/local_member.h"
 #include "membership/fenced_transport.h"
+#include "membership/local_member.h"
 
 namespace dht::cluster {
 namespace {

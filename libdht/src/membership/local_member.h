@@ -22,14 +22,14 @@
 
 #include "lease/cluster_clock.h"
 #include "lease/time_poll.h"
+#include "membership/confinement.h"
 #include "membership/control_client.h"
 #include "membership/data_plane.h"
 #include "membership/loop_watchdog.h"
 #include "membership/membership_store.h"
+#include "membership/peer_filter.h"
 #include "membership/restart_record.h"
 #include "membership/rollback_detector.h"
-#include "membership/confinement.h"
-#include "membership/peer_filter.h"
 
 namespace dht::cluster {
 
