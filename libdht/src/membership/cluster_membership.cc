@@ -264,7 +264,9 @@ void ClusterMembership::on_request(const LinkInfo& from, std::uint16_t type, std
   const wire::CallKind kind = call->kind;
   answer_call(from, std::move(*call), [this, link = from.link, id, known_digest, kind](wire::Answer answer) {
     answer.id = id;
-    member_.filter().describe(answer, kind);
+    // The most frequent answer stays short, because both nodes have the same map.
+    const bool is_renewal = answer.grant && !answer.error && !answer.map;
+    if (!is_renewal || known_digest != member_.history().newest().digest) member_.filter().describe(answer, kind);
     member_.shorten_map(answer, known_digest);
     const std::string bytes = wire::encode(answer);
     static_cast<void>(member_.transport().reply(link, {static_cast<std::uint16_t>(wire::MessageType::answer), bytes}));

@@ -73,9 +73,10 @@ std::optional<wire::Answer> PeerFilter::check_map(const wire::Call& call) {
 bool PeerFilter::accepts(wire::Answer& answer, wire::CallKind kind) {
   const ClusterMapPtr accepted = answer.reply ? answer.reply->map : nullptr;
   answer.is_forked = is_forked(answer.sender, answer.is_forked || is_forked(answer.map) || is_forked(accepted));
-  if (answer.is_forked || (answer.sender && is_replaced(*answer.sender))) return false;
+  if (answer.is_forked) return false;
   member_.confinement().on_map(answer.map, answer.fenced);
   member_.confinement().on_map(accepted, answer.fenced);
+  if (answer.sender && is_replaced(*answer.sender)) return false;
   if (answer.sender) note(*answer.sender, kind);
   if (!is_of_other_copy(answer.remembered, member_.rollbacks().claims(), member_.rollbacks().last_gap())) return true;
   if (on_replaced_) member_.later({}, [this] { on_replaced_(); });
