@@ -176,7 +176,7 @@ TEST_CASE("members with a newer map than the recovered one come back as new memb
   CHECK(unknown > 0);
   cluster.run_for(30ms);  // until the newest map is on the disks
   for (const std::size_t i : {std::size_t{0}, std::size_t{1}, newcomer})
-    cluster.crash(i);
+    cluster.stop(i);  // a crash could undo the drops of the moved partitions
   cluster.restart(2);
   cluster.run_for(5s);
   const auto recovery = cluster.recover(2);
