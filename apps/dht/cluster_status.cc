@@ -110,7 +110,7 @@ std::vector<CopyFaultRow> ClusterStatus::copy_faults(std::string_view kind) cons
     if (!kind.empty() && fault.at("kind").get<std::string>() != kind) continue;
     faults.push_back({.kind = fault.at("kind"),
                       .stage = fault.value("stage", ""),
-                      .member = fault.at("member"),
+                      .member = fault.at("node"),
                       .message = fault.at("message")});
   }
   return faults;

@@ -74,7 +74,7 @@ class DamageTest(ToolTest):
             faults = json.loads(output)["copy_faults"]
             if not faults and not path.exists():
                 return False  # a compaction had read the file before
-            self.assertEqual([(fault["kind"], fault["member"]) for fault in faults], [("damaged", node.name)])
+            self.assertEqual([(fault["kind"], fault["node"]) for fault in faults], [("damaged", node.name)])
             self.assertEqual(verify.returncode, NO)
             return True
 

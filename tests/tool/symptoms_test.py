@@ -81,7 +81,7 @@ class Symptoms(ToolTest):
         self.assertNotIn("voters", self.report())
 
     def add_fault(self, kind, **fields):
-        self.status["copy_faults"] = [{"kind": kind, "member": self.own["name"], "message": f"It is {kind}.", **fields}]
+        self.status["copy_faults"] = [{"kind": kind, "node": self.own["name"], "message": f"It is {kind}.", **fields}]
 
     def test_suspect_copies_rule_out_healthy_and_differing_ones_do_not(self):
         self.own.update(only_copy=0)

@@ -25,8 +25,8 @@ struct ScrubStatus {
   std::uint64_t done_bytes = 0;           ///< of the running pass
   std::uint64_t total_bytes = 0;          ///< of the running pass; an estimate
   std::uint32_t compared_partitions = 0;  ///< in the last pass that this process has finished
-  std::uint64_t age_ms = 0;               ///< since the end of the last pass, or else since the member's first start
-  std::uint64_t interval_ms = 0;          ///< zero if the member begins no pass by itself
+  std::uint64_t age_ms = 0;       ///< since the end of the last pass, or else since a durable member's first start
+  std::uint64_t interval_ms = 0;  ///< zero if the member begins no pass by itself
 
   bool operator==(const ScrubStatus&) const = default;
 };

@@ -134,7 +134,8 @@ struct NodeReport {
   CopyReport copies{};
   std::string damage{};                  ///< see `Storage::damage`
   std::vector<CopyFault> differences{};  ///< found by the node's scrub
-  std::uint64_t suspect_for_ms = 0;      ///< how long the node's suspect copies have waited since its first lease
+  /// How long the node's suspect copies have waited since its first lease. Not zero while it may have any.
+  std::uint64_t suspect_for_ms = 0;
 
   bool operator==(const NodeReport&) const = default;
 };
@@ -294,7 +295,8 @@ struct MembershipView {
   std::optional<std::uint64_t> least_room_bytes{};
   std::vector<NodeId> draining{};  ///< members that are active in the map, but are about to stop or to be excluded
   std::vector<CopyFault> copy_faults{};
-  /// The newest `ScrubStatus::requested` of all members. Empty if the leader knows neither scrubs nor suspect copies.
+  /// The newest `ScrubStatus::requested` of all members. A leader that decides on suspect copies always sets it for a
+  /// node with `NodeReport::suspect_for_ms`, even to zero.
   std::optional<ScrubRequest> scrub_request{};
 };
 

@@ -233,7 +233,8 @@ inline constexpr StoredPartitionId kNodeRecord{};
 /// A partition without entries. Its state counts each node's votes and lease requests
 /// (libdht/src/membership/rollback_detector.h).
 inline constexpr StoredPartitionId kClaimsRecord{.partition = 1};
-/// A partition without entries. Its state is the progress of the node's scrub.
+/// A partition without entries. Its state is the progress of the node's scrub. All further partitions without a
+/// cluster are reserved for such records.
 inline constexpr StoredPartitionId kScrubRecord{.partition = 2};
 
 struct PartitionOptions {
@@ -315,6 +316,7 @@ class Storage {
   /// room until it `is_full`. Each chunk of a copy makes this call, so it must be cheap.
   virtual std::optional<DiskUsage> disk_usage() const noexcept { return std::nullopt; }
   /// Begins to read the storage's files in the background, past all caches, to find damage. Replaces a running scrub.
+  /// A storage that reports `damage` must also do this, or its copies count as verified without a read.
   /// `cursor` is zero for all files. `file_scrub().is_running` is true from this call until the scrub has ended.
   virtual void scrub_files(std::uint64_t /*cursor*/, std::uint64_t /*bytes_per_s*/) {}
   /// Like the following methods, this must not wait for a disk.

@@ -41,7 +41,7 @@ void Leader::on_heartbeat(Ticket ticket, const wire::Call& call, Instant now, Le
   std::ranges::stable_sort(answer.warnings, {}, &Warning::kind);
   answer.draining = draining_;
   answer.copy_faults = copy_faults_;
-  answer.scrub_request = scrub_request_;
+  if (scrub_request_ != 0 || call.report.suspect_for_ms != 0) answer.scrub_request = scrub_request_;
   answer.least_room_bytes = outlook_.least_room_bytes();
   effects.replies.push_back({ticket, std::move(answer)});
   advance(now, effects);

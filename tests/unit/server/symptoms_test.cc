@@ -258,7 +258,7 @@ TEST_CASE_FIXTURE(ThreeMembers, "differing copies and a wrong clock are shown, b
   CHECK(stop_verdict() == "safe");
   nlohmann::json fault = fetch_status().at("copy_faults").at(0);
   CHECK(fault.erase("message") == 1);
-  CHECK(fault.dump() == R"({"count":1,"kind":"different","member":"a","partitions":[7],"peer":"b"})");
+  CHECK(fault.dump() == R"({"count":1,"kind":"different","node":"a","partitions":[7],"peer":"b"})");
   CHECK(fetch_status().at("warnings").at(0).at("clock_ahead_ms") == -70'000);
   CHECK(contains(metrics_text(), "\ndhtd_copy_faults{kind=\"different\"} 1\n"));
   CHECK(contains(metrics_text(), "\ndhtd_scrub_age_seconds 1.5\n"));

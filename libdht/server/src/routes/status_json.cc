@@ -78,7 +78,7 @@ Json copy_faults_to_json(const dht::NodeStatus& status) {
   for (const dht::CopyFault& fault : status.copy_faults) {
     Json& entry = list.emplace_back(Json{{"kind", to_string(fault.kind)}});
     if (fault.kind == dht::CopyFault::Kind::damaged) entry["stage"] = to_string(fault.stage);
-    entry["member"] = name_of(*status.map, fault.node);
+    entry["node"] = name_of(*status.map, fault.node);
     if (fault.peer) entry["peer"] = name_of(*status.map, fault.peer);
     entry["count"] = fault.count;
     entry["partitions"] = fault.partitions;

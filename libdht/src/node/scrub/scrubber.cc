@@ -63,11 +63,12 @@ void Scrubber::run(ScrubRequest told) {
   }
   save_progress(table);
   begin_due_pass(newest);
-  ScrubStatus status{.requested = is_own ? newest : std::max(running_, for_damage_),
-                     .completed = completed_,
-                     .compared_partitions = compared_partitions_,
-                     .age_ms = saturating_sub(cluster_ms(), record_.ended_at_ms),
-                     .interval_ms = interval_ms_};
+  ScrubStatus status{
+      .requested = is_own ? newest : std::max(running_, for_damage_),
+      .completed = completed_,
+      .compared_partitions = compared_partitions_,
+      .age_ms = parts_.storage.is_durable() || completed_ != 0 ? saturating_sub(cluster_ms(), record_.ended_at_ms) : 0,
+      .interval_ms = interval_ms_};
   if (pass_) pass_->add_progress(status);
   const base::Lock lock(mutex_);
   status_ = status;

@@ -227,11 +227,11 @@ void MapFollower::log_missing_copy(PartitionId partition, std::string_view role)
 /// With syncs, a change that this node has lost was never acknowledged.
 void MapFollower::log_lost_changes() {
   const std::size_t partitions = std::exchange(dropped_backups_ahead_, 0);
-  if (partitions == 0 || parts_.storage.syncs_answers() || parts_.membership.view().scrub_request) return;
+  if (partitions == 0 || parts_.storage.syncs_answers()) return;
   parts_.log(LogLevel::error,
              fmt::format("acknowledged writes of {} partitions are lost: this node had not synced "
                          "them before its restart (--sync none), and the leader has removed the backup that had them. "
-                         "Only a leader of release 0.4.0 or an older one does that",
+                         "A leader that is newer than release 0.4.0 would have waited",
                          partitions));
 }
 

@@ -31,8 +31,8 @@ class SuspectCopies {
     if (!may_exist_) storage_.note_copies_compared();
   }
   std::uint64_t waited_ms() const {
-    return may_exist_ && since_ ? static_cast<std::uint64_t>((table_.now() - *since_) / std::chrono::milliseconds(1))
-                                : 0;
+    const Duration waited = since_ ? table_.now() - *since_ : Duration{0};
+    return may_exist_ ? 1 + static_cast<std::uint64_t>(waited / std::chrono::milliseconds(1)) : 0;
   }
 
  private:

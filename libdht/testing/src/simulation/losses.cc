@@ -59,7 +59,12 @@ void Losses::follow(const ClusterMapPtr& map, const std::set<std::string>& keys,
     const PartitionRecord& was = before->partitions[partition];
     if (!setting_.faults.contains(Fault::unsynced) || map->partitions[partition].floor == was.floor) continue;
     if (map->revision == before->revision + 1) judge_unsynced_loss(was, partition);
-    if (!power_cut) power_cut = GivenUp{since, word_of_all().rooms};
+    if (!power_cut) {
+      // The partition may have served a little before the map is seen here.
+      power_cut = GivenUp{since, word_of_all().rooms};
+      for (const auto& [place, entries] : storage_watch_.after_power_cut())
+        power_cut->rooms.push_back(entries);
+    }
     losses.emplace(partition, &*power_cut);
   }
   for (const auto& [partition, loss] : losses)

@@ -84,6 +84,7 @@ void StorageWatch::watch(const NewProcess& process) {
   NodeEntries& room = rooms_[process.node];
   room = process.disk != nullptr ? process.disk->entries() : NodeEntries{};
   NodeStorage& storage = process.parts.storage;
+  if (storage && storage->may_have_lost_writes()) after_power_cut_[process.node] = room;
   storage = std::make_unique<WatchedStorage>(storage ? std::move(storage) : make_memory_storage(), room);
 }
 

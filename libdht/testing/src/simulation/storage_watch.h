@@ -42,6 +42,8 @@ class StorageWatch {
   const PartitionEntries& of(std::size_t place, ClusterId cluster, PartitionId partition) const;
   /// The same for all partitions. A process must have been started at the place.
   const NodeEntries& room(std::size_t place) const { return rooms_.at(place); }
+  /// By place: what the last process with suspect copies has found on its disk.
+  const std::map<std::size_t, NodeEntries>& after_power_cut() const noexcept { return after_power_cut_; }
 
  private:
   class WatchedStorage;
@@ -49,6 +51,7 @@ class StorageWatch {
 
   std::map<std::size_t, NodeEntries> rooms_;  ///< by place
   const PartitionEntries empty_{};
+  std::map<std::size_t, NodeEntries> after_power_cut_;
 };
 
 }  // namespace dht::testing::simulation
