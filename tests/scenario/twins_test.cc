@@ -67,6 +67,33 @@ struct CopiedCluster {
 
 }  // namespace
 
+TEST_CASE_FIXTURE(CopiedCluster, "a copy stays away although production has its machine among the seeds") {
+  start({5}, copies);
+  start({0, 1}, "node0:9876,node1:9876,node5:9876");
+  cluster.run_for(15s);
+  check_serving({0, 1}, "old");
+  CHECK_FALSE(cluster.node(5).is_ready());
+}
+
+TEST_CASE_FIXTURE(CopiedCluster, "a member follows a forced recovery from an older copy at a new address") {
+  start({0, 1, 2}, "");
+  check_serving({0}, "old");
+  for (std::size_t i = 0; i < 3; ++i)
+    cluster.crash(i);
+  start({5}, "");
+  cluster.recover(5);
+  cluster.run_for(6s);
+  start({0}, "node5:9876");
+  cluster.run_for(6s);
+  if (cluster.node(0).may_start_again()) {
+    cluster.stop(0);
+    start({0}, "node5:9876");
+    cluster.run_for(6s);
+  }
+  CHECK(cluster.node(0).is_ready());
+  CHECK(cluster.node(0).map()->cluster == cluster.node(5).map()->cluster);
+}
+
 TEST_CASE_FIXTURE(CopiedCluster, "a copy with seeds of its own does not replace a member that is down") {
   start({0, 1}, "");
   start({5}, copies);

@@ -121,6 +121,7 @@ void ClusterMembership::go_on() {
 
 /// Handles a forced recovery, which has given this node's cluster a new id. `map` has the new id.
 void ClusterMembership::follow_recovery(const ClusterMapPtr& map) {
+  member_.rollbacks().forget_others();
   if (map->find(member_.id()) == nullptr) return on_forgotten();
   if (!member_.store().is_durable() || !recovery_.names_missing_partitions(*map)) return recovery_.follow(map);
   // Take a new node id: `map` names the old id as primary of partitions that this node does not have.
@@ -132,6 +133,7 @@ void ClusterMembership::follow_recovery(const ClusterMapPtr& map) {
 
 void ClusterMembership::renew(const ClusterMapPtr& map, const std::string& reason) {
   is_renewing_ = true;
+  if (map->cluster != member_.map()->cluster) member_.rollbacks().forget_others();
   const auto id = base::random_id<NodeId>(member_.scheduler());
   member_.store().keep({.id = id, .map = map, .voter = agreement::newcomer_to(*map), .is_renewed = true});
   member_.store().when_durable([this, reason] {
@@ -278,6 +280,12 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
   if (!member_.options().is_reachable && (call.kind == hello || call.kind == wire::CallKind::join)) {
     return answer(refusal(Errc::conflict,
                           "the node has no address that others can connect to; start it with --advertise HOST:PORT"));
+  }
+  // The original's cluster may still have this machine among its seeds.
+  if (call.kind == hello && !call.wants_no_map && member_.confinement().is_fenced(call.node.address)) {
+    return answer(refusal_for_now(Errc::not_applied,
+                                  "the node has a moved or copied data directory, and avoids the caller's address. If "
+                                  "both belong together, add that address to the node's --join"));
   }
   std::optional<wire::Answer> rejected = member_.filter().check_caller(call);
   if (call.kind == hello) {

@@ -55,11 +55,20 @@ void Confinement::start() {
 
 void Confinement::resolve(const Address& name, std::set<Address>& results) {
   member_.transport().resolve(name, [this, name, &results](std::error_code error, std::vector<Address> addresses) {
-    if (error || addresses == std::vector{name}) return;
+    if (error) return member_.scheduler().post([this, name, &results] { resolve_later(name, results); });
+    if (addresses == std::vector{name}) return;
     member_.scheduler().post([this, &results, addresses = std::move(addresses)] {
       results.insert(addresses.begin(), addresses.end());
       if (release_what_seeds_lead_to()) apply_and_store();
     });
+  });
+}
+
+/// DNS may be late after a boot. Once the node has a leader, the maps release what it needs.
+void Confinement::resolve_later(const Address& name, std::set<Address>& results) {
+  const Duration pause = 5 * member_.lease();
+  member_.later(pause, [this, name, &results, since = member_.scheduler().now()] {
+    if (!fenced_.empty() && member_.leader_heard(member_.map()->cluster) < since) resolve(name, results);
   });
 }
 

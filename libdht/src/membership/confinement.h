@@ -5,7 +5,7 @@
 // have the old addresses of members that were not started.
 //
 // Each map travels with the addresses in it that the sender has fenced, so a node that joins inherits the fence. An
-// address is released if it is a seed, if a node calls from there, or if it comes in a map without a fence.
+// address is released if it is a seed, if a member calls from there, or if it comes in a map without a fence.
 //
 // Thread rule: the membership's strand.
 #pragma once
@@ -45,6 +45,7 @@ class Confinement {
   };
 
   void resolve(const Address& name, std::set<Address>& results);
+  void resolve_later(const Address& name, std::set<Address>& results);
   /// Returns true if it has changed the fence.
   bool release_what_seeds_lead_to();
   void apply();

@@ -70,7 +70,7 @@ bool LocalMember::has_moved() {
   if (!options_.past) return false;
   if (const Address& last = restart_record_.content().address; last != Address{}) return last != options_.address;
   const NodeRecord* const listed = options_.past->map->find(id());
-  return listed != nullptr && listed->address != options_.address;
+  return listed != nullptr ? listed->address != options_.address : options_.past->is_renewed;
 }
 
 void LocalMember::note_start() {
@@ -195,10 +195,13 @@ void LocalMember::poll_time(const wire::Sender& sender) {
   const Instant now = scheduler_.now();
   time_poll_.note(sender.node, told, sender.is_time_estimate, now);
   time_poll_.note(id(), now.since_start + estimate_ahead_, true, now);
-  if (const auto time = time_poll_.time_at(now, *own)) clock_.continue_from({now, *time}, now);
+  if (const auto time = time_poll_.time_at(now, *own))
+    clock_.continue_from({now, std::max<std::chrono::nanoseconds>(*time, restart_record_.content().cluster_time)}, now);
 }
 
 void LocalMember::poll_wall_clock(NodeId node, std::uint64_t wall_ms) {
+  // A large offset may only make up for this node's own wrong clock.
+  if (!options_.past || std::chrono::abs(options_.past->time_ahead_of_wall) > std::chrono::seconds(5)) return;
   if (wall_ms == 0 || !map()->is_voter(node)) return;
   const std::chrono::nanoseconds time = estimate_time(wall_ms);
   poll_time({.node = node,

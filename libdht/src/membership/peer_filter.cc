@@ -54,7 +54,7 @@ std::optional<wire::Answer> PeerFilter::check_caller(const wire::Call& call) {
     refused.remembered = member_.rollbacks().remembered(call.sender->node);
     return refused;
   }
-  member_.confinement().release(call.node.address);
+  if (call.kind != wire::CallKind::hello) member_.confinement().release(call.node.address);
   if (call.sender) {
     note(*call.sender, call.kind);
   } else if (call.kind == wire::CallKind::hello && !call.wants_no_map) {
@@ -84,7 +84,9 @@ bool PeerFilter::accepts(wire::Answer& answer, wire::CallKind kind) {
 }
 
 bool PeerFilter::is_replaced(const wire::Sender& sender) const {
-  return is_of_other_copy(member_.rollbacks().remembered(sender.node), sender.claims, sender.gap);
+  // A forced recovery may have begun from an older copy.
+  return sender.cluster == member_.history().newest().map->cluster &&
+         is_of_other_copy(member_.rollbacks().remembered(sender.node), sender.claims, sender.gap);
 }
 
 bool PeerFilter::is_forked(const ClusterMapPtr& map) const {

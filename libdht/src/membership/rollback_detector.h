@@ -67,6 +67,11 @@ class RollbackDetector {
   void remember(NodeId node, std::uint64_t claims);
   /// The highest number of claims that `node` has told, or zero.
   std::uint64_t remembered(NodeId node) const { return claims_.of(node); }
+  /// For a forced recovery, which may have begun from older copies. The new leader tells the counts again.
+  void forget_others() {
+    claims_.remembered.clear();
+    record_.note_change();
+  }
   /// Forgets the counts of nodes that are not in `map`. The disk is updated only with the next change.
   void keep_only(const ClusterMap& map);
 

@@ -82,6 +82,7 @@ void RejoinProcedure::learn(const ClusterMapPtr& map) {
   if (map->cluster == own) {
     member_.adopt(map);
   } else if (map->is_or_was(own)) {
+    member_.rollbacks().forget_others();
     go_on_in(parts_, {.id = member_.id(), .map = map, .voter = agreement::newcomer_to(*map), .is_renewed = true},
              [] {});
   }
