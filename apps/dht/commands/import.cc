@@ -169,6 +169,13 @@ ImportCounts write_entries(const Invocation& call, File& file, const CheckedFile
   const std::string cluster = fetch_cluster_id(client);
   const bool is_foreign = checked.report.cluster != cluster;
   if (checked.newest_version != 0) warn_of_future_versions(client, checked, is_foreign);
+  constexpr std::uint64_t kUsualSkewMs = 2000;
+  if (is_foreign && call.rule == ImportRule::newer && checked.report.time_ms &&
+      checked.newest_version >> kVersionCounterBits > *checked.report.time_ms + kUsualSkewMs) {
+    print_notice(
+        "Some versions are later than the time of the export, and count as that time. If the exporting node's clock "
+        "was behind, export from another node, or use --if always.");
+  }
   ProgressBar bar("Importing", "entries", call.quiet || call.is_dry_run);
   ImportPipeline pipeline(call, cluster);
   const auto take = [&](JsonLine entry) {

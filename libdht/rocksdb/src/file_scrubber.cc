@@ -84,14 +84,17 @@ bool FileScrubber::scrub(Pass& pass, const rocksdb::LiveFileMetaData& file) {
     return publish_and_wait(pass, pass.next_read_at);
   };
   const auto verify = [&] { return verify_table(files_, file.db_path + file.name, file.size, pace); };
+  // A compaction may have replaced the file meanwhile.
+  const auto is_live = [&] {
+    return std::ranges::binary_search(live_tables(database_.rocks()), file.file_number, {},
+                                      &rocksdb::LiveFileMetaData::file_number);
+  };
   rocksdb::Status status = verify();
-  while (lacks_descriptors(status) && publish_and_wait(pass, Clock::now() + kScrubRetry))
+  // An I/O error is no damage (table_checks.h). If it lasts, the pass becomes overdue.
+  while (status.IsIOError() && is_live() && publish_and_wait(pass, Clock::now() + kScrubRetry))
     status = verify();
   if (!publish_and_wait(pass)) return false;
-  // A compaction may have replaced the file meanwhile.
-  if (!status.ok() && std::ranges::binary_search(live_tables(database_.rocks()), file.file_number, {},
-                                                 &rocksdb::LiveFileMetaData::file_number))
-    database_.damage().note(file.relative_filename + ": " + status.ToString());
+  if (!status.ok() && is_live()) database_.damage().note(file.relative_filename + ": " + status.ToString());
   return true;
 }
 

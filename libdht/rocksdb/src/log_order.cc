@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <new>
 #include <utility>
 
 namespace dht::rocks {
@@ -66,7 +67,11 @@ class LogOrder::File final : public rocksdb::FSWritableFileOwnerWrapper {
     if (!status.ok()) {
       log_->note_error(status);
     } else if (log_->note_append(data.size())) {
-      order_.write_back_.submit([log = log_] { log->write_back(); });
+      try {
+        order_.write_back_.submit([log = log_] { log->write_back(); });
+      } catch (const std::bad_alloc&) {
+        return status;  // RocksDB is not exception safe, and the next sync does this work
+      }
     }
     return status;
   }

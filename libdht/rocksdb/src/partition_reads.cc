@@ -1,5 +1,6 @@
 // DurablePartition: reads and scans.
 #include <algorithm>
+#include <cstdlib>
 #include <new>
 #include <utility>
 
@@ -187,7 +188,14 @@ StorageScanResult DurablePartition::scan_now(ScanCursor from, std::size_t max_by
     return true;
   };
   const std::error_code error = engine_.database.scan(entries_from(name_, from), entries_end(name_), take);
-  if (error && !failed()) chunk.next = readable_after(chunk.entries.empty() ? from : chunk.entries.back().at);
+  if (error && !failed()) {
+    const ScannedEntry* const last = chunk.entries.empty() ? nullptr : &chunk.entries.back();
+    const std::string gap = last != nullptr ? entry_key(name_, last->at, last->key) + '\0' : entries_from(name_, from);
+    chunk.next = readable_after(last != nullptr ? last->at : from);
+    // One block of a small file spans many entries of other files.
+    const std::uint64_t damaged = std::strtoull(engine_.database.damage().text().c_str(), nullptr, 10);
+    scan_beside_file(engine_.database.rocks(), damaged, gap, entries_from(name_, chunk.next), take);
+  }
   if (failed()) return {failure(), {}};
   return {error, std::move(chunk)};
 }
@@ -280,6 +288,11 @@ StorageScanResult DurablePartition::scan_expired_now(std::uint64_t up_to_ms, std
     }
   } catch (const std::bad_alloc&) {
     error = out_of_memory();  // every search must be ended
+  }
+  // Damage in the index of expiries is no hole: the skipped entries can be read, and expire then.
+  if (error == Errc::corrupt && !failed()) {
+    error = {};
+    first_ms = std::min(first_ms, std::max(range.from_ms, std::min(up_to_ms, ExpiryBound::kNever - 1) + 1));
   }
   lock.lock();
   expiry_.end_search(error ? range.from_ms : first_ms, first_ms <= up_to_ms);

@@ -2,6 +2,8 @@
 
 #include <memory>
 
+#include <rocksdb/table_properties.h>
+
 #include "rocksdb_version.h"
 
 namespace dht::rocks {
@@ -62,6 +64,21 @@ rocksdb::Status scan_range(rocksdb::DB& database, std::string_view begin, std::s
   options.iterate_upper_bound = &upper;
   options.fill_cache = false;  // scanned entries are rarely read again, and would push others out of the cache
   return visit_all(database, options, begin, visit);
+}
+
+void scan_beside_file(rocksdb::DB& database, std::uint64_t file_number, std::string_view begin, std::string_view end,
+                      RangeVisitor visit) {
+  const rocksdb::Slice upper(end);
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = &upper;
+  options.table_filter = [file_number](const rocksdb::TableProperties& table) {
+    return table.orig_file_number != file_number;
+  };
+  for (const auto at = seek(database, options, begin); at->Valid(); at->Next()) {
+    rocksdb::PinnableSlice value;
+    const bool is_read = database.Get({}, database.DefaultColumnFamily(), at->key(), &value).ok();
+    if (is_read && !visit(at->key().ToStringView(), value.ToStringView())) return;
+  }
 }
 
 }  // namespace dht::rocks

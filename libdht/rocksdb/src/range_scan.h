@@ -19,4 +19,9 @@ using RangeVisitor = Function<bool(std::string_view key, std::string_view value)
 /// runs at the same time. What the scan has visited before an error is right.
 rocksdb::Status scan_range(rocksdb::DB& database, std::string_view begin, std::string_view end, RangeVisitor visit);
 
+/// Visits the keys that other table files than `file_number` have, if a lookup can read them. The lookup also keeps out
+/// values that this file has replaced or deleted.
+void scan_beside_file(rocksdb::DB& database, std::uint64_t file_number, std::string_view begin, std::string_view end,
+                      RangeVisitor visit);
+
 }  // namespace dht::rocks

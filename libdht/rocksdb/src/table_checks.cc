@@ -46,6 +46,15 @@ bool is_plausible_footer(std::string_view footer, std::uint64_t file_bytes) noex
   return true;
 }
 
+/// A lack of memory, descriptors or permissions is no damage, and neither is an outage of a network file system.
+rocksdb::IOStatus as_damage_if_lasting(const rocksdb::IOStatus& status, const std::string& path) {
+  const std::string text = status.ToString();
+  for (const int error : {EIO, EBADMSG, EUCLEAN, ENODATA, EILSEQ}) {
+    if (text.ends_with(system_code(error).message())) return rocksdb::IOStatus::Corruption(path, text);
+  }
+  return status;
+}
+
 class CheckedTableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
   CheckedTableFile(std::unique_ptr<rocksdb::FSRandomAccessFile> file, std::string path, std::uint64_t size)
@@ -54,7 +63,8 @@ class CheckedTableFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t bytes, const rocksdb::IOOptions& options,
                          rocksdb::Slice* result, char* scratch, rocksdb::IODebugContext* debug) const override {
     rocksdb::IOStatus status = target()->Read(offset, bytes, options, result, scratch, debug);
-    if (!status.ok()) return rocksdb::IOStatus::Corruption(path_, status.ToString());
+    if (!status.ok()) status = target()->Read(offset, bytes, options, result, scratch, debug);
+    if (!status.ok()) return as_damage_if_lasting(status, path_);
     if (offset + result->size() < std::min(offset + bytes, size_)) return truncated();
     return status;
   }
@@ -89,11 +99,7 @@ class TableChecks final : public rocksdb::FileSystemWrapper {
     rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, &file, debug);
     if (status.ok()) status = target()->GetFileSize(path, options.io_options, &size, debug);
     if (status.IsPathNotFound()) return rocksdb::IOStatus::Corruption(path, "the file is missing");
-    if (!status.ok()) {
-      // A lack of descriptors or of permissions is no damage.
-      const std::string text = status.ToString();
-      return text.ends_with(system_code(EIO).message()) ? rocksdb::IOStatus::Corruption(path, text) : status;
-    }
+    if (!status.ok()) return as_damage_if_lasting(status, path);
     auto checked = std::make_unique<CheckedTableFile>(std::move(file), path, size);
     status = checked->check_footer();
     if (status.ok()) *made = std::move(checked);

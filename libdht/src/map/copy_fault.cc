@@ -32,7 +32,7 @@ std::string way_out_of_last_copy(const std::string& name, const ClusterMap& map)
     return fmt::format("Stop {}. Then start the member with an empty directory, and run 'dht import FILE'.", salvage);
   return fmt::format(
       "Start the other holders. If that does not help, stop {0}. When the other voters are a majority, stop \"{1}\", "
-      "run 'dht forget {1}', and then 'dht import FILE'. Deleted keys may return.",
+      "run 'dht forget {1}', and then 'dht import FILE' once no member is in this stage. Deleted keys may return.",
       salvage, name);
 }
 

@@ -57,7 +57,8 @@ TEST_CASE("scrub: damage behind the caches is named, and is remembered after a c
     expected = "the file is missing";
   }
   SUBCASE("a read error") {
-    trial.files().fail(FaultFileSystem::Action::read, name, rocksdb::IOStatus::IOError("injected"));
+    trial.files().fail(FaultFileSystem::Action::read, name,
+                       rocksdb::IOStatus::IOError("injected", std::generic_category().message(EIO)));
     expected = "IO error: injected";
   }
   CHECK(scrub(storage) == name + ": " + expected);

@@ -38,6 +38,21 @@ TEST_CASE("table damage: scans go on behind each damaged block, and unreadable e
   CHECK_FALSE(scan(*partition).error);
 }
 
+TEST_CASE("table damage: a scan returns the entries that were written into the range of a damaged block") {
+  Trial trial;
+  flip_byte(fill_tables(trial)[1], 100);
+  trial.open();
+  const auto partition = trial.partition();
+  const std::vector<std::string> lost = unreadable_keys(*partition);
+  REQUIRE(lost.size() >= 3);
+  REQUIRE_FALSE(put(*partition, lost[0], "new"));
+  REQUIRE_FALSE(put(*partition, lost[1], "new"));
+  const StorageScanResult scanned = scan(*partition);
+  CHECK(scanned.error == Errc::corrupt);
+  CHECK(std::ranges::count_if(scanned.chunk.entries, [](const auto& one) { return one.entry.value.view() == "new"; }) ==
+        2);
+}
+
 TEST_CASE("table damage: the storage opens with a flipped bit in any region of a file of entries") {
   Trial trial;
   const auto files = fill_tables(trial);
@@ -66,7 +81,8 @@ TEST_CASE("table damage: a compaction that meets it stops no write, also after a
   Storage* storage = &trial.open();
   SUBCASE("a flipped bit in the first block") { flip_byte(files[3], 100); }
   SUBCASE("a read error") {
-    trial.files().fail(FaultFileSystem::Action::read, files[3].filename(), rocksdb::IOStatus::IOError("injected"));
+    trial.files().fail(FaultFileSystem::Action::read, files[3].filename(),
+                       rocksdb::IOStatus::IOError("injected", std::generic_category().message(EIO)));
   }
   const std::string whole = files_in(trial.path()).at(files[3].filename());
   CHECK(trial.rocks().CompactRange({}, nullptr, nullptr).IsCorruption());
