@@ -67,14 +67,6 @@ struct CopiedCluster {
 
 }  // namespace
 
-TEST_CASE_FIXTURE(CopiedCluster, "a copy stays away although production has its machine among the seeds") {
-  start({5}, copies);
-  start({0, 1}, "node0:9876,node1:9876,node5:9876");
-  cluster.run_for(15s);
-  check_serving({0, 1}, "old");
-  CHECK_FALSE(cluster.node(5).is_ready());
-}
-
 TEST_CASE_FIXTURE(CopiedCluster, "a member follows a forced recovery from an older copy at a new address") {
   start({0, 1, 2}, "");
   check_serving({0}, "old");

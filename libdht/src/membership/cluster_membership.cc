@@ -281,12 +281,6 @@ void ClusterMembership::answer_call(const LinkInfo& from, wire::Call call, Leade
     return answer(refusal(Errc::conflict,
                           "the node has no address that others can connect to; start it with --advertise HOST:PORT"));
   }
-  // The original's cluster may still have this machine among its seeds.
-  if (call.kind == hello && !call.wants_no_map && member_.confinement().is_fenced(call.node.address)) {
-    return answer(refusal_for_now(Errc::not_applied,
-                                  "the node has a moved or copied data directory, and avoids the caller's address. If "
-                                  "both belong together, add that address to the node's --join"));
-  }
   std::optional<wire::Answer> rejected = member_.filter().check_caller(call);
   if (call.kind == hello) {
     // Use the caller's address only while there is no leader. Later the map's address counts, because the caller may be

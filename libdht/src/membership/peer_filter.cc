@@ -54,7 +54,7 @@ std::optional<wire::Answer> PeerFilter::check_caller(const wire::Call& call) {
     refused.remembered = member_.rollbacks().remembered(call.sender->node);
     return refused;
   }
-  if (call.kind != wire::CallKind::hello) member_.confinement().release(call.node.address);
+  member_.confinement().release(call.node.address);
   if (call.sender) {
     note(*call.sender, call.kind);
   } else if (call.kind == wire::CallKind::hello && !call.wants_no_map) {

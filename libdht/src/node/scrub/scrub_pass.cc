@@ -56,10 +56,6 @@ void ScrubPass::seek() {
   for (; step_ < 2 * table_.size(); ++step_) {
     if (!is_done_[partition()] && map->partitions[partition()].primary == table_.self()) return compare();
   }
-  // The pass of the new primary finds these again.
-  std::erase_if(differences_, [&](const auto& known) {
-    return known.second >= table_.size() || map->partitions[known.second].primary != table_.self();
-  });
   std::exchange(on_end_, nullptr)();
 }
 

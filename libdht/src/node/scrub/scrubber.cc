@@ -114,6 +114,13 @@ void Scrubber::begin_due_pass(ScrubRequest newest) {
 
 void Scrubber::end_pass() {
   if (!pass_) return;
+  // The new primary of a partition finds its difference again, unless only this node has repeated its pass.
+  if (running_ == 0 || running_ > record_.ended_at_ms) {
+    const PartitionTable& table = parts_.table();
+    std::erase_if(record_.differences, [&](const auto& known) {
+      return known.second >= table.size() || table.map()->partitions[known.second].primary != table.self();
+    });
+  }
   record_.ended_at_ms = cluster_ms();
   record_.cursor = {};
   compared_partitions_ = pass_->compared_partitions();
