@@ -289,11 +289,6 @@ StorageScanResult DurablePartition::scan_expired_now(std::uint64_t up_to_ms, std
   } catch (const std::bad_alloc&) {
     error = out_of_memory();  // every search must be ended
   }
-  // Damage in the index of expiries is no hole: the skipped entries can be read, and expire then.
-  if (error == Errc::corrupt && !failed()) {
-    error = {};
-    first_ms = std::min(first_ms, std::max(range.from_ms, std::min(up_to_ms, ExpiryBound::kNever - 1) + 1));
-  }
   lock.lock();
   expiry_.end_search(error ? range.from_ms : first_ms, first_ms <= up_to_ms);
   if (error) return {error, {}};

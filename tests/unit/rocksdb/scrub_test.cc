@@ -59,7 +59,7 @@ TEST_CASE("scrub: damage behind the caches is named, and is remembered after a c
   SUBCASE("a read error") {
     trial.files().fail(FaultFileSystem::Action::read, name,
                        rocksdb::IOStatus::IOError("injected", std::generic_category().message(EIO)));
-    expected = "IO error: injected";
+    expected = "IO error: injected: " + std::generic_category().message(EIO);
   }
   CHECK(scrub(storage) == name + ": " + expected);
   trial.crash(true);
