@@ -79,7 +79,9 @@ std::vector<CopyFault> list_copy_faults(const LeaderContext& context) {
   for (const auto& [node, member] : context.members.all()) {
     for (const CopyFault& difference : member.report.differences) {
       const bool is_explained = member.is_damaged() || context.members.of(difference.peer).is_damaged();
-      if (!is_explained && is_running(node, context) && faults.size() < kMostCopyFaults) faults.push_back(difference);
+      if (!is_explained && is_running(node, context) && is_running(difference.peer, context) &&
+          faults.size() < kMostCopyFaults)
+        faults.push_back(difference);
     }
   }
   return faults;

@@ -24,16 +24,19 @@ std::string listed_partitions(const CopyFault& fault) {
                      fault.partitions.size() < fault.count ? " and more" : "");
 }
 
-std::string way_out_of_last_copy(const std::string& name, const ClusterMap& map) {
+std::string way_out_of_last_copy(NodeId id, const ClusterMap& map) {
   const std::string salvage = fmt::format(
-      "the clients' writes, {}and save what can be read into a new file with 'dht export --salvage FILE' at \"{}\"",
-      map.copies.minimum > 1 ? "run 'dht set-copies --min 1', " : "", name);
+      "the clients' writes, {}and save what can be read into a new file: 'dht export --salvage FILE --server {}'",
+      map.copies.minimum > 1 ? "run 'dht set-copies --min 1', " : "",
+      map.find(id) != nullptr ? to_string(map.find(id)->address) : "ADDRESS");
   if (map.nodes.size() == 1)
     return fmt::format("Stop {}. Then start the member with an empty directory, and run 'dht import FILE'.", salvage);
   return fmt::format(
-      "Start the other holders. If that does not help, stop {0}. When the other voters are a majority, stop \"{1}\", "
-      "run 'dht forget {1}', and then 'dht import FILE' once no member is in this stage. Deleted keys may return.",
-      salvage, name);
+      "Start the members that are down, because they may have a copy. If none has, stop {0}. When the other voters are "
+      "a majority, stop \"{1}\", "
+      "and run 'dht forget {1}'. When no damaged last copy is left, run 'dht import FILE', and start \"{1}\" with an "
+      "empty directory and --join. Deleted keys may return.",
+      salvage, name_in(map, id));
 }
 
 std::string advice_on_damage(const CopyFault& fault, const ClusterMap& map) {
@@ -59,7 +62,7 @@ std::string advice_on_damage(const CopyFault& fault, const ClusterMap& map) {
           kKeep);
     case CopyFault::Stage::last_copy:
       return fmt::format("No running member has a whole copy of {}, so requests for the unreadable keys fail. {}. {}",
-                         listed_partitions(fault), kKeep, way_out_of_last_copy(name_in(map, fault.node), map));
+                         listed_partitions(fault), kKeep, way_out_of_last_copy(fault.node, map));
     case CopyFault::Stage::replaceable:
       break;
   }
@@ -113,8 +116,8 @@ std::string describe(const CopyFault& fault, const ClusterMap& map) {
         listed_partitions(fault), node, name_in(map, fault.peer));
   }
   return fmt::format(
-      "The keys of {} wait, because \"{}\" may have lost unsynced writes (--sync none) that \"{}\" still has. Start "
-      "that member, or repair its network. After --return-patience the keys are served without it.",
+      "The keys of {0} wait, because \"{1}\" may have lost unsynced writes (--sync none) that \"{2}\" still has. Start "
+      "\"{2}\", or repair its network. After --return-patience the keys are served without it.",
       counted_partitions(fault), node, name_in(map, fault.peer));
 }
 

@@ -86,8 +86,9 @@ void PossibleLoss::note_suspect_primaries(const ClusterMap& before, const Cluste
 
 std::string PossibleLoss::describe_unsynced(std::size_t most_partitions) const {
   return fmt::format(
-      "If a machine lost power before {}, its last writes may be lost (--sync none). {} of {} partitions continued "
-      "without a holder that had stayed up:{}",
+      "If a machine lost power before {}, its last writes may be lost (--sync none). If only processes crashed, "
+      "nothing "
+      "is lost. {} of {} partitions continued with a copy whose process had not stopped in order:{}",
       utc_text(unsynced_before_ms_), unsynced_.size(), seen_->partitions.size(), list_of(unsynced_, most_partitions));
 }
 

@@ -128,9 +128,12 @@ void Scrubber::end_pass() {
   pass_.reset();
   stored_.note_change();
   if (!record_.differences.empty() && parts_.options.log) {
+    const auto [peer, partition] = *record_.differences.begin();
+    const ClusterMapPtr map = parts_.table().map();
     parts_.options.log(LogLevel::error,
-                       fmt::format("the scrub has found {} backup copies that differ from this node's, or cannot be "
-                                   "read. Nothing was overwritten. See 'dht status'",
+                       fmt::format("the scrub has found that the copy of partition {} on \"{}\" differs from this "
+                                   "node's, or cannot be read ({} in all). Nothing was overwritten. See 'dht status'",
+                                   partition, map->find(peer) != nullptr ? map->find(peer)->name : to_string(peer),
                                    record_.differences.size()));
   }
   run();
