@@ -54,6 +54,9 @@ class Verification {
       // The findings reach the asked node with the answer to a later heartbeat.
       if (status && since_all_done_.seconds() >= lease_s_) return *status;
       if (call.server.timeout_s && waited.seconds() >= *call.server.timeout_s) {
+        const std::vector<CopyFaultRow> damage = status ? status->copy_faults("damaged") : std::vector<CopyFaultRow>();
+        if (!damage.empty())
+          throw CommandError(ExitCode::negative_answer, "The scrub continues. " + damage.front().message);
         throw CommandError(
             ExitCode::unavailable,
             fmt::format("Gave up after {} s. The members continue, and 'dht status' shows what they find.",

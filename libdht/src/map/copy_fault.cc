@@ -51,8 +51,8 @@ std::string advice_on_damage(const CopyFault& fault, const ClusterMap& map) {
       return fmt::format("{}: other members must first take over {}.", kKeep, counted_partitions(fault));
     case CopyFault::Stage::verifying:
       return fmt::format(
-          "{}: the other copies of {} are being verified, among them those on \"{}\". A member of release 0.4.0 must "
-          "be upgraded for that.",
+          "{}: the other copies of {} are being verified, among them those on \"{}\". If that member runs release "
+          "0.4.0, upgrade it.",
           kKeep, counted_partitions(fault), name_in(map, fault.peer));
     case CopyFault::Stage::needs_member:
       return fmt::format("{}: too few other members can take its copies. Start or add a member.", kKeep);

@@ -18,11 +18,13 @@ namespace {
 
 constexpr Duration kForgetAgain = std::chrono::seconds(1);
 
-std::string describe_loss(const wire::Answer& forgotten) {
+std::string describe_loss(const wire::Answer& forgotten, const MembershipView& view) {
   const std::uint32_t lost = forgotten.reopened + forgotten.begun_empty;
   if (lost == 0 && forgotten.map && !forgotten.map->former.empty()) {
     return "other members have copies of all partitions, but these may lack writes from before the cluster's recovery.";
   }
+  if (lost == 0 && std::ranges::count(view.copy_faults, CopyFault::Kind::damaged, &CopyFault::kind) != 0)
+    return "other members have copies of all partitions, but some may be damaged. Keep the removed data directories.";
   if (lost == 0) return "nothing is lost: other members have copies of all partitions.";
   if (const std::uint32_t minimum = forgotten.map ? forgotten.map->copies.minimum : 1; minimum > 1) {
     return fmt::format(
@@ -218,7 +220,7 @@ void ClusterMembership::forget_next() {
                        forgets_.pop_front();
                        if (!forgets_.empty()) forget_next();
                        if (answer.error) return finish(forget.handlers, {*answer.error, answer.message});
-                       const std::string lost = describe_loss(answer);
+                       const std::string lost = describe_loss(answer, member_.view());
                        member_.log(LogLevel::warning, fmt::format("removed {}: {}", forget.names, lost));
                        finish(forget.handlers, {{}, lost});
                      });
