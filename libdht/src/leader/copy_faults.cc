@@ -78,7 +78,10 @@ std::vector<CopyFault> list_copy_faults(const LeaderContext& context) {
   }
   for (const auto& [node, member] : context.members.all()) {
     for (const CopyFault& difference : member.report.differences) {
-      const bool is_explained = member.is_damaged() || context.members.of(difference.peer).is_damaged();
+      // A copy that cannot be read differs, too, and its member may not have reported the damage yet.
+      const TrackedMember& peer = context.members.of(difference.peer);
+      const bool is_explained =
+          member.is_damaged() || peer.is_damaged() || peer.reported_time <= member.differences_since;
       if (!is_explained && is_running(node, context) && is_running(difference.peer, context) &&
           faults.size() < kMostCopyFaults)
         faults.push_back(difference);

@@ -60,6 +60,7 @@ void Leader::take_report(const wire::Call& call, TrackedMember& member, Instant 
       note_news();
     }
     if (listed.state == NodeState::active) outlook_.note_report(call.report);
+    if (member.report.differences != call.report.differences) member.differences_since = now;
     if (members_.take_report(member, call.report, call.revision)) note_news();
     member.reported_time = now;
     member.wall_ms = call.wall_ms;

@@ -44,10 +44,11 @@ struct TrackedMember {
   bool keeps_protocol = false;
   bool skips_syncs = false;
   RoomDoubt room_doubt{};
-  Instant reported_time{Duration::min()};  ///< when the last report came
-  std::uint64_t wall_ms = 0;               ///< the node's wall clock in that report
-  std::optional<Instant> suspect_since{};  ///< when the member first reported its suspect copies
-  Revision suspect_since_revision = 0;     ///< of the leader's map at that time
+  Instant reported_time{Duration::min()};      ///< when the last report came
+  std::uint64_t wall_ms = 0;                   ///< the node's wall clock in that report
+  std::optional<Instant> suspect_since{};      ///< when the member first reported its suspect copies
+  Revision suspect_since_revision = 0;         ///< of the leader's map at that time
+  Instant differences_since{Duration::min()};  ///< when `report.differences` has last changed
 
   // Which map the node has.
   Revision acknowledged = 0;
