@@ -3,6 +3,7 @@
 // Thread rule: plain values.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -12,8 +13,15 @@
 
 namespace dht::replica {
 
-/// The keys and values in one range of a regular scrub.
+/// The most keys and values in one range of a regular scrub.
 inline constexpr std::size_t kScrubChunkBytes = std::size_t{16} * 1024;
+
+/// A scan costs mostly by the entry, so a range of tiny entries has fewer bytes.
+inline std::size_t scrub_chunk_bytes(const StorageStatistics& partition) noexcept {
+  constexpr std::uint64_t kEntries = 64;
+  const std::uint64_t entry_bytes = partition.bytes / (partition.entries + 1) + 1;
+  return static_cast<std::size_t>(std::min<std::uint64_t>(kEntries * entry_bytes, kScrubChunkBytes));
+}
 
 class Digest {
  public:

@@ -277,8 +277,9 @@ std::optional<StorageWriteResult> FollowerRole::begin_ranges(const wire::StreamP
 std::optional<StorageWriteResult> FollowerRole::read_ranges(RangeJob& job) {
   while (job.cursor < job.end()) {
     // A regular scrub compares short ranges, and the writes to a backup wait meanwhile.
-    const std::size_t chunk_bytes =
-        copy_.is_complete && job.replaced.entries == 0 ? kScrubChunkBytes : copy_.options.chunk_bytes;
+    const std::size_t chunk_bytes = copy_.is_complete && job.replaced.entries == 0
+                                        ? scrub_chunk_bytes(copy_.storage.statistics())
+                                        : copy_.options.chunk_bytes;
     const auto scanned = copy_.storage.scan(job.cursor, job.replaces ? copy_.options.range_bytes : chunk_bytes);
     if (!scanned) {
       copy_.storage.await<StorageScanResult>(

@@ -8,6 +8,7 @@
 namespace dht::replica {
 
 void Comparison::begin(ScanCursor from, std::size_t max_bytes, Handler handler, ReplicaActions& effects) {
+  if (max_bytes <= kScrubChunkBytes) max_bytes = scrub_chunk_bytes(copy_.storage.statistics());
   auto on_scanned = [this, from, handler = std::move(handler)](const StorageScanResult& scanned,
                                                                ReplicaActions& later) mutable {
     job_ = std::make_unique<Job>(Job{std::move(handler)});
