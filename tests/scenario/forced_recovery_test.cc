@@ -156,6 +156,35 @@ TEST_CASE("a member that is forgotten after a forced recovery goes on alone and 
   CHECK(at.cluster.node(2).map()->nodes.size() == 2);
 }
 
+TEST_CASE("a partition of a forgotten member goes on with the newest of its old copies") {
+  ClusterOptions options = durable(5);
+  options.node.partitions = 1;
+  options.node.replicas = 3;
+  options.node.return_patience = 1h;
+  Cluster cluster(std::move(options));
+  const PartitionRecord record = cluster.node(0).map()->partitions[0];
+  std::size_t primary = 0;
+  std::vector<std::size_t> backups;
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    if (record.primary == cluster.node(i).id()) primary = i;
+    if (record.has_backup(cluster.node(i).id())) backups.push_back(i);
+  }
+  for (const std::size_t backup : backups) {
+    put_all(cluster, primary, 1, backup == backups[0] ? "oldest" : "newest");
+    cluster.crash(backup);
+    cluster.run_for(5s);
+  }
+  put_all(cluster, primary, 1, "lost");
+  const std::string name = cluster.node(primary).name();
+  cluster.crash(primary);
+  for (const std::size_t backup : backups)
+    cluster.restart(backup);
+  cluster.run_for(10s);
+  cluster.forget(backups[0], name);
+  cluster.run_for(5s);
+  CHECK(found(cluster, backups[0], 1, "newest") == 1);
+}
+
 TEST_CASE("members with a newer map than the recovered one come back as new members, with their entries") {
   Failures failures;
   ClusterOptions options = failures.watch(durable(3));
