@@ -7,7 +7,7 @@
 // but then entries that were deleted or overwritten could appear again.
 //
 // If a compaction does not fit, the reclaimer suspends RocksDB's compactions until a StepwiseCompaction succeeds.
-// After damage it suspends all compactions for good, because each one that reads the damaged block would fail.
+// After damage it never resumes the compactions, because each one that reads the damaged block would fail.
 //
 // Thread rule: may be used from any thread. Only the thread that uses the MutableOptions may call `check`.
 #pragma once

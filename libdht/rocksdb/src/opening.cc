@@ -65,7 +65,7 @@ std::unique_ptr<rocksdb::DB> open_with(Open open, const std::string& directory, 
   return database;
 }
 
-/// A MANIFEST that has lost its end also names missing files, and an opening for writing would delete their successors.
+/// A truncated MANIFEST also names missing files. An opening for writing would delete the newer files with their data.
 /// So a file may be missing only if a running storage has found that.
 void check_tables_exist(rocksdb::DB& database, const std::string& directory) {
   const std::string known = TableDamage(directory).text();

@@ -4,13 +4,12 @@
 
 #include <dht/integrity.h>
 
+#include "map/node_roles.h"
+
 namespace dht {
 namespace {
 
-std::string name_in(const ClusterMap& map, NodeId id) {
-  const NodeRecord* const node = map.find(id);
-  return node != nullptr ? node->name : to_string(id);
-}
+using cluster::name_in;
 
 std::string counted_partitions(const CopyFault& fault) {
   return fmt::format("{} {}", fault.count, fault.count == 1 ? "partition" : "partitions");

@@ -5,11 +5,18 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include <dht/cluster_map.h>
 
 namespace dht::cluster {
+
+/// The node's name, or its id if the map does not list the node.
+inline std::string name_in(const ClusterMap& map, NodeId id) {
+  const NodeRecord* const node = map.find(id);
+  return node != nullptr ? node->name : to_string(id);
+}
 
 /// True for an active or leaving node. False for a member that is down: nobody waits for its acknowledgements.
 inline bool is_member(const NodeRecord* node) {

@@ -2,6 +2,8 @@
 
 #include <dht/symptom.h>
 
+#include "map/node_roles.h"
+
 namespace dht {
 
 std::string_view to_string(Symptom::Kind kind) noexcept {
@@ -21,12 +23,8 @@ std::string_view to_string(Symptom::Kind kind) noexcept {
 }
 
 std::string describe(const Symptom& symptom, const ClusterMap& map) {
-  const auto name_of = [&map](NodeId id) {
-    const NodeRecord* record = map.find(id);
-    return record != nullptr ? record->name : to_string(id);
-  };
-  const std::string node = name_of(symptom.node);
-  const std::string peer = name_of(symptom.peer);
+  const std::string node = cluster::name_in(map, symptom.node);
+  const std::string peer = cluster::name_in(map, symptom.peer);
   const double duration_s = static_cast<double>(symptom.duration_ms) / 1000;
   switch (symptom.kind) {
     case Symptom::Kind::slow_disk:

@@ -6,6 +6,8 @@
 #include <dht/space.h>
 #include <dht/units.h>
 
+#include "map/node_roles.h"
+
 namespace dht {
 
 std::string_view to_string(Warning::Kind kind) noexcept {
@@ -29,7 +31,7 @@ std::string_view to_string(Warning::Kind kind) noexcept {
 std::string describe(const Warning& warning, const ClusterMap& map) {
   constexpr std::string_view kCure = "Add a member, give the members more room, or delete entries.";
   const NodeRecord* const node = map.find(warning.node);
-  const std::string name = node != nullptr ? node->name : to_string(warning.node);
+  const std::string name = cluster::name_in(map, warning.node);
   const std::string missing = format_byte_size(warning.missing_bytes);
   const auto loss_of = [&](std::string_view what, std::string_view which) {
     const std::string others =

@@ -5,8 +5,9 @@
 // stores the new count on disk before it tells other nodes of a claim. The other nodes remember the highest count that
 // they have heard. If the node starts with a lower count, it has forgotten claims that others rely on.
 //
-// Two copies of a directory would count through the same numbers, and a copy that is cut off could outbid the one that
-// serves. So a directory at a new address skips a large, random *gap* of counts. A count then shows which copy made it.
+// Two copies of a directory would count through the same numbers, so a copy that is cut off could reach a higher count
+// than the serving copy. So a directory at a new address skips a large, random *gap* of counts. A count then shows
+// which copy made it.
 //
 // Not detected: lost claims that no other node has stored yet (those of the last quarter of a lease, or more
 // with slow disks), and a whole cluster that was restored to one earlier moment.

@@ -235,7 +235,7 @@ void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) {
 
 NodeReport Node::Impl::report() const {
   NodeReport report = current()->report();
-  scrubber_.add_to(report, id_);
+  scrubber_.add_to(report, current_table());
   report.usage.weight = options_.weight;
   report.usage.release = DHT_RELEASE;
   report.usage.uptime_ms =

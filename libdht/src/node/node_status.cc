@@ -133,7 +133,7 @@ NodeStatus Node::Impl::status() const {
   status.other_cluster = view.other_cluster;
   if (is_informed) status.warnings = view.warnings;
   if (is_informed) status.copy_faults = view.copy_faults;
-  add_own_damage(parts_.storage->damage(), status);
+  add_own_damage(session->table().damage(), status);
   status.scrub = scrubber_.status();
   status.symptoms = view.symptoms;
   status.outage = view.outage;

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/saturating.h"
+#include "map/node_roles.h"
 #include "replica/range_digest.h"
 
 namespace dht::node {
@@ -89,7 +90,7 @@ void Scrubber::enter(ClusterId table) {
 }
 
 void Scrubber::note_damage() {
-  const std::string damage = parts_.storage.damage() + unnamed_damage_;
+  const std::string damage = parts_.table().damage();
   if (damage.empty()) return;
   for_damage_ = request();
   if (!parts_.options.log) return;
@@ -133,7 +134,7 @@ void Scrubber::end_pass() {
     parts_.options.log(LogLevel::error,
                        fmt::format("the scrub has found that the copy of partition {} on \"{}\" differs from this "
                                    "node's, or cannot be read ({} in all). Nothing was overwritten. See 'dht status'",
-                                   partition, map->find(peer) != nullptr ? map->find(peer)->name : to_string(peer),
+                                   partition, cluster::name_in(*map, peer),
                                    record_.differences.size()));
   }
   run();
@@ -152,17 +153,14 @@ ScrubStatus Scrubber::status() const {
   return status_;
 }
 
-void Scrubber::add_to(NodeReport& report, NodeId self) const {
+void Scrubber::add_to(NodeReport& report, const PartitionTable& table) const {
   ScrubStatus& scrub = report.usage.scrub.emplace(status());
-  report.damage = (parts_.storage.damage() + unnamed_damage_).substr(0, kLongestDamageText);
-  // A wrapper of the storage may pass its errors on, but not `damage`.
-  if (report.damage.empty() && std::ranges::any_of(report.partitions, &PartitionReport::has_hole))
-    report.damage = unnamed_damage_ = "the storage cannot read some entries";
+  report.damage = table.damage().substr(0, kLongestDamageText);
   // A pass from before the damage verifies nothing.
   if (!report.damage.empty() && for_damage_ == 0) scrub.requested = 0;
   for (const auto& [peer, partition] : record_.differences) {
     if (report.differences.empty() || report.differences.back().peer != peer)
-      report.differences.push_back({.kind = CopyFault::Kind::different, .node = self, .peer = peer});
+      report.differences.push_back({.kind = CopyFault::Kind::different, .node = table.self(), .peer = peer});
     report.differences.back().add_partition(partition);
   }
 }

@@ -37,7 +37,7 @@ class Scrubber {
   /// Call this before the table is replaced.
   void leave_table();
   ScrubStatus status() const;
-  void add_to(NodeReport& report, NodeId self) const;
+  void add_to(NodeReport& report, const PartitionTable& table) const;
 
  private:
   std::uint64_t cluster_ms() const { return parts_.membership.cluster_time(parts_.strand.now()).now_ms; }
@@ -55,7 +55,6 @@ class Scrubber {
   ScrubRequest running_ = 0;  ///< the request that `pass_` serves
   ScrubRequest completed_ = 0;
   ScrubRequest for_damage_ = 0;
-  mutable std::string unnamed_damage_;  ///< set by the first report with a hole of which the storage says nothing
   std::uint32_t compared_partitions_ = 0;
 
   mutable base::Mutex mutex_;

@@ -36,6 +36,11 @@ PartitionTable::PartitionTable(const Parts& parts, ClusterMapPtr map, EffectRunn
   });
 }
 
+std::string PartitionTable::damage() const {
+  std::string named = parts_.storage.damage();
+  return named.empty() && has_had_hole_ ? "the storage cannot read some entries" : std::move(named);
+}
+
 void PartitionTable::set_map(ClusterMapPtr map) {
   cluster_.store(map->cluster, std::memory_order_relaxed);
   map_.exchange(std::move(map));

@@ -105,7 +105,10 @@ class PartitionTable final : public replica::ReplicaRunner {
   ClusterTime cluster_time(Instant now) const { return parts_.membership.cluster_time(now); }
   bool holds_lease(Instant now) const { return parts_.membership.may_serve(now); }
   bool is_durable() const { return parts_.storage.is_durable(); }
-  bool is_damaged() const { return !parts_.storage.damage().empty(); }
+  /// See `Storage::damage`. Also set after `note_hole`, because a storage may return `corrupt` and name no damage.
+  std::string damage() const;
+  bool is_damaged() const { return !damage().empty(); }
+  void note_hole() noexcept { has_had_hole_ = true; }
   /// True while the old storage of the partition is in use. A storage must not be open twice.
   bool is_dropping(PartitionId partition) const { return parts_.drops.is_under_way(id_, partition); }
   PartitionId size() const noexcept { return size_; }
@@ -263,6 +266,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   std::atomic<bool> is_retired_ = false;
   std::atomic<bool> notes_written_keys_ = false;
   std::atomic<bool> has_parked_operations_ = false;
+  std::atomic<bool> has_had_hole_ = false;
   base::StripedPointer<const ClusterMap> map_;
 };
 

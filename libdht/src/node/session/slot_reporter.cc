@@ -62,6 +62,7 @@ bool SlotReporter::add_state(PartitionId partition, const PartitionSlot& slot, c
     return true;  // the slot alone does not decide whether it is an old copy
   }
   PartitionReport state = slot.replica->report();
+  if (state.has_hole) table_.note_hole();
   const bool has_news = state.stopped || !state.level.empty() || !state.lost.empty() || !state.lost_backups.empty();
   if (!has_news && !state.sealed_at && !state.suspect && !state.has_hole) return false;
   report.partitions.push_back(std::move(state));
