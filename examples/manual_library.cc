@@ -15,6 +15,7 @@
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include <dht/client.h>
 #include <dht/collections.h>
@@ -241,6 +242,36 @@ void join_and_leave() {
   check(seed.peers().size() == 1 && has_value(seed, "key", "value"), "the node has left, and its entry stays");
 }
 
+void discover_seeds() {
+  dht::Node seed{{.listen = "localhost:0"}};
+  const std::map<std::string, std::vector<dht::Address>> registry{{"workers", {seed.address()}}};
+
+  const auto look_up = [&](const dht::Address& name) { return registry.at(name.host); };
+  dht::Node node{{.listen = "localhost:0", .join = "workers:1", .expect = 3, .discover_seeds = look_up}};
+
+  node.wait_until_ready();
+  check(node.peers().size() == 2, "a node joins the discovered seed");
+}
+
+void ask_placement(dht::Node& node) {
+  dht::Placement& placement = node.placement();
+  if (const std::optional<dht::Ownership> owned = placement.owns_key("tenant:7")) {
+    std::cout << "mine, in term " << owned->term << '\n';
+  } else if (const std::optional<dht::NodeRecord> primary = placement.primary_of("tenant:7")) {
+    std::cout << "ask " << primary->name << '\n';
+  }
+
+  const dht::Observation observation = placement.observe([](const dht::PlacementChange& change) {
+    for (const dht::NodeRecord& member : change.members_down)
+      std::cout << member.name << " is down\n";
+    for (const dht::NodeRecord& member : change.members_up)
+      std::cout << member.name << " is up\n";
+    std::cout << change.lost.size() << " partitions lost, " << change.gained.size() << " gained\n";
+  });
+
+  check(placement.primary_of("tenant:7").value_or(dht::NodeRecord{}).id == node.id(), "a lone node has every key");
+}
+
 void use_a_cluster() {
   dht::Server server{{.port = 0}};
   server.start();
@@ -335,6 +366,8 @@ int main() try {
         transact, list, wait_for_change, mirror, watch, hashes_and_sets, publish_and_subscribe}) {
     section(node);
   }
+  ask_placement(node);
+  discover_seeds();
   use_a_cluster();
   join_and_leave();
   secure();

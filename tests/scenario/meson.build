@@ -3,6 +3,7 @@ scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment',
                   'founding', 'gray_failure', 'growth', 'join', 'late_storage', 'lease', 'leave',
                   'majority_loss', 'memory', 'mixed_cluster', 'old_directory', 'operations', 'protocol_gate', 'pubsub',
                   'replication', 'restart', 'snapshot', 'standing_alone', 'storage_failure', 'takeover', 'watch',
+                  'placement', 'discovery', 'wrong_parts',
                   'watch_history', 'zones', 'index', 'many_prefixes', 'inspection', 'room', 'copy_progress',
                   'scrub', 'twins', 'restart_clock']
 scenario_sources = files('support/cluster_checks.cc', 'support/workload.cc')

@@ -39,6 +39,7 @@ class MembershipDecorator : public Membership {
   MembershipView view() const override { return inner_->view(); }
   MembershipOrigin origin() const override { return inner_->origin(); }
   bool may_serve(Instant now) const override { return inner_->may_serve(now); }
+  Instant lease_until(Instant now) const override { return inner_->lease_until(now); }
   ClusterTime cluster_time(Instant now) const override { return inner_->cluster_time(now); }
   void report_within(Duration time) override { inner_->report_within(time); }
   void heard_of(ClusterId cluster, Revision revision) override { inner_->heard_of(cluster, revision); }

@@ -355,6 +355,8 @@ class Membership {
   /// True if the node holds its lease at the time `now`. The node may then answer requests that came before `now`.
   /// Runs under locks of the node, so it must not block or call the node.
   virtual bool may_serve(Instant now) const = 0;
+  /// Called after `may_serve(now)`, under the same rules: the end of that lease. The default means "not known".
+  virtual Instant lease_until(Instant now) const { return now; }
   /// Returns the time of the node's cluster at the moment `now`. The default is for clusters whose partitions never
   /// move: each node then has a time of its own.
   virtual ClusterTime cluster_time(Instant now) const {

@@ -27,11 +27,13 @@
 
 #include <dht/cluster_map.h>
 #include <dht/defaults.h>
+#include <dht/discovery.h>
 #include <dht/error.h>
 #include <dht/log.h>
 #include <dht/membership.h>
 #include <dht/metrics.h>
 #include <dht/partitioner.h>
+#include <dht/placement.h>
 #include <dht/scheduler.h>
 #include <dht/security.h>
 #include <dht/storage.h>
@@ -42,6 +44,7 @@ namespace dht {
 
 namespace detail {
 struct Inspection;
+class PlacementService;
 }  // namespace detail
 
 class RequestMemory;
@@ -160,6 +163,8 @@ struct NodeOptions {
   std::chrono::milliseconds scrub_interval = kDefaultScrubInterval;
   /// The most that a pass reads in a second; not zero. A requested pass may read 16 times as much.
   std::uint64_t scrub_bytes_per_s = kDefaultScrubBytesPerS;
+  /// Turns the names of `join`, which must not be empty, into addresses. By default the transport does that.
+  SeedDiscovery discover_seeds{};
 };
 
 /// The storage that a program passes to a node. A smart pointer makes the node the owner. With a plain pointer the
@@ -196,6 +201,8 @@ struct NodeParts {
   /// With a `control_scheduler`: the other event loops that serve this node. If one of them or `scheduler` runs no task
   /// for two leases, the node lets its lease end, and other members take over.
   std::vector<Scheduler*> watched_loops{};
+  /// For dht::Server, whose Placement outlives its nodes.
+  detail::PlacementService* placement = nullptr;
 };
 
 struct MemberStatus {
@@ -367,6 +374,8 @@ class Node final : public Table {
   bool may_start_again() const noexcept;
   /// Returns the names of all members: this node's name first, then the other names in alphabetical order.
   std::vector<std::string> peers() const;
+  /// The members, and the partitions that this node owns. The reference is valid as long as the node exists.
+  Placement& placement() noexcept;
   /// The reference is valid as long as the node exists.
   const NodeMetrics& metrics() const noexcept;
   /// Only for dht::Server.

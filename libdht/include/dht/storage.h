@@ -266,6 +266,10 @@ struct FileScrub {
   std::uint64_t total_bytes = 0;
 };
 
+namespace detail {
+struct BuiltInStorage;
+}  // namespace detail
+
 class Storage {
  public:
   virtual ~Storage() = default;
@@ -328,6 +332,10 @@ class Storage {
   virtual bool may_have_lost_writes() const noexcept { return !syncs_answers(); }
   /// Called when that comparison is done. Until then `may_have_lost_writes` must stay true, also after a clean restart.
   virtual void note_copies_compared() {}
+
+ private:
+  friend struct detail::BuiltInStorage;
+  bool is_built_in_ = false;
 };
 
 /// Makes a storage that keeps everything in memory. Every call completes inline. If memory runs out, a call changes

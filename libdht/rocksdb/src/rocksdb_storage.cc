@@ -7,6 +7,7 @@
 #include "base/integer_text.h"
 #include "directory.h"
 #include "open_error.h"
+#include "storage/built_in.h"
 
 namespace dht::rocks {
 namespace {
@@ -85,6 +86,7 @@ RocksdbStorage::RocksdbStorage(const RocksdbOptions& options, const Tuning& tuni
       watcher_(1),
       engine_{database_, batches_, entry_caches_, meter_,   reclaimer_, syncer_,
               writer_,   readers_, scanners_,     counter_, watcher_} {
+  detail::BuiltInStorage::mark(*this);
   for (const auto& [name, record] : closed_)
     stored_.push_back(name);
   divide_cache();

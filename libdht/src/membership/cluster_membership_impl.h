@@ -94,6 +94,7 @@ class ClusterMembership final : public Membership {
   bool may_serve(Instant now) const override {
     return heartbeats_.may_serve(now) && !search_.cluster_watch().refuses_requests();
   }
+  Instant lease_until(Instant) const override { return heartbeats_.lease_until(); }
   ClusterTime cluster_time(Instant now) const override {
     return member_.cluster_time(now, std::max(heartbeats_.lease_since(), search_.cluster_watch().resumed_at()));
   }

@@ -7,24 +7,27 @@
 #include "base/closable_scheduler.h"
 #include "base/random_id.h"
 #include "membership/cluster_membership.h"
+#include "node/parts/discovering_transport.h"
 #include "node/runtime/default_parts.h"
 #include "node/runtime/node_setup.h"
 
 namespace dht {
 namespace {
 
-/// A base class, because the scheduler must outlive the membership that uses it.
+/// A base class, because these parts must outlive the membership that uses them.
 struct OwnStrand {
   std::unique_ptr<base::ClosableScheduler> strand;
+  std::unique_ptr<node::DiscoveringTransport> transport;
 };
 
 /// The node can close only its own scheduler. So this membership has one, too, and closes it before it stops.
 class ScheduledMembership final : private OwnStrand, public MembershipDecorator {
  public:
-  ScheduledMembership(std::unique_ptr<Membership> inner, std::unique_ptr<base::ClosableScheduler> its_strand) noexcept
-      : OwnStrand{std::move(its_strand)}, MembershipDecorator(std::move(inner)) {}
+  ScheduledMembership(std::unique_ptr<Membership> inner, OwnStrand own) noexcept
+      : OwnStrand(std::move(own)), MembershipDecorator(std::move(inner)) {}
 
   void stop() override {
+    transport->close();
     strand->close();
     MembershipDecorator::stop();
   }
@@ -44,10 +47,11 @@ MembershipWithId make_cluster_membership(const NodeOptions& options, const NodeP
   const NodeOptions checked = node::completed(options, address, partitioner, *parts.storage);
   const auto past = node::recall(*parts.storage, checked, partitioner);
   const NodeId id = past ? past->id : base::random_id<NodeId>(*parts.scheduler);
-  auto strand = std::make_unique<base::ClosableScheduler>(*parts.scheduler);
+  OwnStrand own{std::make_unique<base::ClosableScheduler>(*parts.scheduler),
+                std::make_unique<node::DiscoveringTransport>(*parts.transport, *parts.scheduler, options)};
   auto inner = cluster::make_cluster_membership(
-      node::member_options(checked, id, address, *parts.storage, partitioner, past), *strand, *parts.transport);
-  return {id, std::make_unique<ScheduledMembership>(std::move(inner), std::move(strand))};
+      node::member_options(checked, id, address, *parts.storage, partitioner, past), *own.strand, *own.transport);
+  return {id, std::make_unique<ScheduledMembership>(std::move(inner), std::move(own))};
 }
 
 }  // namespace dht

@@ -185,6 +185,8 @@ std::vector<std::string> Node::peers() const {
   return others;
 }
 
+Placement& Node::placement() noexcept { return impl_->placement(); }
+
 const NodeMetrics& Node::metrics() const noexcept { return impl_->metrics(); }
 
 OperationId Node::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {

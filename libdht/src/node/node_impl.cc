@@ -56,7 +56,8 @@ std::shared_ptr<RequestMemory> make_request_memory(const NodeOptions& options) {
 
 Node::Impl::Impl(NodeOptions options, NodeParts given)
     : own_(options, given),
-      parts_(own_.parts(given)),
+      checked_(own_.parts(given), options),
+      parts_(checked_.parts()),
       address_(own_.advertised(options)),
       options_(node::completed(std::move(options), address_, *parts_.partitioner, *parts_.storage)),
       past_(parts_.membership != nullptr ? std::nullopt : node::recall(*parts_.storage, options_, *parts_.partitioner)),
@@ -77,7 +78,9 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   const ClusterMapPtr map = membership_->map();
   check_partitioner(*parts_.partitioner, *map);
   check_minimum(options_, *map);
-  has_left_ = options_.refuse_after_leave && membership_->origin().has_left;
+  is_removed_ = membership_->origin().has_left;
+  has_left_ = options_.refuse_after_leave && is_removed_;
+  if (membership_->origin().is_restored) checked_.find_unlisted(*map, id_);
   replace_session(make_session(map));
   // An injected membership may have no leader that decides on suspect copies.
   const bool are_suspect = own_membership_ && parts_.storage->may_have_lost_writes();
@@ -86,6 +89,7 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   // Only now, because `restore` follows the stored map, and the membership takes no calls before its start.
   if (parts_.storage->is_durable())
     drops_.set_barrier([this](Function<void()> then) { membership_->when_map_is_stored(std::move(then)); });
+  checked_.end_start();
   update_broker();
   parts_.transport->start({id_, map->cluster, address_}, *this);
   membership_->start(*this);
@@ -95,6 +99,17 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
     strand_.post([this, sentence = std::move(sentence)] { on_storage_failed(sentence); });
   });
   own_.start();
+  placement_.attach({parts_.scheduler, std::bind_front(&Impl::placed_table, this)});
+}
+
+/// A node without a cluster, and a removed one, has a cluster of one with a lease. The second check is for a leave
+/// between the first check and the load.
+std::shared_ptr<const node::PartitionTable> Node::Impl::placed_table() const {
+  const auto is_member = [this] { return has_cluster_ && !is_removed_ && !has_failed_; };
+  if (!is_member()) return nullptr;
+  const SessionPtr session = current();
+  if (!is_member()) return nullptr;
+  return {session, &session->table()};
 }
 
 std::unique_ptr<Membership> Node::Impl::make_membership() {
@@ -107,11 +122,15 @@ std::unique_ptr<Membership> Node::Impl::make_membership() {
     options.watched_loops.insert(options.watched_loops.begin(), parts_.scheduler);
     options.loop_delays = &metrics_.loop_delay;
   }
-  return cluster::make_cluster_membership(std::move(options), control_, *parts_.transport);
+  return cluster::make_cluster_membership(std::move(options), control_,
+                                          control_lane_.emplace(*parts_.transport, *parts_.scheduler, options_));
 }
 
 void Node::Impl::stop() {
   const base::HandlerScope scope;  // handlers are called below
+  placement_.detach();
+  own_placement_.close();
+  if (control_lane_) control_lane_->close();
   parts_.storage->on_failure(nullptr);
   own_.stop();
   control_.close();
@@ -213,8 +232,8 @@ void Node::Impl::on_map(ClusterMapPtr map) {
   if (map->is_or_was(session->cluster())) {
     if (map->leader != session->map()->leader) ++metrics_.leader_changes;
     session->follower().adopt(map);
-    if (map->nodes.size() > 1) has_left_ = false;
-    update_broker();
+    if (map->nodes.size() > 1) is_removed_ = has_left_ = false;
+    announce_map();
     watches_.on_map(*map);
   }
   wake_housekeeping();
@@ -231,6 +250,7 @@ void Node::Impl::on_hand_over(PartitionId partition, Epoch epoch) {
   if (partition >= session->table().size()) return;
   const base::HandlerScope scope;
   session->table().step_primary(partition, [epoch](auto& primary, auto& effects) { primary.stop(epoch, effects); });
+  placement_.wake();
 }
 
 NodeReport Node::Impl::report() const {
@@ -276,8 +296,8 @@ void Node::Impl::switch_to(ClusterMapPtr map) {
     if (former_ && former_->cluster() == current()->cluster()) earlier = std::exchange(former_, nullptr);
   }
   has_cluster_ = true;
-  has_left_ = false;
-  update_broker();
+  is_removed_ = has_left_ = false;
+  announce_map();
   own->retire();
   if (earlier) earlier->retire();
   membership_->report_within(Duration::zero());  // the leader gives this node partitions only after this report
@@ -302,7 +322,8 @@ void Node::Impl::abandon_join(Function<void()> done) {
 }
 
 void Node::Impl::stand_alone(ClusterMapPtr alone, StatusHandler done) {
-  has_left_ = true;
+  is_removed_ = has_left_ = true;
+  placement_.wake();
   founding_ = make_session(std::move(alone));
   current()->drain([this, done = std::move(done)]() mutable { found_kept(std::move(done)); });
 }
@@ -319,7 +340,7 @@ void Node::Impl::found_kept(StatusHandler done) {
       earlier = std::exchange(former_, left);
     }
     needs_former_ = parts_.storage->is_durable();
-    update_broker();
+    announce_map();
     left->detach();
     wake_housekeeping();
     done({});
@@ -335,7 +356,7 @@ void Node::Impl::enter(ClusterMapPtr map) {
   }
   session->follower().begin_empty_table();
   has_cluster_ = true;
-  update_broker();
+  announce_map();
   unused->retire();
   wake_housekeeping();
 }
@@ -345,6 +366,7 @@ void Node::Impl::on_standing_alone() {
 }
 
 void Node::Impl::on_lease() {
+  placement_.wake();
   if (const SessionPtr session = current(); !session->table().is_paused()) session->resume();
 }
 
@@ -365,6 +387,7 @@ void Node::Impl::on_unusable(std::string sentence, bool may_start_again) {
 }
 
 void Node::Impl::fail_all(std::string_view sentence) {
+  placement_.wake();
   for (const node::OperationPtr& operation : operations_.take_all(false))
     operation->fail(operation->given_up(Errc::not_applied));
   broker_->stop();

@@ -28,6 +28,9 @@
 #include "node/join/copy_throttle.h"
 #include "node/join/join_upload.h"
 #include "node/member_queries.h"
+#include "node/parts/checked_parts.h"
+#include "node/parts/discovering_transport.h"
+#include "node/placement/placement_service.h"
 #include "node/runtime/default_parts.h"
 #include "node/runtime/memory_limit.h"
 #include "node/scrub/scrubber.h"
@@ -62,6 +65,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void find_cut(CutHandler handler) { node::find_cut(watch_parts_, std::move(handler)); }
   std::shared_ptr<pubsub::Broker> broker() const noexcept { return broker_; }
   detail::Inspection& inspection() noexcept { return inspection_; }
+  Placement& placement() noexcept { return placement_; }
   void cancel(OperationId id);
   void expect(std::span<const std::string_view> keys) { current()->table().expect(keys); }
   bool runs_on_this_thread() const noexcept { return strand_.runs_on_this_thread(); }
@@ -135,12 +139,15 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void wake_housekeeping() override;
   void wake_eviction() override;
   void wake_copies() override { copies_.wake(); }
+  void wake_placement() override { placement_.wake(); }
   bool limits_copies(Instant now) const override { return copies_.is_at_rate_limit(now); }
   void hold(ClusterId cluster, request::Hold request, node::PartitionHold::Handler handler) override;
 
   std::unique_ptr<Membership> make_membership();
   SessionPtr current() const { return session_.load(); }
   node::PartitionTable& current_table() const { return current()->table(); }  ///< only on the strand
+  /// The current table, or null while this node must own nothing.
+  std::shared_ptr<const node::PartitionTable> placed_table() const;
   /// Makes `next` the current session, and returns the former one. Call this under `sessions_mutex_`.
   SessionPtr replace_session(SessionPtr next);
   /// Returns the session in `cluster` or, if there is none, the current session.
@@ -151,6 +158,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
                     options_.max_memory_bytes == 0 ? UINT64_MAX : options_.max_memory_bytes / 10);
   }
   std::error_code check_node(std::error_code own = {}) const;
+  std::error_code check_key(std::string_view key) const;
   std::error_code check_transaction(std::span<const TransactionStep> steps) const;
   bool start_admitted(OperationId id, node::Admission::Ticket ticket, Instant waited_since);
   /// Ends operations whose deadline has passed, and gives the broker and the sessions their time. Runs on the strand,
@@ -165,9 +173,14 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void forget_former();
   /// On the strand, after a change of the map or of `view_`.
   void update_broker() { broker_->set_view(takes_clients() ? map() : nullptr, view_.excluded); }
+  void announce_map() {
+    update_broker();
+    placement_.wake();
+  }
 
   node::DefaultParts own_;  ///< parts that were not injected
-  const NodeParts parts_;   ///< all parts, own or injected
+  node::CheckedParts checked_;
+  const NodeParts parts_;  ///< all parts, own or injected
   const Address address_;
   const NodeOptions options_;
   const std::optional<cluster::StoredMembership> past_;
@@ -179,6 +192,9 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::atomic<Instant> housekeeping_due_{strand_.now()};
   const std::unique_ptr<base::ClosableScheduler> own_control_;  ///< null if the membership runs on `strand_`
   base::ClosableScheduler& control_ = own_control_ ? *own_control_ : strand_;
+  detail::PlacementService own_placement_{parts_.scheduler};
+  detail::PlacementService& placement_ = parts_.placement != nullptr ? *parts_.placement : own_placement_;
+  std::optional<node::DiscoveringTransport> control_lane_;  ///< for `own_membership_`
   node::PartitionDropper drops_;
   const std::shared_ptr<RequestMemory> request_memory_;
   node::MemoryLimit memory_;
@@ -216,6 +232,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::atomic<bool> may_start_again_ = false;
   std::atomic<bool> has_cluster_;
   std::atomic<bool> has_left_ = false;
+  std::atomic<bool> is_removed_ = false;  ///< like `has_left_`, but with durable storage it always outlasts a restart
   std::atomic<bool> has_stepped_aside_ = false;
   std::atomic<bool> is_excluded_ = false;
   std::atomic<bool> housekeeping_sleeps_ = false;  ///< `run_housekeeping` runs after 1 s, or earlier if it is woken

@@ -30,13 +30,19 @@ std::error_code Node::Impl::check_node(std::error_code own) const {
   return own;
 }
 
+std::error_code Node::Impl::check_key(std::string_view key) const {
+  const std::error_code error = base::check_key(key, options_.max_key_bytes);
+  const auto& partitioner = checked_.partitioner();
+  return error || !partitioner || partitioner->places(key, current()->table().size()) ? error : Errc::invalid_argument;
+}
+
 OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, GetHandler handler) {
   return current()->requests().submit(request::Get{key, options.changed_from}, options.deadline, handler,
-                                      check_node(base::check_key(key, options_.max_key_bytes)));
+                                      check_node(check_key(key)));
 }
 
 OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
-  std::error_code error = check_node(base::check_key(request.key, options_.max_key_bytes));
+  std::error_code error = check_node(check_key(request.key));
   if (!error && request.value.size() > options_.max_value_bytes) error = Errc::too_large;
   if (!error && !options.ttl.is_valid()) error = Errc::invalid_argument;
   return current()->requests().submit(request::Write{request, options.precondition, options.ttl}, options.deadline,
@@ -45,6 +51,8 @@ OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& o
 
 std::error_code Node::Impl::check_transaction(std::span<const TransactionStep> steps) const {
   if (const auto error = base::check_steps(steps, options_.max_key_bytes, options_.max_value_bytes)) return error;
+  const auto lacks_partition = [this](const TransactionStep& step) { return static_cast<bool>(check_key(step.key)); };
+  if (checked_.partitioner() && std::ranges::any_of(steps, lacks_partition)) return Errc::invalid_argument;
   if (steps.size() == 1) return {};
   const auto is_in_slot = [slot = hash_slot(steps.front().key)](const TransactionStep& step) {
     return hash_slot(step.key) == slot;
@@ -129,6 +137,7 @@ void Node::Impl::run_housekeeping() {
   }
   const SessionPtr session = current();
   if (joining_) joining_->retry();
+  if (!has_cluster_ && !joining_) checked_.check_waiting_node(session->cluster());
   if (former_) {
     former_->retry();
     const auto is_former = [this](const node::Operation& one) { return one.in_cluster == former_->cluster(); };

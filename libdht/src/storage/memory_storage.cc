@@ -6,6 +6,7 @@
 
 #include <dht/storage.h>
 
+#include "storage/built_in.h"
 #include "storage/key_hash.h"
 #include "storage/memory_partition.h"
 #include "storage/memory_total.h"
@@ -15,6 +16,8 @@ namespace {
 
 class MemoryStorage final : public Storage {
  public:
+  MemoryStorage() { detail::BuiltInStorage::mark(*this); }
+
   /// Entries do not outlive their PartitionStorage, so a partition always opens empty.
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId&, const PartitionOptions& options) override {
     const storage::KeyPosition& hash = position_hash(options.scan_seed);

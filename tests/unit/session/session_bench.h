@@ -108,6 +108,7 @@ struct SessionBench final : node::SessionHost {
   void run_edit_fallback(OperationId /*id*/) override { ++fallbacks; }
   void wake_housekeeping() override {}
   void wake_eviction() override {}
+  void wake_placement() override {}
   void wake_copies() override {}
   bool limits_copies(Instant /*now*/) const override { return false; }
   void hold(ClusterId /*cluster*/, request::Hold /*hold*/, node::PartitionHold::Handler /*handler*/) override {}

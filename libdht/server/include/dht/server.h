@@ -73,6 +73,9 @@ class Server {
   /// `start`, during such a restart, and after the end. They also fail while the node has left its cluster
   /// (`Node::has_left`), because the cluster would not see a write to the node's own copy.
   Table& table() noexcept;
+  /// The reference and its observations are valid as long as the server exists, also before `start`. While no node
+  /// runs, the server has no cluster and owns nothing.
+  Placement& placement() noexcept;
 
   // These methods are those of Node. While no node runs, they return an empty value.
   bool is_ready() const;

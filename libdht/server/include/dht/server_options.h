@@ -15,6 +15,7 @@
 
 #include <dht/cluster_map.h>
 #include <dht/defaults.h>
+#include <dht/discovery.h>
 #include <dht/entry.h>
 #include <dht/error.h>
 #include <dht/log.h>
@@ -96,6 +97,7 @@ struct ServerOptions {
   std::uint32_t weight = kDefaultWeight;
   std::chrono::milliseconds scrub_interval = kDefaultScrubInterval;  ///< zero: no regular passes
   std::uint64_t scrub_bytes_per_s = kDefaultScrubBytesPerS;          ///< --scrub-rate
+  SeedDiscovery discover_seeds{};                                    ///< for the names of `join`; it has no flag
 };
 
 /// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.

@@ -18,6 +18,7 @@
 #include "config/option_checks.h"
 #include "lifecycle/service.h"
 #include "lifecycle/stable_table.h"
+#include "node/placement/placement_service.h"
 #include "node/runtime/readiness.h"
 #include "node/runtime/readiness_poll.h"
 
@@ -53,8 +54,8 @@ class Server::Impl {
     dhtd::check_program_routes(parts_.routes);
   }
 
-  /// A server that was not started before the fork may run in the child.
-  bool is_inherited() const noexcept { return has_run_ && started_in_.is_inherited(); }
+  /// A server that was neither started nor observed before the fork may run in the child.
+  bool is_inherited() const noexcept { return (has_run_ && started_in_.is_inherited()) || placement_.is_inherited(); }
 
   void start() {
     if (is_inherited()) throw std::system_error(Errc::stopped, base::kInheritedText);
@@ -99,6 +100,7 @@ class Server::Impl {
   /// True also while the node restarts.
   bool is_running() const noexcept { return is_running_ && !is_inherited(); }
   dhtd::StableTable& table() noexcept { return table_; }
+  detail::PlacementService& placement() noexcept { return placement_; }
   dhtd::Gate<dhtd::Service>::Pass service() const noexcept { return gate_.enter(); }
 
  private:
@@ -133,7 +135,7 @@ class Server::Impl {
   }
 
   void open_service() {
-    auto service = std::make_unique<dhtd::Service>(options_, parts_);
+    auto service = std::make_unique<dhtd::Service>(options_, parts_, placement_);
     service->start();
     service_ = std::move(service);
     service_->keep_ports_in(options_);
@@ -144,6 +146,7 @@ class Server::Impl {
   }
 
   void close_service() {
+    placement_.detach();
     gate_.close();
     table_.detach();
     service_.reset();
@@ -159,6 +162,7 @@ class Server::Impl {
   ServerOptions options_;
   ServerParts parts_;
   dhtd::StableTable table_;
+  detail::PlacementService placement_;
   dhtd::Gate<dhtd::Service> gate_;
   std::unique_ptr<dhtd::Service> service_;  ///< after `start` only `thread_` uses this pointer
   Status end_;                              ///< written by `thread_`
@@ -186,6 +190,7 @@ Server::~Server() {
   impl_->begin_stop();
   if (impl_->wait().code == Errc::would_deadlock)
     base::rule_broken("A dht::Server was destroyed in a handler. Call begin_stop there, and destroy it elsewhere");
+  impl_->placement().close();
   impl_->table().detach_users();
 }
 
@@ -220,6 +225,8 @@ void Server::abort(std::string_view reason) { impl_->abort(reason); }
 Status Server::wait() { return impl_->wait(); }
 
 Table& Server::table() noexcept { return impl_->table(); }
+
+Placement& Server::placement() noexcept { return impl_->placement(); }
 
 bool Server::is_ready() const {
   const auto service = impl_->service();

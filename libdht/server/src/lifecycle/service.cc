@@ -119,7 +119,8 @@ std::string why_no_join(const dht::ServerOptions& options, const listener::Liste
 
 }  // namespace
 
-Service::Service(const dht::ServerOptions& options, const dht::ServerParts& parts)
+Service::Service(const dht::ServerOptions& options, const dht::ServerParts& parts,
+                 dht::detail::PlacementService& placement)
     : log_(options.log),
       options_(options),
       limits_(to_limits(options)),
@@ -153,7 +154,8 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                                                                      .partitioner = parts.partitioner,
                                                                      .request_memory = request_memory_,
                                                                      .control_scheduler = &membership_scheduler_,
-                                                                     .watched_loops = std::move(other_loops)});
+                                                                     .watched_loops = std::move(other_loops),
+                                                                     .placement = &placement});
   auto admin = std::make_unique<NodeClusterAdmin>(*node_, why_no_join(options, bound), [this](std::string_view peers) {
     warn_of_https(options_, "the request to join", peers);
   });
@@ -395,6 +397,7 @@ dht::NodeOptions Service::node_options() {
   node.name = options_.name.empty() ? node.advertise : options_.name;
   node.metadata = redis::metadata_for(cluster_address(options_), options_.advertise_redis);
   node.join = options_.join;
+  node.discover_seeds = options_.discover_seeds;
   node.expect = options_.expect;
   node.zone = options_.zone;
   node.former_zone = options_.former_zone;

@@ -43,8 +43,8 @@ namespace dhtd {
 class Service {
  public:
   /// Opens the ports and the storage, and starts the node. Throws std::exception on failure. `options` must be
-  /// `completed`. `parts` must outlive this object.
-  Service(const dht::ServerOptions& options, const dht::ServerParts& parts);
+  /// `completed`. `parts` and `placement` must outlive this object.
+  Service(const dht::ServerOptions& options, const dht::ServerParts& parts, dht::detail::PlacementService& placement);
   ~Service();
   Service(const Service&) = delete;
   Service& operator=(const Service&) = delete;

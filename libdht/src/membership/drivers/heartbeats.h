@@ -66,6 +66,7 @@ class Heartbeats {
   bool may_serve(Instant now) const {
     return now.since_start.count() < lease_until_ns_.load(std::memory_order_acquire);
   }
+  Instant lease_until() const noexcept { return {Duration{lease_until_ns_.load(std::memory_order_relaxed)}}; }
   /// Call this after `may_serve`. The start of the present lease: since then the lease had no gap.
   Instant lease_since() const noexcept { return {Duration{lease_since_ns_.load(std::memory_order_relaxed)}}; }
 

@@ -169,7 +169,9 @@ void Forwarder::add_unresponsive_peers(Instant now, std::set<NodeId>& peers) {
 
 OperationId Forwarder::on_reply(const Peer& peer, Frame frame) {
   const auto warn = [&] {
-    parts_.log(LogLevel::warning, fmt::format("dropped a malformed reply of {}", to_string(peer.address)));
+    parts_.log(LogLevel::warning, fmt::format("dropped a malformed reply of {}. A program's own transport must deliver "
+                                              "Frame::payload and Frame::rest unchanged",
+                                              to_string(peer.address)));
   };
   const wire::MessageType type{frame.type};
   const auto header = wire::decode_reply_header(frame.payload);

@@ -93,6 +93,17 @@ std::vector<PartitionId> PartitionTable::serving() const {
   return served;
 }
 
+std::optional<Ownership> PartitionTable::ownership(PartitionId partition) const {
+  if (partition >= size_) return std::nullopt;
+  return with_slot(partition, [&](const PartitionSlot& slot) -> std::optional<Ownership> {
+    if (!slot.replica || !slot.replica->takes_joins()) return std::nullopt;
+    const Instant at = now();
+    if (!holds_lease(at)) return std::nullopt;
+    const Epoch term = slot.replica->primary_term();
+    return Ownership{partition, term, std::max(at, parts_.membership.lease_until(at)), cluster()};
+  });
+}
+
 bool PartitionTable::serves_all() const {
   const auto is_serving = [](const PartitionSlot& slot) { return slot.replica && slot.replica->takes_joins(); };
   for (PartitionId partition = 0; partition < size_; ++partition) {

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include <dht/partitioner.h>
+#include <dht/placement.h>
 #include <dht/transport.h>
 
 #include "base/mutex.h"
@@ -195,6 +196,8 @@ class PartitionTable final : public replica::ReplicaRunner {
   bool serves_unless_held(const PartitionSlot& slot, Instant now) const;
   /// The partitions that this node serves at this moment. A hold only delays their operations.
   std::vector<PartitionId> serving() const;
+  /// Also for a short partition and in a paused table, so that only the lease can interrupt an ownership within a term.
+  std::optional<Ownership> ownership(PartitionId partition) const;
   /// True if this node can serve all partitions. Checks neither the lease nor the minimum of copies.
   bool serves_all() const;
   /// Returns the statistics of all partitions whose primary is this node.

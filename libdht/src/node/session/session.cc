@@ -46,7 +46,10 @@ void ClusterSession::on_request(const LinkInfo& from, Frame frame) {
 
 void ClusterSession::close_malformed(const LinkInfo& from, std::string_view what) {
   log_(LogLevel::warning,
-       fmt::format("closed a connection of node {}: it sent a malformed {}", to_string(from.node), what));
+       fmt::format(
+           "closed a connection of node {}: it sent a malformed {}. A program's own transport must deliver "
+           "Frame::payload and Frame::rest unchanged, and its own partitioner must give the same results on all nodes",
+           to_string(from.node), what));
   parts_.transport.close_link(from.link);
 }
 
@@ -99,6 +102,7 @@ void ClusterSession::after_unlock(ReplicaActions& effects) {
     doubts_ += effects.doubts;
   }
   if (effects.learner_is_level) parts_.host.wake_copies();  // another copy may begin
+  if (effects.opened || effects.report_changed) parts_.host.wake_placement();
   if (effects.report_changed) {
     parts_.membership.report_within(Duration::zero());
   } else if (effects.learner_is_level && !copies_.has_more_to_rebalance()) {

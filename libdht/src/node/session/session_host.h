@@ -21,6 +21,8 @@ class SessionHost {
   virtual void wake_eviction() = 0;
   /// Makes the node call `CopySender::give_chunk` soon.
   virtual void wake_copies() = 0;
+  /// Tells the node that it may have gained or lost a partition.
+  virtual void wake_placement() = 0;
   /// True if a fixed rate holds the copies back.
   virtual bool limits_copies(Instant now) const = 0;
   /// Makes the node call `PartitionHold::handle` on the strand, if it is still in `cluster`.

@@ -13,6 +13,7 @@
 #include "dice.h"
 #include "findings.h"
 #include "majority_loss.h"
+#include "properties/one_owner.h"
 #include "trace.h"
 
 namespace dht::testing::simulation {
@@ -163,6 +164,10 @@ class FoundingRun {
     // In memory a restarted majority founds another cluster if it does not find the survivors.
     if (now.size() > 1 && keeps_entries()) {
       findings_.add({Ending::wrong_answer, "one cluster", "there are two clusters: " + describe(), {}});
+    }
+    owners_.begin_look();
+    for (std::size_t i = 0; i < cluster_.size(); ++i) {
+      if (cluster_.is_running(i)) findings_.add("one owner", owners_.look_at(cluster_.node(i), i, 0));
     }
     write();
   }
@@ -330,6 +335,7 @@ class FoundingRun {
   const Trace trace_;
   NodeOptions node_;
   Findings findings_;
+  Owners owners_;
   std::vector<Start> plan_;
   std::set<ClusterId> last_;
   std::size_t keys_ = 0;

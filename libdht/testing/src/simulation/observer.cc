@@ -136,6 +136,9 @@ void Observer::look() {
   }
   findings_.add("one primary", two_primaries(claims));
   findings_.add("no lease while down", down_.down_with_lease(holders));
+  owners_.begin_look();
+  for (const std::size_t place : world_.running())
+    findings_.add("one owner", owners_.look_at(world_.cluster().node(place), place, world_.incarnation(place)));
   crash_limits_.look(world_.timeline().now(), leader ? &*leader : nullptr, leader_leaves);
   for (const std::size_t place : cast_out)
     on_cast_out_(place);

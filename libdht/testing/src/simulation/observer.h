@@ -16,6 +16,7 @@
 #include "properties/grace.h"
 #include "properties/map_chain.h"
 #include "properties/no_lease_while_down.h"
+#include "properties/one_owner.h"
 #include "storage_watch.h"
 #include "trace.h"
 #include "world.h"
@@ -63,6 +64,7 @@ class Observer {
   PlannedTasks planned_;
   MapChain chain_;
   DownNodes down_;
+  Owners owners_;
   CrashLimits crash_limits_;
   std::map<std::size_t, ClusterMapPtr> seen_;     ///< by place, the last map
   std::map<std::size_t, unsigned> incarnations_;  ///< by place

@@ -1,0 +1,175 @@
+#include "node/placement/placement_service.h"
+
+#include <algorithm>
+#include <mutex>
+#include <shared_mutex>
+#include <stdexcept>
+#include <system_error>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/handler_scope.h"
+#include "map/node_roles.h"
+#include "node/session/partition_table.h"
+
+namespace dht::detail {
+namespace {
+
+node::PlacementState placement_in(const node::PartitionTable& table) {
+  node::PlacementState state{.map = table.map(), .lease_since = table.cluster_time(table.now()).lease_since};
+  for (PartitionId partition = 0; partition < table.size(); ++partition) {
+    if (state.map->partitions[partition].primary != table.self()) continue;
+    if (const auto ownership = table.ownership(partition)) state.owned.push_back(*ownership);
+  }
+  return state;
+}
+
+/// A membership announces no end of a lease, and may also give one up early.
+Duration pause_after(const node::PlacementState& state, Instant looked_at, Instant now) {
+  const Duration lease = std::chrono::milliseconds(state.map->settings.lease_ms);
+  if (state.owned.empty()) return lease / 4;
+  const Instant until = state.owned.front().until;
+  const bool is_end_known = until > looked_at;
+  return is_end_known ? std::clamp(until, now, now + lease / 4) - now : lease / 32;
+}
+
+}  // namespace
+
+class PlacementService::Observer {
+ public:
+  explicit Observer(PlacementHandler handler) : handler_(std::move(handler)) {}
+
+  void tell(const node::PlacementState& state) noexcept {
+    const std::lock_guard lock(mutex_);
+    if (has_ended_) return;
+    const PlacementChange change = node::change_between(told_, state);
+    const bool is_news = change.before != change.after || !change.gained.empty() || !change.lost.empty();
+    if (std::exchange(was_told_, true) && !is_news) return;
+    told_ = state;
+    PlacementHandler running = std::move(handler_);  // it may end its own observation
+    running(change);
+    if (!has_ended_) handler_ = std::move(running);
+  }
+
+  void end() {
+    const std::lock_guard lock(mutex_);
+    has_ended_ = true;
+    handler_ = nullptr;
+  }
+
+ private:
+  std::recursive_mutex mutex_;  ///< guards all members, and is held while the handler runs
+  PlacementHandler handler_;
+  node::PlacementState told_;
+  bool was_told_ = false;
+  bool has_ended_ = false;
+};
+
+template <typename Read>
+auto PlacementService::with_table(Read read) const {
+  using Result = std::invoke_result_t<Read, const node::PartitionTable&>;
+  if (is_inherited()) return Result{};
+  const std::shared_lock lock(source_mutex_);
+  const auto table = source_.table ? source_.table() : nullptr;
+  return table ? read(*table) : Result{};
+}
+
+void PlacementService::note_use() {
+  if (is_inherited()) throw std::system_error(Errc::stopped, base::kInheritedText);
+  used_in_ = base::ForkGuard(scheduler_);
+  is_in_use_ = true;
+}
+
+void PlacementService::attach(Source source) {
+  if (source.table) note_use();
+  {
+    const std::lock_guard lock(source_mutex_);
+    source_ = std::move(source);
+  }
+  wake();
+}
+
+void PlacementService::wake() {
+  if (awaits_change_ && awaits_change_.exchange(false)) strand_->get().post([this] { tell_observers(); });
+}
+
+void PlacementService::close() {
+  {
+    const base::Lock lock(mutex_);
+    is_closed_ = true;
+  }
+  detach();
+  if (!strand_) return;
+  if (!strand_->get().is_virtual() && strand_->get().runs_on_this_thread())
+    base::rule_broken("A node was destroyed in a handler of its Placement. Destroy it on another thread");
+  strand_->get().close();
+  const base::HandlerScope scope;
+  for (const auto& observer : observers()) {
+    observer->tell({});
+    observer->end();
+  }
+}
+
+PartitionId PlacementService::partition_of(std::string_view key) const {
+  return with_table([key](const node::PartitionTable& table) { return table.partition_of(key); });
+}
+
+std::optional<NodeRecord> PlacementService::primary_of(std::string_view key) const {
+  return with_table([key](const node::PartitionTable& table) {
+    const ClusterMapPtr map = table.map();
+    const NodeRecord* const primary = map->find(map->partitions[table.partition_of(key)].primary);
+    return cluster::is_member(primary) ? std::optional(*primary) : std::nullopt;
+  });
+}
+
+std::optional<Ownership> PlacementService::owns(PartitionId partition) const {
+  return with_table([partition](const node::PartitionTable& table) { return table.ownership(partition); });
+}
+
+std::optional<Ownership> PlacementService::owns_key(std::string_view key) const {
+  return with_table([key](const node::PartitionTable& table) { return table.ownership(table.partition_of(key)); });
+}
+
+Instant PlacementService::now() const {
+  if (is_inherited()) return {};
+  const std::shared_lock lock(source_mutex_);
+  return source_.clock != nullptr ? source_.clock->now() : Instant{};
+}
+
+Observation PlacementService::observe(PlacementHandler handler) {
+  if (!handler) throw std::invalid_argument("Placement::observe needs a handler");
+  note_use();
+  auto observer = std::make_shared<Observer>(std::move(handler));
+  const base::Lock lock(mutex_);
+  if (is_closed_) return {};
+  if (!strand_) strand_.emplace(scheduler_);
+  observers_.push_back(observer);
+  strand_->get().post([this] { tell_observers(); });
+  return Observation([observer = std::move(observer), made_in = used_in_.load()]() mutable {
+    made_in.is_inherited() ? base::abandon(observer) : observer->end();
+  });
+}
+
+std::vector<std::shared_ptr<PlacementService::Observer>> PlacementService::observers() {
+  std::vector<std::shared_ptr<Observer>> all;
+  const base::Lock lock(mutex_);
+  std::erase_if(observers_, [](const auto& observer) { return observer.expired(); });
+  for (const auto& known : observers_) {
+    if (auto observer = known.lock()) all.push_back(std::move(observer));
+  }
+  return all;
+}
+
+void PlacementService::tell_observers() {
+  timer_.reset();
+  const auto all = observers();
+  if (all.empty()) return;
+  awaits_change_ = true;  // before the look, so that no change is missed
+  const node::PlacementState state = with_table(placement_in);
+  const Instant looked_at = now();
+  for (const auto& observer : all)
+    observer->tell(state);
+  if (state.map) timer_ = strand_->get().call_later(pause_after(state, looked_at, now()), [this] { tell_observers(); });
+}
+
+}  // namespace dht::detail

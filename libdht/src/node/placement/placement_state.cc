@@ -1,0 +1,44 @@
+#include "node/placement/placement_state.h"
+
+#include <algorithm>
+
+#include "map/node_roles.h"
+
+namespace dht::node {
+namespace {
+
+std::vector<PartitionId> owned_only_in(const PlacementState& state, const PlacementState& other) {
+  std::vector<PartitionId> partitions;
+  for (const Ownership& one : state.owned) {
+    const auto found = std::ranges::lower_bound(other.owned, one.partition, {}, &Ownership::partition);
+    const bool is_in_both = found != other.owned.end() && found->partition == one.partition &&
+                            found->term == one.term && found->cluster == one.cluster;
+    if (!is_in_both || state.lease_since != other.lease_since) partitions.push_back(one.partition);
+  }
+  return partitions;
+}
+
+std::vector<NodeRecord> members_only_in(const ClusterMapPtr& map, const ClusterMapPtr& other) {
+  std::vector<NodeRecord> members;
+  if (!map || map == other) return members;
+  for (const NodeRecord& node : map->nodes) {
+    const NodeRecord* const found = other ? other->find(node.id) : nullptr;
+    const bool is_in_both =
+        cluster::is_member(found) && found->address == node.address && found->metadata == node.metadata;
+    if (cluster::is_member(&node) && !is_in_both) members.push_back(node);
+  }
+  return members;
+}
+
+}  // namespace
+
+PlacementChange change_between(const PlacementState& before, const PlacementState& after) {
+  return {.before = before.map,
+          .after = after.map,
+          .gained = owned_only_in(after, before),
+          .lost = owned_only_in(before, after),
+          .members_up = members_only_in(after.map, before.map),
+          .members_down = members_only_in(before.map, after.map)};
+}
+
+}  // namespace dht::node

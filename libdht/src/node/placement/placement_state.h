@@ -1,0 +1,20 @@
+// PlacementState: the members and ownerships of a node at one moment, and the difference between two such moments.
+//
+// Thread rule: pure functions.
+#pragma once
+
+#include <vector>
+
+#include <dht/placement.h>
+
+namespace dht::node {
+
+struct PlacementState {
+  ClusterMapPtr map{};             ///< null without a cluster
+  std::vector<Ownership> owned{};  ///< in ascending order of partition
+  Instant lease_since{};           ///< see `ClusterTime::lease_since`
+};
+
+PlacementChange change_between(const PlacementState& before, const PlacementState& after);
+
+}  // namespace dht::node
