@@ -27,8 +27,7 @@ class ShardedWorker {
   using StartJob = std::function<std::unique_ptr<Job>(const dht::Ownership&)>;
 
   ShardedWorker(dht::Placement& placement, StartJob start_job)
-      : placement_(placement),
-        start_job_(std::move(start_job)),
+      : start_job_(std::move(start_job)),
         observation_(placement.observe([this](const dht::PlacementChange& change) { follow(change); })) {}
   ShardedWorker(const ShardedWorker&) = delete;
   ShardedWorker& operator=(const ShardedWorker&) = delete;
@@ -37,13 +36,10 @@ class ShardedWorker {
   void follow(const dht::PlacementChange& change) {
     for (const dht::PartitionId partition : change.lost)
       jobs_.erase(partition);
-    for (const dht::PartitionId partition : change.gained) {
-      // If the ownership has ended already, the next change says so.
-      if (const auto owned = placement_.owns(partition)) jobs_[partition] = start_job_(*owned);
-    }
+    for (const dht::Ownership& owned : change.gained)
+      jobs_[owned.partition] = start_job_(owned);
   }
 
-  dht::Placement& placement_;
   const StartJob start_job_;
   std::map<dht::PartitionId, std::unique_ptr<Job>> jobs_;
   dht::Observation observation_;  // the last member, because its handler uses the others

@@ -18,6 +18,8 @@ using namespace std::chrono_literals;
 
 /// Node 0 takes no part.
 struct Registered {
+  explicit Registered(bool is_durable = false) : cluster({.nodes = 1, .durable = is_durable}) {}
+
   void add(int count = 1) {
     for (int i = 0; i < count; ++i)
       registry.push_back(cluster.address(cluster.add_node(options)));
@@ -38,7 +40,7 @@ struct Registered {
       .log = [this](LogLevel,
                     std::string_view line) { logged_errors += line.starts_with("discover_seeds has failed") ? 1 : 0; },
       .discover_seeds = [this](const Address& name) { return look_up(name); }};
-  Cluster cluster{{.nodes = 1}};
+  Cluster cluster;
 };
 
 TEST_CASE_FIXTURE(Registered, "discovery: nodes bootstrap by the rules of expect, and all can be replaced") {
@@ -67,6 +69,24 @@ TEST_CASE_FIXTURE(Registered, "discovery: an empty or failing registry removes n
   CHECK(logged_errors == 3);
   CHECK(cluster.node(1).peers().size() == 3);
   CHECK(is_whole(cluster));
+}
+
+TEST_CASE("discovery: a durable node returns after all other members were replaced") {
+  Registered site(true);
+  Cluster& cluster = site.cluster;
+  site.options.return_patience = 1s;
+  site.add(3);
+  cluster.crash(1);
+  site.add(3);
+  for (const std::size_t old : {2U, 3U}) {
+    REQUIRE_FALSE(cluster.leave_and_wait(old));
+    cluster.stop(old);
+    std::erase(site.registry, cluster.address(old));
+  }
+  cluster.restart(1);
+  cluster.run_for(15s);
+  CHECK(cluster.node(1).is_ready());
+  CHECK(cluster.node(1).peers().size() == 4);
 }
 
 TEST_CASE_FIXTURE(Registered, "discovery: a name can be left to DNS") {

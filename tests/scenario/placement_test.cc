@@ -35,8 +35,8 @@ struct Told {
     CHECK(change.before == std::exchange(last, change).after);
     for (const PartitionId partition : change.lost)
       CHECK(owned.erase(partition) == 1);
-    for (const PartitionId partition : change.gained)
-      CHECK(owned.insert(partition).second);
+    for (const Ownership& gained : change.gained)
+      CHECK(owned.insert(gained.partition).second);
     for (const NodeRecord& member : change.members_down)
       CHECK(members.erase(member.name) == 1);
     for (const NodeRecord& member : change.members_up)

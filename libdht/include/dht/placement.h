@@ -23,7 +23,7 @@ namespace dht {
 /// system refuse a lower term than it has seen for the partition.
 struct Ownership {
   PartitionId partition = 0;
-  Epoch term = 0;  ///< the fencing term: each later owner in `cluster` has a higher one
+  Epoch term = 0;  ///< the fencing term: each later owner in `cluster` has a higher one, unless backups are restored
   /// The end of the lease by `Placement::now()`. Each heartbeat extends it, and a hand-over ends the ownership earlier.
   Instant until{};
   ClusterId cluster{};  ///< terms of different clusters cannot be compared
@@ -32,10 +32,10 @@ struct Ownership {
 /// The difference to the previous call of the handler. Handle `lost` before `gained`: a partition is in both if its
 /// term has changed, or if the lease has had a gap.
 struct PlacementChange {
-  ClusterMapPtr before{};             ///< null in the first call, and if the node had no cluster
-  ClusterMapPtr after{};              ///< null if the node has no cluster
-  std::vector<PartitionId> gained{};  ///< in ascending order
-  std::vector<PartitionId> lost{};    ///< in ascending order
+  ClusterMapPtr before{};           ///< null in the first call, and if the node had no cluster
+  ClusterMapPtr after{};            ///< null if the node has no cluster
+  std::vector<Ownership> gained{};  ///< in ascending order of partition
+  std::vector<PartitionId> lost{};  ///< in ascending order
   /// The members that have joined or returned, this node too. A member with a new address or new metadata is in both
   /// lists.
   std::vector<NodeRecord> members_up{};
@@ -48,6 +48,7 @@ using PlacementHandler = Function<void(const PlacementChange&)>;
 class Observation {
  public:
   Observation() = default;
+  /// `on_end` may be called several times, also on two threads at once.
   explicit Observation(Function<void()> on_end) noexcept : on_end_(std::move(on_end)) {}
   Observation(Observation&&) noexcept = default;
   Observation& operator=(Observation&& other) noexcept {
@@ -58,9 +59,9 @@ class Observation {
   ~Observation() { end(); }
 
   /// The handler is not called again. Waits for a call that runs on another thread, so do not hold a lock that the
-  /// handler takes. The handler itself may call this.
+  /// handler takes. The handler itself may call this, once the program has stored this object.
   void end() noexcept {
-    if (on_end_) std::exchange(on_end_, nullptr)();
+    if (on_end_) on_end_();
   }
 
  private:
@@ -84,6 +85,7 @@ class Placement {
 
   /// Calls `handler` soon with the present state, and then after each new map and each change of ownership, which
   /// includes the end of the lease. The node does not wait for a handler, so the next owner may already be at work.
+  /// The first call may come before `observe` returns.
   ///
   /// The handlers run one at a time, on a thread of their own. A slow one gets merged changes, and delays only the
   /// other handlers. On virtual time they run on the node's scheduler. The destructor of the Node or Server makes a

@@ -53,7 +53,7 @@ class PartitionStorageDecorator : public PartitionStorage {
  protected:
   PartitionStorage& inner() const noexcept { return *inner_; }
   /// Destroys the inner partition, so that no `later` runs any more. Call this in your destructor if a `later` uses
-  /// your members, because they are destroyed before this base class.
+  /// your members, because they are destroyed before this base class. A `later` must not call `inner()`.
   void close_inner() noexcept { inner_.reset(); }
 
  private:
@@ -78,6 +78,7 @@ class StorageDecorator : public Storage {
   std::vector<StoredPartitionId> stored() const override { return inner_->stored(); }
   bool is_full() const noexcept override { return inner_->is_full(); }
   void on_failure(Function<void(std::string)> handler) override { inner_->on_failure(std::move(handler)); }
+  /// The node calls only `raise_format_for`, so override that form.
   std::error_code raise_format() override { return inner_->raise_format(); }
   std::error_code raise_format_for(std::uint16_t protocol) override { return inner_->raise_format_for(protocol); }
   bool syncs_answers() const noexcept override { return inner_->syncs_answers(); }
@@ -89,7 +90,10 @@ class StorageDecorator : public Storage {
   }
   FileScrub file_scrub() const override { return inner_->file_scrub(); }
   std::string damage() const override { return inner_->damage(); }
-  bool may_have_lost_writes() const noexcept override { return inner_->may_have_lost_writes(); }
+  /// Also true if only the decorator skips syncs, because the inner storage cannot know that.
+  bool may_have_lost_writes() const noexcept override {
+    return inner_->may_have_lost_writes() || (!syncs_answers() && inner_->syncs_answers());
+  }
   void note_copies_compared() override { inner_->note_copies_compared(); }
 
  protected:

@@ -66,8 +66,6 @@ void ClusterMembership::begin() {
 }
 
 void ClusterMembership::check_past() {
-  check_.ask_also(member_.options().join);
-  rejoin_.ask_also(member_.options().join);
   const bool is_member_by_map = has_joined(*member_.map(), member_.id());
   search_.watch();
   if (!is_member_by_map && !member_.options().past->is_renewed) return go_on();

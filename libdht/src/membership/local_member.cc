@@ -66,6 +66,19 @@ LocalMember::LocalMember(MemberOptions options, Scheduler& scheduler, Transport&
 
 LocalMember::~LocalMember() = default;
 
+std::vector<Address> LocalMember::seeds_and(const std::vector<Address>& others) const {
+  std::vector<Address> all;
+  for (const NamedAddress& seed : options_.join) {
+    if (!options_.discovers_seeds) {
+      all.push_back(seed.address);
+    } else if (const auto found = resolved_seeds_.find(seed.address); found != resolved_seeds_.end()) {
+      all.insert(all.end(), found->second.begin(), found->second.end());
+    }
+  }
+  all.insert(all.end(), others.begin(), others.end());
+  return all;
+}
+
 bool LocalMember::has_moved() {
   if (!options_.past) return false;
   if (const Address& last = restart_record_.content().address; last != Address{}) return last != options_.address;

@@ -67,6 +67,7 @@ struct MemberOptions {
   std::vector<Scheduler*> watched_loops{};   ///< see LoopWatchdog
   DurationHistogram* loop_delays = nullptr;  ///< see NodeMetrics::loop_delay
   FencedTransport* data_lanes = nullptr;     ///< see Confinement
+  bool discovers_seeds = false;              ///< the names of `join` can be resolved, but not connected to
 };
 
 /// In a cluster of up to this size, each node greets all other nodes and stores their counts of claims. In a larger
@@ -81,6 +82,11 @@ class LocalMember {
   const MemberOptions& options() const noexcept { return options_; }
   /// True if the node starts without a cluster and has to look for one.
   bool begins_seeking() const noexcept { return !has_past() && !options_.join.empty(); }
+  /// The names of `join`, or the addresses that the discovery has last given for them, and then `others`.
+  std::vector<Address> seeds_and(const std::vector<Address>& others) const;
+  void note_resolved_seed(const Address& name, const std::vector<Address>& addresses) {
+    resolved_seeds_[name] = addresses;
+  }
   NodeId id() const noexcept { return options_.id; }
   Scheduler& scheduler() noexcept { return scheduler_; }
   Transport& transport() noexcept { return transport_; }
@@ -216,6 +222,7 @@ class LocalMember {
   const MemberOptions options_;
   Scheduler& scheduler_;
   Transport& transport_;
+  std::map<Address, std::vector<Address>> resolved_seeds_;  ///< by name
   PeerFilter filter_{*this};
   ControlClient calls_;
   MembershipStore store_;

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "codec/tagged.h"
+#include "map/node_roles.h"
 #include "wire/agreement.h"
 
 namespace dht::cluster {
@@ -173,7 +174,7 @@ void MembershipStore::keep(StoredMembership all) {
 void MembershipStore::keep_map(const ClusterMapPtr& map) {
   if (!all_.map || map->cluster != all_.map->cluster || map->revision <= all_.map->revision) return;
   all_.map = map;
-  if (map->nodes.size() > 1) all_.has_left = false;
+  if (all_.has_left && count_members(*map) > 1) all_.has_left = false;
   note_change();
 }
 

@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/handler_scope.h"
 #include "base/random_id.h"
+#include "map/node_roles.h"
 #include "membership/cluster_membership.h"
 #include "node/runtime/node_setup.h"
 
@@ -128,9 +129,9 @@ std::unique_ptr<Membership> Node::Impl::make_membership() {
 
 void Node::Impl::stop() {
   const base::HandlerScope scope;  // handlers are called below
+  if (control_lane_) control_lane_->close();
   placement_.detach();
   own_placement_.close();
-  if (control_lane_) control_lane_->close();
   parts_.storage->on_failure(nullptr);
   own_.stop();
   control_.close();
@@ -232,7 +233,8 @@ void Node::Impl::on_map(ClusterMapPtr map) {
   if (map->is_or_was(session->cluster())) {
     if (map->leader != session->map()->leader) ++metrics_.leader_changes;
     session->follower().adopt(map);
-    if (map->nodes.size() > 1) is_removed_ = has_left_ = false;
+    if (map->nodes.size() > 1) has_left_ = false;
+    if (is_removed_ && cluster::count_members(*map) > 1) is_removed_ = false;
     announce_map();
     watches_.on_map(*map);
   }

@@ -52,6 +52,7 @@ class Server::Impl {
       : options_(dhtd::completed(std::move(options))), parts_(std::move(parts)) {
     check_storage(options_, parts_);
     dhtd::check_program_routes(parts_.routes);
+    placement_.set_hidden(true);
   }
 
   /// A server that was neither started nor observed before the fork may run in the child.
@@ -141,12 +142,13 @@ class Server::Impl {
     service_->keep_ports_in(options_);
     table_.attach(service_->table());
     gate_.open(*service_);
+    placement_.set_hidden(false);
     const std::lock_guard lock(requests_mutex_);
     pass_requests_on();
   }
 
   void close_service() {
-    placement_.detach();
+    placement_.set_hidden(true);
     gate_.close();
     table_.detach();
     service_.reset();

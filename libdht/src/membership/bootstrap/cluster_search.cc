@@ -117,6 +117,7 @@ void ClusterSearch::resolve(const Address& name) {
       resolving_.erase(name);
       if (is_stopped_) return;
       peers_.on_resolved(name, error ? std::vector<Address>{} : addresses, error ? "the name does not resolve" : "");
+      if (!error) member_.note_resolved_seed(name, addresses);
       greet_sample(addresses);
       if (greeting_.empty()) consider();
     });

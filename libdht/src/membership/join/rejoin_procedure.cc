@@ -68,7 +68,7 @@ void RejoinProcedure::try_again(const wire::Answer& answer) {
     if (newest && is_running()) learn(newest);
   };
   member_.ask_other_node(*member_.map(), on_map);
-  for (const Address& address : also_) {
+  for (const Address& address : member_.seeds_and(also_)) {
     member_.calls().call(Peer{.address = address}, member_.make_call(wire::CallKind::hello), member_.lease(),
                          [on_map](std::error_code error, const wire::Answer& greeting) {
                            if (!error) on_map(greeting.map);

@@ -56,8 +56,9 @@ void DirectoryCheck::ask_all() {
     return listed <= kSmallCluster || member_.scheduler().random() % listed < kSmallCluster;
   };
   std::set<Address> addresses;
-  for (const Address& address : also_) {
-    if (is_in_sample(also_.size())) addresses.insert(address);
+  const std::vector<Address> seeds = member_.seeds_and(also_);
+  for (const Address& address : seeds) {
+    if (is_in_sample(seeds.size())) addresses.insert(address);
   }
   // Also ask at this node's former address: another process of this node may run there. Also ask joining nodes: they
   // may be members now. In a large cluster the voters are enough, once a majority of them is found.

@@ -178,7 +178,8 @@ void CheckedStorage::find_unlisted(const ClusterMap& map, NodeId self) {
   }
   if (!unlisted_.empty())
     warn(
-        "Storage::stored omits partitions that have a state. The node has found its present copies, but cannot find "
+        "Storage::stored omits partitions that have a state, or an earlier node has used this object. The node has "
+        "found its present copies, but cannot find "
         "older ones");
 }
 
@@ -190,6 +191,10 @@ std::vector<StoredPartitionId> CheckedStorage::stored() const {
 
 void CheckedStorage::end_start() {
   is_starting_ = false;
+  throw_if_broken();
+}
+
+void CheckedStorage::throw_if_broken() const {
   const base::Lock lock(mutex_);
   if (is_broken_) throw std::invalid_argument(failure_);
 }
@@ -204,7 +209,7 @@ std::unique_ptr<PartitionStorage> CheckedStorage::open(const StoredPartitionId& 
   }
   auto checked = std::make_unique<Partition>(std::move(opened), *this, options.scan_seed);
   if (!is_broken_) check_opened(partition, *checked);
-  if (is_starting_ && is_broken_) end_start();
+  if (is_starting_) throw_if_broken();
   return checked;
 }
 

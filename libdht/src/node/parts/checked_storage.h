@@ -49,6 +49,7 @@ class CheckedStorage final : public StorageDecorator {
   Result guarded(std::string_view method, Result fallback, Call call) const;
   /// After this no read or write reaches the inner storage.
   void fail(std::string_view mistake) const;
+  void throw_if_broken() const;
   void tell_failure(std::string message) const;
   void warn(std::string_view mistake) const;
   void refuse_start_or_warn(std::string_view mistake) const { is_starting_ ? fail(mistake) : warn(mistake); }

@@ -16,21 +16,22 @@ namespace dht::detail {
 namespace {
 
 node::PlacementState placement_in(const node::PartitionTable& table) {
-  node::PlacementState state{.map = table.map(), .lease_since = table.cluster_time(table.now()).lease_since};
+  node::PlacementState state{.map = table.map()};
   for (PartitionId partition = 0; partition < table.size(); ++partition) {
     if (state.map->partitions[partition].primary != table.self()) continue;
     if (const auto ownership = table.ownership(partition)) state.owned.push_back(*ownership);
   }
+  state.lease_since = table.cluster_time(table.now()).lease_since;
   return state;
 }
 
 /// A membership announces no end of a lease, and may also give one up early.
-Duration pause_after(const node::PlacementState& state, Instant looked_at, Instant now) {
+Instant next_look(const node::PlacementState& state, Instant now) {
   const Duration lease = std::chrono::milliseconds(state.map->settings.lease_ms);
-  if (state.owned.empty()) return lease / 4;
+  if (state.owned.empty()) return now + lease / 4;
   const Instant until = state.owned.front().until;
-  const bool is_end_known = until > looked_at;
-  return is_end_known ? std::clamp(until, now, now + lease / 4) - now : lease / 32;
+  const bool is_end_known = until > now;
+  return is_end_known ? std::min(until, now + lease / 4) : now + lease / 32;
 }
 
 }  // namespace
@@ -51,6 +52,7 @@ class PlacementService::Observer {
     if (!has_ended_) handler_ = std::move(running);
   }
 
+  bool has_ended() const noexcept { return has_ended_; }
   void end() {
     const std::lock_guard lock(mutex_);
     has_ended_ = true;
@@ -62,7 +64,7 @@ class PlacementService::Observer {
   PlacementHandler handler_;
   node::PlacementState told_;
   bool was_told_ = false;
-  bool has_ended_ = false;
+  std::atomic<bool> has_ended_ = false;
 };
 
 template <typename Read>
@@ -70,7 +72,7 @@ auto PlacementService::with_table(Read read) const {
   using Result = std::invoke_result_t<Read, const node::PartitionTable&>;
   if (is_inherited()) return Result{};
   const std::shared_lock lock(source_mutex_);
-  const auto table = source_.table ? source_.table() : nullptr;
+  const auto table = source_.table && !is_hidden_ ? source_.table() : nullptr;
   return table ? read(*table) : Result{};
 }
 
@@ -86,6 +88,11 @@ void PlacementService::attach(Source source) {
     const std::lock_guard lock(source_mutex_);
     source_ = std::move(source);
   }
+  wake();
+}
+
+void PlacementService::set_hidden(bool is_hidden) {
+  is_hidden_ = is_hidden;
   wake();
 }
 
@@ -151,13 +158,9 @@ Observation PlacementService::observe(PlacementHandler handler) {
 }
 
 std::vector<std::shared_ptr<PlacementService::Observer>> PlacementService::observers() {
-  std::vector<std::shared_ptr<Observer>> all;
   const base::Lock lock(mutex_);
-  std::erase_if(observers_, [](const auto& observer) { return observer.expired(); });
-  for (const auto& known : observers_) {
-    if (auto observer = known.lock()) all.push_back(std::move(observer));
-  }
-  return all;
+  std::erase_if(observers_, [](const auto& observer) { return observer->has_ended(); });
+  return observers_;
 }
 
 void PlacementService::tell_observers() {
@@ -165,11 +168,13 @@ void PlacementService::tell_observers() {
   const auto all = observers();
   if (all.empty()) return;
   awaits_change_ = true;  // before the look, so that no change is missed
-  const node::PlacementState state = with_table(placement_in);
-  const Instant looked_at = now();
-  for (const auto& observer : all)
+  std::optional<Instant> due;
+  for (const auto& observer : all) {
+    const node::PlacementState state = with_table(placement_in);  // anew, because the last handler may have been slow
+    if (state.map && !due) due = next_look(state, now());
     observer->tell(state);
-  if (state.map) timer_ = strand_->get().call_later(pause_after(state, looked_at, now()), [this] { tell_observers(); });
+  }
+  if (due) timer_ = strand_->get().call_later(std::max(*due - now(), Duration::zero()), [this] { tell_observers(); });
 }
 
 }  // namespace dht::detail

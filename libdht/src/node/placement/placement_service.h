@@ -39,6 +39,8 @@ class PlacementService final : public Placement {
   void attach(Source source);
   /// When this returns, no thread uses the source.
   void detach() { attach({}); }
+  /// A hidden source counts as one without a cluster. A Server hides its node while its table takes no operations.
+  void set_hidden(bool is_hidden);
   /// Call this after each possible change. The call never waits for a handler.
   void wake();
   /// Detaches, and makes the last call of each handler on this thread. Call it before the destructor.
@@ -68,9 +70,10 @@ class PlacementService final : public Placement {
   std::atomic<bool> is_in_use_ = false;  ///< a Server that was made before a fork may run in the child
   mutable base::StripedMutex source_mutex_;
   Source source_;
+  std::atomic<bool> is_hidden_ = false;
 
   base::Mutex mutex_;
-  std::vector<std::weak_ptr<Observer>> observers_ DHT_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<Observer>> observers_ DHT_GUARDED_BY(mutex_);
   bool is_closed_ DHT_GUARDED_BY(mutex_) = false;
   std::optional<node::SideStrand> strand_;   ///< set once, under `mutex_`
   std::atomic<bool> awaits_change_ = false;  ///< true if there are observers, and no `tell_observers` is posted

@@ -1,21 +1,22 @@
 #include "node/placement/placement_state.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "map/node_roles.h"
 
 namespace dht::node {
 namespace {
 
-std::vector<PartitionId> owned_only_in(const PlacementState& state, const PlacementState& other) {
-  std::vector<PartitionId> partitions;
+std::vector<Ownership> owned_only_in(const PlacementState& state, const PlacementState& other) {
+  std::vector<Ownership> owned;
   for (const Ownership& one : state.owned) {
     const auto found = std::ranges::lower_bound(other.owned, one.partition, {}, &Ownership::partition);
     const bool is_in_both = found != other.owned.end() && found->partition == one.partition &&
                             found->term == one.term && found->cluster == one.cluster;
-    if (!is_in_both || state.lease_since != other.lease_since) partitions.push_back(one.partition);
+    if (!is_in_both || state.lease_since != other.lease_since) owned.push_back(one);
   }
-  return partitions;
+  return owned;
 }
 
 std::vector<NodeRecord> members_only_in(const ClusterMapPtr& map, const ClusterMapPtr& other) {
@@ -33,10 +34,13 @@ std::vector<NodeRecord> members_only_in(const ClusterMapPtr& map, const ClusterM
 }  // namespace
 
 PlacementChange change_between(const PlacementState& before, const PlacementState& after) {
+  std::vector<PartitionId> lost;
+  for (const Ownership& one : owned_only_in(before, after))
+    lost.push_back(one.partition);
   return {.before = before.map,
           .after = after.map,
           .gained = owned_only_in(after, before),
-          .lost = owned_only_in(before, after),
+          .lost = std::move(lost),
           .members_up = members_only_in(after.map, before.map),
           .members_down = members_only_in(before.map, after.map)};
 }

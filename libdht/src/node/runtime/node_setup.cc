@@ -191,7 +191,8 @@ cluster::MemberOptions member_options(const NodeOptions& options, NodeId id, con
           .default_lease = options.lease,
           .keeps_protocol = options.keep_protocol,
           .refuses_after_leave = options.refuse_after_leave,
-          .forwards_after_last_leave = options.forward_after_last_leave};
+          .forwards_after_last_leave = options.forward_after_last_leave,
+          .discovers_seeds = static_cast<bool>(options.discover_seeds)};
 }
 
 }  // namespace dht::node
