@@ -4,9 +4,13 @@
 // of its own); `testing::SimulatedDisk` in tests. A program can pass its own storage, which must pass the checks in
 // dht/testing/storage_checks.h.
 //
-// WaitableEvent: a call completes either inline or later. A call that completes inline returns its result and never
+// Completion: a call completes either inline or later. A call that completes inline returns its result and never
 // calls `later`. Any other call returns nullopt and calls `later` exactly once with the result: from any thread, but
-// never inside the call.
+// never inside the call. Views and spans are valid only until the call returns. The next call may come before an
+// earlier one is complete, and the writes of a partition take effect in the order of their calls.
+//
+// Blocking: a call may block, even `sync`, unless its comment says that it must be cheap or must not wait. But the call
+// holds up an event loop, and can cost the node its lease if it takes that long. A slow storage should complete later.
 //
 // Durable storage: `apply` and `drop` are complete when reads see their changes. `sync` is complete when a crash cannot
 // undo earlier changes. After a crash a partition has exactly the effects of its first N calls of `apply` and `drop`,
@@ -16,6 +20,9 @@
 // storage has failed if a write that completes later fails, if a sync fails, or if data is damaged. The storage then
 // calls the handler of `on_failure` once, and every further call fails. After a restart the failed changes may or may
 // not be there.
+//
+// Exceptions: a call should return its error. A node takes an exception from any call as a failure of the whole
+// storage. Only `Storage::open` has no other way to report an error.
 //
 // Damage: a storage that can go on beside damaged entries need not fail. It reports `damage()` instead, and answers
 // each read or scan that meets them with Errc::corrupt. It still takes all writes and syncs. Such a `scan` also has the
@@ -42,7 +49,7 @@
 
 namespace dht {
 
-/// An entry as the storage keeps it.
+/// An entry as the storage keeps it. Each of the numbers needs all 64 bits, as does the id of a cluster.
 struct StoredEntry {
   Value value{};
   Version version = 0;
@@ -58,7 +65,9 @@ struct StoredEntry {
   bool operator==(const StoredEntry&) const = default;
 };
 
-/// One change to one key. The views are valid only during the call of `apply`.
+/// One change to one key. The views are valid only during the call of `apply`. Keys and values are arbitrary bytes,
+/// from none up to kMaxKeyBytes and kMaxValueBytes. A storage may take or refuse longer ones. A put replaces the whole
+/// entry, even one with a higher version. An erase of a missing key is no error.
 struct StorageChange {
   enum class Kind : std::uint8_t { put, erase };
   Kind kind = Kind::put;
@@ -105,8 +114,8 @@ struct ScannedEntry {
 /// One part of the result of a scan. A scan returns an entry at least once if the entry exists during the whole scan.
 /// If the entry is added or erased during the scan, the scan may or may not return it.
 struct ScanChunk {
-  std::vector<ScannedEntry> entries{};
-  ScanCursor next = kScanEnd;
+  std::vector<ScannedEntry> entries{};  ///< sorted by `at`; entries with the same `at` are in one chunk
+  ScanCursor next = kScanEnd;           ///< above each `at` of this chunk
 };
 
 struct StorageStatistics {
@@ -166,12 +175,14 @@ class PartitionStorage {
     return get(key, std::move(later));
   }
   /// Applies all changes in the given order, or none of them. In the same atomic step `state` replaces the partition's
-  /// former state. The state is a few bytes that only the caller understands. A storage that is not durable may forget
-  /// the state.
+  /// former state, even if `changes` or `state` is empty. The state is arbitrary bytes, and has no fixed limit. The
+  /// largest is that of kNodeRecord, which holds cluster maps: about 20 kB with 1024 partitions. It grows with the
+  /// partitions, copies and members, so the checks store 1 MiB. A storage that is not durable may forget the state.
   virtual std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                                   StorageWriteHandler later) = 0;
   /// Completes when all changes that were applied before this call are durable. Completes immediately if the storage is
   /// not durable, or if it skips syncs for this purpose. May be called again before an earlier `sync` is complete.
+  /// Also covers changes from before the partition was closed and opened again.
   virtual std::optional<StorageWriteResult> sync(SyncPurpose /*purpose*/, StorageWriteHandler /*later*/) {
     return StorageWriteResult{};
   }
@@ -186,6 +197,7 @@ class PartitionStorage {
   /// Each use lets one more `scan_unread` pass the entry by, but an entry that is no longer used is returned by pass
   /// number `kMostPassesWithoutUse` at the latest. So the result may be empty although more entries follow. The values
   /// may be missing. A storage that does not note uses (`PartitionOptions::notes_reads`) returns every entry.
+  /// Scans and `get_version` are no uses.
   virtual std::optional<StorageScanResult> scan_unread(ScanCursor from, std::size_t max_bytes,
                                                        StorageScanHandler later) {
     return scan(from, max_bytes, std::move(later));
@@ -198,9 +210,11 @@ class PartitionStorage {
   static constexpr std::uint64_t kNeverExpires = ~std::uint64_t{0};
   /// Removes all entries and the state.
   virtual std::optional<StorageWriteResult> drop(StorageWriteHandler later) = 0;
+  /// Exact whenever no write is in flight.
   virtual StorageStatistics statistics() const = 0;
 
-  /// True if a restarted process finds the applied changes again. The result never changes.
+  /// True if a restarted process finds the applied changes again. The result never changes, and equals that of
+  /// `Storage::is_durable`.
   virtual bool is_durable() const noexcept { return false; }
   /// Returns the state that the last completed `apply` has set, or an empty string.
   virtual std::string state() const { return {}; }
@@ -274,7 +288,9 @@ class Storage {
  public:
   virtual ~Storage() = default;
   /// Opens a partition, with the entries that are stored for it. Before the same partition is opened again, the result
-  /// must be destroyed. The Storage must outlive the result.
+  /// must be destroyed. The Storage must outlive the result. A durable partition that is opened again in the same
+  /// process has all completed changes, even those without a sync. The result is never null: to report an error, throw
+  /// a std::exception. The constructor of Node passes the exception on. Later it is a failure of the whole storage.
   virtual std::unique_ptr<PartitionStorage> open(const StoredPartitionId& partition,
                                                  const PartitionOptions& options) = 0;
   /// Opens a partition for a caller that stores and reads no entries, or that needs no secret order.
@@ -295,14 +311,15 @@ class Storage {
   /// their copies, and a dht::Server its heavy writers. Each heartbeat makes this call, so it must not wait for a disk.
   virtual std::uint32_t write_pressure() const noexcept { return 0; }
   virtual bool is_durable() const noexcept { return false; }
-  /// Returns the partitions that had entries or a state when the storage was opened.
+  /// Returns the partitions that had entries or a state when the storage was opened, in any order. This includes
+  /// records such as kNodeRecord. Later changes do not change the result.
   virtual std::vector<StoredPartitionId> stored() const { return {}; }
   /// True if the disk has too little space for clients' puts. The storage must still take every change, such as erases,
   /// states and new copies. The call must be cheap: every put makes this call.
   virtual bool is_full() const noexcept { return false; }
   /// Sets the handler for a failure of the whole storage. The storage calls the handler once, from any thread, with a
   /// sentence that says what is wrong. If the storage has failed already, it calls the handler immediately. When
-  /// `on_failure` returns, the former handler is not running and is never called again.
+  /// `on_failure` returns, the former handler is not running and is never called again. `handler` may be empty.
   virtual void on_failure(Function<void(std::string)> /*handler*/) {}
   /// Called before the node stores a map whose `least_protocol` is above kBaseProtocol. A storage with a format number
   /// raises it, so that an older release refuses the data. After an error the node calls it again for the next map.

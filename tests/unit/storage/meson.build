@@ -12,6 +12,6 @@ unit_storage = executable('unit_storage',
   dependencies: [doctest_main_dep, fmt_dep], override_options: in_units)
 test('unit_storage', unit_storage, suite: 'unit')
 
-unit_storage_checks = executable('unit_storage_checks', 'storage_checks_test.cc',
-  dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep])
+unit_storage_checks = executable('unit_storage_checks', 'storage_checks_test.cc', 'wrong_storages_test.cc',
+  dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], override_options: in_units)
 test('unit_storage_checks', unit_storage_checks, suite: ['unit', 'threads'])

@@ -1,6 +1,4 @@
 // All storage checks, and the defaults of StorageSubject.
-#include <chrono>
-#include <thread>
 #include <vector>
 
 #include <dht/testing/storage_checks.h>
@@ -9,22 +7,15 @@
 
 namespace dht::testing {
 
-bool StorageSubject::run_until(const std::function<bool()>& condition) {
-  using Clock = std::chrono::steady_clock;
-  const Clock::time_point limit = Clock::now() + std::chrono::seconds(60);
-  while (!condition()) {
-    if (Clock::now() > limit) return false;
-    std::this_thread::sleep_for(std::chrono::microseconds(50));
-  }
-  return true;
-}
+bool StorageSubject::run_until(const std::function<bool()>& condition) { return checks::poll_until(condition); }
 
 std::span<const StorageCheck> storage_checks() {
   static const std::vector<StorageCheck> all = [] {
     std::vector<StorageCheck> made;
     for (const std::span<const StorageCheck> part :
          {checks::entry_checks(), checks::scan_checks(), checks::expiry_checks(), checks::eviction_checks(),
-          checks::partition_checks(), checks::call_checks(), checks::durable_checks(), checks::crash_checks()}) {
+          checks::partition_checks(), checks::call_checks(), checks::durable_checks(), checks::crash_checks(),
+          checks::width_checks(), checks::torn_batch_checks()}) {
       made.insert(made.end(), part.begin(), part.end());
     }
     return made;

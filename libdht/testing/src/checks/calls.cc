@@ -168,13 +168,13 @@ void reopened_while_calls_were_under_way(StorageTester& tester) {
 
 void threads_use_partitions_in_parallel(StorageTester& tester) {
   constexpr PartitionId kThreads = 4;
-  std::array<std::string_view, kThreads> wrong;
+  std::array<std::optional<std::string>, kThreads> wrong;
   for (PartitionId id = 0; id < kThreads; ++id)
     static_cast<void>(tester.partition(id));
   std::vector<std::thread> threads;
   for (PartitionId id = 0; id < kThreads; ++id) {
     threads.emplace_back([&tester, &wrong, id] {
-      try {
+      wrong[id] = failure_of([&] {
         StorageTester own(tester.subject());
         PartitionStorage& partition = own.partition(id + kThreads);
         Model model;
@@ -187,15 +187,13 @@ void threads_use_partitions_in_parallel(StorageTester& tester) {
           if (round % 50 == 0) own.sync(partition);
           if (round % 100 == 0) own.require_shows(partition, model);
         }
-      } catch (const Broken&) {
-        wrong[id] = "a partition that one thread uses is wrong while others use theirs";
-      }
+      });
     });
   }
   for (std::thread& thread : threads)
     thread.join();
-  for (const std::string_view sentence : wrong)
-    require(sentence.empty(), sentence);
+  for (const std::optional<std::string>& sentence : wrong)
+    require(!sentence, "while other threads use their partitions, " + sentence.value_or(""));
 }
 
 }  // namespace

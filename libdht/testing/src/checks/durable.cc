@@ -70,6 +70,32 @@ void stored_names_partitions(StorageTester& tester) {
   require(stored == expected, "stored() does not name the partitions of which there is something");
 }
 
+void records_are_kept(StorageTester& tester) {
+  const std::array records{kNodeRecord, kClaimsRecord, kScrubRecord};
+  for (const auto& [cluster, id] : records) {
+    tester.apply(tester.partition(id, cluster), {}, std::to_string(id));
+    tester.sync(tester.partition(id, cluster));
+  }
+  tester.reopen();
+  require(std::ranges::is_permutation(tester.storage().stored(), records),
+          "`stored` does not list the partitions whose cluster id is zero");
+  for (const auto& [cluster, id] : records)
+    require(tester.partition(id, cluster).state() == std::to_string(id), "a record of the node is lost in a restart");
+}
+
+/// Without `is_durable`, no other check of durability applies, and a node loses all data at a restart.
+void durability_is_declared(StorageTester& tester) {
+  if (tester.storage().is_durable()) return;
+  tester.put(tester.partition(), "k", "v");
+  tester.sync(tester.partition());
+  const bool has_crashed = tester.subject().crash();
+  tester.reopen();
+  // Without a crash an entry proves nothing, because `reopen` may keep a storage in memory as it is.
+  require(tester.storage().stored().empty() && !(has_crashed && tester.get(tester.partition(), "k")),
+          "data survives a restart, but `is_durable` is false, so a node would not use the data. Override `is_durable` "
+          "in both Storage and PartitionStorage");
+}
+
 void reopening_in_one_process(StorageTester& tester) {
   tester.put(tester.partition(), "k", "v", 4);
   const StorageChange change = put_change("l", "w", 5);
@@ -122,6 +148,8 @@ std::span<const StorageCheck> durable_checks() {
       {"a partition opened again in one process is as it was left", durable, run_body<reopening_in_one_process>},
       {"what was dropped stays dropped", durable, run_body<dropped_stays_dropped>},
       {"a storage that works does not say that it has failed", durable, run_body<working_storage_has_not_failed>},
+      {"the records of the node survive a restart", durable, run_body<records_are_kept>},
+      {"a storage whose data survives a restart says that it is durable", nothing, run_body<durability_is_declared>},
   };
   return kChecks;
 }

@@ -160,12 +160,13 @@ void kept_cursors_stay_good(StorageTester& tester) {
 
 /// A partition with a seed of its own gives its entries in the order of their positions, also after a restart.
 void scan_follows_positions(StorageTester& tester) {
-  constexpr std::uint64_t kSeed = 4711;
+  constexpr std::uint64_t kSeed = 0xfedc'ba98'7654'3211U;
   const auto open = [&tester] { return tester.storage().open({kCluster, 7}, {.scan_seed = kSeed}); };
   const auto check_order = [&tester](PartitionStorage& of, ScanCursor from) {
     std::size_t count = 0;
     for (ScanCursor at = from; at != kScanEnd;) {
       const ScanChunk chunk = tester.scan(of, at, 500);
+      require(std::ranges::is_sorted(chunk.entries, {}, &ScannedEntry::at), "a chunk is not sorted by position");
       for (const ScannedEntry& scanned : chunk.entries) {
         require(scanned.at == scan_position(kSeed, scanned.key), "an entry is not at its position");
         require(at <= scanned.at && scanned.at < chunk.next,
@@ -182,6 +183,7 @@ void scan_follows_positions(StorageTester& tester) {
   const ScanCursor middle = scan_position(kSeed, numbered_key(17));
   const std::size_t rest = check_order(*partition, middle);
   if (!partition->is_durable()) return;
+  tester.sync(*partition);
   partition.reset();
   tester.reopen();
   partition = open();

@@ -4,10 +4,6 @@
 
 namespace dht::testing::checks {
 
-void require(bool holds, std::string_view sentence) {
-  if (!holds) throw Broken{std::string(sentence)};
-}
-
 StorageChange put_change(std::string_view key, std::string_view value, Version version, ClusterId copy_of) {
   return {StorageChange::Kind::put, key, value, version, copy_of};
 }
@@ -47,6 +43,7 @@ std::string numbered_key(std::uint64_t number) {
 PartitionStorage& StorageTester::partition(PartitionId partition, ClusterId cluster) {
   std::unique_ptr<PartitionStorage>& open = open_[{cluster, partition}];
   if (open == nullptr) open = storage().open(cluster, partition);
+  require(open != nullptr, "`open` has returned null; it must throw to report an error");
   return *open;
 }
 
@@ -131,6 +128,11 @@ void StorageTester::drop(PartitionStorage& partition) {
 
 void StorageTester::sync(PartitionStorage& partition, SyncPurpose purpose) {
   require(!wait(start_sync(partition, purpose)).error, "a sync has failed");
+}
+
+bool StorageTester::refuses(PartitionStorage& partition, std::span<const StorageChange> changes) {
+  const auto written = start_apply(partition, changes, "state");
+  return wait(written).error && written->was_inline() && !wait(start_get(partition, "a")).error;
 }
 
 Model StorageTester::contents(PartitionStorage& partition, std::size_t max_bytes) {

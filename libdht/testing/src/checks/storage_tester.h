@@ -22,15 +22,10 @@
 #include <dht/storage.h>
 #include <dht/testing/storage_checks.h>
 
+#include "check.h"
+
 namespace dht::testing::checks {
 
-/// Thrown to end a check. The sentence says what is wrong.
-struct Broken {
-  std::string sentence{};
-};
-
-/// Ends the check with `sentence` unless `holds`.
-void require(bool holds, std::string_view sentence);
 template <typename Left, typename Right>
 void require_same(const Left& left, const Right& right, std::string_view sentence) {
   require(left == right, sentence);
@@ -143,6 +138,9 @@ class StorageTester {
   void drop(PartitionStorage& partition);
   void sync(PartitionStorage& partition, SyncPurpose purpose = SyncPurpose::role);
 
+  /// Applies a batch that the storage may take or refuse. True if it refuses inline, and still works.
+  bool refuses(PartitionStorage& partition, std::span<const StorageChange> changes);
+
   /// Reads all entries by a scan in chunks. Entries that come twice must be equal.
   Model contents(PartitionStorage& partition, std::size_t max_bytes = 4096);
   /// Ends the check unless reads, scans and statistics agree with the model.
@@ -164,13 +162,10 @@ AnswerOf<StorageScanResult> start_scan(PartitionStorage& partition, ScanCursor f
 /// Runs one check of the storage. Returns a sentence about what is wrong, or nullopt.
 template <void (*Body)(StorageTester&)>
 std::optional<std::string> run_body(StorageSubject& subject) {
-  try {
+  return failure_of([&subject] {
     StorageTester tester(subject);
     Body(tester);
-    return std::nullopt;
-  } catch (const Broken& broken) {
-    return broken.sentence;
-  }
+  });
 }
 
 std::span<const StorageCheck> entry_checks();
@@ -181,5 +176,7 @@ std::span<const StorageCheck> partition_checks();
 std::span<const StorageCheck> call_checks();
 std::span<const StorageCheck> durable_checks();
 std::span<const StorageCheck> crash_checks();
+std::span<const StorageCheck> width_checks();
+std::span<const StorageCheck> torn_batch_checks();
 
 }  // namespace dht::testing::checks

@@ -1,4 +1,4 @@
-// The checks that every storage must pass, at least one for each sentence of dht/storage.h.
+// The checks that every storage must pass, for the rules of dht/storage.h. They cause no disk errors or damage.
 //
 // A test derives a class from StorageSubject, and runs each check against a new object of that class, with an empty
 // storage. The checks need no test framework.
@@ -42,6 +42,9 @@ class StorageSubject {
   virtual bool allows_threads() const { return false; }
   /// Whether what was synced for `SyncPurpose::answer` survives a `crash`.
   virtual bool keeps_answers() const { return true; }
+  /// Whether `crash` works while another thread is inside `apply`. Return false if `crash` copies files or closes a
+  /// database without the storage's lock. The checks then miss a storage that commits each change of a batch alone.
+  virtual bool can_crash_during_calls() const { return allows_threads(); }
 };
 
 struct StorageCheck {
