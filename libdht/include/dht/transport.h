@@ -4,7 +4,12 @@
 // sent. Otherwise the connection breaks, and both sides are told. The side that sends first opens the connection. The
 // other side answers over the same connection (`reply`). So a request and its reply depend on one connection only.
 //
+// A new connection replaces the older one of the same opening node and lane. The acceptor closes the older connection,
+// and its `on_link_closed` returns before the first frame of the new one is delivered. Otherwise a delayed frame could
+// arrive after newer ones. Guest connections neither replace others nor are replaced.
+//
 // Implementations: `make_tcp_transport()` (dht/asio.h) and `testing::MemoryNetwork` (in memory, on virtual time).
+// A program can pass its own transport, which must pass the checks in dht/testing/transport_checks.h.
 //
 // Thread rule: all methods may be called from any thread. The receiver is called from the transport's own threads: one
 // call at a time and in order for each connection, but in parallel for different connections. The transport never calls
@@ -100,17 +105,18 @@ class TransportReceiver {
   /// Called for each frame that `peer` sends back over a connection that this node opened.
   virtual void on_reply(const Peer& peer, Lane lane, Frame frame) = 0;
   /// Called when a connection that this node opened, or tried to open, has ended. This concerns exactly the frames for
-  /// which `send` returned `connection`. Each of them may have been delivered before. From now on none is delivered,
-  /// and no reply comes. `reason`:
+  /// which `send` returned `connection`, if any. Each of them may have been delivered, or may still be in the network.
+  /// None is sent again, and no reply comes. `reason`:
   /// - Errc::unreachable: no connection was made, or no dht node answered. No frame was delivered.
   /// - Errc::incompatible: the peer refused the connection because of its version, cluster or node. No frame was
   ///   delivered.
   /// - Errc::access_denied: the two nodes do not trust each other (dht/security.h). No frame was delivered.
-  /// - Errc::outcome_unknown: all other cases.
+  /// - Errc::outcome_unknown: all other cases, and whenever in doubt. After another reason the node takes a write as
+  ///   not applied, so a wrong reason breaks linearizability.
   virtual void on_broken(const Peer& peer, Lane lane, ConnectionId connection, std::error_code reason) = 0;
   /// May be called just before `on_broken`, with the cause for people, such as "has refused the token".
   virtual void on_diagnosis(const Peer& /*peer*/, std::string_view /*cause*/) {}
-  /// Called when a connection that a peer opened to this node has ended.
+  /// Called when a connection that a peer opened to this node has ended, unless the connection was refused.
   virtual void on_link_closed(const LinkInfo& link) = 0;
   /// A hint: the next calls deliver `frames`, in this order, if the connection does not end before. All of them came
   /// over one connection between members of `cluster`. The receiver can load the data for these frames into the
@@ -142,13 +148,13 @@ class Transport {
   /// the same ConnectionId. If the result has an error, the frame is certainly not sent:
   /// - unreachable: the last attempt to connect failed a short time ago. A later `send` tries again. A guest connection
   ///   never gets this error.
-  /// - overloaded: the connection's queue is full.
+  /// - overloaded: the connection's queue is full. A frame of any allowed size fits into an empty queue.
   /// - too_large, stopped.
   virtual SendResult send(const Peer& peer, Lane lane, Frame frame) = 0;
-  /// Queues `frame` on a connection that a peer opened. If this connection has ended, drops the frame. If the frame
-  /// does not fit (overloaded, too_large), closes the connection like `close_link`. This tells the peer that no reply
-  /// will come. This is rare: if more than a quarter of a connection's queue is used, the transport reads no more
-  /// requests from the connection.
+  /// Queues a copy of `frame` on a connection that a peer opened. If this connection has ended, drops the frame and
+  /// returns no error. If the frame does not fit (overloaded, too_large), closes the connection like `close_link`. This
+  /// tells the peer that no reply will come. This is rare: while more than a quarter of a connection's queue is used,
+  /// the transport delivers no requests from the connection, not even those that it has read already.
   virtual std::error_code reply(LinkId link, Frame frame) = 0;
   /// False if a reply of this size would leave too little of the connection's queue for other replies. Many reads may
   /// end at the same moment. A node then refuses some of them, so that the connection stays open.
@@ -169,7 +175,7 @@ class Transport {
   virtual void resolve(const Address& name, ResolveHandler handler) { handler({}, {name}); }
 
   /// Closes all connections. When `stop` returns, the receiver is not running and is never called again. Do not call
-  /// `stop` inside the receiver.
+  /// `stop` inside the receiver. A second `stop` does nothing.
   virtual void stop() = 0;
 };
 

@@ -19,7 +19,7 @@ namespace dht::testing {
 
 class TcpWorld final : public TransportWorld {
  public:
-  Made make_transport() override {
+  Endpoint make_transport() override {
     auto transport = make_tcp_transport({&loop}, options());
     const Address address = *transport->listening();
     return {std::move(transport), address};
@@ -32,7 +32,7 @@ class TcpWorld final : public TransportWorld {
   }
   /// Only idle time counts towards the limit, so slow work never ends the wait. The idle time adds up, because periodic
   /// timers run even if nothing else happens.
-  bool run_until(Function<bool()> done) override {
+  bool run_until(const std::function<bool()>& done) override {
     using Clock = std::chrono::steady_clock;
     constexpr Clock::duration kMaxIdleTime = std::chrono::seconds(10);
     constexpr Clock::duration kSlice = std::chrono::milliseconds(10);

@@ -1,5 +1,9 @@
 #include "transport_contract.h"
 
+#include <thread>
+
+#include <asio/executor_work_guard.hpp>
+
 #include <dht/testing/memory_network.h>
 #include <dht/testing/timeline.h>
 
@@ -10,12 +14,12 @@ namespace {
 
 class MemoryWorld final : public TransportWorld {
  public:
-  Made make_transport() override {
+  Endpoint make_transport() override {
     const Address address = unused_address();
     return {network_.make_transport(address), address};
   }
   Address unused_address() override { return {"memory", ++last_port_}; }
-  bool run_until(Function<bool()> done) override { return timeline_.run_until(std::move(done)); }
+  bool run_until(const std::function<bool()>& done) override { return timeline_.run_until(done); }
 
  private:
   Timeline timeline_;
@@ -26,6 +30,30 @@ class MemoryWorld final : public TransportWorld {
 TEST_CASE("TCP keeps the transport contract") {
   TcpWorld world;
   check_transport_contract(world);
+}
+
+/// TCP transports whose event loop has its own thread.
+class ThreadedTcpSubject final : public TransportSubject {
+ public:
+  ~ThreadedTcpSubject() override {
+    world_.loop.stop();
+    thread_.join();
+  }
+  Endpoint make_transport() override { return world_.make_transport(); }
+  Address unused_address() override { return world_.unused_address(); }
+  std::size_t max_queue_bytes() const override { return world_.max_queue_bytes(); }
+
+ private:
+  TcpWorld world_;
+  std::thread thread_{[this, work = asio::make_work_guard(world_.loop)] { world_.loop.run(); }};
+};
+
+TEST_CASE("TCP on its own thread passes the transport checks") {
+  for (const TransportCheck& check : transport_checks()) {
+    ThreadedTcpSubject subject;
+    const std::optional<std::string> wrong = check.run(subject);
+    CHECK_MESSAGE(!wrong, check.name << ": " << wrong.value_or(""));
+  }
 }
 
 TEST_CASE("the in-memory network keeps the transport contract") {
