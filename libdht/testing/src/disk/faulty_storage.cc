@@ -61,23 +61,24 @@ void FaultyStorage::Lane::fail_held(std::error_code error) {
     held.fail(error);
 }
 
-class FaultyStorage::Partition final : public PartitionStorage {
+class FaultyStorage::Partition final : public PartitionStorageDecorator {
  public:
-  Partition(FaultyStorage& owner, std::unique_ptr<PartitionStorage> below) : below_(std::move(below)), lane_(owner) {}
+  Partition(FaultyStorage& owner, std::unique_ptr<PartitionStorage> below)
+      : PartitionStorageDecorator(std::move(below)), lane_(owner) {}
 
   std::optional<StorageReadResult> get(std::string_view key, StorageReadHandler later) override {
     return lane_.pass<StorageReadResult>(
-        Call::get, std::move(later), [&](StorageReadHandler then) { return below_->get(key, std::move(then)); },
+        Call::get, std::move(later), [&](StorageReadHandler then) { return inner().get(key, std::move(then)); },
         [&] {
-          return [this, key = std::string(key)](StorageReadHandler then) { return below_->get(key, std::move(then)); };
+          return [this, key = std::string(key)](StorageReadHandler then) { return inner().get(key, std::move(then)); };
         });
   }
   std::optional<StorageReadResult> get_version(std::string_view key, StorageReadHandler later) override {
     return lane_.pass<StorageReadResult>(
-        Call::get, std::move(later), [&](StorageReadHandler then) { return below_->get_version(key, std::move(then)); },
+        Call::get, std::move(later), [&](StorageReadHandler then) { return inner().get_version(key, std::move(then)); },
         [&] {
           return [this, key = std::string(key)](StorageReadHandler then) {
-            return below_->get_version(key, std::move(then));
+            return inner().get_version(key, std::move(then));
           };
         });
   }
@@ -85,54 +86,48 @@ class FaultyStorage::Partition final : public PartitionStorage {
                                           StorageWriteHandler later) override {
     return lane_.pass<StorageWriteResult>(
         Call::apply, std::move(later),
-        [&](StorageWriteHandler then) { return below_->apply(changes, state, std::move(then)); },
+        [&](StorageWriteHandler then) { return inner().apply(changes, state, std::move(then)); },
         [&] {
           return [this, batch = OwnedBatch(changes, state)](StorageWriteHandler then) {
-            return batch.apply_to(*below_, std::move(then));
+            return batch.apply_to(inner(), std::move(then));
           };
         });
   }
   std::optional<StorageWriteResult> sync(SyncPurpose purpose, StorageWriteHandler later) override {
-    const auto make = [this, purpose](StorageWriteHandler then) { return below_->sync(purpose, std::move(then)); };
+    const auto make = [this, purpose](StorageWriteHandler then) { return inner().sync(purpose, std::move(then)); };
     return lane_.pass<StorageWriteResult>(Call::sync, std::move(later), make, [&] { return make; });
   }
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later) override {
     const auto make = [this, from, max_bytes](StorageScanHandler then) {
-      return below_->scan(from, max_bytes, std::move(then));
+      return inner().scan(from, max_bytes, std::move(then));
     };
     return lane_.pass<StorageScanResult>(Call::scan, std::move(later), make, [&] { return make; });
   }
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                 StorageScanHandler later) override {
     const auto make = [this, up_to_ms, most](StorageScanHandler then) {
-      return below_->scan_expired(up_to_ms, most, std::move(then));
+      return inner().scan_expired(up_to_ms, most, std::move(then));
     };
     return lane_.pass<StorageScanResult>(Call::scan, std::move(later), make, [&] { return make; });
   }
   std::optional<StorageScanResult> scan_unread(ScanCursor from, std::size_t max_bytes,
                                                StorageScanHandler later) override {
     const auto make = [this, from, max_bytes](StorageScanHandler then) {
-      return below_->scan_unread(from, max_bytes, std::move(then));
+      return inner().scan_unread(from, max_bytes, std::move(then));
     };
     return lane_.pass<StorageScanResult>(Call::scan, std::move(later), make, [&] { return make; });
   }
-  std::uint64_t next_expiry_ms() const noexcept override { return below_->next_expiry_ms(); }
   std::optional<StorageWriteResult> drop(StorageWriteHandler later) override {
-    const auto make = [this](StorageWriteHandler then) { return below_->drop(std::move(then)); };
+    const auto make = [this](StorageWriteHandler then) { return inner().drop(std::move(then)); };
     return lane_.pass<StorageWriteResult>(Call::drop, std::move(later), make, [&] { return make; });
   }
-  StorageStatistics statistics() const override { return below_->statistics(); }
-  bool is_durable() const noexcept override { return below_->is_durable(); }
-  std::string state() const override { return below_->state(); }
-  void expect(ExpectedKey& expected, unsigned step) const noexcept override { below_->expect(expected, step); }
 
  private:
-  std::unique_ptr<PartitionStorage> below_;
   Lane lane_;
 };
 
 FaultyStorage::FaultyStorage(Scheduler& scheduler, std::unique_ptr<Storage> below)
-    : scheduler_(scheduler), below_(std::move(below)) {}
+    : StorageDecorator(std::move(below)), scheduler_(scheduler) {}
 
 FaultyStorage::~FaultyStorage() { DHT_ASSERT(lanes_.empty()); }
 
@@ -192,7 +187,7 @@ std::size_t FaultyStorage::held() const {
 
 std::unique_ptr<PartitionStorage> FaultyStorage::open(const StoredPartitionId& partition,
                                                       const PartitionOptions& options) {
-  return std::make_unique<Partition>(*this, below_->open(partition, options));
+  return std::make_unique<Partition>(*this, inner().open(partition, options));
 }
 
 void FaultyStorage::on_failure(Function<void(std::string)> handler) {

@@ -20,11 +20,11 @@
 #include <vector>
 
 #include <dht/scheduler.h>
-#include <dht/storage.h>
+#include <dht/storage_decorator.h>
 
 namespace dht::testing {
 
-class FaultyStorage final : public Storage {
+class FaultyStorage final : public StorageDecorator {
  public:
   /// The kinds of calls for which faults can be ordered. `get` includes `get_version`.
   enum class Call : std::uint8_t { get, scan, apply, drop, sync };
@@ -53,26 +53,10 @@ class FaultyStorage final : public Storage {
   /// The number of calls of this kind so far.
   std::size_t calls(Call kind) const { return kinds_[index_of(kind)].calls; }
 
-  Storage& below() noexcept { return *below_; }
+  Storage& below() noexcept { return inner(); }
 
   using Storage::open;
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId& partition, const PartitionOptions& options) override;
-  std::uint64_t memory_bytes() const noexcept override { return below_->memory_bytes(); }
-  std::uint32_t write_pressure() const noexcept override { return below_->write_pressure(); }
-  std::uint64_t cache_bytes() const noexcept override { return below_->cache_bytes(); }
-  bool is_durable() const noexcept override { return below_->is_durable(); }
-  std::vector<StoredPartitionId> stored() const override { return below_->stored(); }
-  bool is_full() const noexcept override { return below_->is_full(); }
-  bool syncs_answers() const noexcept override { return below_->syncs_answers(); }
-  std::uint64_t free_disk_bytes() const noexcept override { return below_->free_disk_bytes(); }
-  std::optional<DiskUsage> disk_usage() const noexcept override { return below_->disk_usage(); }
-  void scrub_files(std::uint64_t cursor, std::uint64_t bytes_per_s) override {
-    below_->scrub_files(cursor, bytes_per_s);
-  }
-  FileScrub file_scrub() const override { return below_->file_scrub(); }
-  std::string damage() const override { return below_->damage(); }
-  bool may_have_lost_writes() const noexcept override { return below_->may_have_lost_writes(); }
-  void note_copies_compared() override { below_->note_copies_compared(); }
   void on_failure(Function<void(std::string)> handler) override;
 
  private:
@@ -97,7 +81,6 @@ class FaultyStorage final : public Storage {
   std::optional<Fault> next(Call kind);
 
   Scheduler& scheduler_;
-  std::unique_ptr<Storage> below_;
   std::array<Kind, kCalls> kinds_{};
   std::error_code failed_{};
   std::string sentence_{};
