@@ -9,6 +9,7 @@ if get_option('b_sanitize') == 'none'
               meson.project_source_root() / 'libdht' / 'testing' / 'include', '--', cpp.cmd_array()],
        suite: ['structure', 'headers'], timeout: 300)
   test('include_arrows', python, args: [files('check_includes.py'), meson.project_source_root()], suite: 'structure')
+  test('decorators', python, args: [files('check_decorators.py'), meson.project_source_root()], suite: 'structure')
 endif
 
 # The other builds compile many files together, which hides a missing include.
