@@ -1,9 +1,10 @@
-// All storage checks, and the defaults of StorageSubject.
+// All storage checks and transport checks, and the defaults of their subjects.
 #include <vector>
 
 #include <dht/testing/storage_checks.h>
 
 #include "storage_tester.h"
+#include "transport/tester.h"
 
 namespace dht::testing {
 
@@ -35,6 +36,19 @@ bool applies(const StorageCheck& check, StorageSubject& subject, bool crashes) {
       return subject.allows_threads();
   }
   return false;
+}
+
+bool TransportSubject::run_until(const std::function<bool()>& condition) { return checks::poll_until(condition); }
+
+std::span<const TransportCheck> transport_checks() {
+  static const std::vector<TransportCheck> all = [] {
+    using namespace checks::transport;
+    std::vector<TransportCheck> made;
+    for (const std::span<const TransportCheck> part : {frame_checks(), connection_checks(), limit_checks()})
+      made.insert(made.end(), part.begin(), part.end());
+    return made;
+  }();
+  return all;
 }
 
 }  // namespace dht::testing
