@@ -34,7 +34,7 @@ endif
 # Classes to copy from, each in a header, with tests that show how to test such a class.
 if builds_tests
   foreach name : ['session_store', 'rate_limiter', 'leader_election', 'job_queue', 'live_config', 'service_registry',
-                  'coroutine_service', 'manual_testing', 'sharded_worker']
+                  'coroutine_service', 'manual_testing', 'sharded_worker', 'metered_transport']
     test(name, executable('example_' + name + '_test', name + '_test.cc',
                           dependencies: [dht_testing_dep, doctest_header_dep], override_options: ['optimization=0']),
          suite: 'examples', timeout: 60)
