@@ -42,8 +42,8 @@ class ClientPort::Connection final : public client::RequestHost, public std::ena
     const std::string replies = std::exchange(output_, {});
     std::string_view rest = replies;
     while (const auto frame = wire::take_client_frame(rest))
-      static_cast<void>(port_.inner_->reply(link_, *frame));
-    if (server_.has_said_goodbye()) port_.inner_->close_link(link_);
+      static_cast<void>(port_.inner().reply(link_, *frame));
+    if (server_.has_said_goodbye()) port_.inner().close_link(link_);
   }
 
   ClientPort& port_;
@@ -53,7 +53,7 @@ class ClientPort::Connection final : public client::RequestHost, public std::ena
 };
 
 void ClientPort::stop() {
-  inner_->stop();
+  inner().stop();
   // A subscription's waiting request keeps its connection alive until it is closed.
   for (const auto& [link, connection] : std::exchange(connections_, {}))
     connection->on_closed();

@@ -9,31 +9,23 @@
 #include <utility>
 
 #include <dht/node.h>
+#include <dht/transport_decorator.h>
 
 namespace dht::testing {
 
-class ClientPort final : public Transport, private TransportReceiver {
+class ClientPort final : public TransportDecorator, private TransportReceiver {
  public:
   /// The scheduler must outlive the port.
   ClientPort(std::unique_ptr<Transport> inner, Scheduler& scheduler)
-      : inner_(std::move(inner)), scheduler_(scheduler) {}
+      : TransportDecorator(std::move(inner)), scheduler_(scheduler) {}
 
   /// Call this before time runs. The port uses the node until `stop`.
   void serve(Node& node) noexcept { node_ = &node; }
 
   void start(const LocalIdentity& identity, TransportReceiver& receiver) override {
     receiver_ = &receiver;
-    inner_->start(identity, *this);
+    inner().start(identity, *this);
   }
-  void set_identity(const LocalIdentity& identity) override { inner_->set_identity(identity); }
-  std::uint16_t protocol_of(const Peer& peer, Lane lane) override { return inner_->protocol_of(peer, lane); }
-  SendResult send(const Peer& peer, Lane lane, Frame frame) override { return inner_->send(peer, lane, frame); }
-  std::error_code reply(LinkId link, Frame frame) override { return inner_->reply(link, frame); }
-  bool has_room_for_reply(LinkId link, std::size_t bytes) override { return inner_->has_room_for_reply(link, bytes); }
-  bool is_congested(const Peer& peer, Lane lane) override { return inner_->is_congested(peer, lane); }
-  void disconnect(const Peer& peer) override { inner_->disconnect(peer); }
-  void close_link(LinkId link) override { inner_->close_link(link); }
-  void resolve(const Address& name, ResolveHandler handler) override { inner_->resolve(name, std::move(handler)); }
   void stop() override;
 
  private:
@@ -49,7 +41,6 @@ class ClientPort final : public Transport, private TransportReceiver {
     if (cluster) receiver_->expect(cluster, lane, frames);
   }
 
-  const std::unique_ptr<Transport> inner_;
   Scheduler& scheduler_;
   TransportReceiver* receiver_ = nullptr;
   Node* node_ = nullptr;

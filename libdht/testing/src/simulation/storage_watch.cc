@@ -5,40 +5,27 @@
 #include <span>
 #include <string_view>
 
+#include <dht/storage_decorator.h>
+
 namespace dht::testing::simulation {
 
-class StorageWatch::WatchedPartition final : public PartitionStorage {
+class StorageWatch::WatchedPartition final : public PartitionStorageDecorator {
  public:
   WatchedPartition(std::unique_ptr<PartitionStorage> inner, PartitionEntries& shelf)
-      : inner_(std::move(inner)), shelf_(shelf) {}
+      : PartitionStorageDecorator(std::move(inner)), shelf_(shelf) {}
 
-  std::optional<StorageReadResult> get(std::string_view key, StorageReadHandler later) override {
-    return inner_->get(key, std::move(later));
-  }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
                                           StorageWriteHandler later) override {
     for (const StorageChange& change : changes)
       note(change);
-    return inner_->apply(changes, state, std::move(later));
+    return inner().apply(changes, state, std::move(later));
   }
-  std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later) override {
-    return inner_->scan(from, max_bytes, std::move(later));
-  }
-  std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
-                                                StorageScanHandler later) override {
-    return inner_->scan_expired(up_to_ms, most, std::move(later));
-  }
-  std::uint64_t next_expiry_ms() const noexcept override { return inner_->next_expiry_ms(); }
   std::optional<StorageWriteResult> drop(StorageWriteHandler later) override {
     shelf_.clear();
-    return inner_->drop(std::move(later));
+    return inner().drop(std::move(later));
   }
-  std::optional<StorageWriteResult> sync(SyncPurpose purpose, StorageWriteHandler later) override {
-    return inner_->sync(purpose, std::move(later));
-  }
-  StorageStatistics statistics() const override { return inner_->statistics(); }
-  bool is_durable() const noexcept override { return inner_->is_durable(); }
-  std::string state() const override { return inner_->state(); }
+  /// This figure would change the size of heartbeats, on which the recorded seeds of planted bugs depend.
+  std::uint64_t expiring_entries() const override { return 0; }
 
  private:
   void note(const StorageChange& change) {
@@ -49,34 +36,19 @@ class StorageWatch::WatchedPartition final : public PartitionStorage {
     }
   }
 
-  std::unique_ptr<PartitionStorage> inner_;
   PartitionEntries& shelf_;
 };
 
-class StorageWatch::WatchedStorage final : public Storage {
+class StorageWatch::WatchedStorage final : public StorageDecorator {
  public:
-  WatchedStorage(NodeStorage inner, NodeEntries& room) : inner_(std::move(inner)), room_(room) {}
+  WatchedStorage(NodeStorage inner, NodeEntries& room)
+      : StorageDecorator(inner.get()), kept_(std::move(inner)), room_(room) {}
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId& name, const PartitionOptions& options) override {
-    return std::make_unique<WatchedPartition>(inner_->open(name, options), room_[{name.cluster, name.partition}]);
+    return std::make_unique<WatchedPartition>(inner().open(name, options), room_[{name.cluster, name.partition}]);
   }
-  std::uint64_t memory_bytes() const noexcept override { return inner_->memory_bytes(); }
-  bool is_durable() const noexcept override { return inner_->is_durable(); }
-  std::vector<StoredPartitionId> stored() const override { return inner_->stored(); }
-  bool is_full() const noexcept override { return inner_->is_full(); }
-  std::uint64_t free_disk_bytes() const noexcept override { return inner_->free_disk_bytes(); }
-  std::optional<DiskUsage> disk_usage() const noexcept override { return inner_->disk_usage(); }
-  bool syncs_answers() const noexcept override { return inner_->syncs_answers(); }
-  void scrub_files(std::uint64_t cursor, std::uint64_t bytes_per_s) override {
-    inner_->scrub_files(cursor, bytes_per_s);
-  }
-  FileScrub file_scrub() const override { return inner_->file_scrub(); }
-  std::string damage() const override { return inner_->damage(); }
-  bool may_have_lost_writes() const noexcept override { return inner_->may_have_lost_writes(); }
-  void note_copies_compared() override { inner_->note_copies_compared(); }
-  void on_failure(Function<void(std::string)> handler) override { inner_->on_failure(std::move(handler)); }
 
  private:
-  NodeStorage inner_;  ///< may be the only owner
+  NodeStorage kept_;  ///< may be the only owner
   NodeEntries& room_;
 };
 

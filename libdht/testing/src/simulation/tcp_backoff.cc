@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include <dht/transport.h>
+#include <dht/transport_decorator.h>
 
 #include "base/backoff.h"
 #include "dice.h"
@@ -14,19 +14,19 @@
 namespace dht::testing::simulation {
 namespace {
 
-class TcpBackoff final : public Transport, private TransportReceiver {
+class TcpBackoff final : public TransportDecorator, private TransportReceiver {
  public:
   TcpBackoff(Transport& inner, Scheduler& scheduler, Duration first_pause)
-      : inner_(inner),
+      : TransportDecorator(&inner),
         scheduler_(scheduler),
         least_(std::chrono::duration_cast<std::chrono::microseconds>(first_pause)),
         most_(std::min(least_ * kLargestGrowth, kLongestPause)) {}
 
   SendResult send(const Peer& peer, Lane lane, Frame frame) override {
-    if (peer.is_guest()) return inner_.send(peer, lane, frame);
+    if (peer.is_guest()) return inner().send(peer, lane, frame);
     Attempts& attempts = attempts_[{peer, lane}];
     if (attempts.connection == 0 && scheduler_.now() < attempts.not_before) return {.error = Errc::unreachable};
-    const SendResult result = inner_.send(peer, lane, frame);
+    const SendResult result = inner().send(peer, lane, frame);
     if (!result.error && std::exchange(attempts.connection, result.connection) != result.connection)
       attempts.not_before = scheduler_.now() + least_;
     return result;
@@ -34,18 +34,8 @@ class TcpBackoff final : public Transport, private TransportReceiver {
 
   void start(const LocalIdentity& identity, TransportReceiver& receiver) override {
     receiver_ = &receiver;
-    inner_.start(identity, *this);
+    inner().start(identity, *this);
   }
-  void set_identity(const LocalIdentity& identity) override { inner_.set_identity(identity); }
-  void set_least_protocol(std::uint16_t version) override { inner_.set_least_protocol(version); }
-  std::uint16_t protocol_of(const Peer& peer, Lane lane) override { return inner_.protocol_of(peer, lane); }
-  std::error_code reply(LinkId link, Frame frame) override { return inner_.reply(link, frame); }
-  bool has_room_for_reply(LinkId link, std::size_t bytes) override { return inner_.has_room_for_reply(link, bytes); }
-  bool is_congested(const Peer& peer, Lane lane) override { return inner_.is_congested(peer, lane); }
-  void disconnect(const Peer& peer) override { inner_.disconnect(peer); }
-  void close_link(LinkId link) override { inner_.close_link(link); }
-  void resolve(const Address& name, ResolveHandler handler) override { inner_.resolve(name, std::move(handler)); }
-  void stop() override { inner_.stop(); }
 
  private:
   // As the defaults of TcpTransportOptions.
@@ -83,7 +73,6 @@ class TcpBackoff final : public Transport, private TransportReceiver {
     }
   }
 
-  Transport& inner_;
   Scheduler& scheduler_;
   const std::chrono::microseconds least_;
   const std::chrono::microseconds most_;

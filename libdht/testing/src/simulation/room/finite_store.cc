@@ -5,17 +5,18 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
+
+#include <dht/storage_decorator.h>
 
 namespace dht::testing::simulation {
 namespace {
 
 /// Relies on a storage whose statistics change at the call, even if the answer comes later.
-class FinitePartition final : public PartitionStorage {
+class FinitePartition final : public PartitionStorageDecorator {
  public:
   FinitePartition(std::unique_ptr<PartitionStorage> inner, const StoredPartitionId& name, FiniteStore& store,
                   StoreListeners& listeners)
-      : inner_(std::move(inner)), name_(name), store_(store), listeners_(listeners) {}
+      : PartitionStorageDecorator(std::move(inner)), name_(name), store_(store), listeners_(listeners) {}
   ~FinitePartition() override {
     if (!store_.is_disk()) store_.footprint -= footprint();
   }
@@ -24,7 +25,7 @@ class FinitePartition final : public PartitionStorage {
                                           StorageWriteHandler later) override {
     if (store_.is_overfilled()) return StorageWriteResult{std::make_error_code(std::errc::no_space_on_device)};
     const std::uint64_t before = footprint();
-    const auto result = inner_->apply(changes, state, std::move(later));
+    const auto result = inner().apply(changes, state, std::move(later));
     const std::uint64_t after = footprint();
     store_.footprint = store_.footprint + after - before;
     if (after > before) listeners_.on_growth(name_, changes, after - before);
@@ -33,45 +34,26 @@ class FinitePartition final : public PartitionStorage {
   std::optional<StorageWriteResult> drop(StorageWriteHandler later) override {
     listeners_.on_drop(name_, state());
     const std::uint64_t before = footprint();
-    const auto result = inner_->drop(std::move(later));
+    const auto result = inner().drop(std::move(later));
     store_.footprint -= before - footprint();
     return result;
   }
 
-  std::optional<StorageReadResult> get(std::string_view key, StorageReadHandler later) override {
-    return inner_->get(key, std::move(later));
-  }
-  std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later) override {
-    return inner_->scan(from, max_bytes, std::move(later));
-  }
-  std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
-                                                StorageScanHandler later) override {
-    return inner_->scan_expired(up_to_ms, most, std::move(later));
-  }
-  std::optional<StorageWriteResult> sync(SyncPurpose purpose, StorageWriteHandler later) override {
-    return inner_->sync(purpose, std::move(later));
-  }
-  std::uint64_t next_expiry_ms() const noexcept override { return inner_->next_expiry_ms(); }
-  StorageStatistics statistics() const override { return inner_->statistics(); }
-  bool is_durable() const noexcept override { return inner_->is_durable(); }
-  std::string state() const override { return inner_->state(); }
-
  private:
-  std::uint64_t footprint() const { return footprint_bytes(inner_->statistics()); }
+  std::uint64_t footprint() const { return footprint_bytes(inner().statistics()); }
 
-  std::unique_ptr<PartitionStorage> inner_;
   const StoredPartitionId name_;
   FiniteStore& store_;
   StoreListeners& listeners_;
 };
 
-class FiniteStorage final : public Storage {
+class FiniteStorage final : public StorageDecorator {
  public:
   FiniteStorage(NodeStorage inner, FiniteStore& store, StoreListeners listeners)
-      : inner_(std::move(inner)), store_(store), listeners_(std::move(listeners)) {}
+      : StorageDecorator(inner.get()), kept_(std::move(inner)), store_(store), listeners_(std::move(listeners)) {}
 
   std::unique_ptr<PartitionStorage> open(const StoredPartitionId& name, const PartitionOptions& options) override {
-    return std::make_unique<FinitePartition>(inner_->open(name, options), name, store_, listeners_);
+    return std::make_unique<FinitePartition>(inner().open(name, options), name, store_, listeners_);
   }
   std::uint64_t memory_bytes() const noexcept override { return store_.is_disk() ? 0 : store_.used_bytes(); }
   bool is_full() const noexcept override { return store_.is_disk() && store_.used_bytes() > store_.limit_bytes; }
@@ -80,14 +62,10 @@ class FiniteStorage final : public Storage {
     return DiskUsage{store_.used_bytes(), store_.limit_bytes, store_.most_bytes(),
                      store_.most_bytes() + store_.reserve_bytes};
   }
-
-  bool is_durable() const noexcept override { return inner_->is_durable(); }
-  std::vector<StoredPartitionId> stored() const override { return inner_->stored(); }
-  bool syncs_answers() const noexcept override { return inner_->syncs_answers(); }
-  void on_failure(Function<void(std::string)> handler) override { inner_->on_failure(std::move(handler)); }
+  std::uint64_t free_disk_bytes() const noexcept override { return 0; }
 
  private:
-  NodeStorage inner_;
+  NodeStorage kept_;  ///< may be the only owner
   FiniteStore& store_;
   StoreListeners listeners_;
 };
