@@ -171,7 +171,7 @@ std::size_t Cluster::add_node(NodeOptions options) {
 
 void Cluster::launch(std::size_t i) {
   auto process = std::make_unique<Process>(*this, seeds_(), address(i), member(i).disk());
-  process->start(i, member(i).options(), options_.on_new_process);
+  process->start(i, member(i).options(), options_.partitioner, options_.on_new_process);
   member(i).set_process(std::move(process));
 }
 

@@ -48,8 +48,10 @@ Cluster::Process::~Process() {
     call(nullptr);
 }
 
-void Cluster::Process::start(std::size_t number, NodeOptions options, ProcessHook& hook) {
-  NodeParts parts{.scheduler = &scheduler_, .transport = transport_.get(), .storage = storage_.get()};
+void Cluster::Process::start(std::size_t number, NodeOptions options, const Partitioner* partitioner,
+                             ProcessHook& hook) {
+  NodeParts parts{
+      .scheduler = &scheduler_, .transport = transport_.get(), .storage = storage_.get(), .partitioner = partitioner};
   if (hook) decorators_ = hook({number, scheduler_, options, parts, disk_});
   options.leave_on_destruction = false;  // no virtual time runs in a destructor
   node_ = std::make_unique<Node>(std::move(options), parts);

@@ -29,7 +29,7 @@ class Cluster::Process {
   Process& operator=(const Process&) = delete;
 
   /// Makes node `number`.
-  void start(std::size_t number, NodeOptions options, ProcessHook& hook);
+  void start(std::size_t number, NodeOptions options, const Partitioner* partitioner, ProcessHook& hook);
 
   ManualScheduler& scheduler() noexcept { return scheduler_; }
   Node& node() noexcept { return *node_; }

@@ -27,12 +27,15 @@ class DamageRun {
       : plan_(std::move(plan)),
         dice_(dice),
         log_watch_(options.trace, findings_),
-        world_(plan_.setting, dice.roll(),
-               [this](const NewProcess& process) {
-                 log_watch_.watch(process);
-                 storage_watch_.watch(process);
-                 return nullptr;
-               }),
+        world_(
+            plan_.setting, dice.roll(),
+            [this, of_user = options.on_new_process](const NewProcess& process) {
+              log_watch_.watch(process);
+              auto kept = of_user ? of_user(process) : nullptr;
+              storage_watch_.watch(process);
+              return kept;
+            },
+            options),
         trace_(options.trace, world_.timeline()),
         recorder_(world_, findings_),
         observer_(world_, storage_watch_, plan_.setting, findings_, trace_, dice.roll()),

@@ -42,7 +42,8 @@ class FoundingRun {
             {.nodes = 0,
              .seed = dice_.roll(),
              .network = {.latency_max = dice_.any_scale(std::chrono::milliseconds(1), std::chrono::milliseconds(300))},
-             .durable = is_durable_}),
+             .durable = is_durable_,
+             .partitioner = options.partitioner}),
         trace_(options.trace, cluster_.timeline()) {
     node_.partitions = 8;
     node_.join = "table:9876";

@@ -41,7 +41,7 @@ class LivenessRun {
       : plan_(plan),
         dice_(dice),
         log_watch_(options.trace, findings_),
-        world_(plan.setting, dice.roll(), hook(options)),
+        world_(plan.setting, dice.roll(), hook(options), options),
         trace_(options.trace, world_.timeline()),
         recorder_(world_, findings_),
         observer_(world_, storage_watch_, plan.setting, findings_, trace_, dice.roll()),

@@ -19,6 +19,14 @@ constexpr Duration kPauseBetweenReads = std::chrono::milliseconds(10);
 constexpr std::string_view kExpiredInOutage = "{outage}-expired";
 constexpr std::string_view kOutlastsOutage = "{outage}-outlasts";
 
+/// With a program's partitioner a listing asks every partition, so its first pages may be empty.
+bool is_listed(Table& table, std::string_view key, std::error_code& error) {
+  TablePage page = table.list(0, {.prefix = key}, error);
+  while (!error && page.entries.empty() && page.next != 0)
+    page = table.list(page.next, {.prefix = key}, error);
+  return !page.entries.empty();
+}
+
 }  // namespace
 
 void LongOutage::run(const Setting& setting) {
@@ -50,8 +58,7 @@ void LongOutage::check(std::string_view key, bool must_exist) {
     const std::size_t place = dice_.pick(members);
     Table& table = world_.cluster().table(place);
     std::error_code error;
-    const bool exists =
-        dice_.percent(50) ? table.get(key, error).has_value() : !table.list(0, {.prefix = key}, error).entries.empty();
+    const bool exists = dice_.percent(50) ? table.get(key, error).has_value() : is_listed(table, key, error);
     if (error || !world_.is_running(place) || !world_.is_at_home(place)) continue;
     if (exists != must_exist)
       findings_.add("bounded expiry",

@@ -6,8 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include <dht/partitioner.h>
-
 namespace dht::testing::simulation {
 namespace {
 
@@ -72,10 +70,9 @@ void Losses::follow(const ClusterMapPtr& map, const std::set<std::string>& keys,
   if (map->former.empty()) std::erase_if(losses, [this](const auto& item) { return !may_lose_entries(item.first); });
   follow_holders(*map);
   if (losses.empty()) return;
-  const HashSlotPartitioner partitioner;
   const auto lose_those_of = [&](const std::set<std::string>& some, bool are_certain) {
     for (const std::string& key : some) {
-      const PartitionId partition = partitioner.partition_of(key, map->settings.partitions);
+      const PartitionId partition = recorder_.world().partitions().of(key);
       const auto loss = losses.find(partition);
       if (loss != losses.end()) lose(key, partition, *loss->second, are_certain);
     }
@@ -133,10 +130,6 @@ void Losses::follow_holders(const ClusterMap& map) {
     // The entries of a joining node are safe only when the partition has all its holders.
     holders.minimum = has_joiner && map.is_short(record) ? 1 : std::min(holders.minimum, map.copies.minimum);
   }
-}
-
-bool Losses::has_lost(std::string_view key) const {
-  return map_ && lost_.contains(HashSlotPartitioner().partition_of(key, map_->settings.partitions));
 }
 
 void Losses::lose(const std::string& key, PartitionId partition, const GivenUp& word, bool is_certain) {

@@ -38,8 +38,8 @@ class Losses {
   /// Takes each new map of the home cluster. Writes losses into the histories of `keys`, and possible losses into those
   /// of `arriving`: keys that joining nodes bring.
   void follow(const ClusterMapPtr& map, const std::set<std::string>& keys, const std::set<std::string>& arriving);
-  /// True if the partition of `key` may have lost entries since the start.
-  bool has_lost(std::string_view key) const;
+  /// True if the partition may have lost entries since the start.
+  bool has_lost(PartitionId partition) const { return lost_.contains(partition); }
   bool has_lost_any() const noexcept { return !lost_.empty(); }
 
  private:

@@ -26,10 +26,12 @@ class MajorityLossRun {
   explicit MajorityLossRun(const SimulationOptions& options)
       : dice_((options.seed * 3) + 2),
         count_(dice_.percent(50) ? 3 : dice_.between(4, 5)),
+        losses_(options.partitioner),
         cluster_(
             {.nodes = 0,
              .seed = dice_.roll(),
-             .network = {.latency_max = dice_.any_scale(std::chrono::milliseconds(1), std::chrono::milliseconds(60))}}),
+             .network = {.latency_max = dice_.any_scale(std::chrono::milliseconds(1), std::chrono::milliseconds(60))},
+             .partitioner = options.partitioner}),
         trace_(options.trace, cluster_.timeline()) {}
 
   SimulationReport run() {

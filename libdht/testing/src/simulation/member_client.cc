@@ -69,12 +69,13 @@ bool MemberClient::end(const Call& call, std::error_code error) {
 
 void MemberClient::suspect(std::string_view property, const std::string& key, std::string reason) {
   reason += fmt::format(" (at {} s)", in_seconds(recorder_.world().timeline().now()));
-  suspicions_.push_back({std::string(property), key, std::move(reason)});
+  const auto partition = key.empty() ? std::nullopt : std::optional(recorder_.world().partitions().of(key));
+  suspicions_.push_back({std::string(property), partition, std::move(reason)});
 }
 
 void MemberClient::judge() {
   for (const Suspicion& suspicion : suspicions_) {
-    const bool has_lost = suspicion.key.empty() ? losses_.has_lost_any() : losses_.has_lost(suspicion.key);
+    const bool has_lost = suspicion.partition ? losses_.has_lost(*suspicion.partition) : losses_.has_lost_any();
     if (!is_spoiled_ && !has_lost) recorder_.findings().add(suspicion.property, suspicion.reason);
   }
 }

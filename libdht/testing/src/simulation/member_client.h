@@ -65,7 +65,7 @@ class MemberClient {
  private:
   struct Suspicion {
     std::string property{};
-    std::string key{};
+    std::optional<PartitionId> partition{};
     std::string reason{};
   };
 

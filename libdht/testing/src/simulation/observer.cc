@@ -154,7 +154,7 @@ void Observer::look_at(std::size_t place, NodeId node, const ClusterMapPtr& map)
 
 void Observer::look_at_lock(std::size_t place, const NodeStatus& status) {
   const ClusterSettings& settings = status.map->settings;
-  const PartitionId partition = HashSlotPartitioner().partition_of(kLockKey, settings.partitions);
+  const PartitionId partition = world_.partitions().of(kLockKey);
   const bool serves = world_.is_home(*status.map) && std::ranges::count(status.serving, partition) != 0;
   const StorageWatch::PartitionEntries& entries = storage_watch_.of(place, world_.home(), partition);
   const auto lock = entries.find(kLockKey);

@@ -7,8 +7,6 @@
 
 #include <fmt/format.h>
 
-#include <dht/partitioner.h>
-
 namespace dht::testing::simulation {
 namespace {
 
@@ -16,8 +14,15 @@ namespace {
 constexpr std::size_t kLargePutBytes = 2000;
 constexpr int kProbeDeadlineLeases = 30;
 
+/// The key that is written once, before the fault.
+std::string constant_key(const std::string& tag) { return tag + "constant"; }
+/// The key that only the writer at `place` writes.
+std::string written_key(const KeyPartitions& partitions, const std::string& tag, std::size_t place) {
+  return partitions.key_beside(constant_key(tag), fmt::format("{}of-node{}", tag, place));
+}
+
 /// A hash tag for one partition of each pair of a primary and its first backup.
-std::map<PartitionId, std::string> choose_tags(const ClusterMap& map) {
+std::map<PartitionId, std::string> choose_tags(const ClusterMap& map, const KeyPartitions& partitions) {
   std::set<std::pair<NodeId, NodeId>> open_pairs;
   const auto pair_of = [](const PartitionRecord& record) {
     return std::pair(record.primary, record.backups.empty() ? NodeId{} : record.backups.front());
@@ -25,18 +30,13 @@ std::map<PartitionId, std::string> choose_tags(const ClusterMap& map) {
   for (const PartitionRecord& record : map.partitions)
     open_pairs.insert(pair_of(record));
   std::map<PartitionId, std::string> tags;
-  for (std::size_t number = 0; !open_pairs.empty(); ++number) {
+  for (std::size_t number = 0; !open_pairs.empty() && number < partitions.most_tries(); ++number) {
     std::string tag = fmt::format("{{{}}}", number);
-    const PartitionId partition = HashSlotPartitioner().partition_of(tag, map.settings.partitions);
+    const PartitionId partition = partitions.of(constant_key(tag));
     if (open_pairs.erase(pair_of(map.partitions[partition])) != 0) tags.emplace(partition, std::move(tag));
   }
   return tags;
 }
-
-/// The key that is written once, before the fault.
-std::string constant_key(const std::string& tag) { return tag + "constant"; }
-/// The key that only the writer at `place` writes.
-std::string written_key(const std::string& tag, std::size_t place) { return fmt::format("{}of-node{}", tag, place); }
 
 std::string request_of(const Probe& probe) {
   if (probe.is_publisher) return fmt::format("the message through node{}", probe.place);
@@ -62,7 +62,7 @@ Probes::Probes(OperationRecorder& recorder, Duration lease, bool reads_written_k
       planned_(world_.timeline()) {}
 
 void Probes::start(const ClusterMap& map) {
-  for (const auto& [partition, tag] : choose_tags(map)) {
+  for (const auto& [partition, tag] : choose_tags(map, world_.partitions())) {
     recorder_.ask({.key = constant_key(tag),
                    .operation = {.kind = Operation::Kind::put, .value = "constant", .by = "the first client"},
                    .deadline = deadline()},
@@ -135,13 +135,14 @@ Question Probes::next_question(Probe& probe) {
   Question question{.place = probe.place, .deadline = deadline()};
   question.operation.by = "a probe on " + world_.name(probe.place);
   if (probe.is_writer) {
-    question.key = written_key(probe.tag, probe.place);
+    question.key = written_key(world_.partitions(), probe.tag, probe.place);
     question.operation.kind = Operation::Kind::put;
     question.operation.value = fmt::format("v{}", probe.attempts);
     question.padding = is_odd ? kLargePutBytes : 0;
   } else {
-    question.key =
-        is_odd && reads_written_keys_ ? written_key(probe.tag, dice_.below(world_.size())) : constant_key(probe.tag);
+    question.key = is_odd && reads_written_keys_
+                       ? written_key(world_.partitions(), probe.tag, dice_.below(world_.size()))
+                       : constant_key(probe.tag);
   }
   return question;
 }

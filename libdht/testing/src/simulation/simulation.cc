@@ -47,7 +47,7 @@ class Run {
   Run(const SimulationOptions& options, Dice& dice, const Setting& setting)
       : setting_(setting),
         log_watch_(options.trace, findings_),
-        world_(setting, dice.roll(), hook_of(options, storage_watch_, log_watch_)),
+        world_(setting, dice.roll(), hook_of(options, storage_watch_, log_watch_), options),
         trace_(options.trace, world_.timeline()),
         recorder_(world_, findings_),
         losses_(recorder_, storage_watch_, setting),

@@ -62,7 +62,8 @@ void WatchClient::act(std::size_t place) {
   } else if (drawn <= 2) {
     table.put(fleeting, "here", {.deadline = deadline_, .ttl = drawn == 1 ? Ttl() : Ttl(kLongestTtl / 4)}, done);
   } else if (drawn <= 6) {
-    const std::array steps{TransactionStep::add(kWatchedLeft, 1), TransactionStep::add(kWatchedRight, 1)};
+    const std::string right = recorder_.world().partitions().key_beside(kWatchedLeft, kWatchedRight);
+    const std::array steps{TransactionStep::add(kWatchedLeft, 1), TransactionStep::add(right, 1)};
     table.transact(steps, {.deadline = deadline_}, done);
   } else {
     const std::string key = fmt::format("{}-{}", kWatchedCounters, dice_.below(kWatchedCounterKeys));

@@ -15,7 +15,7 @@ namespace dht::testing::simulation {
 inline constexpr std::string_view kWatchedPrefix = "watched/";
 /// These entries only grow by one, so a missing or repeated change shows.
 inline constexpr std::string_view kWatchedCounters = "watched/counter";
-/// One transaction adds to both.
+/// One transaction adds to both. The second key may be longer: see `KeyPartitions::key_beside`.
 inline constexpr std::string_view kWatchedLeft = "watched/counter{pair}left";
 inline constexpr std::string_view kWatchedRight = "watched/counter{pair}right";
 
@@ -28,7 +28,12 @@ class WatchedView {
     const auto found = entries_.find(std::string(key));
     return found == entries_.end() ? 0 : std::stoll(found->second.value);
   }
-  bool has_whole_pair() const { return count_of(kWatchedLeft) == count_of(kWatchedRight); }
+  bool has_whole_pair() const {
+    for (const auto& [key, entry] : entries_) {
+      if (key.find(kWatchedRight) != std::string::npos) return count_of(kWatchedLeft) == count_of(key);
+    }
+    return count_of(kWatchedLeft) == 0;
+  }
 
   void apply(const WatchEvent& event) {
     if (event.kind == WatchEvent::Kind::put) entries_[event.key] = event.entry;

@@ -72,6 +72,8 @@ void Workload::add_remote_client(Table& table) {
 
 void Workload::add_member_clients(const Losses& losses) {
   counters_ = {{.key = "counter-0"}, {.key = "counter-1"}};
+  for (std::string& key : token_.keys)
+    key = recorder_.world().partitions().key_beside(token_.keys.front(), key);
   for (std::size_t i = 0; i < kTogether; ++i) {
     member_clients_.push_back(std::make_unique<CounterClient>(recorder_, losses, setting_, dice_.roll(), counters_));
     member_clients_.push_back(std::make_unique<TokenClient>(recorder_, losses, setting_, dice_.roll(), token_));

@@ -18,10 +18,11 @@ Duration time_of_one_sync(const Setting& setting, Duration delay) { return setti
 
 }  // namespace
 
-World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook)
+World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook, const SimulationOptions& options)
     : clock_limits_(setting),
       is_durable_(setting.durable),
       loops_(setting.has_two_loops, seed),
+      partitions_(options.partitioner),
       cluster_({.nodes = setting.is_large() ? 1 : setting.first_members,
                 .seed = seed,
                 .node = setting.node,
@@ -35,7 +36,8 @@ World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook)
                 .clock_drift_max = setting.drift,
                 .on_new_process = listening(setting, std::move(hook)),
                 .group_commit = setting.group_commit,
-                .syncs_answers = !setting.faults.contains(Fault::unsynced)}),
+                .syncs_answers = !setting.faults.contains(Fault::unsynced),
+                .partitioner = options.partitioner}),
       home_(cluster_.node(0).map()->cluster),
       places_(setting.first_members, Place{.standing = Standing::member}) {
   // Wait until the founding is durable: if the first node crashed before, it could not come back to its cluster.
@@ -76,7 +78,8 @@ ProcessHook World::listening(const Setting& setting, ProcessHook hook) {
     const std::shared_ptr<void> loops = loops_.give_to(process);
     const std::shared_ptr<void> old_rule = setting.has_old_voters ? use_old_election_rule(process) : nullptr;
     // The last is destroyed first, and may use the others.
-    return std::make_shared<std::array<std::shared_ptr<void>, 4>>(std::array{backoff, loops, old_rule, hook(process)});
+    return std::make_shared<std::array<std::shared_ptr<void>, 5>>(
+        std::array{backoff, loops, old_rule, hook(process), partitions_.learn_from(process)});
   };
 }
 

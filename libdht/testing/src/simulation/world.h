@@ -13,8 +13,10 @@
 #include <vector>
 
 #include <dht/testing/cluster.h>
+#include <dht/testing/simulation.h>
 
 #include "clock_limits.h"
+#include "key_partitions.h"
 #include "lagging_loops.h"
 #include "setting.h"
 
@@ -32,10 +34,11 @@ enum class Standing : std::uint8_t {
 class World {
  public:
   /// Starts the first members. Throws std::system_error if one cannot join.
-  World(const Setting& setting, std::uint64_t seed, ProcessHook hook);
+  World(const Setting& setting, std::uint64_t seed, ProcessHook hook, const SimulationOptions& options);
 
   Cluster& cluster() noexcept { return cluster_; }
   LaggingLoops& loops() noexcept { return loops_; }
+  const KeyPartitions& partitions() const noexcept { return partitions_; }
   Timeline& timeline() noexcept { return cluster_.timeline(); }
   std::size_t size() const noexcept { return cluster_.size(); }
   std::string name(std::size_t i) const { return "node" + std::to_string(i); }
@@ -115,6 +118,7 @@ class World {
   const ClockLimits clock_limits_;
   const bool is_durable_;
   LaggingLoops loops_;
+  KeyPartitions partitions_;
   Cluster cluster_;
   ClusterId home_;
   std::vector<Place> places_;

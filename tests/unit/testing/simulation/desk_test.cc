@@ -49,7 +49,7 @@ class GivenUp {
   }
   bool run_until(Function<bool()> predicate) { return cluster().run_until(std::move(predicate), 1min); }
 
-  World world_{two_nodes(), 1, [](const NewProcess&) { return std::shared_ptr<void>(); }};
+  World world_{two_nodes(), 1, [](const NewProcess&) { return std::shared_ptr<void>(); }, {}};
   Findings findings_;
   OperationRecorder recorder_{world_, findings_};
 };

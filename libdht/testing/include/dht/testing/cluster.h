@@ -68,6 +68,8 @@ struct ClusterOptions {
   bool group_commit = false;
   /// With `durable`: see `DiskTimes::syncs_answers`.
   bool syncs_answers = true;
+  /// The partitioner of every node, or null for the default. It must outlive the cluster.
+  const Partitioner* partitioner = nullptr;
 };
 
 /// A request that a method of Cluster has started. Copies refer to the same request.

@@ -135,12 +135,15 @@ struct SimulationOptions {
   /// Gets a line for each event: the setting, faults, joins and leaves, revisions of the map, the nodes' logs.
   /// May be empty.
   std::function<void(std::string_view line)> trace{};
-  /// As in ClusterOptions, for example to run with a storage of your own. May be empty.
+  /// As in ClusterOptions, for example to wrap a part. It is not called for the nodes that first found a cluster of
+  /// their own. May be empty.
   std::function<std::shared_ptr<void>(const NewProcess& process)> on_new_process{};
   RunKind kind = RunKind::any;
   RunSizes sizes = RunSizes::any;
   /// Makes the run a liveness run with this fault, whatever `kind` says.
   std::optional<FrozenFault> frozen_fault{};
+  /// The partitioner of every node, or null for the default.
+  const Partitioner* partitioner = nullptr;
 };
 
 enum class Ending {

@@ -7,7 +7,7 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
-#include <dht/partitioner.h>
+#include "../key_partitions.h"
 
 namespace dht::testing::simulation {
 
@@ -27,7 +27,7 @@ void DeclaredLoss::on_log_line(std::string_view line) {
 bool DeclaredLoss::covers(std::size_t index, const ClusterMap& map) const {
   const Write& write = writes_[index];
   if (write.map->table() != map.table()) return true;
-  const PartitionId partition = HashSlotPartitioner().partition_of(write.key, map.settings.partitions);
+  const PartitionId partition = partition_by(partitioner_, write.key, map.settings.partitions);
   if (write.map->partitions[partition].empty_from != map.partitions[partition].empty_from) return true;
   const std::string time =
       fmt::format("{:%Y-%m-%dT%H:%M:%S}Z", fmt::gmtime(static_cast<std::time_t>(write.acknowledged_ms / 1000)));

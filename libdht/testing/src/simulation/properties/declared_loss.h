@@ -13,6 +13,7 @@
 #include <vector>
 
 #include <dht/cluster_map.h>
+#include <dht/partitioner.h>
 
 namespace dht::testing::simulation {
 
@@ -23,6 +24,9 @@ class DeclaredLoss {
     ClusterMapPtr map{};  ///< of the node that took the write
     std::uint64_t acknowledged_ms = 0;
   };
+
+  /// `partitioner` is null for the default.
+  explicit DeclaredLoss(const Partitioner* partitioner) noexcept : partitioner_(partitioner) {}
 
   void on_acknowledged(Write write);
   void on_log_line(std::string_view line);
@@ -37,6 +41,7 @@ class DeclaredLoss {
     std::size_t write_count = 0;  ///< how many writes were acknowledged before the declaration
   };
 
+  const Partitioner* partitioner_;
   std::vector<Write> writes_;
   std::vector<Declaration> declarations_;
 };

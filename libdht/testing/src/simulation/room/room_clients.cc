@@ -7,8 +7,6 @@
 
 #include <fmt/format.h>
 
-#include <dht/partitioner.h>
-
 namespace dht::testing::simulation {
 
 RoomClients::RoomClients(OperationRecorder& recorder, const RoomPlan& plan, std::uint64_t seed)
@@ -21,7 +19,8 @@ void RoomClients::start() {
 
 void RoomClients::use_small_key() {
   using enum Operation::Kind;
-  const std::string key = dice_.percent(30) ? "{large}small" : fmt::format("small{}", dice_.below(8));
+  const std::string key = dice_.percent(30) ? world_.partitions().key_beside("{large}", "{large}small")
+                                            : fmt::format("small{}", dice_.below(8));
   recorder_.ask(question(dice_.pick<Operation::Kind>({get, get, put, put, erase}), key), nullptr);
   planned_.after(dice_.between(Duration{1}, plan_.lease() / 2), [this] { use_small_key(); });
 }
@@ -31,10 +30,11 @@ void RoomClients::add_ballast(std::size_t count) {
     const bool is_large = dice_.below(plan_.spread_entries + plan_.large_entries) < plan_.large_entries;
     Question put =
         question(Operation::Kind::put, fmt::format("{}ballast{}", is_large ? "{large}" : "", recorder_.asked()));
+    if (is_large) put.key = world_.partitions().key_beside("{large}", put.key);
     put.padding = plan_.value_bytes;
     const Instant begin = world_.timeline().now();
     if (succeeds(put)) {
-      ballast_[put.key] = {HashSlotPartitioner().partition_of(put.key, *plan_.setting.node.partitions), !has_started_};
+      ballast_[put.key] = {world_.partitions().of(put.key), !has_started_};
     } else if (world_.timeline().now() - begin > plan_.lease()) {
       return;
     }

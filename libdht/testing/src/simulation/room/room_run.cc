@@ -23,7 +23,7 @@ class RoomRun {
       : plan_(std::move(plan)),
         dice_(dice),
         log_watch_(options.trace, findings_),
-        world_(plan_.setting, dice.roll(), hook(options)),
+        world_(plan_.setting, dice.roll(), hook(options), options),
         trace_(options.trace, world_.timeline()),
         recorder_(world_, findings_),
         observer_(world_, storage_watch_, plan_.setting, findings_, trace_, dice.roll()),

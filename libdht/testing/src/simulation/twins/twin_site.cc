@@ -1,6 +1,8 @@
 #include "twin_site.h"
 
 #include <algorithm>
+#include <array>
+#include <memory>
 #include <numeric>
 #include <utility>
 
@@ -16,7 +18,8 @@ TwinSite::TwinSite(const SimulationOptions& options, Dice& dice)
 }
 
 ClusterOptions TwinSite::draw_options(const SimulationOptions& options) {
-  auto hook = [this, sink = options.trace, backs_off = draws_tcp_backoff(options.seed)](const NewProcess& process) {
+  auto hook = [this, sink = options.trace, of_user = options.on_new_process,
+               backs_off = draws_tcp_backoff(options.seed)](const NewProcess& process) {
     const Machine& machine = machines_[process.node];
     if (!machine.name.empty()) process.options.name = machine.name;
     process.options.join = machine.seeds;
@@ -24,7 +27,11 @@ ClusterOptions TwinSite::draw_options(const SimulationOptions& options) {
     process.options.on_failure = [this, place = process.node](std::string_view) { failed_.insert(place); };
     process.options.log = [place = process.node, trace = Trace(sink, process.scheduler.timeline())](
                               LogLevel, std::string_view line) { trace.line("log of node{}: {}", place, line); };
-    return backs_off ? use_tcp_backoff(process, MemoryNetworkOptions{}.backoff) : nullptr;
+    const std::shared_ptr<void> backoff =
+        backs_off ? use_tcp_backoff(process, MemoryNetworkOptions{}.backoff) : nullptr;
+    // The last is destroyed first, and may use the other.
+    return std::make_shared<std::array<std::shared_ptr<void>, 2>>(
+        std::array{backoff, of_user ? of_user(process) : nullptr});
   };
   const std::size_t drawn_nodes = dice_.percent(70) ? 3 : dice_.between(4, 5);
   return {.nodes = options.nodes == 0 ? drawn_nodes : std::max<std::size_t>(options.nodes, 3),
@@ -35,7 +42,8 @@ ClusterOptions TwinSite::draw_options(const SimulationOptions& options) {
           .sync_delay_max = std::chrono::milliseconds(10),
           .clock_offset_max = std::chrono::hours(1),
           .on_new_process = std::move(hook),
-          .group_commit = dice_.percent(50)};
+          .group_commit = dice_.percent(50),
+          .partitioner = options.partitioner};
 }
 
 TwinSite::Places TwinSite::all() const {
