@@ -1,3 +1,4 @@
+#include <stdexcept>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -131,6 +132,8 @@ Cluster::Cluster(ClusterOptions options)
       network_(timeline_, options_.seed, options_.network),
       seeds_(options_.seed),
       undertaker_(timeline_, options_.seed) {
+  if (options_.disk_storage.open && !options_.durable)
+    throw std::invalid_argument("ClusterOptions::disk_storage needs `.durable = true`");
   for (std::size_t i = 0; i < options_.nodes; ++i) {
     add_node();
     if (i == 0) continue;
@@ -162,7 +165,8 @@ std::size_t Cluster::add_node(NodeOptions options) {
   if (options.name.empty()) options.name = label;
   options.listen = to_string(address);
   if (options.advertise.empty()) options.advertise = options.listen;
-  auto disk = options_.durable ? std::make_unique<SimulatedDisk>(options_.seed * 1000 + i) : nullptr;
+  auto disk =
+      options_.durable ? std::make_unique<SimulatedDisk>(options_.seed * 1000 + i, options_.disk_storage) : nullptr;
   members_.push_back(
       std::make_unique<Member>(timeline_, options_.seed * 1000 + i, std::move(options), address, std::move(disk)));
   launch(i);

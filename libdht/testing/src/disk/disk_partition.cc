@@ -36,6 +36,7 @@ StorageWriteResult SimulatedDisk::Partition::apply(std::span<const StorageChange
     if (change.key.size() > kMaxKeyBytes) return {Errc::too_large};
     if (change.kind == StorageChange::Kind::put && change.version == 0) return {Errc::invalid_argument};
   }
+  if (!changes.empty()) seed_of_entries_ = scan_seed_;
   Undo undo{.state = std::exchange(state_, std::string(state))};
   for (const StorageChange& change : changes) {
     const Place place = place_of(change.key);

@@ -24,6 +24,8 @@ class SimulatedDisk::Partition {
 
   /// Call this before entries are read or written. The seed of a partition never changes.
   void set_scan_seed(std::uint64_t scan_seed) noexcept { scan_seed_ = scan_seed; }
+  /// The seed with which entries were written. A caller that only drops the partition sets another one.
+  std::uint64_t seed_of_entries() const noexcept { return seed_of_entries_; }
 
   std::optional<StoredEntry> get(std::string_view key) const;
   StorageWriteResult apply(std::span<const StorageChange> changes, std::string_view state);
@@ -59,6 +61,7 @@ class SimulatedDisk::Partition {
   void put(const Place& place, std::optional<StoredEntry> entry);
 
   std::uint64_t scan_seed_ = 0;
+  std::uint64_t seed_of_entries_ = 0;
   Entries entries_;
   std::string state_;
   StorageStatistics statistics_;

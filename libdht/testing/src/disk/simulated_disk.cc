@@ -11,6 +11,7 @@
 #include <dht/testing/simulated_disk.h>
 
 #include "base/assert.h"
+#include "checked_storage.h"
 #include "disk_log.h"
 #include "disk_partition.h"
 #include "late_calls.h"
@@ -31,7 +32,7 @@ struct SimulatedDisk::Contents {
     bool hangs = false;
   };
 
-  explicit Contents(std::uint64_t seed) : random(seed) {}
+  Contents(std::uint64_t seed, const DiskStorage& storage) : random(seed), checked(storage) {}
 
   std::uint64_t draw(std::uint64_t most) { return random() % (most + 1); }
   Partition& at(const StoredPartitionId& name) {
@@ -64,6 +65,7 @@ struct SimulatedDisk::Contents {
   }
 
   std::mt19937_64 random;
+  CheckedStorage checked;
   std::map<StoredPartitionId, std::unique_ptr<Partition>> partitions;
   std::uint64_t use = 0;  ///< grows with each open and crash; older storages then do nothing
   Delay delay{};
@@ -96,6 +98,7 @@ class SimulatedDisk::Opened final : public Storage, private SimulatedSyncer::Dev
   ~Opened() override {
     DHT_ASSERT(open_.empty());
     if (is_in_use() && !failure_) contents_->marks.skips_syncs = false;
+    if (is_in_use()) contents_->checked.close();
     std::erase(contents_->hanging, &flushes_);
   }
 
@@ -192,9 +195,11 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
     content().set_scan_seed(options.scan_seed);
     const bool is_new = owner_.open_ones().insert(name_).second;
     DHT_ASSERT(is_new);
+    if (is_checked()) checked().open_partition(name_, options);
     if (content().unsynced() != 0) last_batch_ = owner_.contents().log.newest();
   }
   ~OpenedPartition() override {
+    if (is_checked()) checked().close_partition(name_);
     owner_.open_ones().erase(name_);
     std::erase(owner_.contents().hanging, &calls_);
   }
@@ -202,6 +207,7 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
   std::optional<StorageReadResult> get(std::string_view key, StorageReadHandler later) override {
     if (writes_early()) write_own_changes();
     if (meets_damage(key)) return answer<StorageReadResult>({.error = Errc::corrupt}, std::move(later));
+    if (is_checked()) checked().get(name_, key);
     return answer<StorageReadResult>({.entry = content().get(key)}, std::move(later));
   }
   std::optional<StorageWriteResult> apply(std::span<const StorageChange> changes, std::string_view state,
@@ -210,12 +216,14 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
     if (owner_.failure()) return StorageWriteResult{owner_.failure()};
     const StorageWriteResult written = content().apply(changes, state);
     if (written.error) return written;
+    if (is_checked()) checked().apply(name_, changes, state);
     add_to_batch();
     return answer<StorageWriteResult>(written, std::move(later));
   }
   std::optional<StorageWriteResult> sync(SyncPurpose purpose, StorageWriteHandler later) override {
     if (owner_.failure()) return StorageWriteResult{owner_.failure()};
     if (purpose == SyncPurpose::answer && !owner_.times().syncs_answers) return StorageWriteResult{};
+    if (is_checked()) checked().sync(name_, purpose);
     if (owner_.times().group_commit) return sync_batch(std::move(later));
     Function<StorageWriteResult()> settle = [this, position = content().position()] {
       content().sync(position);
@@ -227,6 +235,7 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
   std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later) override {
     write_own_changes();
     StorageScanResult result{.chunk = content().scan(from, max_bytes)};
+    if (is_checked()) checked().scan(name_, from, max_bytes, result.chunk);
     std::vector<ScannedEntry>& entries = result.chunk.entries;
     const auto hole = std::ranges::find_if(entries, [this](const ScannedEntry& one) { return meets_damage(one.key); });
     if (hole != entries.end()) {
@@ -239,13 +248,16 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
   std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                 StorageScanHandler later) override {
     write_own_changes();
-    return answer<StorageScanResult>({.chunk = content().scan_expired(up_to_ms, most)}, std::move(later));
+    StorageScanResult result{.chunk = content().scan_expired(up_to_ms, most)};
+    if (is_checked()) checked().scan_expired(name_, up_to_ms, most, result.chunk);
+    return answer(std::move(result), std::move(later));
   }
   std::uint64_t next_expiry_ms() const noexcept override { return content().next_expiry_ms(); }
   std::optional<StorageWriteResult> drop(StorageWriteHandler later) override {
     if (!owner_.is_in_use()) return std::nullopt;
     if (owner_.failure()) return StorageWriteResult{owner_.failure()};
     const StorageWriteResult dropped = content().drop();
+    if (is_checked()) checked().drop(name_);
     owner_.contents().marks.flipped.erase(name_);
     add_to_batch();
     return answer<StorageWriteResult>(dropped, std::move(later));
@@ -256,6 +268,8 @@ class SimulatedDisk::OpenedPartition final : public PartitionStorage {
 
  private:
   Partition& content() const { return owner_.contents().at(name_); }
+  CheckedStorage& checked() const { return owner_.contents().checked; }
+  bool is_checked() const { return checked().is_open() && owner_.is_in_use() && !owner_.failure(); }
   bool meets_damage(std::string_view key) {
     Contents::Marks& marks = owner_.contents().marks;
     const auto found = marks.flipped.find(name_);
@@ -312,17 +326,21 @@ std::unique_ptr<PartitionStorage> SimulatedDisk::Opened::open(const StoredPartit
   return std::make_unique<OpenedPartition>(*this, partition, options);
 }
 
-SimulatedDisk::SimulatedDisk(std::uint64_t seed) : contents_(std::make_shared<Contents>(seed)) {}
+SimulatedDisk::SimulatedDisk(std::uint64_t seed) : SimulatedDisk(seed, {}) {}
+SimulatedDisk::SimulatedDisk(std::uint64_t seed, const DiskStorage& storage)
+    : contents_(std::make_shared<Contents>(seed, storage)) {}
 SimulatedDisk::~SimulatedDisk() = default;
 
 std::unique_ptr<Storage> SimulatedDisk::open(Scheduler& scheduler, const DiskTimes& times) {
   contents_->settle();
   ++contents_->use;
   if (std::exchange(contents_->marks.skips_syncs, !times.syncs_answers)) contents_->marks.may_have_lost_writes = true;
+  contents_->checked.open(contents_->partitions);
   return std::make_unique<Opened>(contents_, scheduler, times);
 }
 
 void SimulatedDisk::crash() {
+  contents_->checked.crash();
   ++contents_->use;
   contents_->lose_unsynced();
   contents_->settle();
@@ -342,6 +360,7 @@ void SimulatedDisk::resume() {
 }
 
 void SimulatedDisk::wipe() {
+  contents_->checked.wipe();
   contents_->partitions.clear();
   contents_->marks = {};
   contents_->log.wipe();

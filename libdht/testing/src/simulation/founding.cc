@@ -43,7 +43,8 @@ class FoundingRun {
              .seed = dice_.roll(),
              .network = {.latency_max = dice_.any_scale(std::chrono::milliseconds(1), std::chrono::milliseconds(300))},
              .durable = is_durable_,
-             .partitioner = options.partitioner}),
+             .partitioner = options.partitioner,
+             .disk_storage = is_durable_ ? options.disk_storage : DiskStorage{}}),
         trace_(options.trace, cluster_.timeline()) {
     node_.partitions = 8;
     node_.join = "table:9876";

@@ -148,15 +148,25 @@ SimulationReport simulate_any_kind(const SimulationOptions& options) {
 }  // namespace simulation
 
 SimulationReport simulate(const SimulationOptions& options) {
+  std::string violation;
+  SimulationOptions watched = options;
+  watched.disk_storage.on_violation = [&](const std::string& description) {
+    if (violation.empty()) violation = description;
+    if (options.trace) options.trace("storage contract: " + description);
+    if (options.disk_storage.on_violation) options.disk_storage.on_violation(description);
+  };
+  SimulationReport report;
   try {
-    return simulation::simulate_any_kind(options);
+    report = simulation::simulate_any_kind(watched);
   } catch (const std::system_error& error) {
-    SimulationReport report;
-    report.ending = Ending::stall;
-    report.property = "progress";
-    report.reason = error.what();
-    return report;
+    report = {.ending = Ending::stall, .property = "progress", .reason = error.what()};
   }
+  if (violation.empty()) return report;
+  report.ending = Ending::wrong_answer;
+  report.property = "storage contract";
+  report.reason = violation;
+  report.detail.clear();
+  return report;
 }
 
 }  // namespace dht::testing

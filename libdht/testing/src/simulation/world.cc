@@ -37,7 +37,8 @@ World::World(const Setting& setting, std::uint64_t seed, ProcessHook hook, const
                 .on_new_process = listening(setting, std::move(hook)),
                 .group_commit = setting.group_commit,
                 .syncs_answers = !setting.faults.contains(Fault::unsynced),
-                .partitioner = options.partitioner}),
+                .partitioner = options.partitioner,
+                .disk_storage = setting.durable ? options.disk_storage : DiskStorage{}}),
       home_(cluster_.node(0).map()->cluster),
       places_(setting.first_members, Place{.standing = Standing::member}) {
   // Wait until the founding is durable: if the first node crashed before, it could not come back to its cluster.

@@ -70,6 +70,8 @@ struct ClusterOptions {
   bool syncs_answers = true;
   /// The partitioner of every node, or null for the default. It must outlive the cluster.
   const Partitioner* partitioner = nullptr;
+  /// With `durable`: a storage of your own on each disk.
+  DiskStorage disk_storage{};
 };
 
 /// A request that a method of Cluster has started. Copies refer to the same request.

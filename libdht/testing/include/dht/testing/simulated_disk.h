@@ -43,9 +43,25 @@ struct DiskTimes {
 /// The calls that a fault of a disk delays.
 enum class DiskCalls : std::uint8_t { syncs, all };
 
+/// A durable storage of your own, to run on simulated disks. It gets every write and sync, and answers every read. The
+/// disk still decides how long calls take and what a fault costs, and compares each result with what was written.
+///
+/// A crash leaves the storage's files as they are between two calls, like a killed process. So a missing commit is
+/// found, but a missing fsync is not. At the restart each partition must be as dht/storage.h demands. The disk then
+/// writes the changes that make it equal to the simulated outcome, such as an older snapshot.
+struct DiskStorage {
+  /// Opens the storage for a process. The directory exists, belongs to one disk, and is below TMPDIR. The storage's
+  /// calls complete inline or on its own threads. These threads must not change files between calls.
+  std::function<std::unique_ptr<Storage>(const std::string& directory)> open{};
+  /// Gets a description if the storage fails or breaks its contract. The disk then continues without the storage. If
+  /// this is empty, the description is printed, and the test's process ends.
+  std::function<void(const std::string& description)> on_violation{};
+};
+
 class SimulatedDisk {
  public:
   explicit SimulatedDisk(std::uint64_t seed);
+  SimulatedDisk(std::uint64_t seed, const DiskStorage& storage);
   ~SimulatedDisk();
   SimulatedDisk(const SimulatedDisk&) = delete;
   SimulatedDisk& operator=(const SimulatedDisk&) = delete;
@@ -89,6 +105,7 @@ class SimulatedDisk {
 
  private:
   class Partition;
+  class CheckedStorage;
   class Opened;
   class OpenedPartition;
   struct Contents;

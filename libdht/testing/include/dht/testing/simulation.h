@@ -25,6 +25,7 @@
 //                        message in its publisher's order, or ends
 //   no needless gap      without a fault no subscription ends
 //   durable syncs        with group commit a sync completes only when its batch is on the disk
+//   storage contract     a `disk_storage` returns what was written, and after a restart has all that was synced
 //   growing tokens       each holder of a lock has a higher version than the earlier ones, even after a loss of data
 //   grace                a node that begins to serve ends no older entry for two leases
 //   bounded expiry       no entry is read or listed five leases after its expiry, also after an outage of minutes
@@ -144,6 +145,9 @@ struct SimulationOptions {
   std::optional<FrozenFault> frozen_fault{};
   /// The partitioner of every node, or null for the default.
   const Partitioner* partitioner = nullptr;
+  /// A durable storage of your own, for each node with a disk. Not every seed has disks. A violation is reported as the
+  /// property `storage contract`, and does not end the process.
+  DiskStorage disk_storage{};
 };
 
 enum class Ending {

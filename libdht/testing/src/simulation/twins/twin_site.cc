@@ -43,7 +43,8 @@ ClusterOptions TwinSite::draw_options(const SimulationOptions& options) {
           .clock_offset_max = std::chrono::hours(1),
           .on_new_process = std::move(hook),
           .group_commit = dice_.percent(50),
-          .partitioner = options.partitioner};
+          .partitioner = options.partitioner,
+          .disk_storage = options.disk_storage};
 }
 
 TwinSite::Places TwinSite::all() const {
