@@ -6,12 +6,11 @@
 // the last ones. An error may roll that transaction back, so each error of SQLite fails the whole storage.
 //
 // Every call completes inline, so a sync holds up the node's event loop, and a node syncs each partition when it
-// starts. On a disk whose syncs take milliseconds, choose few partitions or a longer lease.
+// starts. Choose few partitions: with the default of 1024, a start takes seconds if a sync takes milliseconds.
 //
 // Thread rule: that of dht/storage.h. One mutex guards the database.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <exception>
@@ -26,7 +25,6 @@
 #include <utility>
 #include <vector>
 
-#include <dht/error.h>
 #include <dht/storage.h>
 
 #include "sqlite_database.h"
@@ -153,10 +151,6 @@ class SqliteStorage::Partition final : public dht::PartitionStorage {
 
   std::optional<dht::StorageWriteResult> apply(std::span<const dht::StorageChange> changes, std::string_view state,
                                                dht::StorageWriteHandler /*later*/) override {
-    for (const dht::StorageChange& change : changes) {
-      if (change.key.size() > dht::kMaxKeyBytes) return {{dht::Errc::too_large}};
-      if (change.kind == Kind::put && change.version == 0) return {{dht::Errc::invalid_argument}};
-    }
     const std::error_code error = storage_.write([&] {
       dht::StorageStatistics statistics = summary_.statistics;
       for (const dht::StorageChange& change : changes) {
