@@ -31,6 +31,17 @@ if dht_server_dep.found() and dht_rocksdb_dep.found() and has_tls
                                     override_options: 'optimization=0'), suite: 'examples', timeout: 60)
 endif
 
+if builds_tests and sqlite_dep.found()
+  # Simulations make thousands of syncs, so their disks are in memory. The storage checks use a real disk.
+  test('sqlite_storage', executable('example_sqlite_storage_test', 'sqlite_storage_test.cc',
+                                    dependencies: [dht_testing_dep, doctest_header_dep, sqlite_dep],
+                                    override_options: 'optimization=0'),
+       env: {'TMPDIR': '/dev/shm', 'DHT_TEST_DATA': meson.current_build_dir()}, suite: 'examples', timeout: 180)
+elif builds_tests
+  test('sqlite_storage', find_program('sh'), args: ['-c', 'echo "SKIPPED: SQLite is missing"; exit 77'],
+       suite: 'examples')
+endif
+
 # Classes to copy from, each in a header, with tests that show how to test such a class.
 if builds_tests
   foreach name : ['session_store', 'rate_limiter', 'leader_election', 'job_queue', 'live_config', 'service_registry',

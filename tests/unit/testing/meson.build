@@ -32,6 +32,7 @@ if not many_threads_only
       'simulation/desk_test.cc',
       'simulation/endurance_test.cc',
       'simulation/faults_test.cc',
+      'simulation/partitioner_test.cc',
       'simulation/properties/answers_test.cc',
       'simulation/properties/delivered_messages_test.cc',
       'simulation/properties/exact_edits_test.cc',
@@ -47,4 +48,12 @@ if not many_threads_only
   # Whole simulations take long under sanitizers.
   test('unit_simulation', unit_simulation, suite: ['unit', get_option('b_sanitize') == 'none' ? [] : ['long']],
        timeout: 120)
+
+  if sqlite_dep.found()
+    test('unit_disk_storage', executable('unit_disk_storage', 'disk_storage_test.cc', cpp_args: light_test_args,
+                                         dependencies: [dht_testing_dep, doctest_main_dep, sqlite_dep]),
+         env: {'TMPDIR': '/dev/shm'}, suite: 'unit', timeout: 120)
+  else
+    test('unit_disk_storage', sh, args: ['-c', 'echo "SKIPPED: SQLite is missing"; exit 77'], suite: 'unit')
+  endif
 endif
