@@ -69,7 +69,9 @@ TEST_CASE("a storage that the hook gives away lives as long as its node") {
       process.parts.storage = ++given % 2 == 1 ? NodeStorage(storage) : NodeStorage();
       return std::shared_ptr<void>(nullptr, [left = std::weak_ptr(storage)](void*) { CHECK(left.expired()); });
     };
-    for (std::uint64_t seed = 1; given == 0; ++seed) {
+    std::uint64_t seed = 0;
+    while (given == 0) {
+      ++seed;
       REQUIRE(seed < 20);
       testing::SimulationOptions options{.seed = seed, .faults = FaultSet{}, .sizes = testing::RunSizes::small};
       options.frozen_fault = frozen;
