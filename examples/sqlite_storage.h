@@ -41,7 +41,7 @@ class SqliteStorage final : public dht::Storage {
   }
   ~SqliteStorage() override {
     on_failure(nullptr);
-    commit();
+    static_cast<void>(commit());  // a failure loses only what was not synced
   }
 
   using Storage::open;
