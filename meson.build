@@ -106,6 +106,9 @@ barely_optimized = rarely_run == ['optimization=1'] ? ['optimization=g'] : rarel
 # For code that parses input. The fuzz targets link the same objects as the tests.
 fuzzed = get_option('fuzz') ? ['-fsanitize=fuzzer-no-link'] : []
 
+# Only for the example of a storage, and the tests that use it. No library or program needs SQLite.
+sqlite_dep = dependency(builds_tests ? 'sqlite3' : '', required: false)
+
 subdir('libdht')
 if builds_apps
   subdir('apps')
