@@ -48,7 +48,6 @@ class SqliteSubject final : public dht::testing::StorageSubject {
     storage_ = open_sqlite(data_);
   }
   bool allows_threads() const override { return true; }
-  bool can_crash_during_calls() const override { return false; }  // the copy is not atomic
 
  private:
   std::filesystem::path data_;

@@ -88,7 +88,7 @@ void crash_tears_no_batch(StorageTester& tester) {
     tester.reopen();
     require_whole_batch(tester,
                         "a crash inside `apply` has left a part of the batch. Write the changes and the state in one "
-                        "transaction. If the subject's `crash` is not atomic, override `can_crash_during_calls`");
+                        "transaction. If the subject's `crash` is not atomic, `can_crash_during_calls` must be false");
   }
 }
 

@@ -42,9 +42,9 @@ class StorageSubject {
   virtual bool allows_threads() const { return false; }
   /// Whether what was synced for `SyncPurpose::answer` survives a `crash`.
   virtual bool keeps_answers() const { return true; }
-  /// Whether `crash` works while another thread is inside `apply`. Return false if `crash` copies files or closes a
-  /// database without the storage's lock. The checks then miss a storage that commits each change of a batch alone.
-  virtual bool can_crash_during_calls() const { return allows_threads(); }
+  /// Whether `crash` works while another thread is inside `apply`, for example because both take the storage's lock.
+  /// Otherwise the checks miss a storage that commits each change of a batch alone.
+  virtual bool can_crash_during_calls() const { return false; }
 };
 
 struct StorageCheck {
