@@ -12,6 +12,7 @@
 
 #include <doctest/doctest.h>
 
+#include <dht/storage_decorator.h>
 #include <dht/table_decorator.h>
 #include <dht/testing/cluster.h>
 #include <dht/testing/fake_table.h>
@@ -63,17 +64,13 @@ TEST_CASE("a simulated run is clean") {
   CHECK_MESSAGE(report.ending == dht::testing::Ending::clean, report.property << ": " << report.reason);
 }
 
-class MyStorage final : public dht::Storage {
+/// Refuses clients' puts while the program says so.
+class MyStorage final : public dht::StorageDecorator {
  public:
-  using Storage::open;
-  std::unique_ptr<dht::PartitionStorage> open(const dht::StoredPartitionId& partition,
-                                              const dht::PartitionOptions& options) override {
-    return inner_->open(partition, options);  // return your own PartitionStorage here
-  }
-  std::uint64_t memory_bytes() const noexcept override { return inner_->memory_bytes(); }
+  MyStorage() : StorageDecorator(dht::make_memory_storage()) {}
+  bool is_full() const noexcept override { return is_over_quota || inner().is_full(); }
 
- private:
-  std::unique_ptr<dht::Storage> inner_ = dht::make_memory_storage();
+  std::atomic<bool> is_over_quota = false;
 };
 
 class MySubject final : public dht::testing::StorageSubject {
@@ -96,6 +93,19 @@ TEST_CASE("MyStorage passes the storage checks") {
     const std::optional<std::string> wrong = check.run(subject);
     CHECK_MESSAGE(!wrong, check.name << ": " << wrong.value_or(""));
   }
+}
+
+TEST_CASE("MyStorage refuses puts over its quota") {
+  MyStorage storage;
+  const auto use_it = [&](const dht::testing::NewProcess& process) {
+    process.parts.storage = &storage;
+    return std::shared_ptr<void>();
+  };
+  dht::testing::Cluster cluster{{.nodes = 1, .on_new_process = use_it}};
+  cluster.table(0).put("cart", "book");
+  storage.is_over_quota = true;
+  CHECK_THROWS_AS(cluster.table(0).put("name", "Anna"), std::system_error);
+  CHECK(cluster.table(0).get("cart"));
 }
 
 /// Keeps all keys of a tenant, such as "anna/cart" and "anna/name", in one partition.
