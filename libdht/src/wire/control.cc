@@ -50,6 +50,7 @@ enum : std::uint32_t {
   checks_room,
   sender,
   fenced,
+  static_list,
 };
 }
 namespace answer_tag {
@@ -95,6 +96,7 @@ enum : std::uint32_t {
   sender,
   fenced,
   is_forked,
+  static_list,
 };
 }
 namespace hand_over_tag {
@@ -220,6 +222,9 @@ bool read(TaggedReader r, Call& call) {
         break;
       case call_tag::fenced:
         add_fenced(r, call.fenced);
+        break;
+      case call_tag::static_list:
+        if (!read(r.message(), call.static_list.emplace())) r.fail();
         break;
       case call_tag::checks_room:
         call.checks_room = r.boolean();
@@ -347,6 +352,9 @@ bool read(TaggedReader r, Answer& answer) {
       case answer_tag::is_forked:
         answer.is_forked = r.boolean();
         break;
+      case answer_tag::static_list:
+        if (!read(r.message(), answer.static_list.emplace())) r.fail();
+        break;
       case answer_tag::draining:
         append_id(r, answer.draining);
         break;
@@ -411,6 +419,7 @@ std::string encode(const Call& call) {
   if (call.sender) w.put_message(call_tag::sender, write(*call.sender));
   for (const Address& address : call.fenced)
     w.put_message(call_tag::fenced, write_address(address));
+  if (call.static_list) w.put_message(call_tag::static_list, write(*call.static_list));
   return std::move(w).take();
 }
 
@@ -462,6 +471,7 @@ std::string encode(const Answer& answer) {
   for (const Address& address : answer.fenced)
     w.put_message(answer_tag::fenced, write_address(address));
   if (answer.is_forked) w.put_bool(answer_tag::is_forked, true);
+  if (answer.static_list) w.put_message(answer_tag::static_list, write(*answer.static_list));
   return std::move(w).take();
 }
 

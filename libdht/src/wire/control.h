@@ -22,6 +22,7 @@
 #include "wire/map_update.h"
 #include "wire/report.h"
 #include "wire/requested_settings.h"
+#include "wire/static_list.h"
 
 namespace dht::wire {
 
@@ -106,6 +107,7 @@ struct Call {
   bool checks_room = false;  ///< for `leave`: refuse it if the other members lack the room
   std::optional<Sender> sender{};
   std::set<Address> fenced{};  ///< the addresses in `map` that the caller avoids (membership/confinement.h)
+  std::optional<StaticList> static_list{};  ///< for `hello`, from a node with a static membership
 };
 
 struct Answer {
@@ -157,8 +159,9 @@ struct Answer {
   std::vector<CopyFault> copy_faults{};             ///< the same
   std::optional<ScrubRequest> scrub_request{};      ///< the same
   std::optional<Sender> sender{};
-  std::set<Address> fenced{};  ///< as in Call, for `map` and `reply->map`
-  bool is_forked = false;      ///< the two nodes follow different chains of maps
+  std::set<Address> fenced{};               ///< as in Call, for `map` and `reply->map`
+  bool is_forked = false;                   ///< the two nodes follow different chains of maps
+  std::optional<StaticList> static_list{};  ///< as in Call
 };
 
 std::string encode(const Call& call);

@@ -9,6 +9,7 @@ dht_wire_sources = files(
   'requested_settings.cc',
   'scrub_record.cc',
   'space.cc',
+  'static_list.cc',
 )
 dht_wire_node_lib = static_library('dht_wire', dht_wire_sources, cpp_args: fuzzed,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])
