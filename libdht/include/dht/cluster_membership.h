@@ -30,7 +30,10 @@ MembershipWithId make_cluster_membership(const NodeOptions& options, const NodeP
 /// that have a default in Membership, and those that later releases add.
 class MembershipDecorator : public Membership {
  public:
-  explicit MembershipDecorator(std::unique_ptr<Membership> inner) noexcept : inner_(std::move(inner)) {}
+  explicit MembershipDecorator(std::unique_ptr<Membership> inner) noexcept
+      : owned_(std::move(inner)), inner_(owned_.get()) {}
+  /// `inner` must outlive this object.
+  explicit MembershipDecorator(Membership* inner) noexcept : inner_(inner) {}
 
   void start(MembershipCallbacks& client) override { inner_->start(client); }
   void fall_silent() override { inner_->fall_silent(); }
@@ -69,7 +72,8 @@ class MembershipDecorator : public Membership {
   }
 
  private:
-  std::unique_ptr<Membership> inner_;
+  std::unique_ptr<Membership> owned_;
+  Membership* inner_;
 };
 
 }  // namespace dht

@@ -300,11 +300,15 @@ struct MembershipView {
   std::optional<ScrubRequest> scrub_request{};
 };
 
-/// What a membership has when its node is made.
+/// What a membership has when its node is made. Unless it `is_static`, a restarted node serves a stored partition only
+/// when a map gives the partition a higher `primary_term`.
 struct MembershipOrigin {
   bool has_cluster = true;   ///< false: the node has none until `MembershipCallbacks::enter` or `switch_to`
   bool is_restored = false;  ///< the first map is from the node's storage, so the node serves its stored partitions
   bool has_left = false;     ///< an earlier process of the node has left its cluster, and the node is still alone
+  /// The map never changes, has no backups, and is the same at each start. The node then does what
+  /// `make_static_membership` describes, and ignores `is_restored`.
+  bool is_static = false;
 };
 
 /// The argument of `Node::set_copies`. An empty field keeps the cluster's value.
@@ -400,6 +404,11 @@ class Membership {
 /// Makes the membership of a cluster that never changes. Every node must get the same arguments. `nodes` lists all
 /// nodes with their ids, names and addresses. Each node is the primary of an equal share of the partitions, and there
 /// are no backups. `join`, `leave`, `leave_for_good`, `forget` and `recover` fail with Errc::conflict.
+///
+/// A node first compares its list with those of its peers, for up to a second. It does not begin to serve while a list
+/// differs; `NodeStatus::outage` then names the peer. With a durable storage a restarted node serves its entries again,
+/// and their TTLs go on by the wall clock. If they do not fit the arguments, Node's constructor throws
+/// std::invalid_argument and changes nothing. Names and addresses may change.
 std::unique_ptr<Membership> make_static_membership(ClusterId cluster, const ClusterSettings& settings,
                                                    std::vector<NodeRecord> nodes);
 

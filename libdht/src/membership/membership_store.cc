@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "codec/tagged.h"
 #include "map/node_roles.h"
+#include "membership/static_record.h"
 #include "wire/agreement.h"
 
 namespace dht::cluster {
@@ -136,6 +137,7 @@ std::optional<StoredMembership> decode_remembered(std::string_view bytes) {
 
 std::optional<StoredMembership> recall(Storage& storage) {
   if (!storage.is_durable()) return std::nullopt;
+  refuse_static_entries(storage);
   const std::string record = storage.open(kNodeRecord.cluster, kNodeRecord.partition)->state();
   if (record.empty()) return std::nullopt;
   auto all = decode_remembered(record);

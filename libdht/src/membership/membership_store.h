@@ -47,7 +47,8 @@ inline std::uint16_t least_protocol_of(const StoredMembership& stored) noexcept 
 std::optional<StoredMembership> decode_remembered(std::string_view bytes);
 
 /// Returns the membership that an earlier process of the node has stored, or nullopt. No MembershipStore may use
-/// `storage` during this call. Throws std::system_error with Errc::corrupt if the record is malformed.
+/// `storage` during this call. Throws std::system_error with Errc::corrupt if the record is malformed, and
+/// std::invalid_argument if the storage has entries of a static membership.
 std::optional<StoredMembership> recall(Storage& storage);
 
 /// The encodings of the last two maps. A voter writes each map three times: as accepted, as chosen, and beside the

@@ -35,4 +35,6 @@ dht_membership_sources = files(
   'restart_record.cc',
   'confinement.cc',
   'peer_filter.cc',
+  'list_check.cc',
+  'static_record.cc',
 )

@@ -1,4 +1,5 @@
-// StaticMembership: a cluster whose nodes and partitions never change.
+// StaticMembership: a cluster whose nodes and partitions never change. The node adds all that needs its storage or
+// transport (node/runtime/static_member.h).
 
 #include <algorithm>
 #include <utility>
@@ -37,6 +38,7 @@ class StaticMembership final : public Membership {
   void stop() override {}
   ClusterMapPtr map() const override { return map_; }
   MembershipView view() const override { return {}; }
+  MembershipOrigin origin() const override { return {.is_static = true}; }
   bool may_serve(Instant) const override { return true; }
   void report_within(Duration) override {}
   void heard_of(ClusterId, Revision) override {}

@@ -28,8 +28,8 @@ class MapFollower {
 
   MapFollower(PartitionTable& table, const Parts& parts) : table_(table), parts_(parts) {}
 
-  /// Begins each partition that the map gives to this node, without entries. Used in a new cluster, and with a fixed
-  /// list of members.
+  /// Begins each partition that the map gives to this node, in a new term. It has no entries in a new cluster. With a
+  /// static membership it keeps the stored ones.
   void begin_empty_table();
   /// Call this after a restart. Uses the stored copies that are usable, and drops the other stored copies.
   void restore(bool are_suspect);
