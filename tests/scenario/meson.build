@@ -5,7 +5,7 @@ scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment',
                   'replication', 'restart', 'snapshot', 'standing_alone', 'storage_failure', 'takeover', 'watch',
                   'placement', 'discovery', 'wrong_parts',
                   'watch_history', 'zones', 'index', 'many_prefixes', 'inspection', 'room', 'copy_progress',
-                  'scrub', 'twins', 'restart_clock']
+                  'scrub', 'twins', 'restart_clock', 'static_membership']
 scenario_sources = files('support/cluster_checks.cc', 'support/workload.cc')
 foreach name : scenario_names
   scenario_sources += files(name + '_test.cc')
@@ -22,3 +22,13 @@ foreach name : scenario_names
   test('scenario_' + name, scenario_exe, args: '--source-file=*/' + name + '_test.cc', timeout: 300,
        suite: ['scenario', name in long_scenarios ? ['long'] : []])
 endforeach
+
+# A program of its own, because it needs RocksDB and SQLite.
+if dht_rocksdb_dep.found() and sqlite_dep.found()
+  combinations_exe = executable('combinations', 'combinations_test.cc', cpp_args: light_test_args,
+                                dependencies: [dht_testing_dep, dht_rocksdb_dep, sqlite_dep, doctest_main_dep])
+  test('scenario_combinations', combinations_exe, timeout: 300, suite: 'scenario')
+else
+  test('scenario_combinations', sh, args: ['-c', 'echo "SKIPPED: needs RocksDB and SQLite"; exit 77'],
+       suite: 'scenario')
+endif
