@@ -3,9 +3,8 @@ scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment',
                   'founding', 'gray_failure', 'growth', 'join', 'late_storage', 'lease', 'leave',
                   'majority_loss', 'memory', 'mixed_cluster', 'old_directory', 'operations', 'protocol_gate', 'pubsub',
                   'replication', 'restart', 'snapshot', 'standing_alone', 'storage_failure', 'takeover', 'watch',
-                  'placement', 'discovery', 'wrong_parts',
                   'watch_history', 'zones', 'index', 'many_prefixes', 'inspection', 'room', 'copy_progress',
-                  'scrub', 'twins', 'restart_clock', 'static_membership']
+                  'scrub', 'twins', 'restart_clock', 'static_membership', 'placement', 'discovery', 'wrong_parts']
 scenario_sources = files('support/cluster_checks.cc', 'support/workload.cc')
 foreach name : scenario_names
   scenario_sources += files(name + '_test.cc')

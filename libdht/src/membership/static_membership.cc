@@ -40,6 +40,7 @@ class StaticMembership final : public Membership {
   MembershipView view() const override { return {}; }
   MembershipOrigin origin() const override { return {.is_static = true}; }
   bool may_serve(Instant) const override { return true; }
+  Instant lease_until(Instant) const override { return {Duration::max()}; }
   void report_within(Duration) override {}
   void heard_of(ClusterId, Revision) override {}
   void join(std::vector<NamedAddress>, JoinGoal, StatusHandler handler) override { handler(fixed()); }

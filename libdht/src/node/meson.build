@@ -19,6 +19,8 @@ dht_node_sources = files(
   'runtime/last_leave.cc',
   'runtime/readiness_poll.cc',
   'runtime/side_strand.cc',
+  'runtime/static_member.cc',
+  'runtime/stored_partitions.cc',
   'runtime/node_setup.cc',
   'scrub/scrub_pass.cc',
   'scrub/scrubber.cc',

@@ -16,6 +16,8 @@
 #include "map/node_roles.h"
 #include "membership/cluster_membership.h"
 #include "node/runtime/node_setup.h"
+#include "node/runtime/static_member.h"
+#include "node/runtime/stored_partitions.h"
 
 namespace dht {
 namespace {
@@ -73,24 +75,23 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
       copies_(
           strand_, [this] { return current()->copies().give_chunk(options_.move_bytes_per_s); },
           options_.move_bytes_per_s),
-      own_membership_(parts_.membership != nullptr ? nullptr : make_membership()),
-      membership_(parts_.membership != nullptr ? parts_.membership : own_membership_.get()),
+      own_membership_(make_membership()),
+      membership_(own_membership_ ? own_membership_.get() : parts_.membership),
       has_cluster_(membership_->origin().has_cluster) {
   const ClusterMapPtr map = membership_->map();
   check_partitioner(*parts_.partitioner, *map);
   check_minimum(options_, *map);
   is_removed_ = membership_->origin().has_left;
   has_left_ = options_.refuse_after_leave && is_removed_;
-  if (membership_->origin().is_restored) checked_.find_unlisted(*map, id_);
-  replace_session(make_session(map));
-  // An injected membership may have no leader that decides on suspect copies.
-  const bool are_suspect = own_membership_ && parts_.storage->may_have_lost_writes();
-  membership_->origin().is_restored ? current()->follower().restore(are_suspect)
-                                    : current()->follower().begin_empty_table();
-  // Only now, because `restore` follows the stored map, and the membership takes no calls before its start.
-  if (parts_.storage->is_durable())
-    drops_.set_barrier([this](Function<void()> then) { membership_->when_map_is_stored(std::move(then)); });
-  checked_.end_start();
+  try {
+    open_table(map);
+  } catch (...) {
+    // The program's event loop and the storage's threads may already run tasks of this object.
+    control_.close();
+    strand_.close();
+    if (const SessionPtr session = current()) session->table().close_replicas();
+    throw;
+  }
   update_broker();
   parts_.transport->start({id_, map->cluster, address_}, *this);
   membership_->start(*this);
@@ -101,6 +102,20 @@ Node::Impl::Impl(NodeOptions options, NodeParts given)
   });
   own_.start();
   placement_.attach({parts_.scheduler, std::bind_front(&Impl::placed_table, this)});
+}
+
+void Node::Impl::open_table(const ClusterMapPtr& map) {
+  if (membership_->origin().is_restored) checked_.find_unlisted(*map, id_);
+  if (!own_membership_) node::check_stored_partitions(*parts_.storage, *membership_, id_, options_.log);
+  replace_session(make_session(map));
+  // An injected membership may have no leader that decides on suspect copies.
+  const bool are_suspect = parts_.membership == nullptr && parts_.storage->may_have_lost_writes();
+  membership_->origin().is_restored ? current()->follower().restore(are_suspect)
+                                    : current()->follower().begin_empty_table();
+  // Only now, because `restore` follows the stored map, and the membership takes no calls before its start.
+  if (parts_.storage->is_durable())
+    drops_.set_barrier([this](Function<void()> then) { membership_->when_map_is_stored(std::move(then)); });
+  checked_.end_start();
 }
 
 /// A node without a cluster, and a removed one, has a cluster of one with a lease. The second check is for a leave
@@ -114,6 +129,11 @@ std::shared_ptr<const node::PartitionTable> Node::Impl::placed_table() const {
 }
 
 std::unique_ptr<Membership> Node::Impl::make_membership() {
+  if (parts_.membership != nullptr) {
+    if (!parts_.membership->origin().is_static) return nullptr;
+    return node::make_static_member({id_, *parts_.membership, strand_, *parts_.transport, data_lanes_, options_.log},
+                                    *parts_.storage);
+  }
   cluster::MemberOptions options =
       node::member_options(options_, id_, address_, *parts_.storage, *parts_.partitioner, past_);
   options.data_lanes = &data_lanes_;

@@ -144,6 +144,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void hold(ClusterId cluster, request::Hold request, node::PartitionHold::Handler handler) override;
 
   std::unique_ptr<Membership> make_membership();
+  /// Makes the first session. Throws if the storage cannot be used.
+  void open_table(const ClusterMapPtr& map);
   SessionPtr current() const { return session_.load(); }
   node::PartitionTable& current_table() const { return current()->table(); }  ///< only on the strand
   /// The current table, or null while this node must own nothing.
@@ -203,7 +205,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::atomic<std::size_t> list_calls_ = 0;
   node::OperationTable operations_;
   node::CopyThrottle copies_;
-  std::unique_ptr<Membership> own_membership_;
+  std::unique_ptr<Membership> own_membership_;  ///< the default, or a wrapper around a static one, or null
   Membership* const membership_;
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
   node::WatchService watches_{watch_parts_, journal_bytes() / 4, options_.max_memory_bytes};
