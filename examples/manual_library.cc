@@ -321,6 +321,14 @@ void hashes_and_sets(dht::Table& table) {
 
   check(visits == 1 && name == "Anna" && tags.contains("new"), "a hash and a set have their elements");
   check(dht::Hash(table, "{8}user").fields().size() == 2, "an edit puts several fields");
+
+  const dht::SortedSet ranking{table, "ranking"};
+  ranking.add("anna", 12);
+  const double points = ranking.increment("bert", 20.5);
+  const std::string best = ranking.members().back().first;  // the lowest score comes first
+  ranking.erase_between(0, 15);
+
+  check(best == "bert" && ranking.score(best) == points && !ranking.score("anna"), "a sorted set orders by score");
 }
 
 void publish_and_subscribe(dht::Table& table) {

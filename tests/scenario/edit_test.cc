@@ -10,6 +10,7 @@
 #include <dht/collections.h>
 #include <dht/testing/cluster.h>
 
+#include "../unit/client/sorted_set_checks.h"
 #include "support/cluster_checks.h"
 #include "support/old_transport.h"
 
@@ -84,6 +85,7 @@ TEST_CASE("edits give the same results at old and new primaries") {
 
     CHECK((user.erase("name") && user.erase("visits")));
     CHECK_FALSE(table.get("{a}user").has_value());
+    dht::testing::check_sorted_set({table, "{a}ranks"});
   }
 }
 

@@ -3,12 +3,14 @@
 //
 //   dht::Lock lock = co_await dht::async_lock(table, "lock:report", asio::use_awaitable);
 //
-// Each of them can be cancelled. A Hash, Set or TypedTable needs to be valid only during the call.
+// Each of them can be cancelled. A Hash, Set, SortedSet or TypedTable needs to be valid only during the call.
 //
 // Thread rule: as in dht/asio.h.
 #pragma once
 
 #include <chrono>
+#include <concepts>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -76,7 +78,7 @@ auto async_edit(Table& table, const std::string& key, const Edit& edit, std::rem
 inline std::int64_t number_in(std::string_view answer) { return Codec<std::int64_t>::decode(answer).value_or(0); }
 inline bool is_not_zero(std::string_view answer) { return number_in(answer) != 0; }
 
-/// `parse` is `fields_of` or `members_of`.
+/// `parse` is `fields_of`, `members_of` or `scores_of`.
 template <typename Token, typename Result>
 auto async_collection(Table& table, const std::string& key, std::remove_reference_t<Token>& token,
                       std::optional<Result> (*parse)(std::string_view)) {
@@ -279,7 +281,7 @@ auto async_update(const TypedTable<T, ValueCodec>& view, std::string_view key, U
   return async_update(view, key, std::move(function), UpdateOptions{}, std::forward<Token>(token));
 }
 
-// Hash and Set. The handlers get a std::error_code, and the result of the blocking call.
+// Hash, Set and SortedSet. The handlers get a std::error_code, and the result of the blocking call.
 
 template <typename Token>
 auto async_get(const Hash& hash, std::string_view name, Token&& token) {
@@ -329,10 +331,46 @@ auto async_erase(const Set& set, std::string_view member, Token&& token) {
                                          detail::is_not_zero);
 }
 
+template <typename Token>
+auto async_score(const SortedSet& set, std::string_view member, Token&& token) {
+  return detail::async_edit<Token, std::optional<double>>(set.table(), set.key(), Edit::find_score(member), token,
+                                                          Edit::score_in);
+}
+/// The type is deduced here and in `async_increment`, so that the argument `{table, key}` still means a Set or Hash.
+template <typename Token>
+auto async_members(const std::derived_from<SortedSet> auto& set, Token&& token) {
+  return detail::async_collection<Token>(set.table(), set.key(), token, scores_of);
+}
+template <typename Token>
+auto async_add(const SortedSet& set, std::string_view member, double score, Token&& token) {
+  return detail::async_edit<Token, bool>(set.table(), set.key(), Edit::put_score(member, score), token,
+                                         detail::is_not_zero);
+}
+template <typename Token>
+auto async_increment(const std::derived_from<SortedSet> auto& set, std::string_view member, double amount,
+                     Token&& token) {
+  return detail::async_edit<Token, double>(set.table(), set.key(), Edit::add_to_score(member, amount), token,
+                                           [](std::string_view answer) { return Edit::score_in(answer).value_or(0); });
+}
+template <typename Token>
+auto async_erase(const SortedSet& set, std::string_view member, Token&& token) {
+  return detail::async_edit<Token, bool>(set.table(), set.key(), Edit::erase_score(member), token, detail::is_not_zero);
+}
+template <typename Token>
+auto async_erase_between(const SortedSet& set, double lowest, double highest, Token&& token) {
+  return detail::async_edit<Token, std::size_t>(
+      set.table(), set.key(), Edit::erase_scores_between(lowest, highest), token,
+      [](std::string_view answer) { return static_cast<std::size_t>(detail::number_in(answer)); });
+}
+
 // Values are strings: see NotAString.
 void async_put(const Hash& hash, std::string_view name, NotAString auto value, auto&& token) = delete;
 void async_contains(const Set& set, NotAString auto member, auto&& token) = delete;
 void async_add(const Set& set, NotAString auto member, auto&& token) = delete;
 void async_erase(const Set& set, NotAString auto member, auto&& token) = delete;
+void async_score(const SortedSet& set, NotAString auto member, auto&& token) = delete;
+void async_add(const SortedSet& set, NotAString auto member, double score, auto&& token) = delete;
+void async_increment(const SortedSet& set, NotAString auto member, double amount, auto&& token) = delete;
+void async_erase(const SortedSet& set, NotAString auto member, auto&& token) = delete;
 
 }  // namespace dht

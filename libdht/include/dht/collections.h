@@ -1,5 +1,5 @@
-// Hashes and sets. Each is one entry, whose value has a documented form (libdht/doc/collections.md). So it has one
-// version and one TTL, and the size limit of a value. Redis and HTTP clients see the same fields and members.
+// Hashes, sets and sorted sets. Each is one entry, whose value has a documented form (libdht/doc/collections.md). So it
+// has one version and one TTL, and the size limit of a value. Redis and HTTP clients see the same fields and members.
 //
 //   dht::Hash user{table, "user:7"};
 //   user.put("name", "Anna");
@@ -10,7 +10,8 @@
 //
 // Errors: those of Table, and wrong_type.
 //
-// Thread rule: Hash and Set as their table, which must outlive them. The rest are plain values and pure functions.
+// Thread rule: Hash, Set and SortedSet as their table, which must outlive them. The rest are plain values and pure
+// functions.
 #pragma once
 
 #include <cstddef>
@@ -29,7 +30,6 @@
 
 namespace dht {
 
-/// Only Redis clients change sorted sets.
 enum class ValueType : std::uint8_t { string, hash, set, sorted_set };
 
 /// Every value that is no well-formed hash, set or sorted set is a string.
@@ -71,6 +71,21 @@ class Edit {
 
   Edit(Kind kind, std::span<const std::string_view> words);
   Edit(Kind kind, std::initializer_list<std::string_view> words) : Edit(kind, std::span(words.begin(), words.size())) {}
+
+  // The edits of a sorted set. Each comment names the answer.
+
+  /// 1 if the member is new, else 0.
+  static Edit put_score(std::string_view member, double score);
+  /// The sum, in a binary form that `score_in` reads.
+  static Edit add_to_score(std::string_view member, double amount);
+  /// The score, for `score_in`, or nullopt. Changes nothing.
+  static Edit find_score(std::string_view member);
+  /// Erases the member: 1 if it existed, else 0.
+  static Edit erase_score(std::string_view member);
+  /// The number of erased members. The range of scores includes both ends.
+  static Edit erase_scores_between(double lowest, double highest);
+  /// Reads the answer of `add_to_score` or `find_score`.
+  static std::optional<double> score_in(std::string_view answer) noexcept;
 
   /// The step refers to this object. `ttl` is only for a new entry.
   TransactionStep on(std::string_view key, Ttl ttl = {}) const noexcept {
@@ -124,6 +139,37 @@ class Set {
 
   void contains(NotAString auto member) const = delete;
   void add(NotAString auto member) const = delete;
+  void erase(NotAString auto member) const = delete;
+
+ private:
+  Table* table_;
+  std::string key_;
+};
+
+/// Blocking calls on one sorted set. They throw std::system_error. dht/async.h has their other forms. A score may be
+/// infinite. NaN is Errc::invalid_argument as an argument, and Errc::out_of_range as a sum.
+class SortedSet {
+ public:
+  SortedSet(Table& table, std::string key) : table_(&table), key_(std::move(key)) {}
+
+  Table& table() const noexcept { return *table_; }
+  const std::string& key() const noexcept { return key_; }
+
+  std::optional<double> score(std::string_view member) const;
+  /// The members with their scores, ordered by score and then by name. Empty if the key does not exist.
+  std::vector<std::pair<std::string, double>> members() const;
+  /// Adds the member, or replaces its score. Returns true if the member is new.
+  bool add(std::string_view member, double score) const;
+  /// Returns the sum. An absent member counts as 0.
+  double increment(std::string_view member, double amount = 1) const;
+  /// Returns true if it was a member.
+  bool erase(std::string_view member) const;
+  /// Erases the members whose score is in this range, which includes both ends. Returns their number.
+  std::size_t erase_between(double lowest, double highest) const;
+
+  void score(NotAString auto member) const = delete;
+  void add(NotAString auto member, double score) const = delete;
+  void increment(NotAString auto member, double amount = 1) const = delete;
   void erase(NotAString auto member) const = delete;
 
  private:

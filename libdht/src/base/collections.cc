@@ -6,6 +6,7 @@
 #include "base/collection.h"
 #include "base/edit.h"
 #include "base/integer_text.h"
+#include "base/sorted_set.h"
 
 namespace dht {
 namespace {
@@ -48,6 +49,28 @@ std::set<std::string> copy_members(const base::Collection& set) {
   return members;
 }
 
+std::vector<std::pair<std::string, double>> copy_scores(const base::Collection& set) {
+  std::vector<std::pair<std::string, double>> scores;
+  for (const base::Element& member : set)
+    scores.emplace_back(member.name, base::decode_score(member.value));
+  return scores;
+}
+
+Edit sorted_set_edit(base::SortedSetEdit kind, std::initializer_list<std::string_view> words) {
+  return {static_cast<Edit::Kind>(kind), words};
+}
+
+Edit put_with_options(base::ScoreOptions options, std::string_view member, double score) {
+  const std::string bits(1, static_cast<char>(options.bits));
+  return sorted_set_edit(base::SortedSetEdit::put, {bits, base::encode_score(score), member});
+}
+
+std::optional<double> edit_for_score(Table& table, const std::string& key, const Edit& edit) {
+  const TransactionResult result = table.transact({edit.on(key)});
+  const std::optional<Value>& answer = result.steps.at(0).value;
+  return answer ? Edit::score_in(answer->view()) : std::nullopt;
+}
+
 }  // namespace
 
 ValueType type_of(std::string_view value) noexcept {
@@ -67,14 +90,29 @@ std::optional<std::set<std::string>> members_of(std::string_view value) {
 
 std::optional<std::vector<std::pair<std::string, double>>> scores_of(std::string_view value) {
   const auto set = base::Collection::in(value, ValueType::sorted_set);
-  if (!set) return std::nullopt;
-  std::vector<std::pair<std::string, double>> scores;
-  for (const base::Element& member : *set)
-    scores.emplace_back(member.name, base::decode_score(member.value));
-  return scores;
+  return set ? std::optional(copy_scores(*set)) : std::nullopt;
 }
 
 Edit::Edit(Kind kind, std::span<const std::string_view> words) : bytes_(base::encode_edit(kind, words)) {}
+
+Edit Edit::put_score(std::string_view member, double score) { return put_with_options({}, member, score); }
+
+Edit Edit::add_to_score(std::string_view member, double amount) {
+  return put_with_options({base::ScoreOptions::increments}, member, amount);
+}
+
+Edit Edit::find_score(std::string_view member) { return sorted_set_edit(base::SortedSetEdit::find, {member}); }
+
+Edit Edit::erase_score(std::string_view member) { return sorted_set_edit(base::SortedSetEdit::erase, {member}); }
+
+Edit Edit::erase_scores_between(double lowest, double highest) {
+  return sorted_set_edit(base::SortedSetEdit::erase_scores, {base::encode_score(lowest), base::encode_score(highest)});
+}
+
+std::optional<double> Edit::score_in(std::string_view answer) noexcept {
+  if (const auto found = base::Collection::in(answer, ValueType::sorted_set)) answer = (*found->begin()).value;
+  return answer.size() == base::kScoreBytes ? std::optional(base::decode_score(answer)) : std::nullopt;
+}
 
 std::optional<std::string> Hash::get(std::string_view name) const {
   return find_element(*table_, key_, Edit::Kind::find_fields, name);
@@ -108,6 +146,32 @@ bool Set::add(std::string_view member) const {
 
 bool Set::erase(std::string_view member) const {
   return edit_for_number(*table_, key_, {Edit::Kind::erase_members, {member}}) != 0;
+}
+
+std::optional<double> SortedSet::score(std::string_view member) const {
+  return edit_for_score(*table_, key_, Edit::find_score(member));
+}
+
+std::vector<std::pair<std::string, double>> SortedSet::members() const {
+  return read_collection(*table_, key_, ValueType::sorted_set, copy_scores);
+}
+
+bool SortedSet::add(std::string_view member, double score) const {
+  return edit_for_number(*table_, key_, Edit::put_score(member, score)) != 0;
+}
+
+double SortedSet::increment(std::string_view member, double amount) const {
+  const std::optional<double> sum = edit_for_score(*table_, key_, Edit::add_to_score(member, amount));
+  if (!sum) throw_table_error(*table_, std::make_error_code(std::errc::operation_not_supported), "edit", key_);
+  return *sum;
+}
+
+bool SortedSet::erase(std::string_view member) const {
+  return edit_for_number(*table_, key_, Edit::erase_score(member)) != 0;
+}
+
+std::size_t SortedSet::erase_between(double lowest, double highest) const {
+  return static_cast<std::size_t>(edit_for_number(*table_, key_, Edit::erase_scores_between(lowest, highest)));
 }
 
 }  // namespace dht

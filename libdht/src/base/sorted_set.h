@@ -1,5 +1,5 @@
-// The edits of a sorted set (base/collection.h), and its ranges. Only the server sends these edits, so they are no
-// `Edit::Kind` of the public interface.
+// The edits of a sorted set (base/collection.h), and its ranges. Their words are binary, so they are no `Edit::Kind`:
+// the public interface has functions such as `Edit::put_score`.
 //
 // Thread rule: pure functions.
 #pragma once

@@ -145,6 +145,30 @@ TEST_CASE("typed values, hashes and sets have the results of their blocking call
   CHECK(members.poll() == Errc::wrong_type);
 }
 
+TEST_CASE("each call of a SortedSet has a form that does not block") {
+  testing::FakeTable table;
+  const SortedSet ranks{table, "ranks"};
+  Outcome<bool> flag;
+  Outcome<double> sum;
+  Outcome<std::optional<double>> score;
+  Outcome<std::vector<std::pair<std::string, double>>> members;
+  Outcome<std::size_t> count;
+  async_add(ranks, "a", 2, flag.handler());
+  CHECK(flag.take());
+  async_increment(ranks, "b", 0.5, sum.handler());
+  CHECK(sum.take() == 0.5);
+  async_score(ranks, "a", score.handler());
+  CHECK(score.take() == 2);
+  async_members(ranks, members.handler());
+  CHECK(members.take() == ranks.members());
+  async_erase(ranks, "a", flag.handler());
+  CHECK(flag.take());
+  async_score(ranks, "a", score.handler());
+  CHECK_FALSE(score.take().has_value());
+  async_erase_between(ranks, 0, 1, count.handler());
+  CHECK(count.take() == 1);
+}
+
 TEST_CASE("the wait for a lock ends with its release, its time, a cancellation or a stop token") {
   testing::FakeTable table;
   Lock first{table, "lock"};

@@ -17,6 +17,7 @@
 #include "base/collection.h"
 #include "base/edit.h"
 #include "base/sorted_set.h"
+#include "sorted_set_checks.h"
 
 namespace dht::collections_test {
 namespace {
@@ -48,6 +49,11 @@ TEST_CASE("the stored bytes of a sorted set, and the bytes of its edits, never c
   CHECK(edit == "\100\1\0\10\0\0\0\0\0\0\370\77\1a"sv);
   CHECK(base::apply_edit(edit, std::nullopt, 100).value ==
         "\377dht-scores/zset\1a\10\0\0\0\0\0\0\370\77\270\236\324\231"sv);
+}
+
+TEST_CASE("a SortedSet works on a FakeTable") {
+  testing::FakeTable table;
+  testing::check_sorted_set({table, "ranks"});
 }
 
 TEST_CASE("members out of order, or without a number as score, make a string") {

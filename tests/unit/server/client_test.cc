@@ -24,6 +24,7 @@
 #include <dht/table_decorator.h>
 
 #include "../../temp_directory.h"
+#include "../client/sorted_set_checks.h"
 #include "access/token.h"
 #include "client/client_connection.h"
 #include "support/embedded.h"
@@ -454,6 +455,18 @@ TEST_CASE("waiting for a server that finds no cluster tells what it waits for") 
     return failure.code != Errc::unreachable;
   });
   check_failure(failure, Errc::no_cluster, "looking for its cluster");
+}
+
+TEST_CASE("a Client, the program and Redis clients share a sorted set") {
+  RunningServer server;
+  dht::Client client{{.servers = server.where()}};
+  dht::testing::check_sorted_set({client, "of a client"});
+  dht::testing::check_sorted_set({server.table(), "of the program"});
+  const dht::SortedSet ranks{client, "ranks"};
+  ranks.add("a", 1.5);
+  CHECK(talk_to(server.address(), "*1\r\n$4\r\nPING\r\nZINCRBY ranks 1 a\r\nQUIT\r\n") ==
+        "+PONG\r\n$3\r\n2.5\r\n+OK\r\n");
+  CHECK(ranks.score("a") == 2.5);
 }
 
 }  // namespace
