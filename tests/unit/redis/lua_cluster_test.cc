@@ -12,6 +12,7 @@
 #include <dht/testing/cluster.h>
 
 #include "../../scenario/support/old_transport.h"
+#include "../../tenant_partitioner.h"
 #include "admin/node_cluster_admin.h"
 #include "node/member_queries.h"
 #include "redis/script_text.h"
@@ -40,14 +41,15 @@ struct LuaNode {
   std::deque<RedisWire> clients;
 };
 
-/// Three nodes with a round trip of 2 ms. Node 0 is the primary of `key`.
+/// Three nodes with a round trip of 2 ms. Node 0 is the primary of `key`, unless the partitioner is custom.
 struct LuaCluster {
   explicit LuaCluster(std::uint64_t seed = 1, dht::testing::ProcessHook hook = {})
       : cluster({.seed = seed, .node = {.partitions = 16}, .on_new_process = std::move(hook)}) {
     cluster.network().set_latency(900us, 1100us);
     for (std::size_t number = 0; number < 3; ++number)
       nodes.emplace_back(cluster, number).clients.emplace_back(nodes.back().service);
-    while (redis::primary_of_slot(*cluster.node(0).map(), dht::hash_slot(key)) != cluster.node(0).id())
+    const dht::NodeId first = cluster.node(0).id();
+    while (redis::primary_of_slot(*cluster.node(0).map(), dht::hash_slot(key)).value_or(first) != first)
       key += 'x';
   }
   ~LuaCluster() {
@@ -212,6 +214,25 @@ TEST_CASE("a primary of release 0.3.0 gets neither a script nor an edit of a sor
   CHECK(lab.ask(2, {"ZPOPMIN", lab.key}) == resp_command({"other", "1"}));
   CHECK(lab.ask(2, {"ZSCORE", lab.key, "hits"}) == "$1\r\n6\r\n");
   CHECK(lab.cluster.node(1).map()->least_protocol == dht::kBaseProtocol);
+}
+
+TEST_CASE("a script across the partitions of a slot changes nothing, and the other scripts of the slot run") {
+  const TenantPartitioner tenants;
+  LuaCluster served(1, [&](const dht::testing::NewProcess& process) {
+    process.parts.partitioner = &tenants;
+    return nullptr;
+  });
+  LuaNode& node = served.nodes[0];
+  node.admin.set_partitioner(&tenants);
+  const std::string_view script = "redis.call('incr', KEYS[1]) return redis.call('incr', ARGV[1])";
+  CHECK(served.ask(0, {"EVAL", script, "2", "a/{x}", "b/{x}", "a/{x}"}).starts_with("-CROSSSLOT "));
+  node.clients.emplace_back(node.service).send(resp_command({"EVAL", script, "1", "a/{x}", "b/{x}"}));
+  for (const std::string_view key : {"a/{x}", "b/{x}"})
+    node.clients.emplace_back(node.service).send(resp_command({"EVAL", script, "1", key, key}));
+  served.cluster.run_for(1s);
+  CHECK(node.clients[1].receive().starts_with("-CROSSSLOT "));
+  CHECK(node.clients[2].receive() == ":2\r\n");
+  CHECK(node.clients[3].receive() == ":2\r\n");
 }
 
 }  // namespace

@@ -159,6 +159,15 @@ TEST_CASE("puts of one hash slot run together, but each has its own result") {
   }
 }
 
+TEST_CASE("a batch stores keys that share a hash slot only in database 0") {
+  ServerDouble server;
+  std::string lines;
+  for (const std::string key : {"t", "{t}a", "{t}b", "{t}c"})
+    lines += R"({"op":"put","value":"v","key":")" + key + "\"}\n";
+  server.exchange(http_request("POST /batch?db=1", lines));
+  CHECK(server.table.size() == 4);
+}
+
 TEST_CASE("a batch reads only as many values at a time as fit into memory") {
   HeldDouble server;
   std::string lines;

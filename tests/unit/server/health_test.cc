@@ -8,6 +8,7 @@
 
 #include <dht/partitioner.h>
 
+#include "../../tenant_partitioner.h"
 #include "support/server_double.h"
 
 using namespace dhtd;
@@ -160,6 +161,19 @@ TEST_CASE("if the only copy is on a member that is down, the message names that 
     }
   }
   CHECK_FALSE(contains(refusal_of(server, "other"), "only copy"));
+}
+
+TEST_CASE("that message follows a custom partitioner") {
+  const TenantPartitioner tenants;
+  ServerDouble server;
+  server.admin.set_partitioner(&tenants);
+  std::string neighbour;
+  for (int number = 0; dht::HashSlotPartitioner().partition_of(neighbour, 1024) != tenants.partition_of("k", 1024);
+       ++number)
+    neighbour = std::to_string(number);
+  give_away(server.admin, neighbour, dht::NodeState::down);
+  CHECK(contains(refusal_of(server, "k"), "only copy"));
+  CHECK_FALSE(contains(refusal_of(server, neighbour), "only copy"));
 }
 
 TEST_CASE("if that member had its entries in memory, the message does not ask to start it") {

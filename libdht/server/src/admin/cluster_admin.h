@@ -19,6 +19,10 @@
 
 namespace dhtd {
 
+inline bool is_custom(const dht::Partitioner* partitioner) noexcept {
+  return partitioner != nullptr && partitioner->name() != dht::kHashSlotPartitionerName;
+}
+
 /// Each method does the same as the method of dht::Node with the same name.
 class ClusterAdmin {
  public:
@@ -53,6 +57,16 @@ class ClusterAdmin {
   std::chrono::milliseconds deadline(std::chrono::milliseconds usual = dht::ReadOptions().deadline) const noexcept {
     return std::max(usual, 2 * lease() + std::chrono::milliseconds(1000));
   }
+
+  /// The node's partitioner, or null if it has the default rule. See KeyLocator.
+  const dht::Partitioner* custom_partitioner() const noexcept { return custom_partitioner_; }
+  /// Call this before clients are served, with `NodeParts::partitioner`.
+  void set_partitioner(const dht::Partitioner* partitioner) noexcept {
+    custom_partitioner_ = is_custom(partitioner) ? partitioner : nullptr;
+  }
+
+ private:
+  const dht::Partitioner* custom_partitioner_ = nullptr;
 };
 
 }  // namespace dhtd

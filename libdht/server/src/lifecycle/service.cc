@@ -160,6 +160,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
     warn_of_https(options_, "the request to join", peers);
   });
   admin->read_lease_from(node_->inspection().lease);
+  admin->set_partitioner(parts.partitioner);
   admin_ = std::move(admin);
   table_ = std::make_unique<ClosableTable>(*node_, *admin_, state_);
   program_table_ =

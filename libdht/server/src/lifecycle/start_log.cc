@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "admin/cluster_admin.h"
 #include "base/url_scheme.h"
 #include "config/container_limits.h"
 #include "config/option_checks.h"
@@ -42,6 +43,13 @@ void log_start(const dht::ServerOptions& options, const dht::ServerParts& parts,
                                           [](const auto& endpoint) { return !endpoint.address().is_loopback(); });
   if (const std::string_view warning = warning_for_public_address(options); public_address && !warning.empty()) {
     options.log(dht::LogLevel::warning, fmt::format("other machines may reach {}, {}", options.host, warning));
+  }
+  if (options.redis_cluster_port && is_custom(parts.partitioner)) {
+    options.log(dht::LogLevel::warning,
+                fmt::format("--redis-cluster-port does not work with the partitioner \"{}\": clients of Redis Cluster "
+                            "route by hash slot, so they look for keys on the wrong nodes. The port stays open. Use "
+                            "plain Redis clients on port {}, or the default partitioner",
+                            parts.partitioner->name(), bound.port));
   }
   warn_of_https(options, "--join", options.join);
   warn_of_https(options, "--advertise", options.advertise);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "admin/key_locator.h"
 #include "base/integer_text.h"
 #include "base/transaction_run.h"
 #include "redis/error_texts.h"
@@ -13,7 +14,7 @@ namespace dhtd::redis {
 namespace {
 
 void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
-  if (!slots.is_several()) {
+  if (!slots.is_several() && !spans_custom_partitions(call)) {
     Translation translation = checked_translation(call);
     const std::size_t steps = translation.steps.size();
     if (!translation.decide && steps > 0 && steps <= dht::kMaxTransactionSteps) {
@@ -64,6 +65,24 @@ SlotUse slots_of(const KeyCall& call) {
   for (std::size_t i = 0; i < keys.size() && !slots.is_several(); i += call.command.keys.stride())
     slots.add(SlotUse::of(call.database, keys[i]));
   return slots;
+}
+
+bool spans_custom_partitions(const KeyCall& call) {
+  if (call.service.admin.custom_partitioner() == nullptr) return false;
+  const Arguments keys = key_arguments(call.command, call.arguments);
+  const std::size_t stride = call.command.keys.stride();
+  if (keys.size() <= stride) return false;
+  const KeyLocator locator(call.service.admin, call.database);
+  const dht::PartitionId first = locator.custom_partition_of(keys.front());
+  for (std::size_t i = stride; i < keys.size(); i += stride) {
+    if (locator.custom_partition_of(keys[i]) != first) return true;
+  }
+  return false;
+}
+
+void require_one_transaction(const KeyCall& call) {
+  if (slots_of(call).is_several() || spans_custom_partitions(call))
+    throw CommandError(cross_slot_text(call.service.admin));
 }
 
 access::Database to_database(std::string_view argument) {

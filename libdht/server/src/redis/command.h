@@ -165,6 +165,10 @@ struct CommandCall : KeyCall {
 /// Returns the arguments from the first key to the last. If `keys.step` is 2, every other one is a value.
 Arguments key_arguments(const Command& command, Arguments arguments) noexcept;
 SlotUse slots_of(const KeyCall& call);
+/// True if a custom partitioner puts the keys into several partitions. They may still be in one slot.
+bool spans_custom_partitions(const KeyCall& call);
+/// Throws CommandError unless the keys can share a transaction.
+void require_one_transaction(const KeyCall& call);
 /// Throws CommandError if the argument is not the number of a database.
 access::Database to_database(std::string_view argument);
 

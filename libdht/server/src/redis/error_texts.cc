@@ -48,6 +48,7 @@ std::string error_text(std::error_code error) {
 }
 
 std::string error_text(std::error_code error, const ClusterAdmin& admin) {
+  if (error == Errc::different_slots) return cross_slot_text(admin);
   const std::string cause = error == Errc::not_applied ? refusal_cause(admin) : std::string();
   if (cause.empty()) return error_text(error);
   return "TRYAGAIN the command was not carried out: this node is not ready. " + cause;
@@ -81,6 +82,15 @@ std::string message_error_text(std::error_code error) {
   if (error == Errc::invalid_argument)
     return limit_text("at most 255 characters follow the first wildcard of a pattern");
   return error_text(error);
+}
+
+std::string cross_slot_text(const ClusterAdmin& admin) {
+  const dht::Partitioner* const custom = admin.custom_partitioner();
+  if (custom == nullptr) return kCrossSlot;
+  return fmt::format(
+      "{} and partition. Nothing was changed: use keys with the same {{tag}} that the partitioner \"{}\" keeps in one "
+      "partition.",
+      kCrossSlot, custom->name());
 }
 
 std::string cross_slot_script_text(dht::RedisDatabase database) {

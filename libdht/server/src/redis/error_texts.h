@@ -24,6 +24,8 @@ std::string stop_text_after_changes(std::string_view stop_reply);
 /// Like `error_text`, for pub/sub.
 std::string message_error_text(std::error_code error);
 
+/// The error of an atomic command whose keys cannot share a transaction.
+std::string cross_slot_text(const ClusterAdmin& admin);
 /// The error of a script whose keys are in several hash slots.
 std::string cross_slot_script_text(dht::RedisDatabase database);
 inline constexpr std::string_view kLateScript =

@@ -7,6 +7,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "admin/key_locator.h"
 #include "redis/error_texts.h"
 #include "redis/scripts/script_router.h"
 
@@ -34,10 +35,13 @@ std::size_t value_bytes_in(const dht::TransactionResult& result) noexcept {
 std::deque<SlotTransaction> group_by_slot(KeyJob& job, const JobContext& context) {
   const std::size_t max_value_bytes = context.service.limits.max_value_bytes;
   std::deque<SlotTransaction> transactions;
-  std::unordered_map<std::uint32_t, SlotTransaction*> by_slot;
+  const KeyLocator locator(context.service.admin, context.database);
+  std::unordered_map<KeyGroup, SlotTransaction*> by_group;
   for (TranslatedCommand& command : job.commands) {
     for (std::size_t i = 0; i < command.translation.steps.size(); ++i) {
-      SlotTransaction*& transaction = by_slot[context.database.slot_of(command.translation.steps[i].key)];
+      const std::string_view key = command.translation.steps[i].key;
+      SlotTransaction*& transaction =
+          by_group[job.may_split_slots ? locator.group_of(key) : KeyGroup{context.database.slot_of(key)}];
       if (transaction == nullptr || (job.may_split_slots && transaction->size() == dht::kMaxTransactionSteps)) {
         transaction = &transactions.emplace_back(job.watched, max_value_bytes);
       }

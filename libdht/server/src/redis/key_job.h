@@ -30,7 +30,7 @@ struct KeyJob {
   std::vector<TranslatedCommand> commands{};  ///< their arguments must be valid until the handler is called
   RespVersion version = RespVersion::two;
   WatchedVersions watched{};  ///< if not empty, these keys and the commands' keys must be in one slot
-  /// True: a slot with too many steps for one transaction gets several transactions. False: the job fails.
+  /// True: a slot gets several transactions if it has too many steps, or spans partitions. False: the job fails.
   bool may_split_slots = false;
   /// If all replies together are larger, the job fails with kReplyLimit after its transactions, and builds no reply.
   std::optional<std::size_t> max_reply_bytes{};

@@ -7,6 +7,7 @@
 
 #include <dht/partitioner.h>
 
+#include "admin/key_locator.h"
 #include "base/integer_text.h"
 #include "base/transaction_run.h"
 
@@ -33,10 +34,28 @@ class SlicedCommand : public std::enable_shared_from_this<SlicedCommand> {
     words_.resize(slots.size());
     for (std::size_t key = 0; key < slots.size(); ++key)
       words_[slot_ends_[slots[key]]++] = static_cast<std::uint32_t>(1 + key * stride);
+    if (call_.service.admin.custom_partitioner() != nullptr) split_slots_by_partition();
     call_.host.post([self = shared_from_this()] { self->check_and_run(); });
   }
 
  private:
+  /// Afterwards the part of a slot in each partition counts as a slot, because it gets its own transactions.
+  void split_slots_by_partition() {
+    const KeyLocator locator(call_.service.admin, call_.database);
+    std::vector<std::pair<dht::PartitionId, std::uint32_t>> slot;
+    std::size_t next = 0;
+    for (const std::size_t end : std::exchange(slot_ends_, {})) {
+      slot.clear();
+      for (std::size_t key = next; key < end; ++key)
+        slot.emplace_back(locator.custom_partition_of(call_[words_[key]]), words_[key]);
+      std::ranges::sort(slot);
+      for (std::size_t i = 0; i < slot.size(); ++i) {
+        words_[next++] = slot[i].second;
+        if (next == end || slot[i + 1].first != slot[i].first) slot_ends_.push_back(next);
+      }
+    }
+  }
+
   /// No slice may run if the table would refuse a later one.
   void check_and_run() {
     for (std::size_t first = 0, end = 0; first < words_.size(); first = end) {

@@ -89,7 +89,7 @@ class SentBatch : public std::enable_shared_from_this<SentBatch> {
 }  // namespace
 
 std::optional<Translation> SlotBatch::translate(const CommandCall& call, SlotUse slots) const try {
-  if (!slots.only_slot() || !may_be_batched(call)) return std::nullopt;
+  if (!slots.only_slot() || !may_be_batched(call) || spans_custom_partitions(call)) return std::nullopt;
   const bool follows = empty() ? call.command.access == Access::writes
                                : slots.only_slot() == slots_.only_slot() && &call.table() == table_;
   if (!follows || bytes_ + bytes_of(call.arguments) > kMostBatchedBytes) return std::nullopt;

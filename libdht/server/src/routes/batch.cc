@@ -12,8 +12,6 @@
 
 #include <fmt/format.h>
 
-#include <dht/partitioner.h>
-
 #include "base/transaction_run.h"
 #include "http/text.h"
 #include "routes/batch_answer.h"
@@ -52,8 +50,8 @@ bool is_encoded(const http::Request& request) noexcept {
          std::ranges::any_of(std::array{"\x1f\x8b", "\xff\xfe", "\xfe\xff"}, begins_with);
 }
 
-void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits, std::string_view body,
-                      http::Responder responder) {
+void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits,
+                      access::Database database, std::string_view body, http::Responder responder) {
   auto batch = std::make_unique<AtomicBatch>(AtomicBatch{.lines = {}, .responder = std::move(responder)});
   dht::base::TransactionSize size;
   for (skip_blank_lines(body); !body.empty(); skip_blank_lines(body)) {
@@ -75,21 +73,21 @@ void run_atomic_batch(dht::Table& table, const ClusterAdmin& admin, const http::
   std::vector<dht::TransactionStep> steps;
   for (const BatchLine& line : batch->lines)
     steps.push_back(line.step());
-  table.transact(steps, {admin.deadline()},
-                 [&admin, batch = std::move(batch)](std::error_code error, const dht::TransactionResult& result) {
-                   if (error) {
-                     const auto slot = dht::hash_slot(batch->lines.front().key);
-                     const http::HttpFailure failure = error == dht::Errc::too_large
-                                                           ? transaction_too_large()
-                                                           : describe_table_error(error, admin, slot);
-                     if (result.failed_step) return batch->fail(failure, *result.failed_step);
-                     return send_failure(batch->responder, failure);
-                   }
-                   std::string answer;
-                   for (std::size_t i = 0; i < result.steps.size(); ++i)
-                     append_batch_answer(answer, batch->lines[i].action, result.steps[i]);
-                   batch->responder.send({200, http::ContentType::json_lines, 0, {}, answer});
-                 });
+  table.transact(
+      steps, {admin.deadline()},
+      [&admin, database, batch = std::move(batch)](std::error_code error, const dht::TransactionResult& result) {
+        if (error) {
+          const KeyGroup group = KeyLocator(admin, database).group_of(batch->lines.front().key);
+          const http::HttpFailure failure =
+              error == dht::Errc::too_large ? transaction_too_large() : describe_table_error(error, admin, group);
+          if (result.failed_step) return batch->fail(failure, *result.failed_step);
+          return send_failure(batch->responder, failure);
+        }
+        std::string answer;
+        for (std::size_t i = 0; i < result.steps.size(); ++i)
+          append_batch_answer(answer, batch->lines[i].action, result.steps[i]);
+        batch->responder.send({200, http::ContentType::json_lines, 0, {}, answer});
+      });
 }
 
 }  // namespace
@@ -106,9 +104,10 @@ void run_batch(dht::Table& table, const ClusterAdmin& admin, const http::Limits&
          "No line of the batch was carried out: the body is compressed, or UTF-16. Send plain UTF-8."},
         "Accept-Encoding: identity\r\n");
   }
-  if (is_atomic) return run_atomic_batch(table, admin, limits, request.body, std::move(responder));
+  const access::Database database = request.database.value_or(access::Database());
+  if (is_atomic) return run_atomic_batch(table, admin, limits, database, request.body, std::move(responder));
   send_long_answer(std::move(responder), http::ContentType::json_lines,
-                   std::make_unique<BatchSource>(table, admin, limits, request.take_body()));
+                   std::make_unique<BatchSource>(table, admin, limits, database, request.take_body()));
 }
 
 }  // namespace dhtd

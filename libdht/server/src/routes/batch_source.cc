@@ -9,8 +9,6 @@
 
 #include <fmt/format.h>
 
-#include <dht/partitioner.h>
-
 #include "routes/batch_answer.h"
 #include "routes/table_errors.h"
 
@@ -40,15 +38,17 @@ void reset(std::string& text) noexcept {
 bool should_retry_lines_alone(std::error_code error) noexcept {
   using enum dht::Errc;
   return error == too_large || error == invalid_argument || error == access_denied || error == out_of_memory ||
-         error == overloaded;
+         error == overloaded || error == different_slots;
 }
 
 }  // namespace
 
-BatchSource::BatchSource(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits, std::string body)
+BatchSource::BatchSource(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits,
+                         dht::RedisDatabase database, std::string body)
     : table_(table),
       admin_(admin),
       limits_(limits),
+      locator_(admin, database),
       body_(std::move(body)),
       rest_(body_),
       window_(limits.max_value_bytes) {
@@ -120,7 +120,7 @@ void BatchSource::begin(BatchItem& item, bool is_first) {
   const BatchLine& line = item.line;
   const auto end_with = [this, &item](std::error_code error, const dht::StepResult& result) {
     if (error) {
-      append_batch_answer(item.answer, describe_table_error(error, admin_, dht::hash_slot(item.line.key)));
+      append_batch_answer(item.answer, describe_table_error(error, admin_, locator_.group_of(item.line.key)));
     } else {
       append_batch_answer(item.answer, item.line.action, result);
     }
@@ -155,20 +155,20 @@ void BatchSource::begin(BatchItem& item, bool is_first) {
   }
 }
 
-/// Begins a transaction for each hash slot in which the group has enough small puts.
+/// Begins a transaction for each KeyGroup in which the group has enough small puts.
 void BatchSource::combine_puts() {
   small_puts_.clear();
   for (std::size_t i = 0; i < count_; ++i) {
     BatchItem& item = items_[i];
     const bool is_put = item.answer.empty() && item.line.action == TransactionStep::Action::put;
     if (!is_put || item.line.value.size() > kMostCombinedValueBytes) continue;
-    item.slot = dht::hash_slot(item.line.key);
+    item.key_group = locator_.group_of(item.line.key);
     small_puts_.push_back(&item);
   }
-  std::ranges::sort(small_puts_, {}, &BatchItem::slot);
+  std::ranges::sort(small_puts_, {}, &BatchItem::key_group);
   for (auto first = small_puts_.begin(); first != small_puts_.end();) {
-    const auto end =
-        std::find_if(first, small_puts_.end(), [&](const BatchItem* item) { return item->slot != (*first)->slot; });
+    const auto end = std::find_if(first, small_puts_.end(),
+                                  [&](const BatchItem* item) { return item->key_group != (*first)->key_group; });
     if (end - first >= kLeastCombinedPuts) begin_combined({first, end});
     first = end;
   }
@@ -182,22 +182,22 @@ void BatchSource::begin_combined(std::span<BatchItem* const> puts) {
     steps.emplace_back(item->line.step()).skips = true;
   }
   ++missing_;
-  table_.transact(
-      steps, {admin_.deadline()}, [this, puts](std::error_code error, const dht::TransactionResult& result) {
-        // The lines keep their empty answers, so the next call of `next` runs each line alone.
-        if (should_retry_lines_alone(error)) return end_one();
-        std::string failure;
-        append_batch_answer(
-            failure, describe_table_error(error ? error : dht::Errc::precondition_failed, admin_, puts.front()->slot));
-        for (std::size_t i = 0; i < puts.size(); ++i) {
-          if (error || !result.steps[i].is_done) {
-            puts[i]->answer = failure;
-          } else {
-            append_batch_answer(puts[i]->answer, TransactionStep::Action::put, result.steps[i]);
-          }
-        }
-        end_one();
-      });
+  table_.transact(steps, {admin_.deadline()},
+                  [this, puts](std::error_code error, const dht::TransactionResult& result) {
+                    // The lines keep their empty answers, so the next call of `next` runs each line alone.
+                    if (should_retry_lines_alone(error)) return end_one();
+                    std::string failure;
+                    append_batch_answer(failure, describe_table_error(error ? error : dht::Errc::precondition_failed,
+                                                                      admin_, puts.front()->key_group));
+                    for (std::size_t i = 0; i < puts.size(); ++i) {
+                      if (error || !result.steps[i].is_done) {
+                        puts[i]->answer = failure;
+                      } else {
+                        append_batch_answer(puts[i]->answer, TransactionStep::Action::put, result.steps[i]);
+                      }
+                    }
+                    end_one();
+                  });
 }
 
 /// Notes that one request of the group has its answer. The last one gives all answers to the handler.

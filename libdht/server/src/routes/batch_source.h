@@ -5,7 +5,7 @@
 // answers. So the answers are never in memory as a whole. A group with many or large reads needs several
 // calls of `next`: see ReadWindow.
 //
-// If a group has many small puts in one hash slot, they run as one transaction. So they share one message and one write
+// If a group has many small puts in one KeyGroup, they run as one transaction. So they share one message and one write
 // to the storage. A put whose condition does not hold is skipped, and the other puts still run. An import has such
 // groups, because an export is in the order of the partitions.
 //
@@ -14,7 +14,6 @@
 
 #include <atomic>
 #include <cstddef>
-#include <cstdint>
 #include <deque>
 #include <span>
 #include <string>
@@ -25,6 +24,7 @@
 #include <dht/table.h>
 
 #include "admin/cluster_admin.h"
+#include "admin/key_locator.h"
 #include "http/body_source.h"
 #include "http/limits.h"
 #include "listener/read_window.h"
@@ -35,14 +35,15 @@ namespace dhtd {
 class BatchSource final : public http::BodySource {
  public:
   /// The references must outlive this object.
-  BatchSource(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits, std::string body);
+  BatchSource(dht::Table& table, const ClusterAdmin& admin, const http::Limits& limits, dht::RedisDatabase database,
+              std::string body);
   void next(http::BodyPieceHandler handler) override;
 
  private:
   struct BatchItem {
     BatchLine line;
     std::string answer;  ///< empty until the line is carried out
-    std::uint32_t slot = 0;
+    KeyGroup key_group{};
     bool is_combined = false;  ///< true if the present call of `next` has put the line into a transaction
   };
 
@@ -56,12 +57,13 @@ class BatchSource final : public http::BodySource {
   dht::Table& table_;
   const ClusterAdmin& admin_;
   const http::Limits& limits_;
+  const KeyLocator locator_;
   const std::string body_;
   std::string_view rest_;  ///< the lines that are not carried out yet
 
   std::deque<BatchItem> items_;  ///< the first `count_` are the present group; the others keep their memory
   std::size_t count_ = 0;
-  std::vector<BatchItem*> small_puts_;         ///< of the present group, sorted by slot
+  std::vector<BatchItem*> small_puts_;         ///< of the present group, sorted by KeyGroup
   std::size_t sent_ = 0;                       ///< how many items of the group have given their answer to the handler
   std::unordered_set<std::string_view> keys_;  ///< the keys of the present group
   std::atomic<std::size_t> missing_{0};        ///< how many requests have no answer yet

@@ -7,9 +7,9 @@
 
 #include <fmt/format.h>
 
-#include <dht/partitioner.h>
 #include <dht/peer_protocol.h>
 
+#include "admin/key_locator.h"
 #include "base/assert.h"
 #include "http/target.h"
 #include "http/text.h"
@@ -237,8 +237,14 @@ void ClusterHandler::where(const http::Request& request, Responder responder) {
   if (reader.failure()) return responder.fail(*reader.failure());
   const dht::NodeStatus status = admin_.status();
   if (!status.map) return send_failure(responder, describe_table_error(dht::Errc::no_cluster, admin_));
-  const dht::PartitionId partition = dht::HashSlotPartitioner().partition_of(
-      request.database.value_or(access::Database()).prefix() + key, status.map->settings.partitions);
+  const KeyLocator locator(admin_, request.database.value_or(access::Database()));
+  const dht::PartitionId partition = partition_of(locator.group_of(key), admin_, *status.map);
+  if (partition >= status.map->partitions.size()) {
+    return responder.fail(
+        {500, "internal",
+         "The partitioner gives this key a partition that does not exist. Partitioner::partition_of must return "
+         "less than the number of partitions."});
+  }
   responder.send({200, ContentType::json, 0, {}, partition_to_json(status, partition)});
 }
 

@@ -7,8 +7,6 @@
 
 #include <fmt/format.h>
 
-#include <dht/partitioner.h>
-
 #include "http/target.h"
 #include "routes/etag.h"
 #include "routes/fields.h"
@@ -78,7 +76,7 @@ void EntryHandler::handle(const http::Request& request, Responder responder) {
   if (has_empty_condition(request)) {
     return responder.fail({400, "bad_request", "If-Match or If-None-Match is empty. Both take * or entity tags."});
   }
-  const AnswerContext context{request.database ? request.database->slot_of(*key) : dht::hash_slot(*key),
+  const AnswerContext context{KeyLocator(admin_, request.database.value_or(access::Database())).group_of(*key),
                               request.path.starts_with(kStrictPrefix)};
   EntryParameters parameters;
   if (!request.query.empty()) {
@@ -196,7 +194,7 @@ void EntryHandler::add(dht::Table& table, const dht::TransactionStep& step, Answ
 }
 
 void EntryHandler::send_error(Responder& responder, std::error_code error, AnswerContext context) const {
-  send_failure(responder, describe_table_error(error, admin_, context.slot));
+  send_failure(responder, describe_table_error(error, admin_, context.group));
 }
 
 /// A 404 ignores the conditions (RFC 9110, 13.2.1).

@@ -18,6 +18,7 @@
 #include <dht/table.h>
 
 #include "admin/cluster_admin.h"
+#include "admin/key_locator.h"
 #include "http/limits.h"
 #include "http/responder.h"
 #include "routes/etag.h"
@@ -38,10 +39,10 @@ class EntryHandler {
  private:
   static constexpr std::size_t kPrefixBytes = 4;  ///< the length of "/kv/" and "/db/"
 
-  /// What an answer depends on besides the result. It has the slot and not the key, because a copy of the key would
+  /// What an answer depends on besides the result. It has the group and not the key, because a copy of the key would
   /// need an allocation.
   struct AnswerContext {
-    std::uint32_t slot;
+    KeyGroup group;
     bool is_strict;  ///< the route is `/kv`, and not `/db`
   };
 

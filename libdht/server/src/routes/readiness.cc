@@ -5,8 +5,6 @@
 
 #include <fmt/format.h>
 
-#include <dht/partitioner.h>
-
 #include "admin/diagnosis.h"
 
 namespace dhtd {
@@ -200,7 +198,9 @@ std::string why_copy_fails(const ClusterAdmin& admin, std::optional<dht::Partiti
   return {};
 }
 
-std::string why_not_applied(const ClusterAdmin& admin, std::uint32_t slot) {
+std::string why_not_applied(const ClusterAdmin& admin, KeyGroup group) {
+  constexpr const char* kNoPrimary =
+      "The request was not carried out and may be sent again: no primary took it in time.";
   if (std::string message = why_refused(admin); !message.empty()) return message;
   const bool ready = admin.is_ready();
   const auto map = admin.map();
@@ -209,7 +209,8 @@ std::string why_not_applied(const ClusterAdmin& admin, std::uint32_t slot) {
     return "The request was not carried out: this node holds no lease, because it has no contact with a majority of "
            "the voters. No entry is lost. Send the request to another member, or again when GET /readyz says ready.";
   }
-  const dht::PartitionId number = slot * map->settings.partitions / dht::kHashSlots;
+  const dht::PartitionId number = partition_of(group, admin, *map);
+  if (number >= map->partitions.size()) return kNoPrimary;
   if (std::string message = why_copy_fails(admin, number); !message.empty()) return message;
   const dht::PartitionRecord& partition = map->partitions.at(number);
   const dht::NodeRecord& holder = *map->find(partition.primary);
@@ -221,9 +222,7 @@ std::string why_not_applied(const ClusterAdmin& admin, std::uint32_t slot) {
         "\"{}\" running.{}",
         map->copies.minimum, holder.name, no_room.empty() ? "" : " " + no_room);
   }
-  if (holder.state != dht::NodeState::down) {
-    return "The request was not carried out and may be sent again: no primary took it in time.";
-  }
+  if (holder.state != dht::NodeState::down) return kNoPrimary;
   if (std::string message = why_holder_is_excluded(*admin.recent_status(), partition); !message.empty()) return message;
   if (!partition.backups.empty()) {
     return fmt::format(

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "admin/cluster_admin.h"
+#include "admin/key_locator.h"
 #include "admin/service_state.h"
 
 namespace dhtd {
@@ -38,8 +39,8 @@ std::string why_refused(const ClusterAdmin& admin);
 /// `partition` is that of the request's key, if it has one.
 std::string why_copy_fails(const ClusterAdmin& admin, std::optional<dht::PartitionId> partition = {});
 
-/// Returns the message for a request that no primary took in time: the reason, and what to do. `slot` is the hash slot
-/// of the request's key.
-std::string why_not_applied(const ClusterAdmin& admin, std::uint32_t slot);
+/// Returns the message for a request that no primary took in time: the reason, and what to do. `group` is that of
+/// the request's key.
+std::string why_not_applied(const ClusterAdmin& admin, KeyGroup group);
 
 }  // namespace dhtd

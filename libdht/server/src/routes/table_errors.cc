@@ -68,6 +68,12 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
     return {409, "out_of_range", "Nothing was changed: the sum does not fit into an integer of 64 bits."};
   }
   if (error == dht::Errc::different_slots) {
+    if (const dht::Partitioner* const custom = admin.custom_partitioner()) {
+      return {400, "different_slots",
+              "Nothing was changed: the keys are in different hash slots or partitions. Use keys with the same {tag} "
+              "that the partitioner \"" +
+                  std::string(custom->name()) + "\" keeps in one partition."};
+    }
     return {400, "different_slots",
             "Nothing was changed: the keys are in different hash slots. Give all keys of a transaction the same tag in "
             "braces, such as {cart7}items and {cart7}total."};
@@ -78,8 +84,8 @@ http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin
   return {500, "internal", "The request failed: " + error.message() + "."};
 }
 
-http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin, std::uint32_t slot) {
-  if (error == dht::Errc::not_applied) return {503, "not_applied", why_not_applied(admin, slot)};
+http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin, KeyGroup group) {
+  if (error == dht::Errc::not_applied) return {503, "not_applied", why_not_applied(admin, group)};
   return describe_table_error(error, admin);
 }
 

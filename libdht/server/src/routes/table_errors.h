@@ -4,22 +4,21 @@
 // Thread rule: may be called from any thread.
 #pragma once
 
-#include <cstdint>
 #include <string_view>
 #include <system_error>
 
 #include <dht/error.h>
 
 #include "admin/cluster_admin.h"
+#include "admin/key_locator.h"
 #include "http/failure.h"
 #include "http/responder.h"
 
 namespace dhtd {
 
 http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin);
-/// The same for a request whose keys are in the hash slot `slot`. If no primary took the request, the message tells
-/// why.
-http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin, std::uint32_t slot);
+/// The same for a request whose keys are in `group`. If no primary took the request, the message tells why.
+http::HttpFailure describe_table_error(std::error_code error, const ClusterAdmin& admin, KeyGroup group);
 
 http::HttpFailure no_such_key();
 /// Ends a long answer.

@@ -15,7 +15,10 @@
 namespace dhtd::testing {
 
 struct ServedCluster {
-  explicit ServedCluster(std::optional<std::chrono::milliseconds> its_lease = {}) : lease(its_lease) {
+  explicit ServedCluster(std::optional<std::chrono::milliseconds> its_lease = {},
+                         const dht::Partitioner* its_partitioner = nullptr)
+      : lease(its_lease), partitioner(its_partitioner) {
+    admin.set_partitioner(partitioner);
     service.now = [this] { return cluster.timeline().now(); };
   }
 
@@ -39,9 +42,11 @@ struct ServedCluster {
     return stem;
   }
   const std::optional<std::chrono::milliseconds> lease;
+  const dht::Partitioner* const partitioner;
   dht::testing::Cluster cluster{
       {.node = {.partitions = 16}, .on_new_process = [this](const dht::testing::NewProcess& process) {
          process.options.lease = lease;
+         process.parts.partitioner = partitioner;
          process.options.metadata = redis::metadata_for({.port = static_cast<std::uint16_t>(7000 + process.node)});
          return nullptr;
        }}};

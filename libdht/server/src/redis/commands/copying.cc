@@ -121,10 +121,15 @@ class CrossSlotRun : public std::enable_shared_from_this<CrossSlotRun> {
   Replier replier_;
 };
 
+/// Keys without a tag share a slot only by chance. With a tag the client relies on an atomic command.
+bool are_keys_unrelated(const KeyCall& call) {
+  return slots_of(call).is_several() ||
+         (spans_custom_partitions(call) && !dht::has_hash_tag(call[1]) && !dht::has_hash_tag(call[2]));
+}
+
 /// A client that knows about slots, or relies on atomic commands, gets CROSSSLOT.
 bool copy_across_slots(const CommandCall& call, Replier& replier) {
-  if (call.client.view == View::cluster || call.service.exec_needs_one_slot || !slots_of(call).is_several())
-    return false;
+  if (call.client.view == View::cluster || call.service.exec_needs_one_slot || !are_keys_unrelated(call)) return false;
   const bool is_copy = call.command.name == "copy";
   CrossSlotCopy::Request request{.source = std::string(call[1]),
                                  .target = std::string(call[2]),

@@ -99,7 +99,7 @@ bool run_mget(const CommandCall& call, Replier& replier) {
   for (const std::string_view key : call.arguments.subspan(1))
     check_entry(call.service.limits, key);
   OwnedArguments keys(call.arguments.subspan(1));
-  if (keys.get().size() > dht::kMaxTransactionSteps || slots_of(call).is_several()) {
+  if (keys.get().size() > dht::kMaxTransactionSteps || slots_of(call).is_several() || spans_custom_partitions(call)) {
     const std::size_t expected_bytes = replier.expected_reply_bytes();
     std::make_shared<MultiGetReply>(call.context(), std::move(keys), std::move(replier), expected_bytes)->read_group();
     return true;

@@ -81,6 +81,7 @@ Translation translate_known(const KeyCall& call) {
     throw CommandError("ERR the script was not run: it needs a key and " + std::to_string(script->least_values) +
                        " further arguments");
   }
+  if (spans_custom_partitions(call)) throw RefusedScript(cross_slot_text(call.service.admin));
   if (slots_of(call).is_several()) throw RefusedScript(kCrossSlot);
   return script->translate({call, keys, values});
 }
@@ -94,6 +95,7 @@ std::optional<ScriptRequest> lua_request(const CommandCall& call) {
     throw CommandError("ERR Can not execute a script with write flag using *_ro command.");
   const Arguments keys = key_arguments(call.command, call.arguments);
   if (keys.size() > dht::kMaxTransactionSteps) throw RefusedScript(limit_text("a script uses at most 1024 keys"));
+  if (spans_custom_partitions(call)) throw RefusedScript(cross_slot_text(call.service.admin));
   if (slots_of(call).is_several()) throw RefusedScript(cross_slot_script_text(call.database));
   for (const std::string_view key : keys) {
     if (!key.empty()) check_key(call.service.limits, call.database, key);

@@ -156,7 +156,7 @@ Translation list_combined(const KeyCall& call) {
 
 template <SetOperation kOperation>
 Translation store_combined(const KeyCall& call) {
-  if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
+  require_one_transaction(call);
   if (call.size() > 2 * dht::kMaxTransactionSteps) throw CommandError(limit_text(kStepsLimit));
   return {.steps = read_each(call.arguments.subspan(2)),
           .decide = [key = call.key(), limit = call.service.limits.max_value_bytes](StepResults reads) {
@@ -206,7 +206,7 @@ Translation move_member(Arguments words, StepResults reads, std::size_t max_valu
 }
 
 Translation smove(const KeyCall& call) {
-  if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
+  require_one_transaction(call);
   return {.steps = read_each(call.arguments.subspan(1, 2)),
           .decide = [words = call.arguments.subspan(1), limit = call.service.limits.max_value_bytes](
                         StepResults reads) { return move_member(words, reads, limit); }};

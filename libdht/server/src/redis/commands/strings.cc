@@ -148,7 +148,7 @@ Translation mset(const KeyCall& call) {
 
 Translation msetnx(const KeyCall& call) {
   if (call.size() % 2 == 0) throw wrong_number_of_arguments(call.command.name);
-  if (slots_of(call).is_several()) throw CommandError(kCrossSlot);
+  require_one_transaction(call);
   if (call.size() / 2 > dht::kMaxTransactionSteps) throw CommandError(limit_text(kStepsLimit));
   return all_or_none(Precondition::absent(), mset(call).steps, 1);
 }

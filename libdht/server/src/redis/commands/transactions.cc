@@ -6,11 +6,13 @@
 #include <algorithm>
 #include <deque>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "admin/key_locator.h"
 #include "base/integer_text.h"
 #include "redis/command_table.h"
 #include "redis/error_texts.h"
@@ -88,8 +90,25 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
     }});
   }
 
+  /// Returns false if a slot now spans partitions. The table would refuse it, but only after other slots have written.
+  bool note_partitions(const CommandCall& call) {
+    if (call.service.admin.custom_partitioner() == nullptr || call.command.translate == nullptr) return true;
+    const KeyLocator locator(call.service.admin, call.database);
+    const Arguments keys = key_arguments(call.command, call.arguments);
+    for (std::size_t i = 0; i < keys.size(); i += call.command.keys.stride()) {
+      const dht::PartitionId partition = locator.custom_partition_of(keys[i]);
+      if (partition_by_slot_.try_emplace(call.database.slot_of(keys[i]), partition).first->second != partition)
+        return false;
+    }
+    return true;
+  }
+
   void prepare(const CommandCall& call) try {
     ++call.client.commands;
+    if (!note_partitions(call)) {
+      refusal_ = error_reply(cross_slot_text(call.service.admin));
+      return;
+    }
     enter_database(call);
     if (auto request = call.command.script != nullptr ? call.command.script(call) : std::nullopt) {
       const bool has_key = request->key_count > 0 && !request->words.get().front().empty();
@@ -231,7 +250,8 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   std::vector<std::shared_ptr<ScriptRun>> scripts_;  ///< those with keys
   std::size_t missing_replies_ = 0;
   std::size_t prepared_bytes_ = 0;
-  std::string refusal_;  ///< the reply of a RefusedScript
+  std::map<std::uint32_t, dht::PartitionId> partition_by_slot_;  ///< only with a custom partitioner
+  std::string refusal_;                                          ///< if set, the reply to each command
   JobResult result_;
 };
 

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "admin/key_locator.h"
 #include "base/request_memory.h"
 #include "redis/error_texts.h"
 
@@ -152,7 +153,8 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   void fail_or_repeat(std::error_code error) {
     const bool is_conflict = error == dht::Errc::precondition_failed;
     // These errors may be the fault of one job, so each is tried by itself.
-    const bool is_shared = jobs_.size() > 1 && (error == dht::Errc::too_large || error == dht::Errc::out_of_memory);
+    const bool is_shared = jobs_.size() > 1 && (error == dht::Errc::too_large || error == dht::Errc::out_of_memory ||
+                                                error == dht::Errc::different_slots);
     const dht::Instant now = service_.now();
     for (ScriptJobPtr& job : jobs_) {
       job->last_error = is_conflict ? dht::Errc::conflict : error;
@@ -203,8 +205,13 @@ dht::Table& ScriptQueues::table_of(access::Database database) noexcept {
 void ScriptQueues::add(ScriptJobPtr job) {
   const std::optional<std::uint32_t> slot = job->run.slot();
   const ScriptPace pace = job->run.pace();
+  const ScriptRequest& request = job->run.request();
+  // A round is one transaction, so each partition of a slot has its own queue.
+  const std::optional<std::string_view> key = request.first_key();
+  const QueueId partition = key ? KeyLocator(service_.admin, request.database).custom_partition_of(*key) : 0;
   std::unique_lock lock(mutex_);
-  const QueueId id = slot ? QueueId{job->run.request().database.number()} * dht::kHashSlots + *slot : ++last_single_id_;
+  const QueueId id =
+      slot ? (partition << 50U) + QueueId{request.database.number()} * dht::kHashSlots + *slot : ++last_single_id_;
   const auto [queue, is_new] = queues_.try_emplace(id);
   queue->second.push_back(std::move(job));
   lock.unlock();

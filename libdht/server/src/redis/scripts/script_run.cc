@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "access/account_broker.h"
+#include "admin/key_locator.h"
 #include "base/transaction_run.h"
 #include "pubsub/subscriber_table.h"
 #include "redis/command_table.h"
@@ -129,12 +130,22 @@ class ScriptRun::Attempt final : public ScriptHost {
     if (used.is_too_large()) abort_text = aborted_text(kTransactionBytesLimit);
   }
 
+  bool is_in_other_partition(std::string_view key) const {
+    if (service_.admin.custom_partitioner() == nullptr) return false;
+    const KeyLocator locator(service_.admin, request_.database);
+    return locator.custom_partition_of(key) != locator.custom_partition_of(request_.first_key().value_or(key));
+  }
+
   void use_key(std::string_view key) {
     if (!key.starts_with(request_.prefix)) refuse(error_text(dht::Errc::access_denied));
     check_key(service_.limits, request_.database, key);
     const std::uint32_t slot = request_.database.slot_of(key);
     if (slot != run_.slot_.value_or(slot)) {
       abort_text = cross_slot_script_text(request_.database);
+      return;
+    }
+    if (is_in_other_partition(key)) {
+      abort_text = cross_slot_text(service_.admin);
       return;
     }
     run_.slot_ = slot;
@@ -176,9 +187,14 @@ class ScriptRun::Attempt final : public ScriptHost {
   std::size_t message_bytes_ = 0;
 };
 
+std::optional<std::string_view> ScriptRequest::first_key() const {
+  if (key_count > 0) return words.get().front();
+  return found_keys.empty() ? std::nullopt : std::optional<std::string_view>(found_keys.front());
+}
+
 std::optional<std::uint32_t> ScriptRequest::slot() const {
-  if (key_count > 0) return database.slot_of(words.get().front());
-  return found_keys.empty() ? std::nullopt : std::optional(database.slot_of(found_keys.front()));
+  const std::optional<std::string_view> key = first_key();
+  return key ? std::optional(database.slot_of(*key)) : std::nullopt;
 }
 
 ScriptRun::ScriptRun(ScriptRequest request) noexcept

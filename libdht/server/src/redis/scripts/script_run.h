@@ -43,6 +43,7 @@ struct ScriptRequest {
       visit(key);
   }
   /// Nullopt while no key is known.
+  std::optional<std::string_view> first_key() const;
   std::optional<std::uint32_t> slot() const;
 };
 

@@ -1,0 +1,49 @@
+// KeyLocator: finds out which keys can share a transaction. They need one hash slot and one partition. The default
+// partitioner keeps each slot in one partition, but a custom partitioner may spread a slot over many.
+//
+// Thread rule: plain values. Make a KeyLocator for each request, because a join may change the number of partitions.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include <dht/partitioner.h>
+#include <dht/redis_database.h>
+
+#include "admin/cluster_admin.h"
+
+namespace dhtd {
+
+/// Equal for keys that can share a transaction: the hash slot, plus kHashSlots times a custom partitioner's result.
+enum class KeyGroup : std::uint32_t {};
+
+class KeyLocator {
+ public:
+  KeyLocator(const ClusterAdmin& admin, dht::RedisDatabase database)
+      : custom_(admin.custom_partitioner()),
+        partitions_(custom_ != nullptr ? admin.map()->settings.partitions : 0),
+        database_(database) {}
+
+  KeyGroup group_of(std::string_view key) const {
+    return KeyGroup{database_.slot_of(key) + (dht::kHashSlots * custom_partition_of(key))};
+  }
+  /// Zero with the default partitioner.
+  dht::PartitionId custom_partition_of(std::string_view key) const {
+    if (custom_ == nullptr) return 0;
+    return database_.has_prefix() ? custom_->partition_of(database_.prefix().append(key), partitions_)
+                                  : custom_->partition_of(key, partitions_);
+  }
+
+ private:
+  const dht::Partitioner* custom_;
+  std::uint32_t partitions_;
+  dht::RedisDatabase database_;
+};
+
+/// The result is out of range if a custom partitioner is faulty, or if `map` is of another cluster than `group`.
+inline dht::PartitionId partition_of(KeyGroup group, const ClusterAdmin& admin, const dht::ClusterMap& map) noexcept {
+  const auto number = static_cast<std::uint32_t>(group);
+  return (admin.custom_partitioner() != nullptr ? number : number * map.settings.partitions) / dht::kHashSlots;
+}
+
+}  // namespace dhtd
