@@ -3,6 +3,8 @@ redis_test = {'env': harness_env, 'workdir': meson.project_source_root(), 'suite
 foreach name : ['compare_answers', 'copy_recipe', 'cut_connection', 'hot_field']
   test('redis_' + name, system_python, args: ['-B', files(name + '.py'), dhtd_exe], kwargs: redis_test)
 endforeach
+test('redis_tenant_answers', system_python, args: ['-B', files('compare_answers.py'), tenant_server_exe, '--cases=20'],
+     kwargs: redis_test)
 
 # Its clients must stay with their first node, which must therefore keep its lease.
 test('redis_sentinel_clients', system_python, args: ['-B', files('sentinel_clients.py'), dhtd_exe], is_parallel: false,

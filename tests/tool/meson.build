@@ -14,6 +14,13 @@ foreach name : ['advice', 'backup', 'cluster', 'command_line', 'copies', 'databa
   test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach
+tenant_server_exe = executable('tenant_server', 'tenant_server.cc', cpp_args: light_test_args,
+                               dependencies: dht_server_dep)
+foreach name : ['databases', 'export', 'partitioner']
+  test('tool_tenant_' + name, python, args: ['-B', files(name + '_test.py')],
+       env: tool_env + {'DHTD': tenant_server_exe.full_path()}, depends: [dht_exe, tenant_server_exe], suite: 'tool',
+       timeout: 300)
+endforeach
 if dht_rocksdb_dep.found()
   test('tool_damage', python, args: ['-B', files('damage_test.py'), 'FlippedBits', 'LastCopy'], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)

@@ -1,0 +1,63 @@
+"""The tool and batches with keys of one hash slot in many partitions. Meson names tenant_server in DHTD."""
+import binascii
+import json
+import subprocess
+import unittest
+
+from harness.resp import Connection
+from tool_case import ToolTest, address
+
+KEYS = [f"user{tenant}/{{cart}}{item}" for tenant in range(200) for item in range(5)]
+
+
+def batch(node, query, lines):
+    answers = subprocess.check_output(["curl", "-s", "--data-binary", "@-", f"{address(node)}/batch?{query}"],
+                                      input="\n".join(map(json.dumps, lines)).encode())
+    return [json.loads(answer) for answer in answers.splitlines()]
+
+
+def puts(keys):
+    return [{"op": "put", "key": key, "value": key, "if_absent": True} for key in keys]
+
+
+class PartitionerTest(ToolTest):
+
+    def test_an_export_is_restored_and_flushed(self):
+        old, new = self.node(), self.cluster(2)[0]
+        batch(old, "", puts(KEYS))
+        for options in ([], ["--consistent"]):
+            self.dht(new, "import", "-", stdin=self.dht(old, "export", "-", *options), says="Imported 1000 of 1000")
+            self.assertEqual(self.entries(new), {f"{key}\t{key}".encode() for key in KEYS})
+            with Connection(new.port) as redis:
+                self.assertEqual(redis.call("FLUSHALL"), "OK")
+            self.assertEqual(self.entries(new), set())
+
+    def test_each_line_of_a_batch_has_its_own_result(self):
+        node = self.node()
+        for query in ("", "db=3"):
+            batch(node, query, puts(KEYS[::2]))
+            self.assertEqual([answer["status"] for answer in batch(node, query, puts(KEYS))], [412, 201] * 500)
+            answers = batch(node, query, ({"op": "get", "key": key} for key in KEYS))
+            self.assertEqual([answer["value"] for answer in answers], KEYS)
+
+    def test_an_atomic_batch_needs_one_partition(self):
+        node = self.node()
+        [refusal] = batch(node, "atomic", puts(KEYS[:6]))
+        self.assertEqual(refusal["error"], "different_slots")
+        self.assertIn('partitioner "tenant-v1"', refusal["message"])
+        self.assertEqual(self.entries(node), set())
+        self.assertEqual([answer["status"] for answer in batch(node, "atomic", puts(KEYS[:5]))], [201] * 5)
+
+    def test_where_follows_the_partitioner(self):
+        node = self.node()
+        for database, tenant in ((0, b"anna"), (3, b"\xffdht-database-03anna")):
+            for key in ("anna/cart", "anna/{x}"):
+                self.assertEqual(self.json(node, "where", f"--db={database}", key)["partition"],
+                                 binascii.crc_hqx(tenant, 0) % 64)
+
+    def test_the_cluster_port_gets_a_warning(self):
+        self.assertIn('--redis-cluster-port does not work with the partitioner "tenant-v1"', self.node().log())
+
+
+if __name__ == "__main__":
+    unittest.main()
