@@ -49,7 +49,7 @@ ServerPool::ServerPool(const ClientOptions& options, Transport& transport, const
 Link* ServerPool::choose(std::string_view key, Instant now) {
   if (!key.empty() && !routes_.primaries.empty()) {
     const auto partitions = static_cast<std::uint32_t>(routes_.primaries.size());
-    const std::uint32_t primary = routes_.primaries[partitioner_.partition_of(key, partitions)];
+    const std::uint32_t primary = routes_.primaries[partitioner_.partition_of(key, partitions) % partitions];
     Link* const direct = primary == wire::Routes::kNoPrimary ? nullptr : by_member_[primary];
     if (direct != nullptr && direct->state == State::ready) return direct;
     if (direct != nullptr) open(*direct, now);
