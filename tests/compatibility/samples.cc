@@ -227,7 +227,7 @@ void add_messages(WireSamples& all, MessageType type) {
       add("call.health", sample_of(decode_call, sample_call_with_health()), Lane::control);
       add("call.room", sample_of(decode_call, sample_call_with_room()), Lane::control);
       add("call.integrity", sample_of(decode_call, sample_call_with_integrity()), Lane::control);
-      add("call.static", sample_of(decode_call, {.node = {.id = NodeId{1}}, .static_list = StaticList{2, true}}),
+      add("call.static", sample_of(decode_call, {.node = {.id = NodeId{1}}, .static_list = StaticList{2, true, true}}),
           Lane::control);
       break;
     case MessageType::answer:

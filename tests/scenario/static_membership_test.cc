@@ -44,6 +44,7 @@ struct StaticCluster {
     NodeId id{};
     std::optional<MembershipOrigin> origin{};
     std::chrono::milliseconds wall_offset{0};
+    NodeId last_listed{};  ///< replaces the last id of the list
   };
 
   explicit StaticCluster(Duration most_uptime = 1000h, std::uint64_t seed = 1)
@@ -61,7 +62,9 @@ struct StaticCluster {
     process.scheduler.set_wall_offset(next.wall_offset);
     process.options.id = next.id;
     process.options.log = [this](LogLevel, std::string_view line) { log += line; };
-    auto membership = make_static_membership(next.cluster, next.settings, static_nodes(next.size));
+    auto nodes = static_nodes(next.size);
+    if (next.last_listed) nodes.back().id = next.last_listed;
+    auto membership = make_static_membership(next.cluster, next.settings, std::move(nodes));
     if (next.origin) membership = std::make_unique<WithOrigin>(std::move(membership), *next.origin);
     return inject(process, std::move(membership));
   }
@@ -275,6 +278,39 @@ TEST_CASE_FIXTURE(StaticCluster, "static nodes that have served with different l
   CHECK(write(0) + write(1) == 0);
   cluster.stop(1);
   CHECK(cluster.run_until([&] { return cluster.node(0).is_ready(); }, 12s));
+}
+
+TEST_CASE_FIXTURE(StaticCluster, "static nodes with entries and different lists stay stopped") {
+  cluster.network().cut({"node0", 9876}, {"node1", 9876});
+  start(0, {.size = 2});
+  start(1, {.size = 3});
+  REQUIRE(write(0) != 0);
+  REQUIRE(write(1) != 0);
+  cluster.network().heal();
+  cluster.run_for(5s);
+  SUBCASE("behind a cut") { cluster.network().cut({"node0", 9876}, {"node1", 9876}); }
+  SUBCASE("if one restarts") { start(0, {.size = 2}); }
+  CHECK(write(0) + write(1) == 0);
+}
+
+TEST_CASE_FIXTURE(StaticCluster, "an empty static node that lists only itself stops no node with entries") {
+  start(0, {.size = 2});
+  const int written = write(0);
+  REQUIRE(written != 0);
+  start(1, {.last_listed = NodeId{2}});
+  cluster.run_for(3s);
+  CHECK(write(1) == 0);
+  CHECK(write(0) == written);
+}
+
+TEST_CASE_FIXTURE(StaticCluster, "a wrong id in the list at the first start after 0.4.0 can be corrected") {
+  start(0, {.size = 2, .origin = kOriginOfOldRelease});
+  start(1, {.size = 2, .origin = kOriginOfOldRelease});
+  REQUIRE(write(0) == kEntries);
+  start(0, {.size = 2, .last_listed = NodeId{3}});
+  cluster.run_for(1s);
+  start(0, {.size = 2});
+  CHECK(found(0) == kEntries);
 }
 
 TEST_CASE_FIXTURE(StaticCluster, "a static node of another cluster stops nobody") {

@@ -15,6 +15,12 @@ namespace {
 constexpr Duration kListConflictTimeout = std::chrono::seconds(10);
 constexpr std::size_t kMostListConflicts = 4096;
 
+/// Of two nodes with different lists, only one with a higher rank may serve.
+int list_rank(const wire::StaticList& list) {
+  if (list.has_entries) return 2;
+  return list.has_served ? 1 : 0;
+}
+
 }  // namespace
 
 ListCheck::ListCheck(const Parts& parts)
@@ -39,10 +45,9 @@ void ListCheck::ask_peers() {
     // As a guest, because the node at this address may have another id in its own list.
     const SendResult sent = parts_.transport.send({.address = node.address}, Lane::control,
                                                   {static_cast<std::uint16_t>(wire::MessageType::call), payload});
-    if (sent.error) note_unreachable(node.id);
+    if (sent.error) stop_awaiting(node.id);
   }
-  const Instant oldest = parts_.strand.now() - kListConflictTimeout;
-  std::erase_if(conflicts_, [oldest](const auto& item) { return item.second.renewed < oldest; });
+  std::erase_if(conflicts_, [this](const auto& item) { return has_expired(item.first, item.second); });
   update_fence();
 }
 
@@ -64,21 +69,25 @@ void ListCheck::on_answer(std::string_view payload) {
   const auto answer = wire::decode_answer(payload);
   if (!answer) return;
   compare(answer->who, answer->static_list);
-  if (awaited_.erase(NodeId{answer->id}) != 0) update_fence();
+  stop_awaiting(NodeId{answer->id});
 }
 
 void ListCheck::on_broken(const Peer& peer, std::error_code reason) {
   if (reason == Errc::outcome_unknown) return;  // the peer may still run, and the next call finds that out
   for (const NodeRecord& node : map_->nodes) {
-    if (node.address == peer.address) note_unreachable(node.id);
+    if (node.address == peer.address) stop_awaiting(node.id);
   }
 }
 
-void ListCheck::note_unreachable(NodeId peer) {
+void ListCheck::stop_awaiting(NodeId peer) {
   if (awaited_.erase(peer) != 0) update_fence();
-  // The peer may go on serving behind a broken link, or return with its entries.
-  const auto conflict = conflicts_.find(peer);
-  if (conflict != conflicts_.end() && conflict->second.has_served) conflict->second.renewed = parts_.strand.now();
+}
+
+bool ListCheck::has_expired(NodeId peer, const Conflict& conflict) const {
+  // A listed peer may go on serving behind a broken link, or return with its entries.
+  const bool is_listed = peer != parts_.self && map_->find(peer) != nullptr;
+  if (is_listed && (conflict.list.has_entries || list_rank(conflict.list) > list_rank(own_))) return false;
+  return conflict.renewed < parts_.strand.now() - kListConflictTimeout;
 }
 
 void ListCheck::compare(NodeId peer, const std::optional<wire::StaticList>& list) {
@@ -88,7 +97,7 @@ void ListCheck::compare(NodeId peer, const std::optional<wire::StaticList>& list
   }
   const bool is_new = !conflicts_.contains(peer);
   if (is_new && conflicts_.size() >= kMostListConflicts) return;
-  conflicts_[peer] = {.has_served = list->has_served, .renewed = parts_.strand.now()};
+  conflicts_[peer] = {.list = *list, .renewed = parts_.strand.now()};
   if (!is_new) return;
   update_fence();
   if (parts_.log) parts_.log(LogLevel::error, describe_conflict(peer));
@@ -114,14 +123,14 @@ std::string ListCheck::describe_conflict(NodeId peer) const {
   return fmt::format(
       "The static membership of node {} has other node ids, partitions or another partitioner, so the "
       "two nodes refuse each other. All entries are kept. Give make_static_membership the same "
-      "arguments on all nodes.",
+      "arguments on all nodes. If that node stays stopped, restart this one.",
       name);
 }
 
 std::string ListCheck::outage() const {
   for (const auto& [peer, conflict] : conflicts_) {
     // A new process with a wrong list must not stop a running cluster.
-    if (conflict.has_served || !own_.has_served) return describe_conflict(peer);
+    if (list_rank(conflict.list) >= list_rank(own_)) return describe_conflict(peer);
   }
   return awaited_.empty() ? "" : "The node is comparing its static membership with those of its peers.";
 }

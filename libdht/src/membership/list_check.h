@@ -41,17 +41,20 @@ class ListCheck {
   /// Why the node must not serve, and what to do. Empty if it may serve.
   std::string outage() const;
   void note_serving() noexcept { own_.has_served = true; }
+  void note_entries() noexcept { own_.has_entries = true; }
+  bool has_entries() const noexcept { return own_.has_entries; }
 
  private:
   struct Conflict {
-    bool has_served = false;
+    wire::StaticList list{};
     Instant renewed{};
   };
 
   /// Empty if a wrapper of the membership has replaced the first map.
   std::optional<wire::StaticList> own_list() const;
   void compare(NodeId peer, const std::optional<wire::StaticList>& list);
-  void note_unreachable(NodeId peer);
+  void stop_awaiting(NodeId peer);
+  bool has_expired(NodeId peer, const Conflict& conflict) const;
   /// No request goes to a peer whose list is awaited or differs.
   void update_fence();
   std::string describe_conflict(NodeId peer) const;

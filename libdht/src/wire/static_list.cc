@@ -6,7 +6,7 @@ namespace dht::wire {
 namespace {
 
 namespace static_list_tag {
-enum : std::uint8_t { digest = 1, has_served };
+enum : std::uint8_t { digest = 1, has_served, has_entries };
 }  // namespace static_list_tag
 
 }  // namespace
@@ -28,6 +28,7 @@ TaggedWriter write(const StaticList& list) {
   TaggedWriter w;
   w.put_u64(static_list_tag::digest, list.digest);
   w.put_bool(static_list_tag::has_served, list.has_served);
+  w.put_bool(static_list_tag::has_entries, list.has_entries);
   return w;
 }
 
@@ -35,6 +36,7 @@ bool read(TaggedReader r, StaticList& list) {
   while (r.next()) {
     if (r.tag() == static_list_tag::digest) list.digest = r.u64();
     if (r.tag() == static_list_tag::has_served) list.has_served = r.boolean();
+    if (r.tag() == static_list_tag::has_entries) list.has_entries = r.boolean();
   }
   return r.ok();
 }

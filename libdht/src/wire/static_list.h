@@ -13,7 +13,8 @@ namespace dht::wire {
 
 struct StaticList {
   std::uint64_t digest = 0;  ///< see `list_digest`
-  bool has_served = false;   ///< the sending process may have acknowledged writes
+  bool has_served = false;   ///< the sending process has held a lease
+  bool has_entries = false;  ///< the sending process has had entries, stored or written
 
   bool operator==(const StaticList&) const = default;
 };

@@ -46,6 +46,7 @@ class StaticMember final : public MembershipDecorator {
                .partitioner = map_->settings.partitioner,
                .scan_seed = map_->settings.scan_seed,
                .is_adopted = !partitions.with_entries.empty() && (!past || past->is_adopted)};
+    if (!partitions.with_entries.empty()) lists_.note_entries();
     set_clock(past, partitions.may_have_ttls);
     is_recorded_ = !stored_.is_durable();
     update_lease();
@@ -95,6 +96,7 @@ class StaticMember final : public MembershipDecorator {
   }
 
   void on_request(const LinkInfo& from, std::uint16_t type, std::string payload) override {
+    look_for_entries();
     if (!is_silent_ && wire::MessageType{type} == wire::MessageType::call) lists_.on_call(from.link, payload);
     update_lease();
     MembershipDecorator::on_request(from, type, std::move(payload));
@@ -142,9 +144,14 @@ class StaticMember final : public MembershipDecorator {
     const Milliseconds age = time_now() - record_.time;
     // The next process would take a jump of the wall clock for downtime.
     if (age >= kStoreInterval || std::chrono::abs(wall_now() - record_.wall - age) >= kLeastWallJump) store_record();
+    look_for_entries();
     lists_.ask_peers();
     update_lease();
     timer_ = strand_.call_later(kTick, [this] { tick(); });
+  }
+
+  void look_for_entries() {
+    if (client_ != nullptr && !lists_.has_entries() && client_->report().statistics.entries != 0) lists_.note_entries();
   }
 
   void update_lease() {

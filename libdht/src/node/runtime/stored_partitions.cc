@@ -83,8 +83,10 @@ void check_static_fit(const StoredPartitions& stored, const std::optional<cluste
   if (!record) return check_fit_without_record(stored, map, self);
   for (const PartitionId partition : stored.with_entries)
     check_assigned(map, partition, self);
-  if (record->primaries_digest != wire::primaries_digest(map))
-    refuse_misfit("they were written with other node ids or another number of partitions");
+  if (record->primaries_digest != wire::primaries_digest(map)) {
+    if (!record->is_adopted) refuse_misfit("they were written with other node ids or another number of partitions");
+    check_fit_without_record(stored, map, self);  // the record may be that of a wrong first start after 0.4.0
+  }
   std::string setting;
   if (record->scan_seed != map.settings.scan_seed) setting = "another ClusterSettings::scan_seed";
   if (record->partitioner != map.settings.partitioner)
