@@ -83,6 +83,19 @@ TEST_CASE("SqliteStorage runs in the simulator") {
   }
 }
 
+TEST_CASE("the simulator restarts nodes from SqliteStorage") {
+  int restarts = 0;
+  const auto open = [&](const std::string& directory) {
+    auto storage = open_sqlite(directory);
+    restarts += storage->stored().empty() ? 0 : 1;
+    return storage;
+  };
+  for (std::uint64_t seed = 5; restarts == 0; ++seed) {
+    REQUIRE(seed < 100);
+    CHECK(dht::testing::simulate({.seed = seed, .disk_storage = {open}}).ending == dht::testing::Ending::clean);
+  }
+}
+
 std::error_code put_into(dht::PartitionStorage& partition, std::string_view key, std::string_view value) {
   const std::array changes{dht::StorageChange{.key = key, .value = value, .version = 1}};
   return partition.apply(changes, key, nullptr)->error;

@@ -9,11 +9,14 @@
 
 #include <doctest/doctest.h>
 
+#include <dht/cluster_membership.h>
 #include <dht/storage_decorator.h>
 #include <dht/testing/cluster.h>
+#include <dht/transport_decorator.h>
 
 #include "support/cluster_checks.h"
 #include "support/durable_cluster.h"
+#include "support/static_nodes.h"
 
 namespace dht::testing::wrong_parts {
 namespace {
@@ -241,6 +244,80 @@ TEST_CASE_FIXTURE(Wrong, "wrong parts: a key beyond the last partition is refuse
   cluster.table(0).put("good", "v");
   CHECK(scenario::listed_keys(cluster, 0) == std::vector<std::string>{"good"});
   CHECK(has_logged_only("the partitioner \"off-by-one\" breaks its contract"));
+}
+
+/// Collects the log of all nodes.
+struct Logged {
+  ClusterOptions with(std::size_t nodes, ProcessHook hook) {
+    return {.nodes = nodes,
+            .node = {.partitions = 4, .log = [this](LogLevel, std::string_view line) { log += line; }},
+            .on_new_process = std::move(hook)};
+  }
+
+  std::string log;
+};
+
+class ForgetsRest final : public TransportDecorator {
+ public:
+  using TransportDecorator::TransportDecorator;
+  std::error_code reply(LinkId link, Frame frame) override { return inner().reply(link, {frame.type, frame.payload}); }
+};
+
+TEST_CASE_FIXTURE(Logged, "wrong parts: a transport that cuts frames gives no wrong value") {
+  Cluster cluster(with(2, [](const NewProcess& process) {
+    auto transport = std::make_shared<ForgetsRest>(process.parts.transport);
+    process.parts.transport = transport.get();
+    return transport;
+  }));
+  const std::string key = key_of_first_node(cluster);
+  cluster.table(0).put(key, std::string(kLeastSharedBytes, 'v'));
+  CHECK_THROWS_AS(cluster.table(1).get(key), std::system_error);
+  CHECK(log.find("Frame::rest") != std::string::npos);
+}
+
+struct Constant final : Partitioner {
+  std::string_view name() const noexcept override { return "constant"; }
+  PartitionId partition_of(std::string_view /*key*/, std::uint32_t /*partitions*/) const noexcept override {
+    return result;
+  }
+
+  PartitionId result = 0;
+};
+
+TEST_CASE_FIXTURE(Logged, "wrong parts: a partitioner that differs between nodes is named") {
+  std::vector<Constant> rules(2);
+  Cluster cluster(with(2, [&](const NewProcess& process) {
+    process.parts.partitioner = &rules[process.node];
+    return nullptr;
+  }));
+  cluster.run_for(1s);
+  rules[0].result = cluster.node(1).status().serving.at(0);
+  rules[1].result = cluster.node(1).status().serving.at(1);
+  CHECK_THROWS_AS(cluster.table(0).put("key", "v"), std::system_error);
+  CHECK(log.find("partitioner must give the same results") != std::string::npos);
+  CHECK(cluster.node(1).status().statistics.entries == 0);
+}
+
+class NeverEnters final : public MembershipDecorator {
+ public:
+  NeverEnters() : MembershipDecorator(of_cluster(1)) {}
+  MembershipOrigin origin() const override { return {.has_cluster = false}; }
+  void start(MembershipCallbacks& /*client*/) override { map_ = of_cluster(2)->map(); }
+  ClusterMapPtr map() const override { return map_; }
+
+ private:
+  static std::unique_ptr<Membership> of_cluster(std::uint64_t id) {
+    return make_static_membership(ClusterId{id}, {.partitions = 4}, static_nodes(1));
+  }
+
+  ClusterMapPtr map_ = of_cluster(1)->map();
+};
+
+TEST_CASE_FIXTURE(Logged, "wrong parts: a membership that never calls enter is named") {
+  Cluster cluster(with(0, [](const NewProcess& process) { return inject(process, std::make_shared<NeverEnters>()); }));
+  cluster.add_node();
+  cluster.run_for(2s);
+  CHECK(log.find("MembershipCallbacks::enter") != std::string::npos);
 }
 
 }  // namespace

@@ -18,7 +18,7 @@ namespace dht {
 using Duration = std::chrono::nanoseconds;
 
 /// A moment on a monotonic clock whose zero has no meaning. The clock does not stop while the machine is suspended
-/// (CLOCK_BOOTTIME), because the leases of other nodes do not stop either.
+/// (CLOCK_BOOTTIME on Linux), because the leases of other nodes do not stop either.
 struct Instant {
   std::chrono::nanoseconds since_start{0};
 

@@ -189,8 +189,8 @@ class PartitionStorage {
   /// Returns entries from the place `from` on: about `max_bytes` of keys and values, but at least one entry if any is
   /// left.
   virtual std::optional<StorageScanResult> scan(ScanCursor from, std::size_t max_bytes, StorageScanHandler later) = 0;
-  /// Returns the keys and versions of up to `most` entries that end at `up_to_ms` or earlier, the earliest first. The
-  /// values may be missing, and `ScanChunk::next` has no meaning.
+  /// Returns the keys and versions of the first `most` entries that end at `up_to_ms` or earlier, the earliest first.
+  /// The values may be missing, and `ScanChunk::next` has no meaning.
   virtual std::optional<StorageScanResult> scan_expired(std::uint64_t up_to_ms, std::size_t most,
                                                         StorageScanHandler later) = 0;
   /// Like `scan`, but returns only the entries that were not used lately. A `get` is a use, and a put should be one.
@@ -254,6 +254,7 @@ inline constexpr StoredPartitionId kScrubRecord{.partition = 2};
 struct PartitionOptions {
   /// Decides the order of scans (`scan_position`). Always the same for one partition, because entries may be stored in
   /// this order. It is a secret of the cluster: whoever knows it can choose keys that share a position.
+  /// A caller that only drops the partition, or reads its state and figures, may pass another seed.
   std::uint64_t scan_seed = 0;
   /// True in clusters that evict: the storage notes which entries are used, for `PartitionStorage::scan_unread`. A
   /// storage may ignore this.

@@ -5,6 +5,7 @@
 #include <random>
 
 #include <doctest/doctest.h>
+#include <fmt/ranges.h>
 
 #include <dht/export_format.h>
 

@@ -32,14 +32,15 @@ TEST_CASE("a blocked handler delays no join of a discovered server, and then get
   first.start();
   first.wait_until_ready();
   std::promise<void> blocks;
-  std::promise<void> release;
   std::promise<dht::PlacementChange> merged;
-  const dht::Observation observation =
-      first.placement().observe([&, calls = 0](const dht::PlacementChange& change) mutable {
+  dht::Observation observation;
+  std::promise<void> release;  // its destructor also releases the handler
+  observation = first.placement().observe(
+      [&, released = release.get_future(), calls = 0](const dht::PlacementChange& change) mutable {
         if (++calls == 2) merged.set_value(change);
         if (calls > 1) return;
         blocks.set_value();
-        release.get_future().wait();
+        released.wait();
       });
   blocks.get_future().wait();
 

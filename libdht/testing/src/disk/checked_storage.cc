@@ -183,6 +183,9 @@ void SimulatedDisk::CheckedStorage::get(const StoredPartitionId& id, std::string
   attempt("get", id, [&](PartitionStorage& partition, const Partition& model) {
     demand(await_call(partition, &PartitionStorage::get, key).entry == model.get(key),
            "the result is not the entry that was written last");
+    const auto versioned = await_call(partition, &PartitionStorage::get_version, key).entry;
+    demand(versioned.value_or(StoredEntry{}).version == model.get(key).value_or(StoredEntry{}).version,
+           "get_version has another version than get");
   });
 }
 

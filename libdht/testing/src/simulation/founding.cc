@@ -167,10 +167,7 @@ class FoundingRun {
     if (now.size() > 1 && keeps_entries()) {
       findings_.add({Ending::wrong_answer, "one cluster", "there are two clusters: " + describe(), {}});
     }
-    owners_.begin_look();
-    for (std::size_t i = 0; i < cluster_.size(); ++i) {
-      if (cluster_.is_running(i)) findings_.add("one owner", owners_.look_at(cluster_.node(i), i, 0));
-    }
+    findings_.add("one owner", owners_.look_at(cluster_));
     write();
   }
 
@@ -223,6 +220,7 @@ class FoundingRun {
     if (may_crash_ && dice_.percent(50)) {
       if (!cluster_.is_running(a)) {
         trace_.line("node{} starts again", a);
+        owners_.note_restart(a);
         return cluster_.restart(a);
       }
       trace_.line("node{} crashes", a);

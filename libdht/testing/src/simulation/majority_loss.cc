@@ -16,6 +16,7 @@
 #include "dice.h"
 #include "findings.h"
 #include "properties/declared_loss.h"
+#include "properties/one_owner.h"
 #include "trace.h"
 
 namespace dht::testing::simulation {
@@ -133,6 +134,7 @@ class MajorityLossRun {
     for (const std::size_t i : nodes) {
       if (dice_.percent(20)) pass(dice_.between(Duration{0}, 5 * kLease));
       trace_.line("node{} starts again", i);
+      owners_.note_restart(i);
       cluster_.restart(i);
     }
   }
@@ -243,6 +245,7 @@ class MajorityLossRun {
   void check_safety() {
     if (!allows_two_clusters_ && two_clusters_serve())
       findings_.add("one cluster", "two clusters serve: " + describe());
+    findings_.add("one owner", owners_.look_at(cluster_));
     for (const std::size_t i : denies_loss_) {
       if (!cluster_.is_running(i) || cluster_.node(i).map()->former.empty()) continue;
       findings_.add("declared loss", fmt::format("node{} says that nothing is lost after a recovery", i));
@@ -334,6 +337,7 @@ class MajorityLossRun {
   Cluster cluster_;
   Trace trace_;
   Findings findings_;
+  Owners owners_;
   std::size_t key_count_ = 0;
   bool allows_two_clusters_ = false;
 };

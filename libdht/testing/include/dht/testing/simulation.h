@@ -32,6 +32,7 @@
 //   ended entries go     at rest no copy keeps an entry whose time is over, even if nobody reads the entry
 //   minimum of copies    no short partition is served; entries are lost only with as many holders as the minimum
 //   one primary          at most one node serves a partition at any instant
+//   one owner            no two nodes own a partition, terms grow, and a node outside its cluster owns nothing
 //   no lease while down  a node that the newest map calls down holds no lease
 //   one chain            maps of one revision are the same everywhere, and neither revision nor leader term goes back
 //   sound maps           every map that a node adopts keeps the invariants of a cluster map

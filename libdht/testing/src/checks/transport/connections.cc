@@ -54,7 +54,6 @@ void require_unreachable(Host& opener, ConnectionId connection) {
 void failed_connect_is_retried(TransportTester& tester, Host& opener, Host&) {
   const Peer nobody{tester.subject().unused_address(), kOwnCluster, kAcceptor};
   const SendResult first = opener.try_send(nobody, Lane::control);
-  if (first.error == Errc::unreachable) return;  // the attempt has failed inside `send`
   require(!first.error, "`send` has failed: " + first.error.message());
   require_unreachable(opener, first.connection);
   const ConnectionId second = opener.send_with_retries(nobody, Lane::control);
@@ -66,6 +65,9 @@ void guest_has_no_backoff(TransportTester& tester, Host& opener, Host&) {
   const Peer nobody{tester.subject().unused_address()};
   for (int attempt = 0; attempt < 3; ++attempt)
     require_unreachable(opener, opener.send(nobody, Lane::control));
+  opener.retry_after_next_break();
+  opener.send(nobody, Lane::control);
+  opener.await(Callback::on_broken, 4);
 }
 
 void acceptor_stops(TransportTester&, Host& opener, Host& acceptor) {
@@ -127,7 +129,8 @@ void newer_connection_replaces(TransportTester& tester, Host& opener, Host& acce
   const Received& newer = acceptor.await(Callback::on_request, 3);
   require(acceptor.count(Callback::on_link_closed) != 0 && acceptor.await(Callback::on_link_closed).order < newer.order,
           "a new connection has delivered a frame before `on_link_closed` for the older one of its node and lane");
-  await_break_after_delivery(opener, connection);
+  require(await_break_after_delivery(opener, connection).lane == Lane::replication, "`on_broken` names another lane");
+  require(acceptor.await(Callback::on_link_closed).lane == Lane::replication, "`on_link_closed` names another lane");
   require(acceptor.count(Callback::on_link_closed) == 1 && acceptor.await(Callback::on_link_closed).link.link == older,
           "a new connection has closed one of another node or lane");
 }

@@ -123,7 +123,9 @@ void Host::on_reply(const Peer& from, Lane lane, Frame frame) {
 }
 
 void Host::on_broken(const Peer& to, Lane lane, ConnectionId connection, std::error_code reason) {
+  const bool retries = must_retry_.exchange(false);  // before the check can see this call
   record(Callback::on_broken, {.peer = to, .lane = lane, .connection = connection, .reason = reason});
+  if (retries) try_send(to, lane);
 }
 
 void Host::on_link_closed(const LinkInfo& link) { record(Callback::on_link_closed, {.link = link, .lane = link.lane}); }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <condition_variable>
 #include <deque>
 #include <mutex>
@@ -61,6 +62,8 @@ class Host final : private TransportReceiver {
 
   /// From now on the receiver replies inside `on_request`. Call this before the first request.
   void reply_to_all(std::string payload);
+  /// The receiver sends a frame to the same peer inside the next `on_broken`.
+  void retry_after_next_break() { must_retry_ = true; }
   /// While this is set, the receiver blocks the transport's own threads, so that the sender's queue fills.
   void set_stalled(bool is_stalled);
 
@@ -80,6 +83,7 @@ class Host final : private TransportReceiver {
   TransportSubject& subject_;
   const std::thread::id check_thread_ = std::this_thread::get_id();
   LocalIdentity identity_;
+  std::atomic<bool> must_retry_ = false;
 
   mutable std::mutex mutex_;
   std::condition_variable resumed_;

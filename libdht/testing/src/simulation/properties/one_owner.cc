@@ -29,4 +29,13 @@ std::optional<std::string> Owners::look_at(Node& node, std::size_t place, unsign
   return std::nullopt;
 }
 
+std::optional<std::string> Owners::look_at(Cluster& cluster) {
+  begin_look();
+  for (std::size_t place = 0; place < cluster.size(); ++place) {
+    if (!cluster.is_running(place)) continue;
+    if (auto broken = look_at(cluster.node(place), place, restarts_[place])) return broken;
+  }
+  return std::nullopt;
+}
+
 }  // namespace dht::testing::simulation

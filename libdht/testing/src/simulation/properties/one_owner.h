@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include <dht/node.h>
+#include <dht/testing/cluster.h>
 
 namespace dht::testing::simulation {
 
@@ -21,6 +21,9 @@ class Owners {
   void begin_look() noexcept { ++looks_; }
   /// Returns the broken promise. `incarnation` counts the processes at the place.
   std::optional<std::string> look_at(Node& node, std::size_t place, unsigned incarnation);
+  /// One look at all running nodes. Call `note_restart` for each new process.
+  std::optional<std::string> look_at(Cluster& cluster);
+  void note_restart(std::size_t place) { ++restarts_[place]; }
 
  private:
   struct Owner {
@@ -30,6 +33,7 @@ class Owners {
     std::uint64_t look = 0;
   };
 
+  std::map<std::size_t, unsigned> restarts_;
   std::uint64_t looks_ = 0;
   std::map<ClusterId, std::vector<Owner>> last_owners_;  ///< by partition
 };
