@@ -5,15 +5,19 @@
 
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <clocale>
 #include <cmath>
 #include <concepts>
 #include <cstddef>
+#include <cstdio>
 #include <cstdlib>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#if defined(__APPLE__)
+#include <xlocale.h>
+#endif
 
 #include "base/letter_case.h"
 
@@ -49,9 +53,11 @@ std::optional<Float> parse_float(std::string_view bytes) {
 /// Writes up to 17 digits after the point, and no exponent. `number` must be finite.
 inline std::string float_text(long double number) {
   std::array<char, kLongestFloat> digits{};
-  std::string text(
-      digits.data(),
-      std::to_chars(digits.data(), digits.data() + digits.size(), number, std::chars_format::fixed, 17).ptr);
+  // The std::to_chars of libc++ would round the number to a `double`.
+  const locale_t program_locale = ::uselocale(plain_locale());
+  std::snprintf(digits.data(), digits.size(), "%.17Lf", number);
+  ::uselocale(program_locale);
+  std::string text(digits.data());
   text.erase(text.find_last_not_of('0') + 1);
   if (text.back() == '.') text.pop_back();
   return text == "-0" ? "0" : text;
