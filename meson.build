@@ -5,12 +5,21 @@ project('libdht', 'cpp', 'c',
   default_options: ['cpp_std=c++20', 'c_std=c11', 'warning_level=3', 'buildtype=release', 'b_ndebug=false',
                     'default_library=static'])
 
-if host_machine.system() != 'linux'
-  error('libdht needs Linux, but this build is for ' + host_machine.system() + '.',
+is_linux = host_machine.system() == 'linux'
+if not is_linux and host_machine.system() != 'darwin'
+  error('libdht needs Linux or macOS, but this build is for ' + host_machine.system() + '.',
         'Use a virtual machine or a container with Debian 12 or 13.')
 endif
 
 cpp = meson.get_compiler('cpp')
+oldest_compiler = {'gcc': '12', 'clang': '14'}.get(cpp.get_id(), '0')
+if cpp.version().version_compare('<' + oldest_compiler)
+  error('libdht needs g++ 12 or clang 14, or newer, but the compiler is @0@ @1@.'.format(cpp.get_id(), cpp.version()),
+        'Install a newer compiler, and name it in CXX.')
+endif
+if not cpp.has_type('std::stop_token', prefix: '#include <stop_token>', args: '-std=c++20')
+  error('libdht needs std::stop_token, which this standard library lacks. Use libstdc++ 12 or libc++ 20, or newer.')
+endif
 add_project_arguments(cpp.get_supported_arguments('-Wshadow', '-Wconversion', '-Wthread-safety'), language: 'cpp')
 if cpp.get_id() == 'gcc'
   # GCC 12 takes temporaries in aggregate initializers for uninitialized when it optimizes.
@@ -31,19 +40,24 @@ endif
 add_project_arguments(cpp.get_supported_arguments('-fmacro-prefix-map=' + meson.project_source_root() + '/='),
                       language: 'cpp')
 
-# A project that has libdht as a subproject gets only the libraries, unless it asks for more.
-is_wanted = {'true': true, 'false': false, 'auto': not meson.is_subproject()}
+# A subproject, and a build for macOS, have only the libraries, unless the options ask for more.
+is_wanted = {'true': true, 'false': false, 'auto': is_linux and not meson.is_subproject()}
 builds_apps = is_wanted[get_option('apps')]
 builds_examples = is_wanted[get_option('examples')]
 builds_tests = is_wanted[get_option('tests')]
+if not is_linux and (builds_apps or get_option('server').enabled() or get_option('rocksdb').enabled())
+  error('dhtd, dht, dht-server and dht-rocksdb need Linux. For macOS, leave out -Dapps, -Dserver and -Drocksdb.')
+endif
 
 threads_dep = dependency('threads')
 fmt_dep = dependency('fmt', version: '>=9')
+fmt_version = fmt_dep.version()
+is_fmt_wrapped = fmt_dep.type_name() == 'internal'
 # The installed libraries name this fmt by its file, because a program may bring another version.
 fmt_file = ''
 if fmt_dep.type_name() == 'pkgconfig'
   fmt_libdir = fmt_dep.get_variable('libdir')
-  foreach suffix : ['a', 'so']
+  foreach suffix : ['a', 'so', 'dylib']
     if import('fs').exists(fmt_libdir / 'libfmt.' + suffix)
       fmt_file = fmt_libdir / 'libfmt.' + suffix
     endif

@@ -45,10 +45,11 @@ subdir('src/coordination')
 # Before 1.0 each minor version may change the binary interface, so the name of a shared library has both numbers.
 version_parts = meson.project_version().split('.')
 abi_version = version_parts[0] == '0' ? '0.' + version_parts[1] : version_parts[0]
-exported_symbols = {'link_args': '-Wl,--version-script=' + meson.current_source_dir() / 'exports.map',
-                    'link_depends': files('exports.map')}
+# The linker of macOS has no version scripts.
+exported_symbols = is_linux ? {'link_args': '-Wl,--version-script=' + meson.current_source_dir() / 'exports.map',
+                               'link_depends': files('exports.map')} : {}
 installed_library = {'version': meson.project_version(), 'soversion': abi_version, 'install': true,
-                     'install_rpath': '$ORIGIN'} + exported_symbols
+                     'install_rpath': is_linux ? '$ORIGIN' : '@loader_path'} + exported_symbols
 # With this path the installed programs find the shared libraries below any prefix.
 program_rpath = get_option('default_library') == 'static' ? '' : get_option('prefix') / get_option('libdir')
 

@@ -1,5 +1,5 @@
 # The durable storage: a library of its own, made where RocksDB is installed.
-rocksdb_dep = dependency('rocksdb', version: '>=7', required: get_option('rocksdb'))
+rocksdb_dep = dependency('rocksdb', version: '>=7', required: get_option('rocksdb').disable_auto_if(not is_linux))
 if rocksdb_dep.found() and rocksdb_dep.version().version_compare('>=8.1') and rocksdb_dep.version().version_compare('<8.7')
   unsafe_version = ('RocksDB @0@ is not supported: in 8.1 to 8.6 a compaction can lose data after a read error. ' +
                     'Install RocksDB 8.7 or later.').format(rocksdb_dep.version())

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks that each way to set up the project refuses a system other than Linux before it installs or builds anything.
+# Checks that each way to set up the project refuses an unsupported system before it installs or builds anything.
 #
 #   sh tests/systems/not_linux.sh
 set -eu
@@ -17,26 +17,26 @@ fail() {
 # expect_refusal COMMAND...
 expect_refusal() {
   if "$@" >"$work/output" 2>&1; then fail "'$*' succeeded"; fi
-  grep -qi 'libdht needs Linux, but .* darwin\.' "$work/output" || fail "'$*' did not name the system as the cause"
+  grep -qi 'libdht needs Linux.*, but .* freebsd\.' "$work/output" || fail "'$*' did not name the system as the cause"
 }
 
-cat >"$work/darwin.ini" <<END
+cat >"$work/freebsd.ini" <<END
 [binaries]
 c = 'cc'
 cpp = 'c++'
 
 [host_machine]
-system = 'darwin'
+system = 'freebsd'
 cpu_family = 'x86_64'
 cpu = 'x86_64'
 endian = 'little'
 END
-expect_refusal meson setup --wrap-mode=nodownload --cross-file "$work/darwin.ini" "$work/cross"
+expect_refusal meson setup --wrap-mode=nodownload --cross-file "$work/freebsd.ini" "$work/cross"
 if grep -qi 'dependency' "$work/output"; then fail 'Meson looked for dependencies before it refused'; fi
 
 # The fakes of apt-get, sudo and meson keep a script that does not refuse from changing this machine.
 mkdir "$work/bin"
-printf '#!/bin/sh\necho Darwin\n' >"$work/bin/uname"
+printf '#!/bin/sh\necho FreeBSD\n' >"$work/bin/uname"
 for program in apt-get sudo meson; do printf '#!/bin/sh\nexit 1\n' >"$work/bin/$program"; done
 chmod +x "$work"/bin/*
 export PATH="$work/bin:$PATH" DHT_QUICKSTART_BUILD="$work/quick"

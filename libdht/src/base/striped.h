@@ -5,6 +5,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -23,7 +24,7 @@ inline constexpr std::size_t kStripes = std::size_t{1} << kStripeBits;
 /// Two threads may get the same stripe, which costs only speed.
 inline std::size_t stripe_of_this_thread() noexcept {
   constexpr std::uint64_t kGoldenRatio = 0x9E3779B97F4A7C15;
-  return static_cast<std::uint64_t>(pthread_self()) * kGoldenRatio >> (64 - kStripeBits);
+  return std::bit_cast<std::uintptr_t>(pthread_self()) * kGoldenRatio >> (64 - kStripeBits);
 }
 
 /// Like std::shared_mutex, but a reader locks only its own stripe.

@@ -35,7 +35,10 @@ int rank_of(std::error_code failure) {
 
 ServerPool::ServerPool(const ClientOptions& options, Transport& transport, const Partitioner& partitioner,
                        std::uint64_t seed)
-    : options_(options), transport_(transport), partitioner_(partitioner), random_(seed) {
+    : options_(options),
+      transport_(transport),
+      partitioner_(partitioner),
+      random_(static_cast<std::minstd_rand::result_type>(seed % std::minstd_rand::modulus)) {
   std::string bad_item;
   const auto seeds = parse_peer_list(options.servers, &bad_item);
   if (!seeds) throw std::invalid_argument(fmt::format("\"{}\" in ClientOptions::servers is not HOST:PORT", bad_item));

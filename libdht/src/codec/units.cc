@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <cerrno>
 #include <charconv>
 #include <cmath>
 #include <limits>
@@ -9,6 +10,7 @@
 
 #include <dht/units.h>
 
+#include "base/float_text.h"
 #include "base/letter_case.h"
 
 namespace dht {
@@ -47,9 +49,14 @@ struct Quantity {
 std::optional<Quantity> take_quantity(std::string_view& text) noexcept {
   if (text.starts_with('+')) text.remove_prefix(1);
   Quantity taken;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), taken.number);
-  if (error != std::errc() || text.starts_with('-') || !std::isfinite(taken.number)) return std::nullopt;
-  taken.digits = {text.data(), end};
+  if (text.starts_with('+') || text.starts_with('-')) return std::nullopt;
+  // The libc++ of most macOS versions has no std::from_chars for `double`.
+  const std::string decimal(text.substr(0, text.find_first_not_of("0123456789.eE+-")));
+  char* end = nullptr;
+  errno = 0;
+  taken.number = ::strtod_l(decimal.c_str(), &end, base::plain_locale());
+  if (end == decimal.c_str() || errno == ERANGE) return std::nullopt;
+  taken.digits = text.substr(0, static_cast<std::size_t>(end - decimal.c_str()));
   text = without_spacing(text.substr(taken.digits.size()));
   taken.unit = text.substr(0, text.find_first_of("0123456789. \t"));
   text = without_spacing(text.substr(taken.unit.size()));

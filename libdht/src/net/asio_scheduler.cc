@@ -10,6 +10,7 @@
 #include <asio/steady_timer.hpp>
 #include <sys/random.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <dht/asio.h>
 
@@ -24,10 +25,11 @@ namespace {
 /// The most tasks that run before the io_context can run its other handlers.
 constexpr int kBatch = 64;
 
-#if defined(CLOCK_BOOTTIME)
-constexpr clockid_t kClock = CLOCK_BOOTTIME;
+// Leases need a clock that runs while the machine sleeps.
+#if defined(__APPLE__)
+constexpr clockid_t kClock = CLOCK_MONOTONIC_RAW;  // mach_continuous_time; CLOCK_MONOTONIC derives from the wall clock
 #else
-constexpr clockid_t kClock = CLOCK_MONOTONIC;  // on macOS this clock also runs while the machine sleeps
+constexpr clockid_t kClock = CLOCK_BOOTTIME;
 #endif
 
 Instant read_clock() {

@@ -115,8 +115,7 @@ void PeerListener::accept(BoundAddress& door) {
     tcp::socket socket(*loops_[next_loop_++ % loops_.size()]);
     if (!error) {
       const tcp protocol = door.acceptor.local_endpoint(error).protocol();
-      take_descriptor(socket, protocol, ::accept4(door.acceptor.native_handle(), nullptr, nullptr, SOCK_CLOEXEC),
-                      error);
+      take_descriptor(socket, protocol, accept_descriptor(door.acceptor.native_handle()), error);
     }
     const bool is_peer_gone = error == asio::error::would_block || error == asio::error::connection_aborted;
     if (error) return is_peer_gone ? accept(door) : accept_failed(door, error);

@@ -12,16 +12,19 @@ void set_peer_socket_options(asio::ip::tcp::socket& socket, std::chrono::millise
   std::error_code ignored;
   socket.set_option(asio::ip::tcp::no_delay(true), ignored);
   socket.set_option(asio::socket_base::keep_alive(true), ignored);
-#if defined(TCP_USER_TIMEOUT)
   // Send keep-alive probes after 1/2 and 3/4 of `dead_after`. TCP_USER_TIMEOUT decides when the connection ends, also
   // if data waits to be sent.
   const auto set = [&](int option, int value) {
     ::setsockopt(socket.native_handle(), IPPROTO_TCP, option, &value, sizeof value);
   };
   const int milliseconds = static_cast<int>(dead_after.count());
-  set(TCP_KEEPIDLE, std::max(1, milliseconds / 2000));
   set(TCP_KEEPINTVL, std::max(1, milliseconds / 4000));
   set(TCP_KEEPCNT, 2);
+#if defined(__APPLE__)
+  set(TCP_KEEPALIVE, std::max(1, milliseconds / 2000));
+  set(TCP_RXT_CONNDROPTIME, std::max(1, milliseconds / 1000));
+#else
+  set(TCP_KEEPIDLE, std::max(1, milliseconds / 2000));
   set(TCP_USER_TIMEOUT, milliseconds);
 #endif
 }

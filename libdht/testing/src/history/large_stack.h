@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <pthread.h>
+#include <unistd.h>
 
 namespace dht::testing::history {
 
@@ -23,7 +24,9 @@ auto run_on_stack(std::size_t stack_bytes, Task task) {
   };
   pthread_attr_t attributes;
   pthread_attr_init(&attributes);
-  pthread_attr_setstacksize(&attributes, stack_bytes);
+  // macOS refuses a size that is not a multiple of the page size.
+  const auto page_bytes = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+  pthread_attr_setstacksize(&attributes, (stack_bytes + page_bytes - 1) / page_bytes * page_bytes);
   pthread_t thread{};
   const int error = pthread_create(&thread, &attributes, run, &packaged);
   pthread_attr_destroy(&attributes);
