@@ -2,7 +2,7 @@
 # download them.
 needs_server = builds_apps or get_option('server').enabled()
 dht_server_dep = dependency('', required: false)
-if not (needs_server or get_option('server').auto())
+if not (needs_server or (is_linux and get_option('server').auto()))
   subdir_done()
 endif
 cli11_dep = needs_server ? dependency('CLI11', fallback: ['cli11', 'CLI11_dep']) : dependency(
@@ -213,7 +213,18 @@ foreach name, sources : {'runtime': server_runtime_sources, 'http': server_http_
                                  dependencies: server_includes_of, override_options: in_units)
 endforeach
 # Lua 5.1 is Redis' dialect. Only its headers are needed here: see src/lua/api.h.
-lua_dep = dependency('lua5.1-c++', required: get_option('lua'), include_type: 'system')
+# Any package of Lua 5.1 has them, but the library must be one of the C++ builds that src/lua/api.cc loads.
+lua_dep = dependency('lua5.1-c++', 'lua++5.1', 'lua5.1', 'lua-5.1', 'lua51', 'lua', version: ['>=5.1', '<5.2'],
+                     required: get_option('lua'), allow_fallback: false, include_type: 'system')
+if lua_dep.found() and not (lua_dep.name().contains('++') or cpp.find_library('lua++5.1', required: false).found())
+  only_c_build = ('Lua 5.1 is installed only as a C library, whose errors would skip destructors. ' +
+                  'libdht/doc/install.md says how to compile it as C++.')
+  if get_option('lua').enabled()
+    error(only_c_build)
+  endif
+  warning(only_c_build, 'This build has no Lua.')
+  lua_dep = dependency('', required: false)
+endif
 server_lua_sources = []
 lua_args = '-DDHT_HAS_LUA=' + lua_dep.found().to_string()
 if lua_dep.found()

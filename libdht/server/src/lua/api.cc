@@ -1,32 +1,58 @@
 #include "lua/api.h"
 
+#include <array>
 #include <cstdlib>
 #include <stdexcept>
+#include <typeinfo>
 
 #include <dlfcn.h>
 
 namespace dhtd::lua {
 namespace {
 
-constexpr const char* kLuaLibrary = "liblua5.1-c++.so.0";
+/// The names of Lua 5.1 compiled as C++. A C build cannot be used, because its errors skip destructors.
+constexpr std::array kLuaLibraries{"liblua5.1-c++.so.0", "liblua++5.1.so"};
 
-[[noreturn]] void fail_to_load() {
-  const char* const cause = ::dlerror();
-  throw std::runtime_error(std::string("--lua needs Lua 5.1, which cannot be loaded: ") +
-                           (cause != nullptr ? cause : kLuaLibrary) +
-                           ". Install Debian's package liblua5.1-0, or start without --lua");
+[[noreturn]] void fail_to_load(const std::string& cause) {
+  throw std::runtime_error("--lua needs Lua 5.1, which cannot be loaded: " + cause +
+                           ". Install its C++ build (on Debian: liblua5.1-0), or start without --lua");
+}
+
+/// Debian's C++ build keeps the names of C. An unpatched Lua has mangled names.
+template <typename Result, typename... Arguments>
+bool find_function(void* library, const std::string& name, Result (*&function)(Arguments...)) {
+  const std::string type = typeid(void(Arguments...)).name();  // "Fv", the mangled arguments, and "E"
+  const std::string mangled = "_Z" + std::to_string(name.size()).append(name).append(type, 2, type.size() - 3);
+  void* const plain = ::dlsym(library, name.c_str());
+  function = reinterpret_cast<Result (*)(Arguments...)>(plain != nullptr ? plain : ::dlsym(library, mangled.c_str()));
+  return function != nullptr;
+}
+
+void* open_lua_library() {
+  int flags = RTLD_NOW | RTLD_LOCAL;
+  // Without RTLD_DEEPBIND the library's calls of its own functions would reach the program's Lua. The sanitizers
+  // refuse this flag, so it is set only if there is such a Lua.
+  if (Api other; find_function(RTLD_DEFAULT, "lua_gettop", other.lua_gettop)) {
+#if defined(RTLD_DEEPBIND)
+    flags |= RTLD_DEEPBIND;
+#else
+    throw std::runtime_error("--lua needs glibc in a program that has a Lua of its own. Start without --lua");
+#endif
+  }
+  std::string causes;
+  for (const char* const name : kLuaLibraries) {
+    if (void* const library = ::dlopen(name, flags)) return library;
+    const char* const cause = ::dlerror();
+    causes.append(causes.empty() ? "" : "; ").append(cause != nullptr ? cause : name);
+  }
+  fail_to_load(causes);
 }
 
 Api load_api() {
-  // Without RTLD_DEEPBIND the library's calls of its own functions would reach the program's Lua. The sanitizers
-  // refuse this flag, so it is set only if there is such a Lua.
-  const bool has_other_lua = ::dlsym(RTLD_DEFAULT, "lua_gettop") != nullptr;
-  void* const library = ::dlopen(kLuaLibrary, RTLD_NOW | RTLD_LOCAL | (has_other_lua ? RTLD_DEEPBIND : 0));
-  if (library == nullptr) fail_to_load();
+  void* const library = open_lua_library();
   Api loaded;
-  const auto find = [library]<typename Pointer>(Pointer& pointer, const char* name) {
-    pointer = reinterpret_cast<Pointer>(::dlsym(library, name));
-    if (pointer == nullptr) fail_to_load();
+  const auto find = [library](auto& function, const std::string& name) {
+    if (!find_function(library, name, function)) fail_to_load("the library has no " + name);
   };
 #define DHT_LUA_FIND(name) find(loaded.name, #name);
   DHT_LUA_FUNCTIONS(DHT_LUA_FIND)
