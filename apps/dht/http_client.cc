@@ -36,12 +36,35 @@ struct Transfer {
   std::exception_ptr failure{};
 };
 
+/// Keeps the value of a header line that the commands use, without quotes.
+void take_header_field(std::string_view line, NodeAnswer& answer) {
+  const std::size_t colon = line.find(':');
+  if (colon == line.npos) return;
+  const std::string name(line.substr(0, colon));
+  std::string value(line.substr(colon + 1));
+  value.erase(value.find_last_not_of(" \t\r\n") + 1);
+  value.erase(0, value.find_first_not_of(" \t"));
+  std::erase(value, '"');
+  if (curl_strequal(name.c_str(), "ETag")) answer.version = value;
+  if (curl_strequal(name.c_str(), "DHT-TTL")) answer.ttl = value;
+  if (curl_strequal(name.c_str(), "Date")) {
+    if (const auto date = curl_getdate(value.c_str(), nullptr); date > 0) answer.time_s = date;
+  }
+}
+
 /// libcurl takes an answer that is cut off within its header for a whole one.
 std::size_t on_header_line(char* bytes, std::size_t /*one*/, std::size_t size, void* state) {
   Transfer& transfer = *static_cast<Transfer*>(state);
   curl_easy_getinfo(transfer.curl, CURLINFO_RESPONSE_CODE, &transfer.answer.status);
   const std::string_view line(bytes, size);
-  if (transfer.answer.status >= 200 && (line == "\r\n" || line == "\n")) transfer.has_whole_header = true;
+  if (transfer.answer.status < 200 || transfer.has_whole_header) return size;
+  transfer.has_whole_header = line == "\r\n" || line == "\n";
+  try {
+    take_header_field(line, transfer.answer);
+  } catch (...) {
+    transfer.failure = std::current_exception();
+    return 0;
+  }
   return size;
 }
 
@@ -75,14 +98,6 @@ int on_progress(void* state, curl_off_t, curl_off_t, curl_off_t, curl_off_t sent
 /// request would prevent that, too, but behind a load balancer it may lead to another node.
 int allow_one_send(void* state, char* /*address*/, char* /*own_address*/, int /*port*/, int /*own_port*/) {
   return ++static_cast<Transfer*>(state)->sends == 1 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
-}
-
-/// Returns the value of a field of the last answer, without quotes; empty if the answer has no such field.
-std::string field_of(CURL* curl, const char* name) {
-  curl_header* field = nullptr;
-  std::string value = curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &field) == CURLHE_OK ? field->value : "";
-  std::erase(value, '"');
-  return value;
 }
 
 const char* reason_of(CURLcode code) {
@@ -245,9 +260,6 @@ NodeAnswer HttpClient::send_once(const NodeRequest& request, bool& has_passed_on
   NodeAnswer& answer = transfer.answer;
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer.status);
   if (answer.status / 100 != 2 && answer.status != 304) throw to_command_error(answer.status, answer.body);
-  answer.version = field_of(curl, "ETag");
-  answer.ttl = field_of(curl, "DHT-TTL");
-  if (const auto date = curl_getdate(field_of(curl, "Date").c_str(), nullptr); date > 0) answer.time_s = date;
   return std::move(answer);
 }
 

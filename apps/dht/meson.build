@@ -1,4 +1,5 @@
-curl_dep = dependency('libcurl', version: '>=7.84')
+# Without CURLOPT_PREREQFUNCTION of 7.80, libcurl could send a write twice.
+curl_dep = dependency('libcurl', version: '>=7.80')
 simdjson_dep = dependency('simdjson', version: '>=3', include_type: 'system')
 
 # CLI11 takes long to optimize, and its speed does not matter.
