@@ -45,8 +45,7 @@ runs() {
 set_up_build() {
   # shellcheck source=../tests/install.sh
   . "$root/tests/install.sh"
-  # shellcheck disable=SC2154,SC2086
-  install_packages $packages_to_build curl || fail 'install the packages named above, then start again'
+  install_for_build curl || fail 'install what is named above, then start again'
   if [ ! -f "$build/build.ninja" ]; then
     echo "Setting up $build"
     mkdir -p "$build"

@@ -4,8 +4,9 @@
 # Sourced, not run:  . tests/install.sh; install_packages $packages_to_build $packages_to_test
 
 if [ "$(uname -s)" != Linux ]; then
-  echo "libdht needs Linux, but this system is $(uname -s). Nothing was installed or built." \
-    'Use a virtual machine or a container with Debian 12 or 13.' >&2
+  echo "The server of libdht needs Linux, but this system is $(uname -s). Nothing was installed or built." \
+    'Use a virtual machine or a container with Debian 12 or 13.' \
+    'For the libraries on macOS, see libdht/doc/install.md.' >&2
   # An interactive shell that sources this file must stay open.
   case $- in *i*) return 1 ;; *) exit 1 ;; esac
 fi
@@ -17,7 +18,7 @@ case $(cat /etc/debian_version 2>/dev/null) in
 esac
 
 packages_to_build="g++ meson ninja-build pkg-config libasio-dev libfmt-dev libspdlog-dev $llhttp_package libcli11-dev nlohmann-json3-dev libjemalloc-dev librocksdb-dev libgnutls28-dev libcurl4-gnutls-dev libsimdjson-dev liblua5.1-0-dev"
-packages_to_test='doctest-dev libbenchmark-dev libhiredis-dev bzip2 curl git iproute2 python3 xz-utils zstd'
+packages_to_test='doctest-dev libbenchmark-dev libhiredis-dev libsqlite3-dev bzip2 curl git iproute2 python3 xz-utils zstd'
 packages_for_clang='clang libclang-rt-dev lld llvm'
 packages_for_docs='curl doxygen python3 redis-tools'
 packages_to_lint='clang-format clang-tidy mypy shellcheck'
@@ -32,6 +33,7 @@ packages_to_package='build-essential debhelper curl redis-tools wrk'
 packages_to_consume='cmake git locales'
 packages_to_boot='iproute2 mmdebstrap systemd-container'
 packages_to_bootstrap='debian-archive-keyring iproute2 mmdebstrap'
+packages_to_emulate='qemu-user'
 packages_to_compare='libhiredis-dev wrk nginx-light redis-server redis-tools etcd-server gnuplot-nox'
 
 # The packages of the list that are not installed.
@@ -39,6 +41,13 @@ missing_packages() {
   for package in "$@"; do
     state=$(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null) || state=
     [ "$state" = installed ] || printf ' %s' "$package"
+  done
+}
+
+# The packages of the list that apt does not know.
+unavailable_packages() {
+  for package in "$@"; do
+    apt-cache show "$package" 2>/dev/null | grep -q . || printf ' %s' "$package"
   done
 }
 
@@ -58,18 +67,55 @@ install_packages() {
   fi
   missing=$(missing_packages "$@")
   [ -n "$missing" ] || return 0
-  if [ "$(id -u)" -ne 0 ] && ! command -v sudo >/dev/null 2>&1; then
-    echo "These packages are missing, and only root or sudo can install them:$missing" >&2
+  if [ "$(id -u)" -ne 0 ] && ! sudo -p "Password of %p, to install$missing: " env true 2>/dev/null; then
+    echo 'Packages are missing, and only root or sudo can install them. Nothing was installed. Run as root:' >&2
+    echo "  apt-get update && apt-get install$missing" >&2
     return 1
   fi
   echo "Installing with apt-get:$missing"
   # A fresh system has no list of packages yet, and an old list names versions that are gone. Both need an update.
   if ! apt_get install -y -qq --no-install-recommends $missing >/dev/null 2>&1; then
     echo "Fetching the list of packages first (apt-get update)"
-    apt_get update -qq || { echo "apt-get update failed; check the network" >&2; return 1; }
+    apt_get update -qq || { echo "apt-get update failed; check the network. Still missing:$missing" >&2; return 1; }
+    unavailable=$(unavailable_packages $missing)
+    if [ -n "$unavailable" ]; then
+      echo "This system does not offer these packages:$unavailable. Nothing was installed." \
+        'Use Debian 12 or 13, or see "Install from source" in libdht/doc/install.md.' >&2
+      return 1
+    fi
     apt_get install -y -qq --no-install-recommends $missing >/dev/null ||
       { echo "apt-get could not install:$missing" >&2; return 1; }
   fi
+}
+
+# Prints a line for each installed build tool that is too old.
+outdated_tools() {
+  # shellcheck disable=SC2046,SC2086  # CXX may have arguments
+  set -- $(echo __clang_major__ __GNUC__ | ${CXX:-c++} -E -P -x c++ - 2>/dev/null)
+  case ${1:-} in
+    __clang_major__) [ "$2" -ge 12 ] || echo "  g++ 12 or newer; ${CXX:-c++} is version $2" ;;
+    [0-9]*) [ "$1" -ge 14 ] || echo "  clang 14 or newer; ${CXX:-c++} is version $1" ;;
+  esac
+  set -- "$(meson --version 2>/dev/null)"
+  case $1 in 0.*) echo "  Meson 1.0 or newer; meson is version $1" ;; esac
+}
+
+absent_tools() {
+  for tool in "${CXX:-c++}" meson ninja pkg-config; do
+    command -v "${tool%% *}" >/dev/null || echo "  $tool, which is not in the PATH"
+  done
+}
+
+# install_for_build PACKAGE...: installs what a build needs, and these packages. Fails if this system cannot build.
+install_for_build() {
+  lacking=$(outdated_tools)
+  if [ -z "$lacking" ]; then
+    install_packages $packages_to_build "$@" || return
+    lacking=$(outdated_tools && absent_tools)
+  fi
+  [ -n "$lacking" ] || return 0
+  printf 'Nothing was built, because libdht needs:\n%s\nInstall these tools, or use Debian 12 or 13.\n' "$lacking" >&2
+  return 1
 }
 
 # install_npm_packages SOURCE DIRECTORY: installs the packages of SOURCE/package-lock.json in DIRECTORY/node_modules.

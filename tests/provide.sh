@@ -48,9 +48,12 @@ provide_newest_libraries() {
 }
 
 [ "$(id -u)" -eq 0 ] || packages_to_boot='' packages_to_bootstrap=''
-packages="$packages_to_build $packages_to_test"
+# The release build uses g++, whatever CXX says (tests/gcc.ini).
+(export CXX=g++ && install_for_build $packages_to_test) || exit 1
+packages=
 for step in "$@"; do
   case $step in
+    arm64) more=$packages_to_emulate ;;
     asan | asan_long | asan_processes | dev | fuzz | fuzz_long | planted) more=$packages_for_clang ;;
     benchmarks) more=$packages_to_load ;;
     chaos) more=$packages_to_break ;;
@@ -64,11 +67,11 @@ for step in "$@"; do
     ui) if [ -n "${CHROMIUM:-}" ]; then more=; else more=$packages_for_ui; fi ;;
     *) more= ;;
   esac
-  packages="$packages $more"
+  packages="$packages${more:+ $more}"
 done
 # One missing tool must not keep the other steps from running.
 failed=0
-install_packages $packages || { failed=1 && install_packages $packages_to_build $packages_to_test; }
+[ -z "$packages" ] || install_packages $packages || failed=1
 
 # The versions of the npm packages must run on the Node.js 18 of Debian 12.
 for step in "$@"; do

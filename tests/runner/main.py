@@ -31,7 +31,8 @@ class Run:
         builder = concurrent.futures.ThreadPoolExecutor(max_workers=1)
         try:
             # The first build needs few packages, so it runs while the others are installed.
-            self._install("install for building", [])
+            if not self._install("install for building", []):
+                return
             first = self._find_batches(steps.BUILDS[:1])
             built = {batch.name: builder.submit(self._build, batch, is_first=True) for batch in first[:1]}
             self._install("install", self._chosen)
@@ -49,8 +50,8 @@ class Run:
             self._commands.stop()
             builder.shutdown(cancel_futures=True)
 
-    def _install(self, name: str, chosen: Sequence[Step]) -> None:
-        self._prepare(name, ["sh", "tests/provide.sh", *(step.name for step in chosen)], is_interactive=True)
+    def _install(self, name: str, chosen: Sequence[Step]) -> bool:
+        return self._prepare(name, ["sh", "tests/provide.sh", *(step.name for step in chosen)], is_interactive=True)
 
     def _prepare(self, name: str, command: Sequence[str], *, is_interactive: bool = False) -> bool:
         """Runs a command that is no test. Only its failure counts."""
