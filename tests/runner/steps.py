@@ -75,6 +75,8 @@ BEFORE_A_RELEASE = (
     Step("subproject", "libdht as a Meson subproject and by FetchContent, built by clang; the shared libraries"),
     Step("pgo", "the profile-guided Debian package; as root, a cluster from it"),
     Step("debian13", "as root, the quickstart in a bare Debian 13"),
+    Step("macos", "client, node and fakes compile and link for macOS; needs micromamba"),
+    Step("arm64", "their unit tests under qemu, with musl and libc++; the server compiles; needs micromamba"),
     Step("rocksdb", "the durable storage with other versions of RocksDB; needs micromamba"),
     Step("upgrade_older", "clusters of 0.2.0 and 0.3.0, upgraded node by node"),
     Step("asan_long", "the long tests and scenarios, as in the step asan", ASAN, suites=("long",)),

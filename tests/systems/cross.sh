@@ -1,0 +1,120 @@
+#!/bin/sh
+# Builds libdht for another system, with the C libraries and the libc++ of zig.
+#
+#   sh tests/systems/cross.sh macos              links the libraries and some examples; runs nothing
+#   sh tests/systems/cross.sh arm64 [TEST...]    with musl: compiles the server, and runs the unit tests under qemu
+#
+# Needs micromamba. The builds are in build/systems, and are incremental. JOBS limits the parallel jobs.
+set -eu
+cd "$(dirname -- "$0")/../.."
+case ${1:-} in
+  macos) target=aarch64-macos system=darwin ;;
+  arm64) target=aarch64-linux-musl system=linux ;;
+  *) echo 'usage: sh tests/systems/cross.sh macos | arm64 [TEST...]' >&2 && exit 2 ;;
+esac
+command -v micromamba >/dev/null || {
+  echo 'SKIPPED: micromamba is missing. Install it from https://mamba.readthedocs.io'
+  exit 77
+}
+step=$1
+shift
+work=$PWD/build/systems
+tools=$work/tools
+sysroot=$work/$step-sysroot
+build=$work/$step
+jobs=${JOBS:-$(nproc)}
+export ZIG_GLOBAL_CACHE_DIR="$work/cache" ZIG_LOCAL_CACHE_DIR="$work/cache"
+
+wrap_version() { sed -n 's/^directory = .*-//p' "subprojects/$1.wrap"; }
+
+# fmt and spdlog have the versions of their wraps. Debian 12's Meson does not know the linker of zig.
+provide_tools() {
+  sh tests/provide.sh "$step"
+  set -- zig=0.15.2 meson=1.10.2 asio=1.36.0 doctest=2.5.1 "fmt=$(wrap_version fmt)" "spdlog=$(wrap_version spdlog)"
+  [ "$(cat "$tools/packages" 2>/dev/null)" != "$*" ] || return 0
+  rm -rf "$work"
+  micromamba create --quiet --yes --prefix "$tools" --override-channels --channel conda-forge "$@" </dev/null
+  echo "$*" >"$tools/packages"
+}
+
+# add_package NAME VERSION CFLAGS HEADER...: lets the cross build find these headers, without those of glibc.
+add_package() {
+  printf 'libdir=%s\nName: %s\nDescription: headers\nVersion: %s\nCflags: -isystem%s %s\n' \
+    "$sysroot/lib" "$1" "$2" "$sysroot/include" "$3" >"$sysroot/$1.pc"
+  shift 3
+  ln -sf "$@" "$sysroot/include"
+}
+
+# set_up OPTION...
+set_up() {
+  add_package asio 1 '' "$tools/include/asio" "$tools/include/asio.hpp"
+  add_package doctest 2 '' "$tools/include/doctest"
+  add_package fmt "$(wrap_version fmt)" -DFMT_HEADER_ONLY "$tools/include/fmt"
+  [ ! -f "$build/build.ninja" ] || return 0
+  # Meson asks for thin archives (T), which zig cannot link.
+  cat >"$sysroot/ar.sh" <<END
+mode=\${1%T} && shift
+exec '$tools/bin/zig' ar "\$mode" "\$@"
+END
+  cat >"$sysroot/cross.ini" <<END
+[constants]
+zig = '$tools/bin/zig'
+flags = ['-target', '$target', '-g0', '-fno-sanitize=undefined']
+
+[binaries]
+c = [zig, 'cc'] + flags
+cpp = [zig, 'c++'] + flags
+ar = ['sh', '$sysroot/ar.sh']
+ranlib = [zig, 'ranlib']
+pkg-config = 'pkg-config'
+$([ "$system" != linux ] || echo "exe_wrapper = 'qemu-aarch64'")
+
+[properties]
+pkg_config_libdir = '$sysroot'
+
+[host_machine]
+system = '$system'
+cpu_family = 'aarch64'
+cpu = 'aarch64'
+endian = 'little'
+END
+  "$tools/bin/meson" setup "$build" --cross-file="$sysroot/cross.ini" --wrap-mode=nofallback --buildtype=plain \
+    -Doptimization=0 -Dunity=on -Dunity_size=100 "$@"
+}
+
+check_macos() {
+  # The shared libraries show that no symbol is missing, even if no example uses it.
+  set_up -Ddefault_library=shared -Dexamples=true
+  "$tools/bin/meson" compile -C "$build" -j "$jobs" dht-testing example_client example_own_loop example_three_lines
+}
+
+check_arm64() {
+  # The server is not linked, so the headers of its libraries are enough.
+  add_package CLI11 2 '' /usr/include/CLI
+  add_package gnutls 3.7 '' /usr/include/gnutls
+  add_package lua5.1-c++ 5.1 '' /usr/include/lua5.1/* /usr/include/*/lua5.1-deb-multiarch.h
+  add_package nlohmann_json 3 '' /usr/include/nlohmann
+  [ ! -f /usr/include/llhttp.h ] || add_package libllhttp 9 '' /usr/include/llhttp.h
+  # Threads get musl's usual stack of 128 KiB. zig would ask for a larger one.
+  set_up -Dapps=false -Dexamples=false -Dserver=enabled -Dlua=enabled -Dtls=disabled -Dprivate_asio=false \
+    -Dcpp_link_args=-Wl,-z,stack-size=131072
+  "$tools/bin/meson" compile -C "$build" -j "$jobs" dht-server
+  # Only this file uses spdlog. It shows that the versions of the wraps fit together.
+  ln -sf "$tools/include/spdlog" "$sysroot/include"
+  "$tools/bin/zig" c++ -target "$target" -std=c++20 -g0 -DSPDLOG_FMT_EXTERNAL -isystem "$sysroot/include" \
+    -Ilibdht/include -Ilibdht/server/include -c apps/dhtd/log.cc -o "$build/log.o"
+
+  slow_files=$(grep '\.cc$' tests/systems/slow_cases.txt | paste -sd,)
+  slow_cases=$(grep -v -e '^#' -e '\.cc$' tests/systems/slow_cases.txt | paste -sd,)
+  [ $# -gt 0 ] || set -- --suite=unit
+  "$tools/bin/meson" test -C "$build" -j "$jobs" --setup=isolated --timeout-multiplier=30 --print-errorlogs \
+    --test-args="'--source-file-exclude=$slow_files' '--test-case-exclude=$slow_cases'" "$@"
+}
+
+mkdir -p build
+(
+  flock 9
+  provide_tools
+) 9>build/systems.lock
+mkdir -p "$sysroot/include"
+if [ "$step" = macos ]; then check_macos; else check_arm64 "$@"; fi
