@@ -53,7 +53,9 @@ double cpu_seconds() {
 
 /// The longest step of sending a long frame, as a share of the whole time.
 double longest_step_share() {
+#if defined(M_PERTURB)
   ::mallopt(M_PERTURB, 0);  // Meson has glibc fill each block when it is allocated, which would be a long step
+#endif
   TcpWorld world;
   Party anna(world, kAnna);
   Party bert(world, kBert);
