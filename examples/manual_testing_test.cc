@@ -64,13 +64,13 @@ TEST_CASE("a simulated run is clean") {
   CHECK_MESSAGE(report.ending == dht::testing::Ending::clean, report.property << ": " << report.reason);
 }
 
-/// Refuses clients' puts while the program says so.
+/// Counts the program's own memory against the node's `max_memory_bytes`.
 class MyStorage final : public dht::StorageDecorator {
  public:
   MyStorage() : StorageDecorator(dht::make_memory_storage()) {}
-  bool is_full() const noexcept override { return is_over_quota || inner().is_full(); }
+  std::uint64_t memory_bytes() const noexcept override { return inner().memory_bytes() + own_bytes; }
 
-  std::atomic<bool> is_over_quota = false;
+  std::atomic<std::uint64_t> own_bytes = 0;
 };
 
 class MySubject final : public dht::testing::StorageSubject {
@@ -95,15 +95,16 @@ TEST_CASE("MyStorage passes the storage checks") {
   }
 }
 
-TEST_CASE("MyStorage refuses puts over its quota") {
+TEST_CASE("MyStorage makes the node refuse puts when the program takes the memory") {
   MyStorage storage;
   const auto use_it = [&](const dht::testing::NewProcess& process) {
     process.parts.storage = &storage;
+    process.options.max_memory_bytes = 100'000'000;
     return std::shared_ptr<void>();
   };
   dht::testing::Cluster cluster{{.nodes = 1, .on_new_process = use_it}};
   cluster.table(0).put("cart", "book");
-  storage.is_over_quota = true;
+  storage.own_bytes = 100'000'000;
   CHECK_THROWS_AS(cluster.table(0).put("name", "Anna"), std::system_error);
   CHECK(cluster.table(0).get("cart"));
 }

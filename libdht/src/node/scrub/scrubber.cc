@@ -134,8 +134,7 @@ void Scrubber::end_pass() {
     parts_.options.log(LogLevel::error,
                        fmt::format("the scrub has found that the copy of partition {} on \"{}\" differs from this "
                                    "node's, or cannot be read ({} in all). Nothing was overwritten. See 'dht status'",
-                                   partition, cluster::name_in(*map, peer),
-                                   record_.differences.size()));
+                                   partition, cluster::name_in(*map, peer), record_.differences.size()));
   }
   run();
   parts_.membership.report_within(Duration::zero());
