@@ -1,5 +1,6 @@
 #include "base/closable_scheduler.h"
 
+#include <atomic>
 #include <mutex>
 #include <utility>
 
@@ -9,7 +10,7 @@ namespace dht::base {
 
 struct ClosableScheduler::Gate {
   std::mutex mutex;
-  bool open = true;
+  std::atomic<bool> open = true;
 };
 
 ClosableScheduler::ClosableScheduler(Scheduler& behind) : behind_(behind), gate_(std::make_shared<Gate>()) {}
@@ -17,8 +18,8 @@ ClosableScheduler::ClosableScheduler(Scheduler& behind) : behind_(behind), gate_
 ClosableScheduler::~ClosableScheduler() { close(); }
 
 void ClosableScheduler::close() {
+  gate_->open = false;  // before the lock, or further tasks could get it first
   std::lock_guard lock(gate_->mutex);
-  gate_->open = false;
 }
 
 Function<void()> ClosableScheduler::gated(std::shared_ptr<Gate> gate, Function<void()> task) {

@@ -1,6 +1,7 @@
 #include "node/placement/placement_service.h"
 
 #include <algorithm>
+#include <chrono>
 #include <mutex>
 #include <shared_mutex>
 #include <stdexcept>
@@ -14,6 +15,9 @@
 
 namespace dht::detail {
 namespace {
+
+/// After slower handlers, the next observer gets a new state.
+constexpr Duration kOldestToldState = std::chrono::milliseconds(10);
 
 node::PlacementState placement_in(const node::PartitionTable& table) {
   node::PlacementState state{.map = table.map()};
@@ -40,13 +44,14 @@ class PlacementService::Observer {
  public:
   explicit Observer(PlacementHandler handler) : handler_(std::move(handler)) {}
 
-  void tell(const node::PlacementState& state) noexcept {
+  /// `version` is that of `state`. It spares an idle observer the comparison.
+  void tell(const std::shared_ptr<const node::PlacementState>& state, std::uint64_t version) noexcept {
     const std::lock_guard lock(mutex_);
     if (has_ended_) return;
-    const PlacementChange change = node::change_between(told_, state);
-    const bool is_news = change.before != change.after || !change.gained.empty() || !change.lost.empty();
-    if (std::exchange(was_told_, true) && !is_news) return;
-    told_ = state;
+    const auto before = std::exchange(told_, state);
+    const bool is_same_version = std::exchange(told_version_, version) == version;
+    if (before && (is_same_version || node::is_unchanged(*before, *state))) return;
+    const PlacementChange change = before ? node::change_between(*before, *state) : node::change_between({}, *state);
     PlacementHandler running = std::move(handler_);  // it may end its own observation
     running(change);
     if (!has_ended_) handler_ = std::move(running);
@@ -62,8 +67,8 @@ class PlacementService::Observer {
  private:
   std::recursive_mutex mutex_;  ///< guards all members, and is held while the handler runs
   PlacementHandler handler_;
-  node::PlacementState told_;
-  bool was_told_ = false;
+  std::shared_ptr<const node::PlacementState> told_;  ///< null before the first call
+  std::uint64_t told_version_ = 0;
   std::atomic<bool> has_ended_ = false;
 };
 
@@ -97,7 +102,7 @@ void PlacementService::set_hidden(bool is_hidden) {
 }
 
 void PlacementService::wake() {
-  if (awaits_change_ && awaits_change_.exchange(false)) strand_->get().post([this] { tell_observers(); });
+  if (has_strand_ && !is_posted_ && !is_posted_.exchange(true)) strand_->get().post([this] { tell_observers(); });
 }
 
 void PlacementService::close() {
@@ -110,9 +115,10 @@ void PlacementService::close() {
   if (!strand_->get().is_virtual() && strand_->get().runs_on_this_thread())
     base::rule_broken("A node was destroyed in a handler of its Placement. Destroy it on another thread");
   strand_->get().close();
+  look();
   const base::HandlerScope scope;
   for (const auto& observer : observers()) {
-    observer->tell({});
+    observer->tell(state_, version_);
     observer->end();
   }
 }
@@ -150,8 +156,9 @@ Observation PlacementService::observe(PlacementHandler handler) {
   const base::Lock lock(mutex_);
   if (is_closed_) return {};
   if (!strand_) strand_.emplace(scheduler_);
+  has_strand_ = true;
   observers_.push_back(observer);
-  strand_->get().post([this] { tell_observers(); });
+  wake();
   return Observation([observer = std::move(observer), made_in = used_in_.load()]() mutable {
     made_in.is_inherited() ? base::abandon(observer) : observer->end();
   });
@@ -163,16 +170,23 @@ std::vector<std::shared_ptr<PlacementService::Observer>> PlacementService::obser
   return observers_;
 }
 
+Instant PlacementService::look() {
+  auto state = std::make_shared<const node::PlacementState>(with_table(placement_in));
+  if (!state_ || !node::is_unchanged(*state_, *state)) ++version_;
+  state_ = std::move(state);
+  return now();
+}
+
 void PlacementService::tell_observers() {
   timer_.reset();
+  is_posted_ = false;  // before the look, so that no change is missed
   const auto all = observers();
   if (all.empty()) return;
-  awaits_change_ = true;  // before the look, so that no change is missed
-  std::optional<Instant> due;
+  Instant looked_at = look();
+  const auto due = state_->map ? std::optional(next_look(*state_, looked_at)) : std::nullopt;
   for (const auto& observer : all) {
-    const node::PlacementState state = with_table(placement_in);  // anew, because the last handler may have been slow
-    if (state.map && !due) due = next_look(state, now());
-    observer->tell(state);
+    if (std::chrono::abs(now() - looked_at) > kOldestToldState) looked_at = look();
+    observer->tell(state_, version_);
   }
   if (due) timer_ = strand_->get().call_later(std::max(*due - now(), Duration::zero()), [this] { tell_observers(); });
 }

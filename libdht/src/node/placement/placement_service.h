@@ -7,6 +7,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -63,6 +64,8 @@ class PlacementService final : public Placement {
   auto with_table(Read read) const;
   void note_use();
   std::vector<std::shared_ptr<Observer>> observers();
+  /// Updates `state_`, and returns the time.
+  Instant look();
   void tell_observers();
 
   Scheduler* const scheduler_;
@@ -75,9 +78,14 @@ class PlacementService final : public Placement {
   base::Mutex mutex_;
   std::vector<std::shared_ptr<Observer>> observers_ DHT_GUARDED_BY(mutex_);
   bool is_closed_ DHT_GUARDED_BY(mutex_) = false;
-  std::optional<node::SideStrand> strand_;   ///< set once, under `mutex_`
-  std::atomic<bool> awaits_change_ = false;  ///< true if there are observers, and no `tell_observers` is posted
-  std::unique_ptr<Scheduler::Timer> timer_;  ///< on the strand
+  std::optional<node::SideStrand> strand_;  ///< set once, under `mutex_`
+  std::atomic<bool> has_strand_ = false;
+  std::atomic<bool> is_posted_ = false;  ///< `tell_observers` will run
+
+  // On the strand.
+  std::shared_ptr<const node::PlacementState> state_;
+  std::uint64_t version_ = 0;  ///< counts the changes of `state_`
+  std::unique_ptr<Scheduler::Timer> timer_;
 };
 
 }  // namespace dht::detail

@@ -8,12 +8,15 @@
 namespace dht::node {
 namespace {
 
+bool is_same_ownership(const Ownership& a, const Ownership& b) {
+  return a.partition == b.partition && a.term == b.term && a.cluster == b.cluster;
+}
+
 std::vector<Ownership> owned_only_in(const PlacementState& state, const PlacementState& other) {
   std::vector<Ownership> owned;
   for (const Ownership& one : state.owned) {
     const auto found = std::ranges::lower_bound(other.owned, one.partition, {}, &Ownership::partition);
-    const bool is_in_both = found != other.owned.end() && found->partition == one.partition &&
-                            found->term == one.term && found->cluster == one.cluster;
+    const bool is_in_both = found != other.owned.end() && is_same_ownership(*found, one);
     if (!is_in_both || state.lease_since != other.lease_since) owned.push_back(one);
   }
   return owned;
@@ -32,6 +35,11 @@ std::vector<NodeRecord> members_only_in(const ClusterMapPtr& map, const ClusterM
 }
 
 }  // namespace
+
+bool is_unchanged(const PlacementState& before, const PlacementState& after) {
+  return before.map == after.map && (after.owned.empty() || before.lease_since == after.lease_since) &&
+         std::ranges::equal(before.owned, after.owned, is_same_ownership);
+}
 
 PlacementChange change_between(const PlacementState& before, const PlacementState& after) {
   std::vector<PartitionId> lost;

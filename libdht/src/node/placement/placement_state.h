@@ -15,6 +15,8 @@ struct PlacementState {
   Instant lease_since{};           ///< see `ClusterTime::lease_since`
 };
 
+/// True if `change_between` would find nothing.
+bool is_unchanged(const PlacementState& before, const PlacementState& after);
 PlacementChange change_between(const PlacementState& before, const PlacementState& after);
 
 }  // namespace dht::node
