@@ -153,6 +153,7 @@ TEST_CASE_FIXTURE(StaticCluster, "a static node refuses settings with which it w
   REQUIRE(write(0) == kEntries);
   check_refusal({.settings = {.partitions = 8, .scan_seed = 1}}, "scan_seed");
   check_refusal({.settings = {.partitions = 8, .partitioner = "other"}}, "written with the partitioner");
+  check_refusal({.settings = {.partitions = 4}}, "`partitions` is 4");
 }
 
 TEST_CASE_FIXTURE(StaticCluster, "a wrong seed at the first start after 0.4.0 can be corrected") {
@@ -336,6 +337,17 @@ TEST_CASE_FIXTURE(StaticCluster, "a static node subscribes and publishes right a
   const Subscription subscription{cluster.table(0), {.channels = {"news"}}};
   start(1, {.size = 2});
   CHECK(cluster.table(1).publish("news", "v") == 1);
+  cluster.stop(1);
+  CHECK_FALSE(has_logged("leave_on_destruction"));
+}
+
+TEST_CASE("make_static_membership refuses impossible arguments") {
+  const NodeRecord node = static_nodes(1).front();
+  CHECK_THROWS_AS(make_static_membership(ClusterId{7}, {}, {}), std::invalid_argument);
+  CHECK_THROWS_AS(make_static_membership(ClusterId{7}, {}, {node, node}), std::invalid_argument);
+  CHECK_THROWS_AS(make_static_membership(ClusterId{7}, {}, {{.name = "no id"}}), std::invalid_argument);
+  CHECK_THROWS_AS(make_static_membership(ClusterId{7}, {.partitions = 100}, {node}), std::invalid_argument);
+  CHECK_THROWS_AS(make_static_membership(ClusterId{}, {}, {node}), std::invalid_argument);
 }
 
 TEST_CASE("the digests of a static list never change") {

@@ -116,7 +116,7 @@ std::string ListCheck::describe_conflict(NodeId peer) const {
   const std::string name = listed != nullptr ? listed->name : to_string(peer);
   if (peer == parts_.self) {
     return fmt::format(
-        "Two nodes of the static membership have the id of {}, so they refuse each other. All entries "
+        "Two nodes of the static membership have the id or the address of {}, so they refuse each other. All entries "
         "are kept. Give all nodes the same list, and each node its own NodeOptions::id.",
         name);
   }

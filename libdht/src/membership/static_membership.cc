@@ -2,31 +2,34 @@
 // transport (node/runtime/static_member.h).
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
 #include <dht/error.h>
 #include <dht/membership.h>
 
-#include "base/assert.h"
 #include "map/map_change.h"
 
 namespace dht {
 namespace {
 
 ClusterMap even_map(ClusterId cluster, const ClusterSettings& settings, std::vector<NodeRecord> nodes) {
-  DHT_ASSERT(cluster && !nodes.empty());
+  if (nodes.empty()) throw std::invalid_argument("make_static_membership needs at least one node");
   std::sort(nodes.begin(), nodes.end(), [](const NodeRecord& a, const NodeRecord& b) { return a.id < b.id; });
   for (NodeRecord& node : nodes)
     node.state = NodeState::active;
-  const NodeRecord& first = nodes.front();
-  ClusterMap map = found_cluster(cluster, settings, first.id, first.name, first.address);
+  const NodeId first = nodes.front().id;
+  ClusterMap map{
+      .cluster = cluster, .revision = 1, .settings = settings, .leader = first, .leader_term = 1, .voters = {first}};
   map.nodes = std::move(nodes);
   map.least_protocol = kWatchProtocol;  // no leader could raise it later
   // Assign partitions in turn: the nodes' shares differ by one at most.
-  for (PartitionId partition = 0; partition < settings.partitions; ++partition) {
-    map.partitions.edit(partition).primary = map.nodes[partition % map.nodes.size()].id;
-  }
-  DHT_ASSERT(!violation(map));
+  std::vector<PartitionRecord> partitions;
+  for (PartitionId partition = 0; partition < std::min(settings.partitions, kHashSlots); ++partition)
+    partitions.push_back({.epoch = 1, .primary = map.nodes[partition % map.nodes.size()].id});
+  map.partitions = std::move(partitions);
+  if (const auto broken = violation(map))
+    throw std::invalid_argument("make_static_membership cannot use these arguments: " + *broken);
   return map;
 }
 

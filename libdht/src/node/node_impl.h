@@ -87,8 +87,11 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   bool is_ready(const ClusterMap& map) const;
   bool may_start_again() const noexcept { return may_start_again_; }
   bool has_failed() const noexcept { return has_failed_; }
-  /// True if the other members would see this node's end as a crash.
-  bool is_needed() const { return !has_failed_ && !has_stepped_aside_ && has_cluster_ && map()->nodes.size() > 1; }
+  /// True if the other members would see this node's end as a crash, and a leave could avoid that.
+  bool is_needed() const {
+    return !has_failed_ && !has_stepped_aside_ && has_cluster_ && map()->nodes.size() > 1 &&
+           !membership_->origin().is_static;
+  }
   bool is_inherited() const noexcept { return fork_.is_inherited(); }
   /// True if the housekeeping, which enforces the deadlines, is overdue.
   bool is_stalled() const;

@@ -28,6 +28,8 @@ bool is_primary_in(const ClusterMap& map, PartitionId partition, NodeId self) {
 }
 
 void check_assigned(const ClusterMap& map, PartitionId partition, NodeId self) {
+  if (partition >= map.partitions.size())
+    refuse_misfit(fmt::format("partition {} is stored, but `partitions` is {}", partition, map.partitions.size()));
   if (!is_primary_in(map, partition, self))
     refuse_misfit(fmt::format("partition {} is stored, but the list does not give it to this node", partition));
 }
