@@ -253,6 +253,18 @@ void discover_seeds() {
   check(node.peers().size() == 2, "a node joins the discovered seed");
 }
 
+void use_fixed_list() {
+  const dht::Address first{"localhost", 1};
+  const dht::Address second{"localhost", 2};
+
+  const std::vector<dht::NodeRecord> nodes{{dht::NodeId{1}, "a", first}, {dht::NodeId{2}, "b", second}};
+  const auto membership = dht::make_static_membership(dht::ClusterId{7}, {.partitions = 64}, nodes);
+  dht::Node node{{.id = dht::NodeId{1}, .listen = "localhost:0"}, {.membership = membership.get()}};
+
+  node.wait_until_ready();
+  check(node.status().serving.size() == 32, "a static node serves its share without its peer");
+}
+
 void ask_placement(dht::Node& node) {
   dht::Placement& placement = node.placement();
   if (const std::optional<dht::Ownership> owned = placement.owns_key("tenant:7")) {
@@ -376,6 +388,7 @@ int main() try {
   }
   ask_placement(node);
   discover_seeds();
+  use_fixed_list();
   use_a_cluster();
   join_and_leave();
   secure();

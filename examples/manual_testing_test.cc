@@ -146,6 +146,7 @@ TEST_CASE("simulated runs are clean with the program's own storage") {
 class CountingTable final : public dht::TableDecorator {
  public:
   using TableDecorator::TableDecorator;
+  ~CountingTable() override { detach_users(); }
 
   std::atomic<std::uint64_t> gets = 0;
 

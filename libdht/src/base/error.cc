@@ -49,11 +49,12 @@ class ErrorCategory final : public std::error_category {
       case Errc::not_an_integer:
         return "the value is not a decimal integer of 64 bits; nothing was changed";
       case Errc::out_of_range:
-        return "the sum does not fit into 64 bits; nothing was changed";
+        return "the sum does not fit into 64 bits, or is not a number; nothing was changed";
       case Errc::access_denied:
         return "access was denied; nothing was changed";
       case Errc::wrong_type:
-        return "the value has another type (string, hash or set) than the operation needs; nothing was changed";
+        return "the value has another type (string, hash, set or sorted set) than the operation needs; nothing was "
+               "changed";
       case Errc::message_gap:
         return "the subscription has ended, because it may have missed a message; subscribe again";
     }
