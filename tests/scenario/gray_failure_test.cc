@@ -146,6 +146,32 @@ TEST_CASE("a cut that is repaired at any moment delays no key by three leases, a
   }
 }
 
+TEST_CASE("a member that returns is not excluded for connections that its outage has ended without notice") {
+  ClusterOptions options = in_memory(3);
+  options.network.patience = 10s;
+  SickCluster sick(std::move(options));
+  Cluster& cluster = sick.cluster;
+  // A short stall makes node 1 probe node 2.
+  sick.cut(1, 2);
+  for (int i = 0; i < SickCluster::kKeyCount; ++i)
+    cluster.table(1).put("key" + std::to_string(i), "cut", [](std::error_code, WriteResult) {});
+  cluster.run_for(400ms);
+  cluster.network().heal();
+  cluster.run_for(10s);
+  const auto exclusions = [&] { return sick.logged("node1 excluded") + sick.logged("node2 excluded"); };
+  const auto before = exclusions();
+  sick.cut(0, 2);
+  sick.cut(1, 2);
+  cluster.run_for(3s);
+  cluster.network().break_connections(cluster.address(1), cluster.address(2));
+  cluster.network().heal();
+  for (int round = 0; round < 20; ++round) {
+    sick.time_to_put_all(1);
+    cluster.run_for(250ms);
+  }
+  CHECK(exclusions() == before);
+}
+
 TEST_CASE("the member with the most broken links is excluded, and no other") {
   SickCluster sick(in_memory(5));
   sick.cut(1, 2);

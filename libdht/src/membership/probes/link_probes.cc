@@ -22,6 +22,7 @@ void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsi
     const bool is_gone = !has_joined(*map, peer) || (is_down(*map, peer) && !excluded.contains(peer));
     return is_gone || (!link.is_broken && !link.is_surveyed && !link.is_in_flight && !is_unresponsive(peer));
   });
+  close_stale_connections(*map);
   for (const NodeId peer : unresponsive)
     watch(peer);
   const auto misses_first_answer = [&](const auto& item) {
@@ -47,6 +48,24 @@ void LinkProbes::on_tick(Duration elapsed, const std::vector<NodeId>& unresponsi
     }
     if (is_suspect && !link.is_in_flight && now >= link.next_probe_at) probe(peer, link);
   }
+}
+
+/// An outage can end all connections to a peer without notice. A later probe on such a connection would then exclude
+/// the member that has just returned.
+void LinkProbes::close_stale_connections(const ClusterMap& map) {
+  std::erase_if(connections_, [&](const auto& item) {
+    const auto& [peer, address] = item;
+    if (map.find(peer) == nullptr) return true;
+    if (links_.contains(peer) || !is_down(map, peer)) return false;
+    member_.transport().disconnect({.address = address});
+    return true;
+  });
+}
+
+void LinkProbes::clear() {
+  links_.clear();
+  for (const auto& [peer, address] : std::exchange(connections_, {}))
+    member_.transport().disconnect({.address = address});
 }
 
 void LinkProbes::survey(NodeId peer) {
@@ -82,6 +101,7 @@ void LinkProbes::probe(NodeId peer, Link& link) {
                        });
   hello.is_padded = true;
   const Peer as_guest{.address = as_member.address};
+  connections_[peer] = as_guest.address;
   member_.calls().call(as_guest, std::move(hello), member_.lease(),
                        [this, peer, as_guest, number = link.probe](std::error_code error, const wire::Answer& answer) {
                          if (error == Errc::stopped) return;

@@ -42,8 +42,8 @@ class LinkProbes {
   /// Probes the links to `peer` and to a sample of the other members, even without work for them. If one link of this
   /// node is broken, the other links tell the leader which end is at fault.
   void survey(NodeId peer = {});
-  /// Forgets all links, and ignores the probes in flight.
-  void clear() { links_.clear(); }
+  /// Forgets all links, closes their connections, and ignores the probes in flight.
+  void clear();
 
   void add_symptoms(std::vector<Symptom>& symptoms) const;
 
@@ -64,6 +64,7 @@ class LinkProbes {
 
   /// Returns null if the peer is not to be probed.
   Link* watch(NodeId peer);
+  void close_stale_connections(const ClusterMap& map);
   void probe(NodeId peer, Link& link);
   void on_probed(NodeId peer, std::uint64_t probe, bool is_answered);
   Link* find(NodeId peer, std::uint64_t probe);
@@ -71,6 +72,7 @@ class LinkProbes {
   LocalMember& member_;
   Function<void()> on_change_;
   std::map<NodeId, Link> links_;
+  std::map<NodeId, Address> connections_;  ///< the guest connections that probes have left open
   std::uint64_t last_probe_ = 0;
 };
 
