@@ -14,6 +14,9 @@
 
 namespace dht::testing::simulation {
 
+/// A join is refused at a difference of a minute: stay below.
+inline constexpr Duration kWallOffsetMax = std::chrono::seconds(25);
+
 class ClockLimits {
  public:
   explicit ClockLimits(const Setting& setting) noexcept

@@ -26,7 +26,7 @@ constexpr std::chrono::milliseconds kWait = 10ms;
 /// How long an entry whose time is over may stay at rest.
 constexpr Duration kEndsLate = 2s;
 /// The most by which the wall clocks of two members differ.
-constexpr Duration kWallClocksApart = 10s;
+constexpr Duration kWallClocksApart = 2 * kWallOffsetMax;
 
 }  // namespace
 

@@ -11,8 +11,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// A join is refused at a difference of a minute: stay below.
-constexpr Duration kWallOffsetMax = 25s;
 constexpr unsigned kLeaderPercent = 30;
 /// The share of crashed processes that a supervisor soon restarts.
 constexpr unsigned kSupervisedPercent = 40;

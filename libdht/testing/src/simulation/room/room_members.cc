@@ -15,6 +15,12 @@ bool RoomMembers::can_spare(std::size_t place) {
   }
   const auto stays = [&](NodeId node) { return others.contains(node); };
   const ClusterMapPtr map = world_.newest_map();
+  // Until a survivor knows that a change of the voters is complete, it also needs a majority of the former ones.
+  const auto knows_voters = [&](std::size_t other) {
+    const ClusterMapPtr known = world_.cluster().node(other).map();
+    return other != place && known->next_voters.empty() && known->voters == map->voters;
+  };
+  if (std::ranges::none_of(world_.active_members(), knows_voters)) return false;
   return world_.standing(place) == Standing::member && others.size() >= 2 && map->next_voters.empty() &&
          2 * std::ranges::count_if(map->voters, stays) > std::ssize(map->voters);
 }
