@@ -9,6 +9,7 @@
 #include <doctest/doctest.h>
 
 #include <dht/testing/cluster.h>
+#include <dht/transport_decorator.h>
 
 #include "support/cluster_checks.h"
 #include "support/durable_cluster.h"
@@ -42,6 +43,41 @@ TEST_CASE("a copy goes on after each broken connection, beside writes") {
   REQUIRE_FALSE(cluster.leave_and_wait(0));
   CHECK(found(cluster, 1, 200, value) == 200);
   CHECK(cluster.node(1).status().statistics.entries == static_cast<std::uint64_t>(200 + writes));
+}
+
+/// Refuses pieces while `is_pausing`, as TCP does between two attempts to connect.
+class PausingTransport final : public TransportDecorator {
+ public:
+  PausingTransport(Transport* transport, const bool& is_pausing)
+      : TransportDecorator(transport), is_pausing_(is_pausing) {}
+  SendResult send(const Peer& peer, Lane lane, Frame frame) override {
+    return is_pausing_ && lane == Lane::replication ? SendResult{Errc::unreachable} : inner().send(peer, lane, frame);
+  }
+
+ private:
+  const bool& is_pausing_;
+};
+
+TEST_CASE("a copy goes on if its connection breaks before the first answer, and the transport pauses") {
+  bool is_pausing = false;
+  const auto wrap = [&](const NewProcess& process) {
+    auto transport = std::make_shared<PausingTransport>(process.parts.transport, is_pausing);
+    process.parts.transport = transport.get();
+    return transport;
+  };
+  Cluster cluster{{.nodes = 1, .node = {.partitions = 1}, .on_new_process = wrap}};
+  put_all(cluster, 0, 10, std::string(1000, 'v'));
+  cluster.network().set_filter([&](const Address&, const Address&, Lane lane, Frame) {
+    is_pausing = is_pausing || lane == Lane::replication;
+    return lane != Lane::replication;
+  });
+  const PendingStatus join = cluster.join(cluster.add_node(), 0);
+  REQUIRE(cluster.run_until([&] { return is_pausing; }));
+  cluster.network().set_filter(nullptr);
+  cluster.run_for(100ms);
+  is_pausing = false;
+  REQUIRE(cluster.run_until([&] { return join.is_done(); }, 10s));
+  CHECK(copied_bytes(cluster) < 15'000);
 }
 
 TEST_CASE("members that leave together get no copies, also if the leader is among them") {

@@ -30,7 +30,7 @@ void ReplicationStreams::send_pieces(PartitionSlot& slot, ReplicaActions& effect
       }
     }
     for (const NodeId follower : lost)
-      slot.as_primary()->followers().on_follower_unreachable(follower, effects);
+      slot.as_primary()->followers().on_unsent(follower, effects);
   }
 }
 

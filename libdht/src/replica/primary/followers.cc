@@ -222,6 +222,13 @@ void Followers::on_follower_unreachable(NodeId follower, ReplicaActions& effects
   }
 }
 
+void Followers::on_unsent(NodeId follower, ReplicaActions& effects) {
+  for (StreamSender& stream : streams_) {
+    if (stream.follower() == follower) stream.note_unsent();
+  }
+  on_follower_unreachable(follower, effects);
+}
+
 void Followers::on_sent(NodeId follower, std::uint64_t connection, ReplicaActions& effects) {
   for (StreamSender& stream : streams_) {
     if (!stream.is_backup() && stream.follower() == follower && stream.note_connection(connection))

@@ -63,6 +63,8 @@ class Followers {
   /// Call it when the connection to `follower` breaks, since sent pieces may be lost.
   /// `check_followers` continues the stream, unless a learner has nothing to lose.
   void on_follower_unreachable(NodeId follower, ReplicaActions& effects);
+  /// The same if the transport has refused a piece.
+  void on_unsent(NodeId follower, ReplicaActions& effects);
   /// Call it for each piece to a learner. A new connection may be in use before the end of the old one is known. Its
   /// acknowledgements must not cover digests whose answers were lost.
   void on_sent(NodeId follower, std::uint64_t connection, ReplicaActions& effects);

@@ -134,6 +134,11 @@ class StreamSender {
   void fetch_ahead() const noexcept { unacknowledged_.fetch_ahead(); }
   /// Notes that the connection broke. A learner is interrupted if it has a part of its copy, and otherwise lost.
   void break_off();
+  /// Call this before `break_off` if the transport has refused a piece, as it does between two attempts to connect.
+  /// Such a probe says nothing about the learner, so it does not count, unless writes wait.
+  void note_unsent() noexcept {
+    if (interruption_ == Interruption::probed && !is_counted()) interruption_ = Interruption::needs_probe;
+  }
   /// Returns true if an earlier piece took another connection, whose end has not been handled yet.
   bool note_connection(std::uint64_t connection) noexcept {
     const std::uint64_t former = std::exchange(connection_, connection);
