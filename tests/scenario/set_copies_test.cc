@@ -48,6 +48,20 @@ TEST_CASE("the copies go up and down under load, and no request fails") {
   CHECK(writer.count_lost(2) == 0);
 }
 
+TEST_CASE("simultaneous changes of the copies are each made once") {
+  ClusterOptions options = durable(3);
+  int changes = 0;
+  options.node.log = [&](LogLevel, std::string_view line) { changes += line.starts_with("the cluster keeps") ? 1 : 0; };
+  Cluster cluster(std::move(options));
+  changes = 0;
+  std::vector<PendingStatus> requests;
+  for (const std::uint32_t replicas : {1U, 3U, 4U, 5U, 6U, 7U})
+    requests.push_back(cluster.set_copies(replicas % 3, {replicas}));
+  for (const PendingStatus& request : requests)
+    CHECK_FALSE(outcome_of(cluster, request));
+  CHECK(changes <= 3 * 6);  // each node logs each change that it sees
+}
+
 TEST_CASE("a higher minimum waits for its copies, also across a change of leader") {
   ClusterOptions options = durable(4);
   options.node.replicas = 1;

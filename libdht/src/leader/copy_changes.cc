@@ -1,6 +1,7 @@
 #include "leader/copy_changes.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <string>
 #include <utility>
@@ -78,9 +79,12 @@ bool has_counts(const ClusterMap& map, CopyChanges::Counts counts) {
 wire::Answer CopyChanges::ask(Counts counts, const LeaderContext& context) {
   if (counts.replicas == 0) counts.replicas = context.map->replicas();
   if (counts.minimum == 0) counts.minimum = context.map->copies.wanted_minimum;
+  if (unanswered_ == counts || context.now >= unanswered_until_) unanswered_.reset();
   if (has_counts(*context.map, counts)) return {.map = context.map};
   if (auto refused = find_copies_obstacle(counts, context)) return *std::move(refused);
-  requested_ = counts;
+  if (unanswered_) return refusal_for_now(Errc::not_applied, "another change is being made");
+  requested_ = unanswered_ = counts;
+  unanswered_until_ = context.now + std::chrono::milliseconds(context.map->settings.lease_ms);
   return refusal_for_now(Errc::not_applied, "the change is being made");
 }
 

@@ -19,6 +19,8 @@ class CopyChanges {
   struct Counts {
     std::uint32_t replicas = 0;
     std::uint32_t minimum = 0;
+
+    bool operator==(const Counts&) const = default;
   };
 
   /// The answer has the map once the map has these numbers. Until then it says "try later", or names the obstacle. A
@@ -31,6 +33,9 @@ class CopyChanges {
 
  private:
   std::optional<Counts> requested_;
+  /// Other numbers wait until the caller of these has its answer. Otherwise repeated calls would undo each other.
+  std::optional<Counts> unanswered_;
+  Instant unanswered_until_{};
 };
 
 }  // namespace dht::cluster
