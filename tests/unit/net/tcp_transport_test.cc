@@ -258,9 +258,11 @@ TEST_CASE("frames that came together are announced before the first of them is d
     void expect(ClusterId cluster, Lane lane, std::span<const Frame> frames) noexcept override {
       CHECK(cluster == ClusterId{7});
       CHECK(lane == Lane::request);
-      CHECK(announced == events.size());  // each frame once, and none after its delivery
-      announced += frames.size();
-      CHECK(frames.front().payload == std::to_string(events.size()));
+      // After the end of a time slice, the frames that are left are announced again.
+      CHECK(announced >= events.size());
+      announced = events.size();
+      for (const Frame& frame : frames)
+        CHECK(frame.payload == std::to_string(announced++));
     }
     std::size_t announced = 0;
   };
@@ -272,7 +274,7 @@ TEST_CASE("frames that came together are announced before the first of them is d
   for (int i = 0; i < 40; ++i)
     anna.transport().send({*server->listening(), ClusterId{7}, kBert}, Lane::request, {1, std::to_string(i)});
   REQUIRE(world.run_until([&] { return heard.count(Kind::request) == 40; }));
-  CHECK(heard.announced == 40);
+  CHECK(heard.announced >= 39);  // a single last frame needs no hint
   server->stop();
 }
 
