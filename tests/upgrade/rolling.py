@@ -17,6 +17,8 @@ LEASE_S = 2
 PARTITIONS = 64
 CLIENT_PAUSE_S = 0.05
 MISUNDERSTANDING = re.compile(r".*(malformed|versions? .*of the protocol|reads format|[Dd]amaged).*")
+# Before 0.4.0, a node that has left answers a peer's new connection with a 503, and then parses its hello as HTTP.
+HELLO_AFTER_LEAVE = re.compile(r"(left the cluster\n(?:(?!.*listening on).*\n)*?).*not a well-formed HTTP request\.\n")
 FIRST_PROTOCOL, WATCH_PROTOCOL, COPIES_PROTOCOL = 2, 3, 4
 
 
@@ -86,9 +88,13 @@ class Cluster:
         workload.start()
         yield
         errors = workload.finish()
-        errors += [f"{node} logs: {match[0]}" for node in self.nodes for match in MISUNDERSTANDING.finditer(node.log())
+        errors += [f"{node} logs: {match[0]}" for node in self.nodes
+                   for match in MISUNDERSTANDING.finditer(self._log_of(node))
                    if refused_command is None or f" {refused_command} " not in match[0]]
         require_none(errors)
+
+    def _log_of(self, node):
+        return node.log() if has_lua(self.programs["old"]) else HELLO_AFTER_LEAVE.sub(r"\1", node.log())
 
     def _check(self, check_mix):
         check_mix()
