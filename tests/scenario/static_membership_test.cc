@@ -142,7 +142,7 @@ TEST_CASE_FIXTURE(StaticCluster, "a static node refuses entries that do not fit 
   check_refusal({.size = 3}, "does not give it to this node");
   check_refusal({.size = 2, .id = NodeId{2}}, "does not give it to this node");
   check_refusal({.size = 2, .cluster = ClusterId{8}}, "belong to cluster");
-  check_refusal({.size = 2, .settings = {.partitions = 4}}, "does not give it to this node");
+  check_refusal({.size = 2, .settings = {.partitions = 4}}, "`partitions` is 4");
   check_refusal({.size = 2, .settings = {.partitions = 16}}, "do not fit the static membership");
   start(0, {.size = 2});
   CHECK(found(0) == kEntries);
@@ -153,7 +153,6 @@ TEST_CASE_FIXTURE(StaticCluster, "a static node refuses settings with which it w
   REQUIRE(write(0) == kEntries);
   check_refusal({.settings = {.partitions = 8, .scan_seed = 1}}, "scan_seed");
   check_refusal({.settings = {.partitions = 8, .partitioner = "other"}}, "written with the partitioner");
-  check_refusal({.settings = {.partitions = 4}}, "`partitions` is 4");
 }
 
 TEST_CASE_FIXTURE(StaticCluster, "a wrong seed at the first start after 0.4.0 can be corrected") {
