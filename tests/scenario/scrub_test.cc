@@ -125,6 +125,15 @@ TEST_CASE("a damaged member hands over, keeps its vote and its copies, and may t
   CHECK(cluster.node(0).status().copy_faults.empty());
 }
 
+TEST_CASE("a forwarded write that meets damage waits for the hand-over, and is applied once") {
+  Cluster cluster(durable(3));
+  const std::string key = put_key_on(cluster, 0, 0);
+  cluster.table(0).put(key, "1");
+  cluster.disk(0).flip_bit(place_of(cluster, key), key);
+  CHECK(cluster.table(1).increment(key) == 2);
+  CHECK(value_of(cluster, 2, key) == "2");
+}
+
 TEST_CASE("two members with damage in different partitions lose nothing") {
   Cluster cluster(durable(2));
   const std::string hidden = flip_on(cluster, 1, 1);

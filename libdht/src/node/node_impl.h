@@ -137,6 +137,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void expect(ClusterId cluster, Lane lane, std::span<const Frame> frames) noexcept override;
 
   // node::SessionHost
+  Instant read_clock() const override { return strand_.now(); }
+  bool is_damaged() const override { return !parts_.storage->damage().empty(); }
   void route_in_current_session(OperationId id) override { current()->requests().route(id); }
   void run_edit_fallback(OperationId id) override { edit_fallback_.run(id); }
   void wake_housekeeping() override;

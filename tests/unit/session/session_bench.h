@@ -108,6 +108,8 @@ struct SessionBench final : node::SessionHost {
   void run_edit_fallback(OperationId /*id*/) override { ++fallbacks; }
   void wake_housekeeping() override {}
   void wake_eviction() override {}
+  Instant read_clock() const override { return scheduler.now(); }
+  bool is_damaged() const override { return false; }
   void wake_placement() override {}
   void wake_copies() override {}
   bool limits_copies(Instant /*now*/) const override { return false; }
