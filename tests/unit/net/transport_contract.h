@@ -132,12 +132,15 @@ inline bool send_in_the_end(TransportWorld& world, Party& from, const Peer& to, 
 inline void pause_after_failure(TransportWorld& world) {
   Party anna(world, kAnna);
   const Peer nobody{world.unused_address(), ClusterId{7}, kBert};
-  anna.transport().send(nobody, Lane::control, {5, ""});
+  const SendResult first = anna.transport().send(nobody, Lane::control, {5, ""});
   SendResult refused;
   anna.heard.when_broken = [&] { refused = anna.transport().send(nobody, Lane::control, {5, ""}); };
   REQUIRE(world.run_until([&] { return anna.heard.count(Kind::broken) == 1; }));
   CHECK(refused.error == Errc::unreachable);
   CHECK(refused.connection == 0);
+  SendResult second;
+  REQUIRE(send_in_the_end(world, anna, nobody, Lane::control, {5, ""}, second));
+  CHECK(second.connection > first.connection);
 }
 
 inline void overload(TransportWorld& world) {
@@ -148,6 +151,7 @@ inline void overload(TransportWorld& world) {
   while (!anna.transport().send(bert.peer(), Lane::request, {5, payload}).error)
     ++accepted;
   CHECK(accepted * payload.size() <= TransportWorld::kMaxQueueBytes);
+  CHECK((accepted + 2) * payload.size() >= TransportWorld::kMaxQueueBytes / 2);
 }
 
 }  // namespace contract
