@@ -9,8 +9,8 @@
 #include <dht/partitioner.h>
 #include <dht/peer_protocol.h>
 
-#include "base/edit.h"
-#include "base/sorted_set.h"
+#include "base/model/edit.h"
+#include "base/model/sorted_set.h"
 #include "codec/fixed.h"
 #include "map/map_difference.h"
 #include "message_fields.h"

@@ -7,7 +7,7 @@
 #include <doctest/doctest.h>
 
 #include "activity/question.h"
-#include "base/sorted_set.h"
+#include "base/model/sorted_set.h"
 #include "redis/scripts/script_messages.h"
 #include "samples.h"
 

@@ -11,9 +11,9 @@
 #include <dht/peer_protocol.h>
 
 #include "../request_bytes.h"
-#include "base/collection.h"
-#include "base/edit.h"
-#include "base/sorted_set.h"
+#include "base/model/collection.h"
+#include "base/model/edit.h"
+#include "base/model/sorted_set.h"
 #include "codec/tagged.h"
 #include "map/map_difference.h"
 #include "pubsub/frames.h"

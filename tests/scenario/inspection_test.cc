@@ -10,7 +10,7 @@
 #include <dht/collections.h>
 #include <dht/testing/cluster.h>
 
-#include "base/flow.h"
+#include "base/accounting/flow.h"
 #include "node/member_queries.h"
 #include "support/cluster_checks.h"
 

@@ -93,6 +93,12 @@ FACADE_HEADERS = ("libdht/include/dht/node.h", "libdht/include/dht/cluster_membe
 MEMBERSHIP_LAYERS = ("core", "probes", "drivers", "join", "bootstrap", "recovery", "top")
 MEMBERSHIP_TOP = ("cluster_membership", "membership_requests")
 
+# The subfolders that a subfolder may include besides itself. "" stands for the files directly in the part's folder.
+SUBFOLDERS = {
+    "base": {"": set(), "accounting": {""}, "model": {""}, "table": {"", "model"}},
+    "redis": {"protocol": set(), "topology": {"protocol"}, "transactions": {"", "protocol", "scripts"}},
+}
+
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.MULTILINE)
 
 
@@ -153,6 +159,12 @@ def replica_layer(name):
     return inside.split("/")[0] if "/" in inside else "top" if inside.startswith("replica.") else "shared"
 
 
+def subfolder_violations(part, path, name):
+    own, other = (file.split(part + "/", 1)[1].rpartition("/")[0] for file in (path, name))
+    if own != other and other not in SUBFOLDERS[part].get(own, {other}):
+        yield f"{path} includes {name}: {part}/{own} must not know {part}/{other}"
+
+
 def violations(root):
     for folder in ("libdht", "apps", "examples"):
         for file in sorted((root / folder).rglob("*")):
@@ -170,6 +182,8 @@ def violations(root):
                 if part == target == "replica" and replica_layer(path) != "top" \
                         and replica_layer(name) not in ("shared", replica_layer(path)):
                     yield f"{path} includes {name}: in replica, only replica.h may join the roles"
+                if part == target and part in SUBFOLDERS:
+                    yield from subfolder_violations(part, path, name)
                 if part == target == "membership":
                     yield from membership_violations(path, name)
 

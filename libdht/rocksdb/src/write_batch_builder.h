@@ -16,7 +16,7 @@
 
 #include <rocksdb/write_batch.h>
 
-#include "base/scan_order.h"
+#include "base/model/scan_order.h"
 #include "layout.h"
 
 namespace dht::rocks {

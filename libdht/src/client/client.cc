@@ -8,11 +8,11 @@
 #include <dht/client.h>
 #include <dht/detail/composed.h>
 
-#include "base/blocking_call.h"
 #include "base/closable_scheduler.h"
 #include "base/fork_guard.h"
 #include "base/handler_scope.h"
-#include "base/transaction_run.h"
+#include "base/model/transaction_run.h"
+#include "base/table/blocking_call.h"
 #include "client/client_broker.h"
 #include "client/client_transport.h"
 #include "client/dispatcher.h"

@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/integer_text.h"
-#include "base/time_budget.h"
+#include "base/table/time_budget.h"
 #include "pubsub/frames.h"
 
 namespace dht::client {

@@ -10,8 +10,8 @@
 #include <dht/lock.h>
 
 #include "base/handler_scope.h"
-#include "base/table_user.h"
-#include "base/time_budget.h"
+#include "base/table/table_user.h"
+#include "base/table/time_budget.h"
 #include "net/thread_scheduler.h"
 
 namespace dht {

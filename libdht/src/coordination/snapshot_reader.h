@@ -11,7 +11,7 @@
 
 #include <dht/table.h>
 
-#include "base/time_budget.h"
+#include "base/table/time_budget.h"
 #include "coordination/watch_state.h"
 
 namespace dht::client {

@@ -4,7 +4,7 @@
 #include <dht/watch.h>
 
 #include "base/handler_scope.h"
-#include "base/table_user.h"
+#include "base/table/table_user.h"
 #include "coordination/change_request.h"
 #include "coordination/watch_state.h"
 

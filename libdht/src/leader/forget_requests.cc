@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "base/hybrid_clock.h"
+#include "base/model/hybrid_clock.h"
 #include "leader/map_delivery.h"
 #include "leader/refusal.h"
 #include "map/copy_rules.h"

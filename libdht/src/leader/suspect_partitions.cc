@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "base/hybrid_clock.h"
+#include "base/model/hybrid_clock.h"
 #include "leader/move_inputs.h"
 
 namespace dht::cluster {

@@ -8,7 +8,7 @@
 #include <dht/partitioner.h>
 
 #include "base/assert.h"
-#include "base/hybrid_clock.h"
+#include "base/model/hybrid_clock.h"
 #include "map/copy_rules.h"
 #include "map/map_difference.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/hybrid_clock.h"
+#include "base/model/hybrid_clock.h"
 #include "map/copy_rules.h"
 #include "map/voters.h"
 

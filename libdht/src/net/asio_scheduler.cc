@@ -14,9 +14,9 @@
 
 #include <dht/asio.h>
 
+#include "base/accounting/time_slice.h"
 #include "base/assert.h"
 #include "base/fork_guard.h"
-#include "base/time_slice.h"
 #include "net/loop_watch.h"
 
 namespace dht {

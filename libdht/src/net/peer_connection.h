@@ -27,7 +27,7 @@
 
 #include <dht/transport.h>
 
-#include "base/time_slice.h"
+#include "base/accounting/time_slice.h"
 #include "net/read_buffer.h"
 #include "net/received_frames.h"
 #include "net/secret_proof.h"

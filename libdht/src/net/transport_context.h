@@ -13,7 +13,7 @@
 
 #include <dht/asio.h>
 
-#include "base/log_budget.h"
+#include "base/accounting/log_budget.h"
 #include "net/name_resolver.h"
 #include "net/receiver_gate.h"
 #include "wire/handshake.h"

@@ -19,7 +19,7 @@
 #include <dht/scheduler.h>
 #include <dht/transport.h>
 
-#include "base/large_values.h"
+#include "base/accounting/large_values.h"
 #include "base/member_answer.h"
 
 namespace dht::node {

@@ -4,10 +4,10 @@
 
 #include <dht/node.h>
 
-#include "base/blocking_call.h"
 #include "base/handler_scope.h"
-#include "base/time_budget.h"
-#include "base/transaction_run.h"
+#include "base/model/transaction_run.h"
+#include "base/table/blocking_call.h"
+#include "base/table/time_budget.h"
 #include "node/node_impl.h"
 #include "node/runtime/last_leave.h"
 #include "node/runtime/readiness.h"

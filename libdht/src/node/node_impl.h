@@ -17,9 +17,9 @@
 
 #include <dht/node.h>
 
+#include "base/accounting/request_memory.h"
 #include "base/closable_scheduler.h"
 #include "base/fork_guard.h"
-#include "base/request_memory.h"
 #include "base/striped.h"
 #include "membership/cluster_membership.h"
 #include "membership/fenced_transport.h"

@@ -5,9 +5,9 @@
 
 #include <dht/error.h>
 
-#include "base/blocking_call.h"
 #include "base/handler_scope.h"
-#include "base/transaction_run.h"
+#include "base/model/transaction_run.h"
+#include "base/table/blocking_call.h"
 #include "node/list_call.h"
 #include "node/node_impl.h"
 #include "node/session/takeover_wait.h"

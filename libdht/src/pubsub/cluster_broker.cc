@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "base/time_budget.h"
+#include "base/table/time_budget.h"
 #include "map/node_roles.h"
 #include "wire/message_type.h"
 

@@ -20,7 +20,7 @@
 #include <dht/table.h>
 #include <dht/transport.h>
 
-#include "base/request_memory.h"
+#include "base/accounting/request_memory.h"
 #include "pubsub/frames.h"
 #include "pubsub/subscriber_table.h"
 

@@ -6,8 +6,8 @@
 
 #include <dht/subscription.h>
 
-#include "base/table_user.h"
-#include "base/time_budget.h"
+#include "base/table/table_user.h"
+#include "base/table/time_budget.h"
 #include "pubsub/broker.h"
 
 namespace dht {

@@ -17,8 +17,8 @@
 #include <dht/defaults.h>
 #include <dht/membership.h>
 
-#include "base/hybrid_clock.h"
-#include "base/large_values.h"
+#include "base/accounting/large_values.h"
+#include "base/model/hybrid_clock.h"
 #include "replica/journal.h"
 #include "replica/replication_log.h"
 #include "replica/scan_meter.h"

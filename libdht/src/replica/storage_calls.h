@@ -23,9 +23,9 @@
 #include <dht/error.h>
 #include <dht/storage.h>
 
+#include "base/accounting/request_memory.h"
 #include "base/assert.h"
 #include "base/fetch.h"
-#include "base/request_memory.h"
 #include "replica/prefix_index.h"
 #include "replica/replica_runner.h"
 

@@ -9,7 +9,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include "base/delays.h"
+#include "base/accounting/delays.h"
 
 namespace dht::wire {
 

@@ -8,7 +8,7 @@
 #include <dht/testing/fake_table.h>
 
 #include "base/assert.h"
-#include "base/transaction_run.h"
+#include "base/model/transaction_run.h"
 #include "fake_broker.h"
 #include "fake_entries.h"
 #include "fake_operations.h"

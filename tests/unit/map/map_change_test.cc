@@ -10,7 +10,7 @@
 #include <doctest/doctest.h>
 
 #include "aborts.h"
-#include "base/hybrid_clock.h"
+#include "base/model/hybrid_clock.h"
 #include "maps.h"
 
 namespace dht::cluster {

@@ -1,4 +1,4 @@
-#include "base/request_memory.h"
+#include "base/accounting/request_memory.h"
 
 #include <utility>
 

@@ -1,5 +1,5 @@
 // Renames across hash slots: all interleavings of three clients, and what a client sees of failures.
-#include "redis/cross_slot_copy.h"
+#include "redis/transactions/cross_slot_copy.h"
 
 #include <algorithm>
 #include <chrono>

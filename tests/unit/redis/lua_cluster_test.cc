@@ -15,7 +15,7 @@
 #include "../../tenant_partitioner.h"
 #include "admin/node_cluster_admin.h"
 #include "node/member_queries.h"
-#include "redis/script_text.h"
+#include "redis/scripts/script_text.h"
 #include "support/lua_service.h"
 #include "support/redis_wire.h"
 

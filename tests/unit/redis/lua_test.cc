@@ -9,8 +9,8 @@
 
 #include <dht/testing/fake_table.h>
 
-#include "redis/script_text.h"
 #include "redis/scripts/script_messages.h"
+#include "redis/scripts/script_text.h"
 #include "support/lua_service.h"
 #include "support/redis_wire.h"
 

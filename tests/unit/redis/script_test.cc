@@ -3,7 +3,7 @@
 
 #include <dht/testing/fake_table.h>
 
-#include "redis/script_text.h"
+#include "redis/scripts/script_text.h"
 #include "support/redis_wire.h"
 
 namespace dhtd::testing {

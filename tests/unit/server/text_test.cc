@@ -9,7 +9,7 @@
 
 #include <dht/export_format.h>
 
-#include "base/log_budget.h"
+#include "base/accounting/log_budget.h"
 #include "http/split_text.h"
 #include "http/target.h"
 #include "listener/progress_timeout.h"

@@ -17,7 +17,7 @@
 #include <dht/scheduler.h>
 #include <dht/server_options.h>
 
-#include "base/log_budget.h"
+#include "base/accounting/log_budget.h"
 
 namespace dhtd::access {
 

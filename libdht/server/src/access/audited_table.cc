@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "access/shown_text.h"
-#include "base/flow.h"
+#include "base/accounting/flow.h"
 
 namespace dhtd::access {
 

@@ -18,7 +18,7 @@
 #include <dht/scheduler.h>
 
 #include "activity/records.h"
-#include "base/log_budget.h"
+#include "base/accounting/log_budget.h"
 #include "base/mutex.h"
 
 namespace dhtd::activity {

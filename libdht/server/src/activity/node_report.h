@@ -8,7 +8,7 @@
 
 #include "activity/activity.h"
 #include "activity/question.h"
-#include "base/large_values.h"
+#include "base/accounting/large_values.h"
 
 namespace dhtd::activity {
 

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "activity/activity.h"
-#include "base/flow.h"
+#include "base/accounting/flow.h"
 
 namespace dhtd::activity {
 

@@ -14,7 +14,7 @@
 
 #include "access/account.h"
 #include "access/shown_text.h"
-#include "base/delays.h"
+#include "base/accounting/delays.h"
 
 namespace dhtd::activity {
 

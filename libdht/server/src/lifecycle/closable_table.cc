@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "access/account.h"
-#include "base/flow.h"
+#include "base/accounting/flow.h"
 #include "base/handler_scope.h"
 #include "pubsub/broker.h"
 

@@ -24,8 +24,8 @@
 #include "native/native_protocol.h"
 #include "node/member_queries.h"
 #include "redis/command_table.h"
-#include "redis/redis_session.h"
 #include "redis/scripts/script_messages.h"
+#include "redis/session/redis_session.h"
 #include "routes/readiness.h"
 
 namespace dhtd {

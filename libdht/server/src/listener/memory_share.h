@@ -13,7 +13,7 @@
 #include <cstdint>
 
 #include "access/audit_log.h"
-#include "base/request_memory.h"
+#include "base/accounting/request_memory.h"
 
 namespace dhtd::listener {
 

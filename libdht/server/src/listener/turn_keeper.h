@@ -16,9 +16,9 @@
 #include <dht/log.h>
 #include <dht/metrics.h>
 
-#include "base/flow.h"
-#include "base/log_budget.h"
-#include "base/time_slice.h"
+#include "base/accounting/flow.h"
+#include "base/accounting/log_budget.h"
+#include "base/accounting/time_slice.h"
 #include "listener/lap_timer.h"
 
 namespace dhtd::listener {

@@ -39,8 +39,8 @@
 #include <dht/log.h>
 #include <dht/security.h>
 
+#include "base/accounting/log_budget.h"
 #include "base/fair_queue.h"
-#include "base/log_budget.h"
 #include "listener/connection_quota.h"
 #include "listener/progress_timeout.h"
 #include "listener/protocol.h"

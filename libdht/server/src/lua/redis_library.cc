@@ -7,7 +7,7 @@
 #include "lua/budget.h"
 #include "lua/libraries.h"
 #include "lua/replies.h"
-#include "redis/script_text.h"
+#include "redis/scripts/script_text.h"
 #include "redis/service.h"
 
 namespace dhtd::lua {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "lua/api.h"
-#include "redis/reply_writer.h"
+#include "redis/protocol/reply_writer.h"
 
 namespace dhtd::lua {
 

@@ -26,7 +26,7 @@
 #include <dht/scheduler.h>
 
 #include "activity/client.h"
-#include "base/log_budget.h"
+#include "base/accounting/log_budget.h"
 
 namespace dhtd::metrics {
 

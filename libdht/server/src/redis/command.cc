@@ -5,10 +5,10 @@
 
 #include "admin/key_locator.h"
 #include "base/integer_text.h"
-#include "base/transaction_run.h"
-#include "redis/error_texts.h"
+#include "base/model/transaction_run.h"
+#include "redis/commands/support/table_walk.h"
+#include "redis/protocol/error_texts.h"
 #include "redis/scripts/script_command.h"
-#include "redis/table_walk.h"
 
 namespace dhtd::redis {
 namespace {

@@ -13,14 +13,14 @@
 #include <string_view>
 #include <vector>
 
-#include "redis/arguments.h"
-#include "redis/key_job.h"
+#include "redis/protocol/arguments.h"
 #include "redis/reply_queue.h"
 #include "redis/scripts/script_run.h"
 #include "redis/service.h"
 #include "redis/slot_use.h"
 #include "redis/subscriber.h"
-#include "redis/translation.h"
+#include "redis/transactions/key_job.h"
+#include "redis/transactions/translation.h"
 
 namespace dhtd::redis {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "redis/error_texts.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {

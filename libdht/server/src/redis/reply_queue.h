@@ -20,7 +20,7 @@
 #include "listener/connection_limits.h"
 #include "listener/output_buffer.h"
 #include "listener/protocol.h"
-#include "redis/reply_writer.h"
+#include "redis/protocol/reply_writer.h"
 #include "redis/slot_use.h"
 
 namespace dhtd::redis {

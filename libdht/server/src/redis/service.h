@@ -20,8 +20,8 @@
 #include "metrics/request_metrics.h"
 #include "redis/database_marker.h"
 #include "redis/scripts/script.h"
-#include "redis/sentinel.h"
-#include "redis/slot_map.h"
+#include "redis/topology/sentinel.h"
+#include "redis/topology/slot_map.h"
 #include "redis/unsupported.h"
 
 namespace dhtd::redis {

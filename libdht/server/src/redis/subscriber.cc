@@ -4,7 +4,7 @@
 
 #include <dht/subscription.h>
 
-#include "redis/error_texts.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {

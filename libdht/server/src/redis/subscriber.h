@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "pubsub/broker.h"
-#include "redis/arguments.h"
+#include "redis/protocol/arguments.h"
 #include "redis/reply_queue.h"
 
 namespace dhtd::redis {

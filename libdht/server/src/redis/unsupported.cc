@@ -5,7 +5,7 @@
 
 #include <fmt/core.h>
 
-#include "redis/arguments.h"
+#include "redis/protocol/arguments.h"
 
 namespace dhtd::redis {
 namespace {

@@ -12,7 +12,7 @@
 
 #include <fmt/format.h>
 
-#include "base/transaction_run.h"
+#include "base/model/transaction_run.h"
 #include "http/text.h"
 #include "routes/batch_answer.h"
 #include "routes/batch_line.h"

@@ -8,7 +8,7 @@
 #include <dht/collections.h>
 #include <dht/export_format.h>
 
-#include "base/collection.h"
+#include "base/model/collection.h"
 #include "http/target.h"
 #include "routes/etag.h"
 #include "routes/parameter_reader.h"

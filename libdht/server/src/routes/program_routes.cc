@@ -12,7 +12,7 @@
 #include <fmt/format.h>
 
 #include "admin/gate.h"
-#include "base/log_budget.h"
+#include "base/accounting/log_budget.h"
 #include "http/target.h"
 #include "http/text.h"
 

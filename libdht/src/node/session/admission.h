@@ -21,7 +21,7 @@
 #include <dht/scheduler.h>
 #include <dht/table.h>
 
-#include "base/flow.h"
+#include "base/accounting/flow.h"
 #include "base/mutex.h"
 
 namespace dht::node {

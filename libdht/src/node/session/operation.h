@@ -12,8 +12,8 @@
 
 #include <dht/transport.h>
 
-#include "base/request_memory.h"
-#include "base/time_budget.h"
+#include "base/accounting/request_memory.h"
+#include "base/table/time_budget.h"
 #include "node/session/admission.h"
 #include "node/session/deadline_wheel.h"
 #include "request/kind.h"

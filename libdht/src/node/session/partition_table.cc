@@ -6,7 +6,7 @@
 #include <functional>
 #include <mutex>
 
-#include "base/delays.h"
+#include "base/accounting/delays.h"
 #include "base/fetch.h"
 #include "base/handler_scope.h"
 

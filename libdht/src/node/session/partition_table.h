@@ -20,8 +20,8 @@
 #include <dht/placement.h>
 #include <dht/transport.h>
 
+#include "base/accounting/request_memory.h"
 #include "base/mutex.h"
-#include "base/request_memory.h"
 #include "base/striped.h"
 #include "node/session/partition_dropper.h"
 #include "node/session/partition_set.h"

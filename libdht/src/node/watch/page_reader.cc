@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "base/transaction_run.h"
+#include "base/model/transaction_run.h"
 
 namespace dht::node {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "base/transaction_run.h"
+#include "base/model/transaction_run.h"
 
 namespace dht::replica {
 

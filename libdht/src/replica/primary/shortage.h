@@ -12,7 +12,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/transaction_run.h"
+#include "base/model/transaction_run.h"
 
 namespace dht::replica {
 

@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "redis/command_table.h"
-#include "redis/redis_session.h"
+#include "redis/session/redis_session.h"
 #include "support/fake_admin.h"
 #include "support/shared_parts.h"
 

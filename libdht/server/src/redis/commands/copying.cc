@@ -7,9 +7,9 @@
 #include <string>
 #include <utility>
 
-#include "base/transaction_run.h"
+#include "base/model/transaction_run.h"
 #include "redis/command_table.h"
-#include "redis/cross_slot_copy.h"
+#include "redis/transactions/cross_slot_copy.h"
 
 namespace dhtd::redis {
 namespace {

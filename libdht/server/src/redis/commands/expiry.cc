@@ -5,7 +5,7 @@
 #include <string>
 
 #include "redis/command_table.h"
-#include "redis/time_to_live.h"
+#include "redis/commands/support/time_to_live.h"
 
 namespace dhtd::redis {
 namespace {

@@ -3,9 +3,9 @@
 #include <cmath>
 #include <string>
 
-#include "redis/collections.h"
 #include "redis/command_table.h"
-#include "redis/error_texts.h"
+#include "redis/commands/support/collections.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {

@@ -1,9 +1,9 @@
 // The commands that erase entries or describe them: DEL, EXISTS, TYPE and their relatives.
 
 #include "base/integer_text.h"
-#include "redis/collections.h"
 #include "redis/command_table.h"
-#include "redis/sliced_command.h"
+#include "redis/commands/support/collections.h"
+#include "redis/commands/support/sliced_command.h"
 
 namespace dhtd::redis {
 namespace {

@@ -4,11 +4,11 @@
 #include <optional>
 #include <string>
 
-#include "redis/collections.h"
 #include "redis/command_table.h"
-#include "redis/key_census.h"
-#include "redis/scan_options.h"
-#include "redis/table_walk.h"
+#include "redis/commands/support/collections.h"
+#include "redis/commands/support/key_census.h"
+#include "redis/commands/support/scan_options.h"
+#include "redis/commands/support/table_walk.h"
 
 namespace dhtd::redis {
 namespace {

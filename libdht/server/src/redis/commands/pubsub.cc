@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "redis/command_table.h"
-#include "redis/error_texts.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {

@@ -7,11 +7,11 @@
 
 #include "base/assert.h"
 #include "redis/command_table.h"
-#include "redis/error_texts.h"
-#include "redis/known_scripts.h"
-#include "redis/script_text.h"
+#include "redis/protocol/error_texts.h"
+#include "redis/scripts/known_scripts.h"
 #include "redis/scripts/script_messages.h"
 #include "redis/scripts/script_router.h"
+#include "redis/scripts/script_text.h"
 
 namespace dhtd::redis {
 namespace {

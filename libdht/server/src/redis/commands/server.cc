@@ -11,7 +11,7 @@
 #include <fmt/core.h>
 
 #include "redis/command_table.h"
-#include "redis/key_census.h"
+#include "redis/commands/support/key_census.h"
 
 namespace dhtd::redis {
 namespace {

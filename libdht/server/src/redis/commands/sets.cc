@@ -5,11 +5,11 @@
 #include <iterator>
 #include <string>
 
-#include "base/edit.h"
+#include "base/model/edit.h"
 #include "base/name_index.h"
-#include "redis/collections.h"
 #include "redis/command_table.h"
-#include "redis/error_texts.h"
+#include "redis/commands/support/collections.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {

@@ -10,8 +10,8 @@
 
 #include "base/float_text.h"
 #include "base/integer_text.h"
-#include "redis/collections.h"
 #include "redis/command_table.h"
+#include "redis/commands/support/collections.h"
 
 namespace dhtd::redis {
 namespace {

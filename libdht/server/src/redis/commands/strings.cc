@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "redis/command_table.h"
-#include "redis/error_texts.h"
-#include "redis/sliced_command.h"
-#include "redis/time_to_live.h"
+#include "redis/commands/support/sliced_command.h"
+#include "redis/commands/support/time_to_live.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {

@@ -15,9 +15,9 @@
 #include "admin/key_locator.h"
 #include "base/integer_text.h"
 #include "redis/command_table.h"
-#include "redis/error_texts.h"
+#include "redis/commands/support/table_walk.h"
+#include "redis/protocol/error_texts.h"
 #include "redis/scripts/script_command.h"
-#include "redis/table_walk.h"
 
 namespace dhtd::redis {
 namespace {

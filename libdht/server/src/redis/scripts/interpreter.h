@@ -12,8 +12,8 @@
 #include <dht/function.h>
 #include <dht/scheduler.h>
 
-#include "redis/arguments.h"
-#include "redis/reply_writer.h"
+#include "redis/protocol/arguments.h"
+#include "redis/protocol/reply_writer.h"
 #include "redis/scripts/script.h"
 
 namespace dhtd::redis {

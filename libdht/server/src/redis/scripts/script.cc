@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "redis/arguments.h"
-#include "redis/error_texts.h"
+#include "redis/protocol/arguments.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/flow.h"
+#include "base/accounting/flow.h"
 #include "redis/scripts/script_router.h"
 
 namespace dhtd::redis {

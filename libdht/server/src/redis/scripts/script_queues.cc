@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "admin/key_locator.h"
-#include "base/request_memory.h"
-#include "redis/error_texts.h"
+#include "base/accounting/request_memory.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "redis/known_scripts.h"
+#include "redis/scripts/known_scripts.h"
 #include "redis/scripts/script_messages.h"
 
 namespace dhtd::redis {

@@ -7,10 +7,10 @@
 
 #include "access/account_broker.h"
 #include "admin/key_locator.h"
-#include "base/transaction_run.h"
+#include "base/model/transaction_run.h"
 #include "pubsub/subscriber_table.h"
 #include "redis/command_table.h"
-#include "redis/error_texts.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {

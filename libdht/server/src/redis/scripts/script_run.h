@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "pubsub/broker.h"
-#include "redis/entry_copies.h"
 #include "redis/scripts/interpreter.h"
 #include "redis/service.h"
+#include "redis/transactions/entry_copies.h"
 
 namespace dhtd::redis {
 

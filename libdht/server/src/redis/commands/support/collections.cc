@@ -1,0 +1,209 @@
+#include "redis/commands/support/collections.h"
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <random>
+
+#include "base/integer_text.h"
+#include "base/name_index.h"
+#include "redis/commands/support/scan_options.h"
+#include "redis/protocol/error_texts.h"
+
+namespace dhtd::redis {
+namespace {
+
+constexpr std::size_t kLargestIntegerSet = 512;
+constexpr std::size_t kLargestSmallHash = 128;
+constexpr std::size_t kLongestItemOfSmallHash = 64;
+/// Up to this many names are searched one by one.
+constexpr std::size_t kFewNames = 2;
+/// Added to the size of each random element. Larger than its framing, so that it also limits the number of draws.
+constexpr std::size_t kPickOverheadBytes = 48;
+
+void write_scan_reply(ReplyWriter& out, const Collection& collection, const GlobPattern& pattern) {
+  std::vector<Element> elements = elements_of(collection);
+  std::erase_if(elements, [&pattern](const Element& element) { return !pattern.matches(element.name); });
+  out.array(2).bulk("0").array(elements.size() * (collection.type() == ValueType::set ? 1 : 2));
+  for (const Element& element : elements) {
+    out.bulk(element.name);
+    if (collection.type() == ValueType::hash) out.bulk(element.value);
+    if (collection.type() == ValueType::sorted_set) out.bulk(double_text(dht::base::decode_score(element.value)));
+  }
+}
+
+struct RandomPick {
+  std::optional<std::int64_t> count{};  ///< negative: elements may repeat
+  bool with_values = false;
+  std::string seed{};
+  std::size_t max_reply_bytes = 0;
+
+  void operator()(ReplyWriter& out, const Collection& collection) const {
+    std::seed_seq seeds(seed.begin(), seed.end());
+    std::minstd_rand random(seeds);
+    const std::vector<Element> all = elements_of(collection);
+    if (!count) {
+      all.empty() ? out.null() : out.bulk(all[random() % all.size()].name);
+      return;
+    }
+    if (*count < 0 && !all.empty()) return write_with_repeats(out, all, random());
+    std::vector<Element> picked;
+    if (*count > 0) std::ranges::sample(all, std::back_inserter(picked), *count, random);
+    write_head(out, picked.size());
+    for (const Element& element : picked)
+      write(out, element);
+  }
+
+  /// Draws the same elements twice, because the reply must be measured without memory for each draw.
+  void write_with_repeats(ReplyWriter& out, const std::vector<Element>& all, std::uint64_t state) const {
+    // Knuth's generator of MMIX, and a multiplication instead of a remainder: a reply may have a million draws.
+    const auto draw = [count = all.size()](std::uint64_t& from) {
+      from = from * 6364136223846793005U + 1442695040888963407U;
+      return (from >> 32U) * count >> 32U;
+    };
+    if (*count < -static_cast<std::int64_t>(max_reply_bytes / kPickOverheadBytes)) {
+      out.error(limit_text(kReplyLimit));
+      return;
+    }
+    std::string text;
+    std::vector<std::size_t> starts{0};
+    ReplyWriter encoder(text, out.is_resp3() ? RespVersion::three : RespVersion::two);
+    const bool repeats_often = *count < -2 * std::ssize(all);
+    for (std::size_t i = 0; repeats_often && i < all.size(); ++i) {
+      write(encoder, all[i]);
+      starts.push_back(text.size());
+    }
+    std::uint64_t trial = state;
+    std::size_t bytes = 0;
+    for (std::int64_t left = *count; left < 0 && bytes <= max_reply_bytes; ++left) {
+      const Element& element = all[draw(trial)];
+      bytes += kPickOverheadBytes + element.name.size() + (with_values ? element.value.size() : 0);
+    }
+    if (bytes > max_reply_bytes) {
+      out.error(limit_text(kReplyLimit));
+      return;
+    }
+    write_head(out, static_cast<std::size_t>(-*count));
+    for (std::int64_t left = *count; left < 0; ++left) {
+      const std::size_t i = draw(state);
+      repeats_often ? void(out.raw({&text[starts[i]], starts[i + 1] - starts[i]})) : write(out, all[i]);
+    }
+  }
+
+  void write_head(ReplyWriter& out, std::size_t elements) const {
+    out.array(elements * (with_values && !out.is_resp3() ? 2 : 1));
+  }
+
+  void write(ReplyWriter& out, const Element& element) const {
+    if (with_values && out.is_resp3()) out.array(2);
+    with_values ? out.bulk(element.name).bulk(element.value) : out.bulk(element.name);
+  }
+};
+
+}  // namespace
+
+std::string_view type_name_of(std::string_view value) noexcept {
+  constexpr std::array<std::string_view, 4> kNames{"string", "hash", "set", "zset"};
+  return kNames[static_cast<std::size_t>(dht::type_of(value))];
+}
+
+bool is_integer_set(const Collection& set) noexcept {
+  if (set.type() != ValueType::set || set.size() > kLargestIntegerSet) return false;
+  bool has_only_integers = true;
+  for (const Element& member : set)
+    has_only_integers = has_only_integers && dht::base::parse_integer(member.name);
+  return has_only_integers;
+}
+
+bool is_small_hash(const Collection& hash) noexcept {
+  if (hash.type() == ValueType::set || hash.size() > kLargestSmallHash) return false;
+  std::size_t longest = 0;
+  for (const Element& field : hash)
+    longest = std::max({longest, field.name.size(), field.value.size()});
+  return longest <= kLongestItemOfSmallHash;
+}
+
+std::vector<Element> elements_of(const Collection& collection) {
+  std::vector<Element> elements;
+  elements.reserve(collection.size());
+  for (const Element& element : collection)
+    elements.push_back(element);
+  if (is_integer_set(collection))
+    std::ranges::sort(elements, {}, [](const Element& member) { return dht::base::parse_integer(member.name); });
+  return elements;
+}
+
+std::vector<std::optional<std::string_view>> find_each(const Collection& collection, Arguments names) {
+  std::vector<std::optional<std::string_view>> values;
+  if (names.size() <= kFewNames) {
+    for (const std::string_view name : names)
+      values.push_back(collection.find(name));
+    return values;
+  }
+  dht::base::NameIndex index(names.size());
+  std::vector<std::size_t> numbers;
+  for (const std::string_view name : names)
+    numbers.push_back(index.add(name));
+  std::vector<std::optional<std::string_view>> found(index.names().size());
+  for (const Element& element : collection) {
+    if (const auto number = index.find(element.name); number && !found[*number]) found[*number] = element.value;
+  }
+  for (const std::size_t number : numbers)
+    values.push_back(found[number]);
+  return values;
+}
+
+std::string new_random_seed(const KeyCall& call) {
+  return std::to_string(call.service.now().since_start.count()) + ' ' + std::to_string(call.seed);
+}
+
+bool reply_if_failed(ReplyWriter& out, const dht::StepResult& edited) {
+  if (!edited.error) return false;
+  if (edited.error == dht::Errc::not_an_integer) {
+    out.error("ERR hash value is not an integer");
+  } else {
+    out.error(edited.error == dht::Errc::too_large ? kCollectionTooLarge : error_text(edited.error));
+  }
+  return true;
+}
+
+void reply_edit_number(ReplyWriter& out, StepResults results) {
+  if (!reply_if_failed(out, results[0])) out.decimal(value_of(results[0]));
+}
+
+Translation count_elements(const KeyCall& call, ValueType type) {
+  return read_collection(call.key(), type, [](ReplyWriter& out, const Collection& all) { out.integer(all.size()); });
+}
+
+Translation has_element(const KeyCall& call, ValueType type) {
+  return read_named(call, type, [name = std::string(call[2])](ReplyWriter& out, const Collection& all) {
+    out.integer(all.find(name) ? 1 : 0);
+  });
+}
+
+Translation scan_elements(const KeyCall& call, ValueType type) {
+  parse_scan_options(call.arguments.subspan(2, 1), /*takes_type=*/false);
+  try {
+    GlobPattern pattern = to_pattern(parse_scan_options(call.arguments.subspan(2), /*takes_type=*/false).pattern);
+    return read_collection(call.key(), type, [pattern = std::move(pattern)](ReplyWriter& out, const Collection& all) {
+      write_scan_reply(out, all, pattern);
+    });
+  } catch (const CommandError& error) {
+    // Redis looks at the options only if the key exists.
+    return read_collection(call.key(), type,
+                           [text = std::string(error.what())](ReplyWriter& out, const Collection& all) {
+                             all.size() == 0 ? out.array(2).bulk("0").array(0) : out.error(text);
+                           });
+  }
+}
+
+Translation pick_elements(const KeyCall& call, ValueType type) {
+  RandomPick pick{.seed = new_random_seed(call), .max_reply_bytes = call.service.limits.max_batch_bytes};
+  if (type == ValueType::set && call.size() > 3) throw CommandError(kSyntaxError);
+  if (call.size() > 2) pick.count = to_integer(call[2]);
+  pick.with_values = call.size() == 4 && is_word(call[3], "withvalues");
+  if (call.size() > 3 && !pick.with_values) throw CommandError(kSyntaxError);
+  return read_collection(call.key(), type, std::move(pick));
+}
+
+}  // namespace dhtd::redis

@@ -1,0 +1,168 @@
+#include "redis/protocol/command_reader.h"
+
+#include <cstdint>
+
+#include "base/assert.h"
+#include "base/integer_text.h"
+#include "redis/protocol/inline_command.h"
+
+namespace dhtd::redis {
+namespace {
+
+constexpr std::size_t kLongestLine = 64 * 1024;
+/// An idle connection keeps at most this much memory for input.
+constexpr std::size_t kKeptInput = 64 * 1024;
+
+}  // namespace
+
+void CommandReader::parse(std::size_t most) {
+  DHT_ASSERT(!has_command());
+  drop_commands();
+  bool goes_on = failure_.empty();
+  while (goes_on && at_ < input_.size() && commands_.size() < most) {
+    if (missing_words_ > 0) {
+      goes_on = parse_bulk_string();
+    } else {
+      goes_on = input_[at_] == '*' ? parse_array_head() : parse_inline();
+    }
+    if (goes_on && missing_words_ == 0) end_command();
+  }
+}
+
+void CommandReader::parse_unauthenticated() {
+  constexpr std::size_t kMostWords = 10;
+  constexpr std::size_t kMostBytes = 16 * 1024;
+  parse(1);
+  if (has_command()) return;
+  if (words_.size() + missing_words_ > kMostWords)
+    fail("unauthenticated multibulk length");
+  else if (incomplete_bytes() > kMostBytes)
+    fail("unauthenticated bulk length");
+}
+
+/// Forgets the commands that are carried out. Moves the rest of the input to the front only if the rest is the smaller
+/// part, so that a long pipeline takes linear time.
+void CommandReader::drop_commands() {
+  commands_.clear();
+  next_ = 0;
+  words_.erase(words_.begin(), words_.begin() + static_cast<std::ptrdiff_t>(first_word_));
+  first_word_ = 0;
+  begin_ = command_begin_;
+  if (begin_ <= input_.size() / 2) return;
+  input_.erase(0, begin_);
+  for (Word& word : words_)
+    word.begin -= begin_;
+  at_ -= begin_;
+  begin_ = command_begin_ = 0;
+  if (input_.capacity() <= kKeptInput || input_.size() > kKeptInput) return;
+  input_.shrink_to_fit();
+  words_.shrink_to_fit();
+  std::vector<std::string_view>().swap(front_);
+}
+
+/// An empty array and an empty line are no commands.
+void CommandReader::end_command() {
+  if (words_.size() > first_word_) commands_.push_back({first_word_, words_.size() - first_word_, at_});
+  first_word_ = words_.size();
+  command_begin_ = at_;
+  announced_bytes_ = 0;
+  if (commands_.empty()) begin_ = at_;
+}
+
+/// Reads a line such as "$12\r\n". Returns nullopt if the line is incomplete or too long.
+inline std::optional<CommandReader::LengthLine> CommandReader::read_length(std::string_view if_too_long) {
+  // Nearly all lines have a few digits. The zero byte after the input ends this loop.
+  const char* const digits = input_.c_str() + at_ + 1;
+  std::size_t count = 0;
+  std::int64_t length = 0;
+  for (; count < 9 && digits[count] >= '0' && digits[count] <= '9'; ++count)
+    length = length * 10 + (digits[count] - '0');
+  if (count > 0 && digits[0] != '0' && digits[count] == '\r' && digits[count + 1] == '\n')
+    return LengthLine{length, count + 3};
+
+  const auto line = next_line(if_too_long);
+  if (!line) return std::nullopt;
+  const auto number =
+      line->ends_with('\r') ? dht::base::parse_integer(line->substr(1, line->size() - 2)) : std::nullopt;
+  return LengthLine{number.value_or(INT64_MAX), line->size() + 1};
+}
+
+bool CommandReader::parse_array_head() {
+  const auto line = read_length("too big mbulk count string");
+  if (!line) return false;
+  if (line->length > INT32_MAX) return fail("invalid multibulk length");
+  if (line->length > static_cast<std::int64_t>(kMostArguments))
+    return fail("invalid multibulk length: a command has at most 1048576 words");
+  missing_words_ = line->length > 0 ? static_cast<std::size_t>(line->length) : 0;
+  at_ += line->bytes;
+  return true;
+}
+
+bool CommandReader::parse_bulk_string() {
+  if (input_[at_] != '$') return fail(std::string("expected '$', got '") + input_[at_] + '\'');
+  const auto line = read_length("too big bulk count string");
+  if (!line) return false;
+  if (line->length < 0) return fail("invalid bulk length");
+  const Word word{at_ + line->bytes, static_cast<std::size_t>(line->length)};
+  const std::size_t end = word.begin + word.size + 2;
+  if (end - command_begin_ > max_command_bytes_) {
+    // Clients know the short text from Redis, which gives it above 512 MiB.
+    return fail(word.size > std::size_t{512} << 20
+                    ? "invalid bulk length"
+                    : "invalid bulk length: the command is larger than --max-batch-bytes");
+  }
+  if (end > input_.size()) {
+    announced_bytes_ = end - command_begin_;
+    return false;
+  }
+  if (input_[end - 2] != '\r' || input_[end - 1] != '\n') return fail("a bulk string is longer than announced");
+  words_.push_back(word);
+  --missing_words_;
+  at_ = end;
+  return true;
+}
+
+bool CommandReader::parse_inline() {
+  const auto line = next_line("too big inline request");
+  if (!line) return false;
+  const auto words = split_inline_command(*line);
+  if (!words) return fail("unbalanced quotes in request");
+  // The words replace the line. They fit, because quotes and escapes only make a line longer.
+  std::size_t to = at_;
+  for (const std::string& word : *words) {
+    words_.push_back({to, word.size()});
+    to += word.copy(input_.data() + to, word.size());
+  }
+  at_ += line->size() + 1;
+  return true;
+}
+
+/// Returns the input up to the next line feed.
+std::optional<std::string_view> CommandReader::next_line(std::string_view if_too_long) {
+  const std::string_view rest = std::string_view(input_).substr(at_, kLongestLine);
+  const std::size_t size = rest.find('\n');
+  if (size != std::string_view::npos) return rest.substr(0, size);
+  if (rest.size() == kLongestLine) fail(if_too_long);
+  return std::nullopt;
+}
+
+bool CommandReader::fail(std::string_view reason) {
+  failure_ = reason;
+  return false;
+}
+
+void CommandReader::add_likely_keys(std::vector<std::string_view>& keys) const {
+  for (const ParsedCommand& command : commands_) {
+    if (command.words > 1) keys.push_back(text_of(words_[command.first_word + 1]));
+  }
+}
+
+Arguments CommandReader::front() {
+  const ParsedCommand& command = commands_[next_];
+  front_.resize(command.words);
+  for (std::size_t i = 0; i < command.words; ++i)
+    front_[i] = text_of(words_[command.first_word + i]);
+  return front_;
+}
+
+}  // namespace dhtd::redis

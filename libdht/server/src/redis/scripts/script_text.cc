@@ -1,0 +1,72 @@
+#include "redis/scripts/script_text.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <vector>
+
+#include <gnutls/crypto.h>
+
+#include "base/letter_case.h"
+#include "redis/protocol/arguments.h"
+
+namespace dhtd::redis {
+namespace {
+
+bool is_in_name(char c) noexcept { return c == '_' || dht::base::is_alphanumeric(c); }
+
+/// Returns the size of the token, comment or blank at the beginning of `text`.
+std::size_t size_of_token(std::string_view text) {
+  const auto through = [text](std::string_view end, std::size_t from) {
+    const std::size_t found = text.find(end, from);
+    return found == std::string_view::npos ? text.size() : found + end.size();
+  };
+  if (text.starts_with("--[")) {
+    const std::size_t bracket = text.find_first_not_of('=', 3);
+    if (bracket < text.size() && text[bracket] == '[')
+      return through(']' + std::string(bracket - 3, '=') + ']', bracket);
+  }
+  if (text.starts_with("--")) return std::min(text.find_first_of("\r\n"), text.size());
+  if (text.front() == '"' || text.front() == '\'') return through(text.substr(0, 1), 1);
+  return std::max<std::size_t>(1, static_cast<std::size_t>(std::ranges::find_if_not(text, is_in_name) - text.begin()));
+}
+
+}  // namespace
+
+std::string sha1_of(std::string_view text) {
+  std::array<unsigned char, 20> digest{};
+  if (gnutls_hash_fast(GNUTLS_DIG_SHA1, text.data(), text.size(), digest.data()) < 0)
+    throw CommandError("ERR scripts cannot be used, because this system forbids SHA1");
+  std::string digits;
+  for (const unsigned char byte : digest)
+    digits += {"0123456789abcdef"[byte / 16], "0123456789abcdef"[byte % 16]};
+  return digits;
+}
+
+std::string normal_form_of(std::string_view script) {
+  std::string form;
+  std::map<std::string_view, std::size_t> variables;
+  bool is_declaring = false;  // inside the list of names after `local` or `for`
+  std::string_view previous;
+  while (!script.empty()) {
+    const std::string_view token = script.substr(0, size_of_token(script));
+    script.remove_prefix(token.size());
+    if (token.starts_with("--") || token == ";" || dht::base::is_space(token.front())) continue;
+    const bool is_declared = previous == "local" || previous == "for" || (is_declaring && previous == ",");
+    is_declaring = is_declared || (is_declaring && token == ",");
+    if (is_declared) variables.try_emplace(token, variables.size());
+    if (token.size() > 1 && !is_in_name(token.front())) {
+      form += '"' + to_lower(token.substr(1, token.size() - 2)) +
+              '"';  // known scripts quote only commands, options and digits
+    } else if (previous != "." && variables.contains(token)) {
+      form += '$' + std::to_string(variables[token]);
+    } else {
+      form += token;
+    }
+    form += ' ';
+    previous = token;
+  }
+  return form;
+}
+
+}  // namespace dhtd::redis

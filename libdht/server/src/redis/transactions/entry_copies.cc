@@ -1,0 +1,113 @@
+#include "redis/transactions/entry_copies.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/model/transaction_run.h"
+#include "redis/protocol/error_texts.h"
+
+namespace dhtd::redis {
+
+EntryCopies::Copy EntryCopies::Copy::of(std::optional<dht::StoredEntry> entry) noexcept {
+  Copy copy{.first_version = entry ? entry->version : 0, .first_expiry_ms = entry ? entry->expires_at_ms : 0};
+  copy.entry = std::move(entry);
+  return copy;
+}
+
+/// An expiry that no command has set is kept, because the TTL that was read would lengthen it.
+Step EntryCopies::Copy::storing_step(std::string_view key) const noexcept {
+  if (!is_changed) return read_without_value(key);
+  if (!entry) return Step::erase(key);
+  dht::Ttl ttl;
+  if (const auto left = dht::base::ttl_at(dht::base::kCopyTimeMs, entry->expires_at_ms)) {
+    const bool is_kept = !has_new_ttl && entry->expires_at_ms == first_expiry_ms;
+    ttl = is_kept ? dht::Ttl::keep() : std::clamp(*left, std::chrono::milliseconds(1), dht::Ttl::kLongest);
+  }
+  return has_new_value ? Step::put(key, entry->value.view(), {}, ttl) : Step::expire(key, ttl);
+}
+
+EntryCopies::Copy& EntryCopies::copy_of(std::string_view key) {
+  const auto found = copies_.lower_bound(key);
+  return found != copies_.end() && found->first == key ? found->second
+                                                       : copies_.emplace_hint(found, key, Copy())->second;
+}
+
+void EntryCopies::add(std::string_view key, dht::StepResult read) {
+  copy_of(key) = Copy::of(dht::base::copy_of_entry(std::move(read)));
+}
+
+bool EntryCopies::add_from(const EntryCopies& other, std::string_view key) {
+  const auto found = other.copies_.find(key);
+  const bool is_known = found != other.copies_.end();
+  copy_of(key) = is_known ? Copy::of(found->second.entry) : Copy();
+  return is_known;
+}
+
+std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
+  if (steps.empty()) return {};
+  dht::base::TransactionRun transaction(steps);
+  // A single step that fails changes nothing, so it needs no further copy.
+  const bool is_in_place = steps.size() == 1;
+  for (std::size_t i = 0; i < transaction.keys().size(); ++i) {
+    std::optional<dht::StoredEntry>& entry = copy_of(transaction.keys()[i].key).entry;
+    is_in_place ? transaction.set_entry(i, std::move(entry)) : transaction.set_entry(i, entry);
+  }
+  // No command looks at versions, so any version will do.
+  std::error_code error = transaction.run(dht::base::kCopyTimeMs, max_value_bytes_, [] { return dht::Version{1}; });
+  if (error == dht::Errc::not_an_integer) {
+    const auto& entry = transaction.keys()[transaction.key_of_step(transaction.result().failed_step.value_or(0))].entry;
+    if (entry && dht::base::Collection::in(entry->value.view())) error = dht::Errc::wrong_type;
+  }
+  if (error && !is_in_place) throw CommandError(error_text(error));
+  const bool only_expires = is_in_place && steps.front().action == Step::Action::expire;
+  for (auto& state : transaction.keys()) {
+    Copy& copy = copy_of(state.key);
+    copy.entry = std::move(state.entry);
+    copy.is_changed |= state.is_changed;
+    copy.has_new_value |= state.is_changed && !only_expires;
+    copy.has_new_ttl |= state.has_new_ttl;
+  }
+  if (error) throw CommandError(error_text(error));
+  return std::move(transaction.result().steps);
+}
+
+void EntryCopies::merge(EntryCopies later) {
+  for (auto& [key, its] : later.copies_) {
+    Copy& copy = copy_of(key);
+    copy.entry = std::move(its.entry);
+    copy.is_used = true;
+    copy.is_changed |= its.is_changed;
+    copy.has_new_value |= its.has_new_value;
+    copy.has_new_ttl |= its.has_new_ttl;
+  }
+}
+
+bool EntryCopies::has_changes() const noexcept {
+  return std::ranges::any_of(copies_, [](const auto& item) { return item.second.is_changed; });
+}
+
+bool EntryCopies::is_too_large() const noexcept {
+  dht::base::TransactionSize size;
+  for (const auto& [key, copy] : copies_)
+    size.add(key.size() + (copy.entry ? copy.entry->value.size() : 0));
+  return size.is_too_large();
+}
+
+std::vector<Step> EntryCopies::changing_steps() const {
+  std::vector<Step> steps;
+  for (const auto& [key, copy] : copies_) {
+    if (copy.is_changed) steps.push_back(copy.storing_step(key));
+  }
+  return steps;
+}
+
+std::vector<Step> EntryCopies::guarded_steps() const {
+  std::vector<Step> steps;
+  for (const auto& [key, copy] : copies_) {
+    if (copy.is_used) steps.emplace_back(copy.storing_step(key)).condition = dht::base::has_version(copy.first_version);
+  }
+  return steps;
+}
+
+}  // namespace dhtd::redis

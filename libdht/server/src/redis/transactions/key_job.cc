@@ -1,0 +1,256 @@
+#include "redis/transactions/key_job.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <unordered_map>
+#include <utility>
+
+#include "admin/key_locator.h"
+#include "redis/protocol/error_texts.h"
+#include "redis/scripts/script_router.h"
+
+namespace dhtd::redis {
+namespace {
+
+/// A further transaction begins only while fewer steps than this are under way. So two transactions of a split slot
+/// never overlap.
+constexpr std::size_t kStepWindow = 64;
+static_assert(kStepWindow <= dht::kMaxTransactionSteps);
+
+/// The same for the bytes of results that have arrived and are not counted in the MemoryShare yet.
+constexpr std::size_t kResultWindowBytes = 1024 * 1024;
+
+/// Replies are built at once up to this size. Larger ones are measured first, which costs a second pass.
+constexpr std::size_t kUnmeasuredReplyBytes = 1024 * 1024;
+
+std::size_t value_bytes_in(const dht::TransactionResult& result) noexcept {
+  std::size_t bytes = 0;
+  for (const dht::StepResult& step : result.steps)
+    bytes += step.value ? step.value->size() : 0;
+  return bytes;
+}
+
+std::deque<SlotTransaction> group_by_slot(KeyJob& job, const JobContext& context) {
+  const std::size_t max_value_bytes = context.service.limits.max_value_bytes;
+  std::deque<SlotTransaction> transactions;
+  const KeyLocator locator(context.service.admin, context.database);
+  std::unordered_map<KeyGroup, SlotTransaction*> by_group;
+  for (TranslatedCommand& command : job.commands) {
+    for (std::size_t i = 0; i < command.translation.steps.size(); ++i) {
+      const std::string_view key = command.translation.steps[i].key;
+      SlotTransaction*& transaction =
+          by_group[job.may_split_slots ? locator.group_of(key) : KeyGroup{context.database.slot_of(key)}];
+      if (transaction == nullptr || (job.may_split_slots && transaction->size() == dht::kMaxTransactionSteps)) {
+        transaction = &transactions.emplace_back(job.watched, max_value_bytes);
+      }
+      transaction->add(command, i);
+    }
+  }
+  if (transactions.empty() && !job.watched.empty()) transactions.emplace_back(job.watched, max_value_bytes);
+  return transactions;
+}
+
+std::string_view exceeded_limit_of(const std::deque<SlotTransaction>& transactions) {
+  for (const SlotTransaction& transaction : transactions) {
+    if (const std::string_view limit = transaction.exceeded_limit(); !limit.empty()) return limit;
+  }
+  return {};
+}
+
+class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
+ public:
+  KeyJobRun(const JobContext& context, KeyJob job, JobHandler handler)
+      : context_(context), job_(std::move(job)), handler_(std::move(handler)) {}
+
+  void start() {
+    result_.replies = std::move(job_.earlier_replies);
+    earlier_bytes_ = result_.replies.size();
+    transactions_ = group_by_slot(job_, context_);
+    if (const std::string_view limit = exceeded_limit_of(transactions_); !limit.empty())
+      fail(dht::Errc::too_large, limit);
+    begin_transactions();
+    if (steps_under_way_ == 0) context_.host.post([self = shared_from_this()] { self->finish(); });
+  }
+
+ private:
+  void begin_transactions() {
+    const dht::Instant give_up_at = context_.service.now() + context_.service.deadline();
+    while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepWindow &&
+           arrived_bytes_ < kResultWindowBytes) {
+      steps_under_way_ += transactions_[next_].size();
+      send(transactions_[next_++], give_up_at);
+    }
+  }
+
+  void send(SlotTransaction& transaction, dht::Instant give_up_at) {
+    auto take_later = listener::on_thread_of(context_.host, [self = shared_from_this(), &transaction, give_up_at](
+                                                                std::error_code error, dht::TransactionResult result) {
+      self->take(transaction, give_up_at, error, std::move(result));
+    });
+    context_.table.transact(
+        transaction.steps(), {context_.service.deadline()},
+        [this, take_later = std::move(take_later)](std::error_code error, dht::TransactionResult result) mutable {
+          arrived_bytes_ += value_bytes_in(result);
+          take_later(error, std::move(result));
+        });
+  }
+
+  /// A job with small results always ends, so that it is not left half done.
+  void collect(std::size_t bytes) {
+    returned_bytes_ += bytes;
+    const bool has_memory = context_.host.memory().collect(bytes);
+    if (!has_memory && returned_bytes_ > kResultWindowBytes && next_ < transactions_.size())
+      fail(dht::Errc::overloaded);
+    if (returned_bytes_ > context_.service.limits.max_batch_bytes) fail(dht::Errc::too_large, kReplyLimit);
+  }
+
+  void take(SlotTransaction& transaction, dht::Instant give_up_at, std::error_code error,
+            dht::TransactionResult result) {
+    const std::size_t bytes = value_bytes_in(result);
+    arrived_bytes_ -= bytes;
+    go_on(transaction, give_up_at, error, bytes, transaction.take(error, std::move(result)));
+  }
+
+  /// `bytes` is the size of the values in the last result.
+  void go_on(SlotTransaction& transaction, dht::Instant give_up_at, std::error_code error, std::size_t bytes,
+             SlotTransaction::Progress progress) {
+    while (progress == SlotTransaction::Progress::deciding) {
+      progress = transaction.decide_next();
+      if (progress != SlotTransaction::Progress::deciding || context_.host.has_time()) continue;
+      return context_.host.post([self = shared_from_this(), &transaction, give_up_at, bytes] {
+        self->go_on(transaction, give_up_at, {}, bytes, SlotTransaction::Progress::deciding);
+      });
+    }
+    switch (progress) {
+      case SlotTransaction::Progress::send_again:
+        if (!error || context_.service.now() < give_up_at) return send(transaction, give_up_at);
+        fail(dht::Errc::conflict);
+        break;
+      case SlotTransaction::Progress::needs_interpreter:
+        return run_script(transaction, give_up_at, bytes);
+      case SlotTransaction::Progress::done:
+        result_.has_written |= transaction.has_written();
+        ++done_;
+        collect(bytes + transaction.script_reply_bytes());
+        break;
+      case SlotTransaction::Progress::watched_key_changed:
+        result_.has_watched_key_changed = true;
+        break;
+      case SlotTransaction::Progress::too_large:
+        fail(dht::Errc::too_large);
+        break;
+      case SlotTransaction::Progress::script_stopped:
+        fail(dht::Errc::not_applied, {}, transaction.stop_reply());
+        break;
+      case SlotTransaction::Progress::deciding:
+      case SlotTransaction::Progress::failed:
+        fail(error);
+        break;
+    }
+    steps_under_way_ -= transaction.size();
+    begin_transactions();
+    if (steps_under_way_ == 0) finish();
+  }
+
+  void run_script(SlotTransaction& transaction, dht::Instant give_up_at, std::size_t bytes) {
+    auto go_on_later = listener::on_thread_of(context_.host, [self = shared_from_this(), &transaction, give_up_at,
+                                                              bytes](std::error_code error, auto progress) {
+      self->go_on(transaction, give_up_at, error, bytes, progress);
+    });
+    context_.service.lua->executor().post(
+        transaction.script_pace(), [&service = context_.service, &transaction, give_up_at,
+                                    go_on_later = std::move(go_on_later)](Interpreter* interpreter) mutable {
+          if (interpreter == nullptr) return go_on_later(dht::Errc::stopped, SlotTransaction::Progress::failed);
+          go_on_later({}, transaction.run_script(*interpreter, service, give_up_at - service.now()));
+        });
+  }
+
+  /// An unknown outcome replaces other errors, because it forbids the client to repeat the command.
+  void fail(std::error_code error, std::string_view limit = {}, std::string_view stop_reply = {}) {
+    if (result_.error && error != dht::Errc::outcome_unknown) return;
+    result_.error = error;
+    result_.limit = limit;
+    result_.stop_reply = stop_reply;
+  }
+
+  void finish() {
+    if (result_.error || result_.has_watched_key_changed) return end();
+    write_replies(0, ReplyWriter(result_.replies, job_.version,
+                                 job_.max_reply_bytes ? earlier_bytes_ + kUnmeasuredReplyBytes : SIZE_MAX));
+  }
+
+  /// Writes the replies from command `next` on, in as many turns as that takes. The size of the results does not bound
+  /// the replies: SRANDMEMBER, HRANDFIELD and HMGET may repeat an element.
+  void write_replies(std::size_t next, ReplyWriter out) {
+    while (next < job_.commands.size()) {
+      TranslatedCommand& command = job_.commands[next++];
+      command.effective().reply(out, command.results);
+      if (out.size() > job_.max_reply_bytes.value_or(SIZE_MAX)) return drop_replies(dht::Errc::too_large, kReplyLimit);
+      if (next < job_.commands.size() && !context_.host.has_time())
+        return context_.host.post([self = shared_from_this(), next, out] { self->write_replies(next, out); });
+    }
+    out.size() == result_.replies.size() ? end() : build_measured_replies(out.size());
+  }
+
+  void build_measured_replies(std::size_t size) {
+    returned_bytes_ += size;
+    if (!context_.host.memory().collect(size)) return drop_replies(dht::Errc::overloaded);
+    result_.replies.resize(earlier_bytes_);
+    result_.replies.reserve(size);
+    context_.host.post([this, self = shared_from_this()] { write_replies(0, {result_.replies, job_.version}); });
+  }
+
+  void drop_replies(std::error_code error, std::string_view limit = {}) {
+    result_.replies.clear();
+    fail(error, limit);
+    end();
+  }
+
+  void end() {
+    context_.host.memory().release_collected(returned_bytes_);
+    const bool is_about_replies = result_.limit == kReplyLimit || result_.error == dht::Errc::overloaded;
+    result_.is_only_reply_dropped = is_about_replies && done_ == transactions_.size();
+    handler_(std::move(result_));
+  }
+
+  const JobContext context_;
+  KeyJob job_;
+  JobHandler handler_;
+  std::deque<SlotTransaction> transactions_;
+  std::size_t next_ = 0;  ///< index of the first transaction that has not begun
+  std::size_t done_ = 0;  ///< the number of transactions that have succeeded
+  std::size_t steps_under_way_ = 0;
+  std::atomic<std::size_t> arrived_bytes_ = 0;
+  std::size_t returned_bytes_ = 0;
+  std::size_t earlier_bytes_ = 0;  ///< see `KeyJob::earlier_replies`
+  JobResult result_;
+};
+
+}  // namespace
+
+std::string_view KeyJob::exceeded_limit(const JobContext& context) {
+  return exceeded_limit_of(group_by_slot(*this, context));
+}
+
+std::string JobResult::to_reply(const ClusterAdmin& admin) && {
+  if (!error) return std::move(replies);
+  if (has_written && is_only_reply_dropped) return error_reply(dropped_reply_text(error));
+  if (!stop_reply.empty())
+    return has_written ? error_reply(stop_text_after_changes(stop_reply)) : std::move(stop_reply);
+  if (!limit.empty()) return error_reply(limit_text(limit, has_written));
+  return error_reply(has_written ? error_text_after_changes(error) : error_text(error, admin));
+}
+
+void run_key_job(const JobContext& context, KeyJob job, JobHandler handler) {
+  std::make_shared<KeyJobRun>(context, std::move(job), std::move(handler))->start();
+}
+
+void run_key_job(const JobContext& context, Translation command, RespVersion version, JobHandler handler) {
+  KeyJob job{.version = version, .may_split_slots = !command.decide};
+  job.commands.push_back({.translation = std::move(command)});
+  run_key_job(context, std::move(job), std::move(handler));
+}
+
+}  // namespace dhtd::redis

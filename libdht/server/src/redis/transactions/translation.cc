@@ -1,0 +1,82 @@
+#include "redis/transactions/translation.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/model/edit.h"
+
+namespace dhtd::redis {
+
+Translation fixed_reply(std::string reply) {
+  return {.reply = [reply = std::move(reply)](ReplyWriter& out, StepResults) { out.raw(reply); }};
+}
+
+Translation integer_reply(std::int64_t number) {
+  return {.reply = [number](ReplyWriter& out, StepResults) { out.integer(number); }};
+}
+
+Translation all_or_none(const dht::Precondition& condition, std::vector<Step> steps, std::int64_t success) {
+  const auto reply = [success](ReplyWriter& out, StepResults results) {
+    out.integer(results[0].is_done ? success : 0);
+  };
+  if (steps.size() == 1) return {{skip_unless(condition, steps.front())}, reply};
+  Translation translation;
+  for (const Step& step : steps)
+    translation.steps.push_back(skip_unless(condition, read_without_value(step.key)));
+  translation.decide = [steps = std::move(steps), reply](StepResults read) {
+    return std::ranges::all_of(read, &dht::StepResult::is_done) ? Translation{steps, reply} : integer_reply(0);
+  };
+  return translation;
+}
+
+Translation replace_value(std::string_view key, std::string value, ReplyFunction reply) {
+  Translation translation{.reply = std::move(reply), .value = std::make_unique<const std::string>(std::move(value))};
+  translation.steps = {Step::put(key, *translation.value, {}, dht::Ttl::keep())};
+  return translation;
+}
+
+Translation edit_value(std::string_view key, dht::Edit::Kind kind, Arguments words, ReplyFunction reply) {
+  Translation translation{.reply = std::move(reply),
+                          .value = std::make_unique<const std::string>(dht::base::encode_edit(kind, words))};
+  translation.steps = {{.action = Step::Action::edit, .key = key, .value = *translation.value, .skips = true}};
+  return translation;
+}
+
+void refuse_forgery(std::string_view value) {
+  if (dht::base::Collection::in(value)) throw CommandError(kForgedValue);
+}
+
+std::string_view string_in(const dht::StepResult& result) {
+  if (dht::base::Collection::in(value_of(result))) throw CommandError(kWrongType);
+  return value_of(result);
+}
+
+Translation refuse_if_present(std::string_view key, const CommandError& error, ReplyFunction if_absent) {
+  return {{Step::read(key)},
+          [text = std::string(error.what()), if_absent = std::move(if_absent)](ReplyWriter& out,
+                                                                               StepResults results) mutable {
+            if (!results[0].existed) return if_absent(out, results);
+            out.error(dht::base::Collection::in(value_of(results[0])) ? kWrongType : text);
+          }};
+}
+
+void reply_ok(ReplyWriter& out, StepResults results) { results.front().is_done ? out.ok() : out.null(); }
+
+void reply_value(ReplyWriter& out, StepResults results) {
+  results.front().error ? out.error(kWrongType) : out.value_or_null(results.front().value);
+}
+
+void reply_sum(ReplyWriter& out, StepResults results) {
+  const dht::StepResult& result = results.front();
+  result.is_done ? out.decimal(value_of(result)) : result.error ? out.error(kWrongType) : out.null();
+}
+
+void reply_done_count(ReplyWriter& out, StepResults results) {
+  out.integer(std::ranges::count(results, true, &dht::StepResult::is_done));
+}
+
+void reply_existed_count(ReplyWriter& out, StepResults results) {
+  out.integer(std::ranges::count(results, true, &dht::StepResult::existed));
+}
+
+}  // namespace dhtd::redis

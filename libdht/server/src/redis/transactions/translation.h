@@ -1,0 +1,96 @@
+// Translation: a command on keys, in the terms of the table: the steps of a transaction, and a function that makes the
+// reply from their results.
+//
+// Thread rule: plain values.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <dht/collections.h>
+#include <dht/function.h>
+#include <dht/transaction.h>
+
+#include "base/model/collection.h"
+#include "redis/protocol/arguments.h"
+#include "redis/protocol/reply_writer.h"
+
+namespace dhtd::redis {
+
+using Step = dht::TransactionStep;
+using StepResults = std::span<const dht::StepResult>;
+using ReplyFunction = dht::Function<void(ReplyWriter&, StepResults)>;
+
+struct Translation {
+  /// The views refer to the command's arguments or to `value`. A step with a condition must set `skips`.
+  std::vector<Step> steps{};
+  /// Gets one result for each step. Must not refer to the command's arguments, which may be gone by then. May be
+  /// called twice, to measure the reply and to build it.
+  ReplyFunction reply{};
+  /// Replaces `reply` if steps alone cannot express the command, as for RENAME. `steps` then only read, in one hash
+  /// slot. `decide` gets their results, and returns the steps that write. These steps take effect only if the entries
+  /// are unchanged. Otherwise `decide` is called again. It may refer to the arguments, and may throw CommandError.
+  std::function<Translation(StepResults)> decide{};
+  std::unique_ptr<const std::string> value{};  ///< an edit, or a value that `decide` has computed
+};
+
+// Translations without steps.
+Translation fixed_reply(std::string reply);
+Translation integer_reply(std::int64_t number);
+
+/// Carries out all steps if `condition` holds for each key, and answers `success`. Otherwise answers 0.
+Translation all_or_none(const dht::Precondition& condition, std::vector<Step> steps, std::int64_t success);
+/// Stores a computed value. The entry keeps its end.
+Translation replace_value(std::string_view key, std::string value, ReplyFunction reply);
+
+/// One edit, which the primary applies. If it fails, `reply` finds the cause in `StepResult::error`.
+Translation edit_value(std::string_view key, dht::Edit::Kind kind, Arguments words, ReplyFunction reply);
+/// Throws CommandError if a string with these bytes would be read as a hash or set.
+void refuse_forgery(std::string_view value);
+
+/// Returns an empty text for an absent key.
+inline std::string_view value_of(const dht::StepResult& result) noexcept {
+  return result.value ? result.value->view() : "";
+}
+/// Like `value_of`, but throws CommandError for a hash or set.
+std::string_view string_in(const dht::StepResult& result);
+/// Reads a string, and calls `reply` with the ReplyWriter and the StepResult unless the value has another type.
+template <typename Reply>
+Translation read_string(std::string_view key, Reply reply) {
+  return {{Step::read(key)}, [reply = std::move(reply)](ReplyWriter& out, StepResults results) {
+            if (dht::base::Collection::in(value_of(results[0]))) {
+              out.error(kWrongType);
+            } else {
+              reply(out, results[0]);
+            }
+          }};
+}
+/// Redis looks at some arguments only if the key exists. Answers `error` for a string, and else calls `if_absent`.
+Translation refuse_if_present(std::string_view key, const CommandError& error, ReplyFunction if_absent);
+/// A step that finds out whether the key exists and when its entry ends, without reading the value.
+inline Step read_without_value(std::string_view key) { return {.key = key}; }
+/// Returns a step that is skipped unless `condition` holds.
+inline Step skip_unless(const dht::Precondition& condition, Step step) {
+  step.condition = condition;
+  step.skips = true;
+  return step;
+}
+
+// The usual reply functions.
+
+/// OK, or null if the first step was skipped.
+void reply_ok(ReplyWriter& out, StepResults results);
+/// The value of the first step, or WRONGTYPE.
+void reply_value(ReplyWriter& out, StepResults results);
+/// The sum that the first step, an `add`, has computed. Null if its condition did not hold.
+void reply_sum(ReplyWriter& out, StepResults results);
+/// The number of steps that were not skipped.
+void reply_done_count(ReplyWriter& out, StepResults results);
+/// The number of steps whose key existed.
+void reply_existed_count(ReplyWriter& out, StepResults results);
+
+}  // namespace dhtd::redis

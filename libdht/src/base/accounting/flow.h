@@ -1,0 +1,66 @@
+// Flow: the operations of one client, such as a connection. A server marks its thread with the flow that it is serving.
+// The node then knows whose operations it gets, although they pass through tables that know nothing of this.
+//
+// Thread rule: `tenant`, `turn_bytes` and `sampler` belong to the thread that serves the client. The other fields may
+// be used from any thread.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/accounting/delays.h"
+#include "base/fair_queue.h"
+
+namespace dht::base {
+
+struct Flow;
+
+/// Gets some of the keys that the flows of one thread use.
+class KeySampler {
+ public:
+  /// Must raise `keys_until_sample`.
+  virtual void sample(Flow& flow, std::string_view key, bool writes) = 0;
+
+  std::int64_t keys_until_sample = 0;
+
+ protected:
+  ~KeySampler() = default;
+};
+
+struct Flow : std::enable_shared_from_this<Flow> {
+  /// A client may touch this many bytes of entries in one turn. That takes about a millisecond.
+  static constexpr std::int64_t kTurnBytes = std::int64_t{2} << 20U;
+  static constexpr std::int64_t kUnknown = -1;
+
+  /// The flow that this thread is serving, or null.
+  static Flow* current() noexcept { return of_this_thread; }
+  static void set_current(Flow* flow) noexcept { of_this_thread = flow; }
+
+  bool is_turn_over() const noexcept { return turn_bytes >= kTurnBytes; }
+  /// Notes what an operation has touched. The estimate follows a rise at once, and a fall slowly.
+  void note_cost(std::int64_t bytes) noexcept {
+    const std::int64_t before = estimate_bytes.load(std::memory_order_relaxed);
+    estimate_bytes.store(std::max(bytes, before - before / 4), std::memory_order_relaxed);
+  }
+  void note_key(std::string_view key, bool writes) {
+    if (sampler != nullptr && --sampler->keys_until_sample < 0) sampler->sample(*this, key, writes);
+  }
+
+  Tenant tenant = nullptr;
+  std::int64_t turn_bytes = 0;
+  std::atomic<std::int64_t> estimate_bytes = kUnknown;  ///< of the next read or transaction
+  std::atomic<std::uint32_t> in_flight = 0;
+  std::atomic<std::uint32_t> waiting = 0;
+  KeySampler* sampler = nullptr;
+  RecentDelays delays;
+  std::string address;  ///< of the client's host; set before the first operation
+
+ private:
+  static inline constinit thread_local Flow* of_this_thread = nullptr;
+};
+
+}  // namespace dht::base

@@ -1,0 +1,117 @@
+#include "base/model/edit.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <random>
+#include <utility>
+
+#include "base/integer_text.h"
+#include "base/model/collection.h"
+#include "base/model/collection_editor.h"
+#include "base/model/sorted_set.h"
+
+namespace dht::base {
+namespace {
+
+using EditKind = Edit::Kind;
+
+/// Selection sampling: Knuth, The Art of Computer Programming, 3.4.2, algorithm S. The last member needs only one draw.
+EditResult pop_members(const Collection& set, std::string_view words) {
+  const std::int64_t wanted = parse_integer(take_item(words).value_or("")).value_or(-1);
+  const std::optional<std::string_view> seed = take_item(words);
+  if (wanted < 0 || !seed || !words.empty()) return {Errc::invalid_argument};
+  std::seed_seq seeds(seed->begin(), seed->end());
+  std::minstd_rand random(seeds);
+  CollectionWriter kept(ValueType::set, set.items().size());
+  CollectionWriter popped(ValueType::set);
+  std::string_view uncopied = set.items();
+  auto missing = std::min(static_cast<std::size_t>(wanted), set.size());
+  std::size_t left = set.size();
+  std::size_t left_at_last = 0;
+  for (auto member = set.begin(); missing > 0; ++member, --left) {
+    if (missing == 1 && left_at_last == 0) left_at_last = 1 + random() % left;
+    if (missing == 1 ? left != left_at_last : random() % left >= missing) continue;
+    const std::string_view items = (*member).bytes;
+    const auto skipped = static_cast<std::size_t>(items.data() - uncopied.data());
+    kept.add_items(uncopied.substr(0, skipped));
+    uncopied.remove_prefix(skipped + items.size());
+    popped.add_items(items);
+    --missing;
+  }
+  kept.add_items(uncopied);
+  return {{}, wanted > 0 && set.size() > 0, std::move(kept).finish(), std::move(popped).finish()};
+}
+
+/// Negative if the word is missing or no offset.
+std::int64_t take_offset(std::string_view& words) noexcept {
+  return parse_integer(take_item(words).value_or("")).value_or(-1);
+}
+
+EditResult edit_string(EditKind kind, std::string_view words, std::string_view before, std::size_t max_value_bytes) {
+  if (Collection::in(before)) return {Errc::wrong_type};
+  const std::int64_t offset = kind == EditKind::append ? std::ssize(before) : take_offset(words);
+  const std::optional<std::string_view> bytes = take_item(words);
+  if (offset < 0 || !bytes || !words.empty()) return {Errc::invalid_argument};
+  const auto at = static_cast<std::uint64_t>(offset);
+  if (at + bytes->size() > max_value_bytes) return {Errc::too_large};
+  std::string after;
+  after.reserve(std::max<std::size_t>(before.size(), at + bytes->size()));
+  after.append(before.substr(0, at));
+  after.resize(at);
+  after.append(*bytes);
+  after.append(before.substr(std::min(after.size(), before.size())));
+  if (Collection::in(after)) return {Errc::invalid_argument};
+  std::string size = std::to_string(after.size());
+  return {{}, true, std::move(after), std::move(size)};
+}
+
+}  // namespace
+
+std::string encode_edit(Edit::Kind kind, std::span<const std::string_view> words) {
+  std::size_t size = 1;
+  for (const std::string_view word : words)
+    size += word.size() + 2;
+  std::string bytes;
+  bytes.reserve(size);
+  bytes += static_cast<char>(kind);
+  for (const std::string_view word : words)
+    append_item(bytes, word);
+  return bytes;
+}
+
+bool is_search(std::string_view edit) noexcept {
+  return kind_of_edit(edit) == EditKind::find_fields || kind_of_edit(edit) == EditKind::find_members ||
+         sorted_set_kind_of(edit) == SortedSetEdit::find;
+}
+
+std::uint64_t most_growth(std::string_view edit) noexcept {
+  const EditKind kind = kind_of_edit(edit);
+  if (kind == EditKind::erase_fields || kind == EditKind::erase_members || kind == EditKind::pop_members ||
+      is_search(edit) || sorted_set_kind_of(edit) > SortedSetEdit::put)
+    return 0;
+  if (kind != EditKind::overwrite) return edit.size();
+  std::string_view words = edit.substr(1);
+  const auto offset = static_cast<std::uint64_t>(take_offset(words));
+  return edit.size() + (offset <= kMaxValueBytes ? offset : 0);
+}
+
+EditResult apply_edit(std::string_view edit, std::optional<std::string_view> value, std::size_t max_value_bytes) {
+  const EditKind kind = kind_of_edit(edit);
+  if (const auto sorted = sorted_set_kind_of(edit))
+    return edit_sorted_set(*sorted, edit.substr(1), value, max_value_bytes);
+  if (kind > EditKind::find_members) return {Errc::invalid_argument};
+  const std::string_view words = edit.substr(1);
+  if (kind == EditKind::append || kind == EditKind::overwrite)
+    return edit_string(kind, words, value.value_or(""), max_value_bytes);
+  if (kind == EditKind::pop_members) {
+    const auto set = Collection::in(value, ValueType::set);
+    return set ? pop_members(*set, words) : EditResult{Errc::wrong_type};
+  }
+  CollectionEditor editor(value, {&edit, 1});
+  if (!editor.has_right_type()) return {Errc::wrong_type};
+  EditResult result = editor.apply(edit, max_value_bytes);
+  if (result.is_change) result.value = editor.value();
+  return result;
+}
+
+}  // namespace dht::base

@@ -1,0 +1,313 @@
+#include "base/model/transaction_run.h"
+
+#include <algorithm>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+#include <dht/error.h>
+
+#include "base/assert.h"
+#include "base/integer_text.h"
+#include "base/model/collection.h"
+#include "base/model/edit.h"
+
+bool dht::TransactionStep::may_write() const noexcept {
+  return action != Action::read && (action != Action::edit || !base::is_search(value));
+}
+
+namespace dht::base {
+namespace {
+
+using Action = TransactionStep::Action;
+using OnlyIf = TransactionStep::OnlyIf;
+using Returns = TransactionStep::Returns;
+
+bool needs_value(const TransactionStep& step) noexcept {
+  // `expire` stores the entry again, with its value.
+  return step.returns != Returns::nothing || step.condition.kind == Precondition::Kind::value ||
+         step.action == Action::add || step.action == Action::expire || step.action == Action::edit;
+}
+
+/// True if an entry that ends at `now_at_ms` may get the new end `next_ms`. Zero means that the entry does not end.
+bool allows(OnlyIf only_if, std::uint64_t now_at_ms, std::uint64_t next_ms) noexcept {
+  const auto end = [](std::uint64_t at_ms) { return at_ms == 0 ? PartitionStorage::kNeverExpires : at_ms; };
+  switch (only_if) {
+    case OnlyIf::always:
+      return true;
+    case OnlyIf::has_no_ttl:
+      return now_at_ms == 0;
+    case OnlyIf::has_ttl:
+      return now_at_ms != 0;
+    case OnlyIf::later:
+      return end(next_ms) > end(now_at_ms);
+    case OnlyIf::earlier:
+      return end(next_ms) < end(now_at_ms);
+  }
+  return false;
+}
+
+std::size_t size_of_change(const TransactionRun::KeyState& state) noexcept {
+  return state.is_changed ? state.key.size() + (state.entry ? state.entry->value.size() : 0) : 0;
+}
+
+}  // namespace
+
+OperationId write_as_transaction(dht::Table& table, const WriteRequest& request, const WriteOptions& options,
+                                 WriteHandler handler) {
+  const bool is_put = request.kind == WriteRequest::Kind::put;
+  const TransactionStep step = is_put
+                                   ? TransactionStep::put(request.key, request.value, options.precondition, options.ttl)
+                                   : TransactionStep::erase(request.key, options.precondition);
+  return table.transact({&step, 1}, {.deadline = options.deadline},
+                        [handler = std::move(handler)](std::error_code error, const TransactionResult& result) mutable {
+                          if (error) return handler(error, {});
+                          handler({},
+                                  {.version = result.steps.front().version, .existed = result.steps.front().existed});
+                        });
+}
+
+std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,
+                            std::size_t max_value_bytes) noexcept {
+  if (steps.empty()) return Errc::invalid_argument;
+  if (steps.size() > kMaxTransactionSteps) return Errc::too_large;
+  TransactionSize size;
+  for (const TransactionStep& step : steps) {
+    if (const std::error_code error = check_key(step.key, max_key_bytes)) return error;
+    if (!step.ttl.is_valid()) return Errc::invalid_argument;
+    const std::size_t overhead = step.action == Action::edit ? kEditOverheadBytes : 0;
+    if (step.value.size() > max_value_bytes + overhead || step.condition.value.size() > kMaxValueBytes)
+      return Errc::too_large;
+    size.add(step);
+  }
+  return size.is_too_large() ? Errc::too_large : std::error_code();
+}
+
+std::optional<std::chrono::milliseconds> ttl_at(std::uint64_t now_ms, std::uint64_t expires_at_ms) noexcept {
+  if (expires_at_ms == 0) return std::nullopt;
+  return std::chrono::milliseconds(expires_at_ms > now_ms ? expires_at_ms - now_ms : 0);
+}
+
+std::uint64_t expiry_after(const Ttl& ttl, std::uint64_t now_ms, std::uint64_t before_ms) noexcept {
+  switch (ttl.kind()) {
+    case Ttl::Kind::none:
+      return 0;
+    case Ttl::Kind::keep:
+      return before_ms;
+    case Ttl::Kind::after:
+      break;
+  }
+  return now_ms + static_cast<std::uint64_t>(ttl.time().count());
+}
+
+std::optional<StoredEntry> copy_of_entry(StepResult read) {
+  if (!read.existed) return std::nullopt;
+  return StoredEntry{.value = std::move(read.value).value_or(Value()),
+                     .version = read.version,
+                     .expires_at_ms = read.ttl ? kCopyTimeMs + static_cast<std::uint64_t>(read.ttl->count()) : 0};
+}
+
+TransactionRun::TransactionRun(std::span<const TransactionStep> steps) : steps_(steps) {
+  DHT_ASSERT(!steps.empty());
+  if (steps.size() == 1) {
+    only_key_ = {.key = steps.front().key, .needs_value = needs_value(steps.front())};
+    return;
+  }
+  std::unordered_map<std::string_view, std::uint32_t> numbers;
+  for (const TransactionStep& step : steps) {
+    const auto [at, is_new] = numbers.try_emplace(step.key, static_cast<std::uint32_t>(keys_.size()));
+    if (is_new) keys_.push_back({.key = step.key});
+    keys_[at->second].needs_value |= needs_value(step);
+    key_of_step_.push_back(at->second);
+  }
+}
+
+void TransactionRun::own_bytes() {
+  if (owned_) return;
+  owned_.emplace(steps_);
+  steps_ = owned_->get();
+  for (std::size_t i = 0; i < steps_.size(); ++i)
+    state_of_step(i).key = steps_[i].key;
+}
+
+void TransactionRun::set_entry(std::size_t index, std::optional<StoredEntry> entry) noexcept {
+  KeyState& state = keys()[index];
+  state.entry = std::move(entry);
+  if (!state.entry) return;
+  state.version_before = state.entry->version;
+  if (state.needs_value) read_.add(state.entry->value.size());
+}
+
+std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_bytes,
+                                    Function<Version()> next_version) {
+  max_value_bytes_ = max_value_bytes;
+  if (has_read_too_much()) return Errc::too_large;
+  result_.steps.resize(steps_.size());
+  // The result travels in one message, and so do the changes.
+  TransactionSize returned;
+  for (std::size_t i = 0; i < steps_.size(); ++i) {
+    std::error_code error = run_step(steps_[i], state_of_step(i), result_.steps[i], now_ms, next_version);
+    if (KeyState& state = state_of_step(i); state.editor && state.last_edit == i) close_editor(state);
+    if (result_.steps[i].value) returned.add(result_.steps[i].value->size());
+    if (returned.is_too_large()) error = Errc::too_large;
+    if (!error) continue;
+    result_ = {.failed_step = i};
+    return error;
+  }
+  TransactionSize changed;
+  for (const KeyState& state : keys())
+    changed.add(size_of_change(state));
+  if (!changed.is_too_large()) return {};
+  result_ = {};
+  return Errc::too_large;
+}
+
+std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& state, StepResult& result,
+                                         std::uint64_t now_ms, Function<Version()>& next_version) {
+  std::optional<StoredEntry>& entry = state.entry;
+  result.existed = entry.has_value();
+  if (needs_protocol_3(step)) {
+    if (edited_bytes_ > kMaxEditedBytes) return Errc::too_large;
+    const std::string_view value = entry ? entry->value.view() : "";
+    edited_bytes_ += state.editor ? state.editor->value_bytes() : value.size();
+    if (step.returns == Returns::string_before && Collection::in(value)) result.error = Errc::wrong_type;
+  }
+  const Returns returns = result.error || step.action == Action::edit ? Returns::nothing : step.returns;
+  if ((returns == Returns::value_before || returns == Returns::string_before) && entry) result.value = entry->value;
+  const bool holds = entry ? step.condition.holds(entry->version, entry->value.view()) : step.condition.holds(0);
+  if (!holds && !step.skips) return Errc::precondition_failed;
+  const std::uint64_t ends_at_ms = entry ? entry->expires_at_ms : 0;
+  const std::uint64_t next_end_ms = expiry_after(step.ttl, now_ms, ends_at_ms);
+  result.is_done = holds && !result.error;
+  if (step.action == Action::expire) result.is_done &= entry && allows(step.only_if, ends_at_ms, next_end_ms);
+  if (result.is_done && step.action != Action::read) {
+    bool is_change = true;
+    switch (step.action) {
+      case Action::put:
+        entry = StoredEntry{.value = Value(step.value), .expires_at_ms = expiry_of_put(step, next_end_ms)};
+        break;
+      case Action::erase:
+        entry.reset();
+        is_change = result.existed;
+        break;
+      case Action::add:
+        if (const std::error_code error = add(step, entry, now_ms)) return error;
+        break;
+      case Action::expire:
+        entry->expires_at_ms = next_end_ms;
+        break;
+      case Action::edit:
+        is_change = edit(step, state, result, now_ms);
+        break;
+      case Action::read:
+        break;
+    }
+    // An erase takes a version, too: a later put must be newer than the erase.
+    const Version version = is_change ? next_version() : 0;
+    if (is_change && entry) {
+      entry->version = version;
+      entry->copy_of = {};
+    }
+    state.is_changed |= is_change;
+    state.has_new_ttl |=
+        step.ttl.kind() == Ttl::Kind::after && (step.action == Action::put || step.action == Action::expire);
+  }
+  if (result.error && !step.skips) return result.error;
+  if (!entry) return {};
+  result.version = entry->version;
+  result.ttl = ttl_at(now_ms, entry->expires_at_ms);
+  if (returns == Returns::value_after) result.value = entry->value;
+  return {};
+}
+
+std::uint64_t TransactionRun::expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept {
+  const auto next = static_cast<std::size_t>(&step - steps_.data()) + 1;
+  if (step.amount != kExpiryOfNextKey || next == steps_.size()) return by_ttl_ms;
+  const std::optional<StoredEntry>& source = state_of_step(next).entry;
+  return source ? source->expires_at_ms : by_ttl_ms;
+}
+
+/// Lets one editor do the following edits of the key, too, up to a step that needs the value itself. The further edits
+/// are together no larger than the value, so that an editor that is closed early has cost little.
+void TransactionRun::open_editor(std::size_t first_step) {
+  KeyState& state = state_of_step(first_step);
+  const std::optional<ValueType> type = CollectionEditor::type_for(steps_[first_step].value);
+  if (!type || !state.entry) return;
+  std::vector<std::string_view> edits;
+  std::size_t further_bytes = 0;
+  for (std::size_t i = first_step; i < steps_.size(); ++i) {
+    const TransactionStep& step = steps_[i];
+    if (&state_of_step(i) != &state) continue;
+    const bool is_edit = step.action == Action::edit && CollectionEditor::type_for(step.value) == type;
+    const bool keeps_value =
+        (step.action == Action::expire || step.action == Action::read) && step.returns == Returns::nothing;
+    const bool looks_at_value =
+        step.condition.kind == Precondition::Kind::value || step.returns == Returns::string_before;
+    if (i != first_step) further_bytes += step.value.size();
+    if (i != first_step && (looks_at_value || (!is_edit && !keeps_value) || further_bytes > state.entry->value.size()))
+      break;
+    if (!is_edit) continue;
+    edits.push_back(step.value);
+    state.last_edit = i;
+  }
+  if (edits.size() < 2) return;
+  state.editor = std::make_unique<CollectionEditor>(state.entry->value.view(), edits);
+  if (!state.editor->has_right_type()) state.editor.reset();
+}
+
+void TransactionRun::close_editor(KeyState& state) {
+  const std::unique_ptr<CollectionEditor> editor = std::move(state.editor);
+  if (editor->is_changed() && state.entry) state.entry->value = Value(editor->value().value_or(""));
+}
+
+/// Returns true if the entry has changed.
+bool TransactionRun::edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms) {
+  std::optional<StoredEntry>& entry = state.entry;
+  const auto number = static_cast<std::size_t>(&step - steps_.data());
+  // After an editor that was closed early, its edits run one by one.
+  if (!state.editor && number + 1 < steps_.size() && number >= state.last_edit) open_editor(number);
+  EditResult edited = state.editor ? state.editor->apply(step.value, max_value_bytes_)
+                                   : apply_edit(step.value, entry ? std::optional(entry->value.view()) : std::nullopt,
+                                                max_value_bytes_);
+  result.error = edited.error;
+  result.is_done = !edited.error;
+  if (edited.answer) result.value = Value(*std::move(edited.answer));
+  if (!edited.is_change) return false;
+  if (state.editor && state.editor->value_bytes() != 0) return true;
+  state.editor.reset();
+  if (!edited.value) {
+    entry.reset();
+    return true;
+  }
+  if (!entry) {
+    entry = StoredEntry{.expires_at_ms = expiry_after(step.ttl, now_ms, 0)};
+    edited_bytes_ += edited.value->size();
+  }
+  entry->value = Value(*std::move(edited.value));
+  return true;
+}
+
+std::error_code TransactionRun::add(const TransactionStep& step, std::optional<StoredEntry>& entry,
+                                    std::uint64_t now_ms) {
+  const std::optional<std::int64_t> before = entry ? parse_integer(entry->value.view()) : 0;
+  if (!before) return Errc::not_an_integer;
+  std::int64_t sum = 0;
+  if (__builtin_add_overflow(*before, step.amount, &sum)) return Errc::out_of_range;
+  if (!entry) entry = StoredEntry{.expires_at_ms = expiry_after(step.ttl, now_ms, 0)};
+  entry->value = Value(std::to_string(sum));
+  return {};
+}
+
+std::span<const StorageChange> TransactionRun::changes() {
+  changes_.clear();
+  for (const KeyState& state : keys()) {
+    if (!state.is_changed || (!state.entry && state.version_before == 0)) continue;
+    only_change_ = state.entry ? put_of(state.key, *state.entry)
+                               : StorageChange{.kind = StorageChange::Kind::erase, .key = state.key};
+    if (keys_.empty()) return {&only_change_, 1};
+    changes_.push_back(only_change_);
+  }
+  return changes_;
+}
+
+}  // namespace dht::base

@@ -1,0 +1,172 @@
+// TransactionRun: carries out the steps of a transaction on copies of its entries. The caller reads the entries, calls
+// `run`, and stores the changes. Nodes and the fake table share this class, so they behave alike.
+//
+// Thread rule: use an object from one thread at a time.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <system_error>
+#include <vector>
+
+#include <dht/error.h>
+#include <dht/function.h>
+#include <dht/storage.h>
+#include <dht/table.h>
+#include <dht/transaction.h>
+
+#include "base/model/collection_editor.h"
+#include "base/model/edit.h"
+#include "base/model/sorted_set.h"
+
+namespace dht::base {
+
+/// Returns the time left until `expires_at_ms`, never below zero. Returns nullopt if `expires_at_ms` is zero, which
+/// means that the entry does not end.
+std::optional<std::chrono::milliseconds> ttl_at(std::uint64_t now_ms, std::uint64_t expires_at_ms) noexcept;
+/// Returns when an entry ends that is written at `now_ms`. `before_ms` is the end of the entry that it replaces.
+std::uint64_t expiry_after(const Ttl& ttl, std::uint64_t now_ms, std::uint64_t before_ms) noexcept;
+
+/// Returns the reason to refuse an operation on this key, or no error.
+inline std::error_code check_key(std::string_view key, std::size_t max_key_bytes) noexcept {
+  if (key.empty()) return Errc::invalid_argument;
+  return key.size() > max_key_bytes ? Errc::too_large : std::error_code();
+}
+/// Returns the reason to refuse these steps, or no error. Does not compare the hash slots of the keys.
+std::error_code check_steps(std::span<const TransactionStep> steps, std::size_t max_key_bytes,
+                            std::size_t max_value_bytes) noexcept;
+
+inline bool only_reads(std::span<const TransactionStep> steps) noexcept {
+  return std::ranges::none_of(steps, &TransactionStep::may_write);
+}
+
+inline bool needs_protocol_3(const TransactionStep& step) noexcept {
+  return step.action == TransactionStep::Action::edit || step.returns == TransactionStep::Returns::string_before;
+}
+
+/// The oldest protocol version whose primaries know all these steps.
+inline std::uint16_t protocol_for(std::span<const TransactionStep> steps) noexcept {
+  std::uint16_t protocol = 2;
+  for (const TransactionStep& step : steps) {
+    if (step.action == TransactionStep::Action::edit && sorted_set_kind_of(step.value)) return kSortedSetProtocol;
+    if (needs_protocol_3(step)) protocol = 3;
+  }
+  return protocol;
+}
+
+/// As the `amount` of a put: the entry gets the expiry of the next step's key, if that key exists. Earlier releases
+/// ignore the amount of a put, and apply `ttl`, so this needs no new protocol version.
+inline constexpr std::int64_t kExpiryOfNextKey = INT64_MIN + 1;
+
+/// Zero means that the key is absent.
+inline Precondition has_version(Version version) noexcept {
+  return version == 0 ? Precondition::absent() : Precondition::matches(version);
+}
+
+/// Only the time left matters for a copy of an entry, so its time stands still. Zero would mean no expiry.
+inline constexpr std::uint64_t kCopyTimeMs = 1;
+/// The entry that a read step has found, for a TransactionRun at kCopyTimeMs.
+std::optional<StoredEntry> copy_of_entry(StepResult read);
+
+/// Does a put or an erase as a transaction of one step, which can also compare the value of an entry.
+OperationId write_as_transaction(Table& table, const WriteRequest& request, const WriteOptions& options,
+                                 WriteHandler handler);
+
+/// Adds up the sizes of entries, and compares them with kMaxTransactionBytes.
+class TransactionSize {
+ public:
+  void add(std::size_t bytes) noexcept {
+    others_ += std::min(bytes, largest_);
+    largest_ = std::max(bytes, largest_);
+  }
+  void add(const TransactionStep& step) noexcept {
+    // A step may replace a value by comparing it. Both values count as one entry, if a frame has room for both.
+    const std::size_t written = step.key.size() + step.value.size();
+    const std::size_t compared = step.condition.value.size();
+    if (written + compared <= kMaxValueBytes) return add(written + compared);
+    add(written);
+    add(compared);
+  }
+  std::size_t bytes() const noexcept { return largest_ + others_; }
+  bool is_too_large() const noexcept { return others_ > kMaxTransactionBytes; }
+
+ private:
+  std::size_t largest_ = 0;
+  std::size_t others_ = 0;
+};
+
+class TransactionRun {
+ public:
+  /// The entry of one key.
+  struct KeyState {
+    std::string_view key{};
+    std::optional<StoredEntry> entry{};  ///< see `set_entry`; `run` changes it
+    Version version_before = 0;          ///< the version of the entry that the caller has read
+    bool needs_value = false;            ///< false: `entry` may lack its value
+    bool is_changed = false;
+    bool has_new_ttl = false;  ///< a put or an expire step has set it
+    /// While this is set, it has the entry's value. It covers the edits of this key up to step `last_edit`.
+    std::unique_ptr<CollectionEditor> editor{};
+    std::size_t last_edit = 0;
+  };
+
+  /// The steps and their bytes must outlive this object, or stay valid until `own_bytes` is called.
+  explicit TransactionRun(std::span<const TransactionStep> steps);
+  TransactionRun(TransactionRun&&) noexcept = default;
+  TransactionRun& operator=(TransactionRun&&) noexcept = default;
+
+  /// Copies the steps with their keys and values, for a transaction that must wait.
+  void own_bytes();
+  /// The keys of all steps, each once.
+  std::span<KeyState> keys() noexcept { return keys_.empty() ? std::span(&only_key_, 1) : std::span(keys_); }
+  std::span<const KeyState> keys() const noexcept {
+    return keys_.empty() ? std::span(&only_key_, 1) : std::span(keys_);
+  }
+
+  /// The index in `keys()` of the key of a step.
+  std::size_t key_of_step(std::size_t step) const noexcept { return keys_.empty() ? 0 : key_of_step_[step]; }
+
+  /// Takes the present entry of `keys()[index]`. Call this for each key before `run`.
+  void set_entry(std::size_t index, std::optional<StoredEntry> entry) noexcept;
+  /// True if the values that were read exceed kMaxTransactionBytes. `run` then fails, so read no further entries.
+  bool has_read_too_much() const noexcept { return read_.is_too_large(); }
+  std::size_t read_bytes() const noexcept { return read_.bytes(); }
+
+  /// Carries out all steps at the cluster time `now_ms`. `next_version` gives the version of each change. After an
+  /// error nothing may be stored, and `result()` names the step that failed, if any step ran. `max_value_bytes` limits
+  /// what edits make.
+  std::error_code run(std::uint64_t now_ms, std::size_t max_value_bytes, Function<Version()> next_version);
+  TransactionResult& result() noexcept { return result_; }
+  /// The changes to store: one for each changed key. The span and its views refer to this object and the steps.
+  std::span<const StorageChange> changes();
+
+ private:
+  KeyState& state_of_step(std::size_t i) noexcept { return keys()[key_of_step(i)]; }
+  std::error_code run_step(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms,
+                           Function<Version()>& next_version);
+  std::uint64_t expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept;
+  bool edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
+  void open_editor(std::size_t first_step);
+  static void close_editor(KeyState& state);
+  static std::error_code add(const TransactionStep& step, std::optional<StoredEntry>& entry, std::uint64_t now_ms);
+
+  std::span<const TransactionStep> steps_;
+  std::optional<OwnedSteps> owned_;
+  // Most transactions have one step. Their key and change are in the object, so that they need no memory of their own.
+  KeyState only_key_;
+  std::vector<KeyState> keys_;              ///< empty if there is one step
+  std::vector<std::uint32_t> key_of_step_;  ///< empty if there is one step
+  StorageChange only_change_;
+  std::vector<StorageChange> changes_;
+  TransactionSize read_;
+  std::size_t max_value_bytes_ = 0;
+  std::size_t edited_bytes_ = 0;
+  TransactionResult result_;
+};
+
+}  // namespace dht::base

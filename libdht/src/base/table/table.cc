@@ -1,0 +1,283 @@
+// Table: the blocking calls. Each begins an asynchronous call and waits for its handler.
+#include <charconv>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include <dht/table.h>
+
+#include "base/assert.h"
+#include "base/handler_scope.h"
+#include "base/table/blocking_call.h"
+#include "base/table/time_budget.h"
+
+namespace dht {
+
+namespace {
+
+using base::BlockingCall;
+
+/// The answer to a read that waits for a change is sent only at its deadline, and must still arrive.
+std::chrono::milliseconds time_for(const ReadOptions& options) {
+  return std::min(options.deadline, base::kLongestTime) + (options.changed_from ? 1 : 0) * BlockingCall::kGrace;
+}
+
+/// Collects the results of a `multi_get`. The last answer calls the handler.
+class MultiGet {
+ public:
+  MultiGet(std::size_t keys, MultiGetHandler handler) : missing_(keys), entries_(keys), handler_(std::move(handler)) {}
+
+  void take(std::size_t index, std::error_code error, std::optional<Entry> entry) {
+    {
+      const std::lock_guard lock(mutex_);
+      if (error && !error_) error_ = error;
+      entries_[index] = std::move(entry);
+      if (--missing_ > 0) return;
+    }
+    if (error_) entries_.clear();
+    handler_(error_, std::move(entries_));
+  }
+
+ private:
+  std::mutex mutex_;
+  std::size_t missing_;
+  std::error_code error_;
+  std::vector<std::optional<Entry>> entries_;
+  MultiGetHandler handler_;
+};
+
+/// The sum in the result of an `add` step. The primary has written it, so it is a valid number.
+std::int64_t sum_in(const TransactionResult& result) {
+  const std::string_view text = result.steps.front().value->view();
+  std::int64_t sum = 0;
+  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), sum);
+  DHT_ASSERT(parsed.ec == std::errc());
+  return sum;
+}
+
+[[noreturn]] void fail(const Table& table, std::error_code error, std::span<const TransactionStep> steps,
+                       const TransactionResult& result) {
+  const std::string_view key = steps.empty() ? std::string_view() : steps[result.failed_step.value_or(0)].key;
+  throw_table_error(table, error, "transaction", key);
+}
+
+}  // namespace
+
+void throw_table_error(const Table& table, std::error_code error, std::string_view operation, std::string_view key) {
+  constexpr std::size_t kShownBytes = 64;
+  std::string message(operation);
+  if (!key.empty())
+    message.append(" of key \"").append(key.substr(0, kShownBytes)).append(key.size() > kShownBytes ? "...\"" : "\"");
+  if (const std::string cause = table.explain(error); !cause.empty()) message.append(": ").append(cause);
+  throw std::system_error(error, message);
+}
+
+bool Table::may_block() const noexcept { return !base::HandlerScope::is_inside() && !runs_on_this_thread(); }
+
+OperationId Table::do_read_changes(const ChangeQuery& /*query*/, ChangePageHandler handler) {
+  base::HandlerScope::give([handler = std::move(handler)]() mutable {
+    handler(std::make_error_code(std::errc::operation_not_supported),
+            {.refusal = "This table has no watches: its class must override do_read_changes."});
+  });
+  return 0;
+}
+
+// Operations that consist of others.
+
+void Table::multi_get(std::span<const std::string_view> keys, const ReadOptions& options, MultiGetHandler handler) {
+  if (keys.empty()) return base::HandlerScope::give([handler = std::move(handler)]() mutable { handler({}, {}); });
+  const auto results = std::make_shared<MultiGet>(keys.size(), std::move(handler));
+  do_expect(keys);
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    do_get(keys[i], options, [results, i](std::error_code error, std::optional<Entry> entry) {
+      results->take(i, error, std::move(entry));
+    });
+  }
+}
+
+OperationId Table::increment(std::string_view key, std::int64_t amount, const IncrementOptions& options,
+                             IncrementHandler handler) {
+  const TransactionStep step = TransactionStep::add(key, amount, options.ttl);
+  return do_transact({&step, 1}, {.deadline = options.deadline},
+                     [handler = std::move(handler)](std::error_code error, const TransactionResult& result) mutable {
+                       handler(error, error ? 0 : sum_in(result));
+                     });
+}
+
+OperationId Table::expire(std::string_view key, Ttl ttl, const TransactionOptions& options, ExpireHandler handler) {
+  const TransactionStep step = TransactionStep::expire(key, ttl);
+  return do_transact({&step, 1}, options,
+                     [handler = std::move(handler)](std::error_code error, const TransactionResult& result) mutable {
+                       handler(error, !error && result.steps.front().existed);
+                     });
+}
+
+// Blocking calls that set an error.
+
+std::optional<Entry> Table::get(std::string_view key, const ReadOptions& options, std::error_code& error) {
+  return BlockingCall::run<std::optional<Entry>>(
+      *this, time_for(options), Errc::not_applied, error,
+      [&](GetHandler handler) { return do_get(key, options, std::move(handler)); });
+}
+
+ChangeResult Table::wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time,
+                                    std::error_code& error) {
+  ChangeResult result;
+  result.entry = get(key, {.deadline = time, .changed_from = known}, error);
+  result.is_changed = !error;
+  if (error == Errc::unchanged) error.clear();
+  return result;
+}
+
+std::vector<std::optional<Entry>> Table::multi_get(std::span<const std::string_view> keys, const ReadOptions& options,
+                                                   std::error_code& error) {
+  return BlockingCall::run<std::vector<std::optional<Entry>>>(*this, time_for(options), Errc::not_applied, error,
+                                                              [&](MultiGetHandler handler) {
+                                                                multi_get(keys, options, std::move(handler));
+                                                                return OperationId{0};
+                                                              });
+}
+
+WriteResult Table::write(const WriteRequest& request, const WriteOptions& options, std::error_code& error) {
+  return BlockingCall::run<WriteResult>(
+      *this, options.deadline, Errc::outcome_unknown, error,
+      [&](WriteHandler handler) { return do_write(request, options, std::move(handler)); });
+}
+
+TransactionResult Table::transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
+                                  std::error_code& error) {
+  return BlockingCall::run<TransactionResult>(
+      *this, options.deadline, Errc::outcome_unknown, error,
+      [&](TransactionHandler handler) { return do_transact(steps, options, std::move(handler)); });
+}
+
+std::int64_t Table::increment(std::string_view key, std::int64_t amount, const IncrementOptions& options,
+                              std::error_code& error) {
+  return BlockingCall::run<std::int64_t>(
+      *this, options.deadline, Errc::outcome_unknown, error,
+      [&](IncrementHandler handler) { return increment(key, amount, options, std::move(handler)); });
+}
+
+bool Table::expire(std::string_view key, Ttl ttl, const TransactionOptions& options, std::error_code& error) {
+  return BlockingCall::run<bool>(*this, options.deadline, Errc::outcome_unknown, error,
+                                 [&](ExpireHandler handler) { return expire(key, ttl, options, std::move(handler)); });
+}
+
+TablePage Table::list(TableCursor from, const ListOptions& options, std::error_code& error) {
+  return BlockingCall::run<TablePage>(*this, options.deadline, Errc::not_applied, error, [&](TablePageHandler handler) {
+    return do_list(from, options, std::move(handler));
+  });
+}
+
+// Blocking calls that throw.
+
+std::optional<Entry> Table::update(std::string_view key, UpdateFunction function, const UpdateOptions& options) {
+  std::error_code error;
+  auto entry = update(key, std::move(function), options, error);
+  if (error) throw_table_error(*this, error, "update", key);
+  return entry;
+}
+
+std::optional<Entry> Table::get(std::string_view key, const ReadOptions& options) {
+  std::error_code error;
+  auto entry = get(key, options, error);
+  if (error) throw_table_error(*this, error, "get", key);
+  return entry;
+}
+
+ChangeResult Table::wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time) {
+  std::error_code error;
+  ChangeResult result = wait_for_change(key, known, time, error);
+  if (error) throw_table_error(*this, error, "wait_for_change", key);
+  return result;
+}
+
+std::vector<std::optional<Entry>> Table::multi_get(std::span<const std::string_view> keys, const ReadOptions& options) {
+  std::error_code error;
+  auto entries = multi_get(keys, options, error);
+  if (error) throw_table_error(*this, error, "multi_get", keys.empty() ? std::string_view() : keys.front());
+  return entries;
+}
+
+WriteResult Table::put(std::string_view key, std::string_view value, const WriteOptions& options) {
+  std::error_code error;
+  const WriteResult result = put(key, value, options, error);
+  if (error) throw_table_error(*this, error, "put", key);
+  return result;
+}
+
+WriteResult Table::erase(std::string_view key, const WriteOptions& options) {
+  std::error_code error;
+  const WriteResult result = erase(key, options, error);
+  if (error) throw_table_error(*this, error, "erase", key);
+  return result;
+}
+
+Version Table::compare_and_set(std::string_view key, Version expected, std::string_view value, Ttl ttl) {
+  const WriteOptions options{.precondition = expected == 0 ? Precondition::absent() : Precondition::matches(expected),
+                             .ttl = ttl};
+  std::error_code error;
+  const WriteResult written = put(key, value, options, error);
+  if (error && error != Errc::precondition_failed) throw_table_error(*this, error, "compare_and_set", key);
+  return error ? 0 : written.version;
+}
+
+TransactionResult Table::transact(std::span<const TransactionStep> steps, const TransactionOptions& options) {
+  std::error_code error;
+  TransactionResult result = transact(steps, options, error);
+  if (error) fail(*this, error, steps, result);
+  return result;
+}
+
+std::optional<TransactionResult> Table::try_transact(std::span<const TransactionStep> steps,
+                                                     const TransactionOptions& options) {
+  std::error_code error;
+  TransactionResult result = transact(steps, options, error);
+  if (error == Errc::precondition_failed) return std::nullopt;
+  if (error) fail(*this, error, steps, result);
+  return result;
+}
+
+std::int64_t Table::increment(std::string_view key, std::int64_t amount, const IncrementOptions& options) {
+  std::error_code error;
+  const std::int64_t sum = increment(key, amount, options, error);
+  if (error) throw_table_error(*this, error, "increment", key);
+  return sum;
+}
+
+bool Table::expire(std::string_view key, Ttl ttl, const TransactionOptions& options) {
+  std::error_code error;
+  const bool existed = expire(key, ttl, options, error);
+  if (error) throw_table_error(*this, error, "expire", key);
+  return existed;
+}
+
+TablePage Table::list(TableCursor from, const ListOptions& options) {
+  std::error_code error;
+  TablePage page = list(from, options, error);
+  if (error) throw_table_error(*this, error, "listing of entries", {});
+  return page;
+}
+
+// Loops over entries.
+
+EntryRange Table::entries(std::string_view prefix, bool with_values) { return {*this, prefix, with_values}; }
+
+EntryRange::Iterator EntryRange::begin() {
+  read_page(0);
+  read_on();
+  return Iterator(*this);
+}
+
+void EntryRange::read_on() {
+  while (is_at_end() && page_.next != 0)
+    read_page(page_.next);
+}
+
+void EntryRange::read_page(TableCursor from) {
+  page_ = table_->list(from, {.prefix = prefix_, .with_values = with_values_});
+  at_ = 0;
+}
+
+}  // namespace dht
