@@ -61,7 +61,14 @@ struct RandomPick {
       from = from * 6364136223846793005U + 1442695040888963407U;
       return (from >> 32U) * count >> 32U;
     };
-    if (*count < -static_cast<std::int64_t>(max_reply_bytes / kPickOverheadBytes)) {
+    std::uint64_t trial = state;
+    const bool may_fit = *count >= -static_cast<std::int64_t>(max_reply_bytes / kPickOverheadBytes);
+    std::size_t bytes = may_fit ? 0 : SIZE_MAX;
+    for (std::int64_t left = *count; left < 0 && bytes <= max_reply_bytes; ++left) {
+      const Element& element = all[draw(trial)];
+      bytes += kPickOverheadBytes + element.name.size() + (with_values ? element.value.size() : 0);
+    }
+    if (bytes > max_reply_bytes) {
       out.error(limit_text(kReplyLimit));
       return;
     }
@@ -72,16 +79,6 @@ struct RandomPick {
     for (std::size_t i = 0; repeats_often && i < all.size(); ++i) {
       write(encoder, all[i]);
       starts.push_back(text.size());
-    }
-    std::uint64_t trial = state;
-    std::size_t bytes = 0;
-    for (std::int64_t left = *count; left < 0 && bytes <= max_reply_bytes; ++left) {
-      const Element& element = all[draw(trial)];
-      bytes += kPickOverheadBytes + element.name.size() + (with_values ? element.value.size() : 0);
-    }
-    if (bytes > max_reply_bytes) {
-      out.error(limit_text(kReplyLimit));
-      return;
     }
     write_head(out, static_cast<std::size_t>(-*count));
     for (std::int64_t left = *count; left < 0; ++left) {
