@@ -112,10 +112,7 @@ struct Transact {
   }
   /// A primary of 0.3.0 does not tell the cost.
   static std::size_t touched_bytes(const Result& all) noexcept {
-    std::size_t returned_bytes = 0;
-    for (const StepResult& result : all.steps)
-      returned_bytes += result.value ? result.value->size() : 0;
-    return std::max(all.touched_bytes, returned_bytes);
+    return std::max(all.touched_bytes, base::value_bytes_in(all));
   }
 
   auto run(auto& primary, Duration /*wait*/, TransactionHandler& handler) { return primary.transact(steps(), handler); }

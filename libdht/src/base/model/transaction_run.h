@@ -45,6 +45,13 @@ inline bool only_reads(std::span<const TransactionStep> steps) noexcept {
   return std::ranges::none_of(steps, &TransactionStep::may_write);
 }
 
+inline std::size_t value_bytes_in(const TransactionResult& result) noexcept {
+  std::size_t bytes = 0;
+  for (const StepResult& step : result.steps)
+    bytes += step.value ? step.value->size() : 0;
+  return bytes;
+}
+
 inline bool needs_protocol_3(const TransactionStep& step) noexcept {
   return step.action == TransactionStep::Action::edit || step.returns == TransactionStep::Returns::string_before;
 }
