@@ -45,7 +45,7 @@ void Client::find_sender() {
 void Client::report() {
   if (connection_ == nullptr) return;
   const ObservedConnection::State state = connection_->state();
-  const Usage total{requests(), state.bytes, state.cpu};
+  const Usage total{requests(), state.bytes, state.cpu + dht::Duration(job_ticks.load())};
   const Usage added = total - facts_.usage;
   if (added.requests == 0 && added.bytes == 0 && state.has_subscription == facts_.has_subscription) return;
   const dht::base::Lock lock(recorder_->mutex_);

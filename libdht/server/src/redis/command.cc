@@ -13,6 +13,15 @@
 namespace dhtd::redis {
 namespace {
 
+/// The read begins in the client's turn, so that it counts for this client.
+void explain_addition(dht::Table& table, std::string key, Replier replier) {
+  const auto host = replier.host().shared_from_this();
+  host->post([&table, key = std::move(key), replier = std::move(replier)]() mutable {
+    find_addition_error(table, key,
+                        [late = std::move(replier)](std::error_code cause) mutable { late.send_error(cause); });
+  });
+}
+
 void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
   if (!slots.is_several() && !spans_custom_partitions(call)) {
     Translation translation = checked_translation(call);
@@ -25,9 +34,7 @@ void run_on_keys(const CommandCall& call, SlotUse slots, Replier& replier) {
           [&table = call.table(), counter = std::move(counter), replier = std::move(replier),
            reply = std::move(translation.reply)](std::error_code error, const dht::TransactionResult& result) mutable {
             if (error == dht::Errc::not_an_integer) {
-              return find_addition_error(table, counter, [late = std::move(replier)](std::error_code cause) mutable {
-                late.send_error(cause);
-              });
+              return explain_addition(table, std::move(counter), std::move(replier));
             }
             if (error) return replier.send_error(error);
             replier.send([&](ReplyWriter& out) { reply(out, result.steps); });

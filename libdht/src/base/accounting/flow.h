@@ -2,7 +2,7 @@
 // The node then knows whose operations it gets, although they pass through tables that know nothing of this.
 //
 // Thread rule: `tenant`, `turn_bytes` and `sampler` belong to the thread that serves the client. The other fields may
-// be used from any thread.
+// be used from any thread. So a job on another thread has a flow of its own, with its client's tenant.
 #pragma once
 
 #include <algorithm>
@@ -46,6 +46,7 @@ struct Flow : std::enable_shared_from_this<Flow> {
     const std::int64_t before = estimate_bytes.load(std::memory_order_relaxed);
     estimate_bytes.store(std::max(bytes, before - before / 4), std::memory_order_relaxed);
   }
+  void add_job_time(Duration time) noexcept { job_ticks.fetch_add(time.count(), std::memory_order_relaxed); }
   void note_key(std::string_view key, bool writes) {
     if (sampler != nullptr && --sampler->keys_until_sample < 0) sampler->sample(*this, key, writes);
   }
@@ -57,10 +58,23 @@ struct Flow : std::enable_shared_from_this<Flow> {
   std::atomic<std::uint32_t> waiting = 0;
   KeySampler* sampler = nullptr;
   RecentDelays delays;
-  std::string address;  ///< of the client's host; set before the first operation
+  std::string address;                       ///< of the client's host; set before the first operation
+  std::atomic<Duration::rep> job_ticks = 0;  ///< how long other threads have worked for the client
 
  private:
   static inline constinit thread_local Flow* of_this_thread = nullptr;
+};
+
+/// Marks the thread for work outside of the client's turn, as in a completion handler.
+class FlowScope {
+ public:
+  explicit FlowScope(Flow& flow) noexcept { Flow::set_current(&flow); }
+  ~FlowScope() { Flow::set_current(outer_); }
+  FlowScope(const FlowScope&) = delete;
+  FlowScope& operator=(const FlowScope&) = delete;
+
+ private:
+  Flow* const outer_ = Flow::current();
 };
 
 }  // namespace dht::base

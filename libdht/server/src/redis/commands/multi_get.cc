@@ -25,6 +25,7 @@ class MultiGetReply : public std::enable_shared_from_this<MultiGetReply> {
   }
 
   void read_group() {
+    const dht::base::FlowScope scope(context_.host.client());
     const Arguments left = keys_.get().subspan(next_);
     group_.assign(std::min({window_.begin_group(), context_.service.limits.max_in_flight, left.size()}), std::nullopt);
     context_.table.expect(left.first(group_.size()));
@@ -104,15 +105,16 @@ bool run_mget(const CommandCall& call, Replier& replier) {
     std::make_shared<MultiGetReply>(call.context(), std::move(keys), std::move(replier), expected_bytes)->read_group();
     return true;
   }
-  call.table().transact(mget(call).steps, {call.service.deadline()},
-                        [context = call.context(), keys = std::move(keys), replier = std::move(replier)](
-                            std::error_code error, const dht::TransactionResult& result) mutable {
-                          if (!error) return replier.send([&](ReplyWriter& out) { reply_values(out, result.steps); });
-                          if (error != dht::Errc::too_large) return replier.send_error(error);
-                          std::make_shared<MultiGetReply>(context, std::move(keys), std::move(replier),
-                                                          context.service.limits.max_value_bytes)
-                              ->read_group();
-                        });
+  call.table().transact(
+      mget(call).steps, {call.service.deadline()},
+      [context = call.context(), keys = std::move(keys), replier = std::move(replier)](
+          std::error_code error, const dht::TransactionResult& result) mutable {
+        if (!error) return replier.send([&](ReplyWriter& out) { reply_values(out, result.steps); });
+        if (error != dht::Errc::too_large) return replier.send_error(error);
+        context.host.shared_from_this()->post(
+            [reply = std::make_shared<MultiGetReply>(context, std::move(keys), std::move(replier),
+                                                     context.service.limits.max_value_bytes)] { reply->read_group(); });
+      });
   return true;
 }
 
