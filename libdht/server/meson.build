@@ -148,6 +148,7 @@ server_redis_sources = files(
   'src/redis/transactions/cross_slot_copy.cc',
   'src/redis/transactions/entry_copies.cc',
   'src/redis/transactions/key_job.cc',
+  'src/redis/transactions/optimistic_transaction.cc',
   'src/redis/transactions/slot_transaction.cc',
   'src/redis/transactions/translation.cc',
   'src/redis/unsupported.cc',

@@ -25,10 +25,11 @@ namespace {
 using namespace std::chrono_literals;
 
 struct LuaNode {
-  LuaNode(dht::testing::Cluster& cluster, std::size_t number)
+  LuaNode(dht::testing::Cluster& cluster, std::size_t number, const SharedOptions& options)
       : admin(cluster.node(number), ""),
-        service(cluster.node(number), admin, limits),
+        service(cluster.node(number), admin, limits, options),
         lua(service, cluster.scheduler(number), cluster.node(number).inspection().queries) {
+    service.accounts = &service.control;
     service.now = [&cluster] { return cluster.timeline().now(); };
     cluster.node(number).inspection().queries.set_answerer(
         [this](const std::string& question, auto reply) { lua.router.answer(question, std::move(reply)); });
@@ -43,11 +44,11 @@ struct LuaNode {
 
 /// Three nodes with a round trip of 2 ms. Node 0 is the primary of `key`, unless the partitioner is custom.
 struct LuaCluster {
-  explicit LuaCluster(std::uint64_t seed = 1, dht::testing::ProcessHook hook = {})
+  explicit LuaCluster(std::uint64_t seed = 1, dht::testing::ProcessHook hook = {}, const SharedOptions& options = {})
       : cluster({.seed = seed, .node = {.partitions = 16}, .on_new_process = std::move(hook)}) {
     cluster.network().set_latency(900us, 1100us);
     for (std::size_t number = 0; number < 3; ++number)
-      nodes.emplace_back(cluster, number).clients.emplace_back(nodes.back().service);
+      nodes.emplace_back(cluster, number, options).clients.emplace_back(nodes.back().service);
     const dht::NodeId first = cluster.node(0).id();
     while (redis::primary_of_slot(*cluster.node(0).map(), dht::hash_slot(key)).value_or(first) != first)
       key += 'x';
@@ -186,6 +187,17 @@ TEST_CASE("a node that hands its slots over gives back the scripts that wait, an
   busy.held_tasks.front()();
   lab.cluster.run_for(1s);
   CHECK(lab.ask(2, {"ZSCORE", lab.key, "hits"}) == "$1\r\n2\r\n");
+}
+
+TEST_CASE("a forwarded script has its token's share at the primary, and its client's node learns its keys") {
+  LuaCluster lab(1, {}, kWithTokens);
+  const std::string found = '{' + lab.key + "}found";
+  lab.ask(1, {"AUTH", "write"});
+  CHECK(lab.ask(1, {"EVAL", "return redis.call('incr', ARGV[1])", "1", lab.key, found}) == ":1\r\n");
+  const access::Account& account = lab.nodes[0].service.control.account_named("write");
+  CHECK(account.token().name == "write");
+  CHECK(lab.nodes[0].lua.tenants == std::vector<dht::base::Tenant>(2, &account));
+  CHECK(std::ranges::count(lab.nodes[1].service.recorder->samples().first, found, &activity::KeySample::key) == 1);
 }
 
 TEST_CASE("a script with a large reply takes effect once, on its client's node") {

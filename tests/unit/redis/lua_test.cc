@@ -19,16 +19,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-struct NoMembers final : dht::base::MemberCalls {
-  void ask(dht::ClusterMapPtr, std::string, std::optional<std::string>,
-           dht::base::MemberAnswersHandler handler) override {
-    handler({});
-  }
-  void call(dht::ClusterMapPtr, dht::NodeId, std::string, dht::Function<bool()>, CallHandler handler) override {
-    handler(dht::Errc::unreachable, {});
-  }
-};
-
 struct WithLua : ServiceOver<dht::testing::FakeTable> {
   WithLua() : ServiceOver{.options = {.policy = {.has_tokens = true}, .audit_prefixes = {"shop/"}}} {
     wire.ask("AUTH write");

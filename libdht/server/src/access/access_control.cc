@@ -1,5 +1,6 @@
 #include "access/access_control.h"
 
+#include <algorithm>
 #include <mutex>
 #include <unordered_map>
 #include <unordered_set>
@@ -33,6 +34,13 @@ Account& AccessControl::account_for(const ClientOrigin& origin, const std::optio
     if (equal_in_constant_time(account->token().sha256, presented->sha256)) found = account;
   }
   return presented->name.empty() || presented->name == found->token().name ? *found : unknown_token_;
+}
+
+const Account& AccessControl::account_named(std::string_view name) {
+  if (!policy_.has_tokens) return unrestricted_;
+  const std::shared_lock lock(mutex_);
+  const auto found = std::ranges::find_if(valid_, [name](const Account* one) { return one->token().name == name; });
+  return found != valid_.end() ? **found : unknown_token_;
 }
 
 }  // namespace dhtd::access

@@ -48,6 +48,8 @@ class AccessControl {
   std::uint64_t revision() const noexcept { return revision_.load(std::memory_order_acquire); }
   /// A client that is not authenticated gets an account with the role `nobody`.
   Account& account_for(const ClientOrigin& origin, const std::optional<PresentedToken>& presented);
+  /// Only for fair shares, and never for rights. All unknown names have the same account.
+  const Account& account_named(std::string_view name);
 
   const AccessPolicy& policy() const noexcept { return policy_; }
   AuditLog& audit() const noexcept { return audit_; }

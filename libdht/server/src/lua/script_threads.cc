@@ -1,6 +1,5 @@
 #include "lua/script_threads.h"
 
-#include <algorithm>
 #include <chrono>
 #include <ctime>
 #include <stdexcept>
@@ -49,16 +48,6 @@ std::unique_ptr<redis::Interpreter> make_interpreter(ScriptClocks /*clocks*/) {
 }
 #endif
 
-/// A quick script waits for at most two untried ones, however many there are.
-ScriptThreads::Task ScriptThreads::Queue::pop() {
-  const bool takes_untried = !untried.empty() && (tasks.empty() || before_untried == 0);
-  std::deque<Task>& source = takes_untried ? untried : tasks;
-  Task task = std::move(source.front());
-  source.pop_front();
-  before_untried = takes_untried ? tasks.size() : before_untried - std::min<std::size_t>(before_untried, 1);
-  return task;
-}
-
 ScriptThreads::ScriptThreads(unsigned quick_threads) {
   try {
     start_thread(ScriptPace::slow);
@@ -92,25 +81,29 @@ void ScriptThreads::serve(const Thread& thread) {
   yield_to_event_loops(thread.pace);
   const dht::base::HandlerScope scope;
   Queue& queue = queue_of(thread.pace);
+  std::unique_lock lock(mutex_);
   for (;;) {
-    std::unique_lock lock(mutex_);
     queue.has_task.wait(lock, [&] { return is_stopped_ || !queue.empty(); });
     if (queue.empty()) return;
-    Task task = queue.pop();
+    auto [tenant, task] = queue.pop();
     redis::Interpreter* const interpreter = is_stopped_ ? nullptr : thread.interpreter.get();
     lock.unlock();
-    task(interpreter);
+    const auto began = std::chrono::steady_clock::now();
+    std::exchange(task, nullptr)(interpreter);
+    const dht::Duration time = std::chrono::steady_clock::now() - began;
+    lock.lock();
+    queue.charge(tenant, time);
   }
 }
 
-void ScriptThreads::post(ScriptPace pace, Task task) {
+void ScriptThreads::post(ScriptPace pace, dht::base::Tenant tenant, Task task) {
   Queue& queue = queue_of(pace);
   std::unique_lock lock(mutex_);
   if (is_stopped_) {
     lock.unlock();
     return task(nullptr);
   }
-  (pace == ScriptPace::untried ? queue.untried : queue.tasks).push_back(std::move(task));
+  queue.push(pace, tenant, std::move(task));
   lock.unlock();
   queue.has_task.notify_one();
 }

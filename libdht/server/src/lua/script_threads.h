@@ -6,14 +6,13 @@
 
 #include <array>
 #include <condition_variable>
-#include <deque>
 #include <list>
 #include <memory>
 #include <mutex>
 
 #include <pthread.h>
 
-#include "redis/scripts/interpreter.h"
+#include "lua/task_queue.h"
 
 namespace dhtd::lua {
 
@@ -23,19 +22,13 @@ class ScriptThreads final : public redis::ScriptExecutor {
   explicit ScriptThreads(unsigned quick_threads);
   ~ScriptThreads() override { stop(); }
 
-  void post(redis::ScriptPace pace, Task task) override;
+  void post(redis::ScriptPace pace, dht::base::Tenant tenant, Task task) override;
   /// Waits for the scripts that are running. All other tasks, also later ones, get no interpreter.
   void stop();
 
  private:
-  struct Queue {
-    std::deque<Task> tasks;
-    std::deque<Task> untried;
-    std::size_t before_untried = 0;  ///< so many of `tasks` come first
+  struct Queue : TaskQueue {
     std::condition_variable has_task;
-
-    bool empty() const noexcept { return tasks.empty() && untried.empty(); }
-    Task pop();
   };
   struct Thread {
     ScriptThreads& owner;

@@ -14,6 +14,7 @@
 #include <dht/scheduler.h>
 #include <dht/table.h>
 
+#include "access/access_control.h"
 #include "admin/cluster_admin.h"
 #include "listener/connection_limits.h"
 #include "metrics/process_usage.h"
@@ -72,7 +73,8 @@ struct RedisService : RedisParts {
 
   std::int64_t wall_ms() const { return wall_us() / 1000; }
 
-  ScriptRouter* lua = nullptr;  ///< null without --lua; set before clients are served
+  ScriptRouter* lua = nullptr;                ///< null without --lua; set before clients are served
+  access::AccessControl* accounts = nullptr;  ///< if null, the scripts of other members have one share together
   const dht::Instant started = now();
   SlotMapCache cluster{admin, cluster_port};
   Sentinel sentinel{admin, unchecked_table, sentinel_names};

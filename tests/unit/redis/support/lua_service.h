@@ -14,6 +14,16 @@
 
 namespace dhtd::testing {
 
+struct NoMembers final : dht::base::MemberCalls {
+  void ask(dht::ClusterMapPtr, std::string, std::optional<std::string>,
+           dht::base::MemberAnswersHandler handler) override {
+    handler({});
+  }
+  void call(dht::ClusterMapPtr, dht::NodeId, std::string, dht::Function<bool()>, CallHandler handler) override {
+    handler(dht::Errc::unreachable, {});
+  }
+};
+
 class LuaService final : public redis::ScriptExecutor {
  public:
   LuaService(redis::RedisService& service, dht::Scheduler& scheduler, dht::base::MemberCalls& members)
@@ -21,13 +31,15 @@ class LuaService final : public redis::ScriptExecutor {
     service.lua = &router;
   }
 
-  void post(redis::ScriptPace pace, Task task) override {
+  void post(redis::ScriptPace pace, dht::base::Tenant tenant, Task task) override {
+    tenants.push_back(tenant);
     slow_tasks += pace == redis::ScriptPace::slow ? 1 : 0;
     dht::Function<void()> run = [this, task = std::move(task)]() mutable { task(interpreter_.get()); };
     holds_tasks ? held_tasks.push_back(std::move(run)) : scheduler_.post(std::move(run));
   }
 
   redis::ScriptRouter router;
+  std::vector<dht::base::Tenant> tenants;  ///< one for each task
   int slow_tasks = 0;
   bool holds_tasks = false;  ///< like busy threads
   std::vector<dht::Function<void()>> held_tasks;

@@ -106,7 +106,10 @@ std::optional<ScriptRequest> lua_request(const CommandCall& call) {
                        .version = call.client.version,
                        .database = call.database,
                        .prefix = call.account.token().prefix,
-                       .is_read_only = is_read_only || script->is_read_only};
+                       .is_read_only = is_read_only || script->is_read_only,
+                       .token_name = call.account.token().name,
+                       .tenant = &call.account,
+                       .client = call.host.client().shared_from_this()};
 }
 
 /// A Lua script without KEYS may use any slot.
@@ -130,7 +133,7 @@ bool load_in_cluster(const CommandCall& call, Replier& replier) {
   ScriptRouter* const lua = call.service.lua;
   if (lua == nullptr) return false;
   const ScriptPtr script = script_of_text(call.service, call[2], ScriptCache::Origin::load);
-  lua->run({.script = script, .only_compiles = true},
+  lua->run({.script = script, .only_compiles = true, .tenant = &call.account},
            [lua, script, replier = std::move(replier)](const ScriptOutcome& compiled) mutable {
              if (compiled.error) return replier.send_error(compiled.error);
              if (!compiled.reply.empty()) return replier.send_raw(compiled.reply);

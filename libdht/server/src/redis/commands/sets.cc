@@ -157,7 +157,6 @@ Translation list_combined(const KeyCall& call) {
 template <SetOperation kOperation>
 Translation store_combined(const KeyCall& call) {
   require_one_transaction(call);
-  if (call.size() > 2 * dht::kMaxTransactionSteps) throw CommandError(limit_text(kStepsLimit));
   return {.steps = read_each(call.arguments.subspan(2)),
           .decide = [key = call.key(), limit = call.service.limits.max_value_bytes](StepResults reads) {
             const Names names = combine(kOperation, reads);

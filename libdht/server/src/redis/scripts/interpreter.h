@@ -12,6 +12,7 @@
 #include <dht/function.h>
 #include <dht/scheduler.h>
 
+#include "base/fair_queue.h"
 #include "redis/protocol/arguments.h"
 #include "redis/protocol/reply_writer.h"
 #include "redis/scripts/script.h"
@@ -70,7 +71,8 @@ class ScriptExecutor {
   using Task = dht::Function<void(Interpreter*)>;
 
   virtual ~ScriptExecutor() = default;
-  virtual void post(ScriptPace pace, Task task) = 0;
+  /// The time of the task counts for the share of `tenant`.
+  virtual void post(ScriptPace pace, dht::base::Tenant tenant, Task task) = 0;
 };
 
 }  // namespace dhtd::redis

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/accounting/flow.h"
 #include "redis/scripts/script_router.h"
 
 namespace dhtd::redis {
@@ -34,15 +33,18 @@ void run_script(const JobContext& context, access::Account& account, ScriptReque
   request.reports_changes = !account.audit().prefixes().empty() && !request.is_read_only;
   // After an unknown outcome only the named keys can be logged.
   std::vector<std::string> named;
-  request.for_each_key([&, flow = dht::base::Flow::current()](std::string_view key) {
+  const auto note_key = [&client = context.host.client(), database = context.database,
+                         writes = !request.is_read_only](std::string_view key) {
+    database.has_prefix() ? client.note_key(database.prefix().append(key), writes) : client.note_key(key, writes);
+  };
+  request.for_each_key([&](std::string_view key) {
     if (request.reports_changes) named.emplace_back(key);
-    if (flow == nullptr) return;
-    const access::Database database = context.database;
-    database.has_prefix() ? flow->note_key(database.prefix().append(key), !request.is_read_only)
-                          : flow->note_key(key, !request.is_read_only);
+    note_key(key);
   });
-  auto finish = [&host = context.host, &audited, named = std::move(named), handler = std::move(handler)](
+  auto finish = [&host = context.host, &audited, note_key, named = std::move(named), handler = std::move(handler)](
                     std::error_code error, ScriptOutcome outcome) mutable {
+    for (const std::string& key : outcome.found_keys)
+      note_key(key);
     for (const auto& [key, is_erased] : outcome.changes)
       audited.audit_change(key, is_erased, {});
     if (error == dht::Errc::outcome_unknown) {

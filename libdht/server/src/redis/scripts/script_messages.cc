@@ -1,5 +1,6 @@
 #include "redis/scripts/script_messages.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -24,11 +25,23 @@ enum : std::uint8_t {
   prefix,
   is_read_only,
   reports_changes,
+  token_name,
 };
 }  // namespace question_tag
 
 namespace outcome_tag {
-enum : std::uint8_t { error = 1, reply, has_written, was_refused, written_key, erased_key, is_malformed, was_stopped };
+enum : std::uint8_t {
+  error = 1,
+  reply,
+  has_written,
+  was_refused,
+  written_key,
+  erased_key,
+  is_malformed,
+  was_stopped,
+  run_time_us,
+  found_key
+};
 }  // namespace outcome_tag
 
 dht::wire::TaggedWriter begin_question(ScriptQuestion::Kind kind, const Script* script) {
@@ -59,6 +72,7 @@ std::string encode_run_question(const ScriptRequest& request, dht::ClusterId clu
   out.put_bytes(question_tag::prefix, request.prefix);
   out.put_bool(question_tag::is_read_only, request.is_read_only);
   out.put_bool(question_tag::reports_changes, request.reports_changes);
+  if (!request.token_name.empty()) out.put_bytes(question_tag::token_name, request.token_name);
   return std::move(out).take();
 }
 
@@ -89,6 +103,7 @@ std::optional<ScriptQuestion> decode_script_question(std::string_view bytes) {
     if (tag == question_tag::prefix) request.prefix = in.string();
     if (tag == question_tag::is_read_only) request.is_read_only = in.boolean();
     if (tag == question_tag::reports_changes) request.reports_changes = in.boolean();
+    if (tag == question_tag::token_name) request.token_name = in.string();
   }
   if (!in.ok() || request.key_count > words.size() || database >= access::Database::kCount) return std::nullopt;
   request.words = OwnedArguments(words);
@@ -108,6 +123,10 @@ std::string encode_script_outcome(const ScriptOutcome& outcome) {
   for (const auto& [key, is_erased] : outcome.changes)
     out.put_bytes(is_erased ? outcome_tag::erased_key : outcome_tag::written_key, key);
   if (outcome.was_stopped) out.put_bool(outcome_tag::was_stopped, true);
+  if (const auto time_us = std::chrono::ceil<std::chrono::microseconds>(outcome.run_time).count(); time_us > 0)
+    out.put_u64(outcome_tag::run_time_us, static_cast<std::uint64_t>(std::min<std::int64_t>(time_us, UINT32_MAX)));
+  for (const std::string& key : outcome.found_keys)
+    out.put_bytes(outcome_tag::found_key, key);
   return std::move(out).take();
 }
 
@@ -122,6 +141,8 @@ std::optional<ScriptOutcome> decode_script_outcome(std::string_view bytes) {
     if (tag == outcome_tag::was_refused) outcome.was_refused = in.boolean();
     if (tag == outcome_tag::is_malformed) outcome.is_malformed = in.boolean();
     if (tag == outcome_tag::was_stopped) outcome.was_stopped = in.boolean();
+    if (tag == outcome_tag::run_time_us) outcome.run_time = std::chrono::microseconds(in.u32());
+    if (tag == outcome_tag::found_key) outcome.found_keys.push_back(in.string());
     if (tag == outcome_tag::written_key || tag == outcome_tag::erased_key)
       outcome.changes.push_back({in.string(), tag == outcome_tag::erased_key});
   }

@@ -1,7 +1,6 @@
 #include "redis/scripts/script_queues.h"
 
 #include <algorithm>
-#include <chrono>
 #include <iterator>
 #include <utility>
 
@@ -14,17 +13,12 @@ namespace {
 
 constexpr std::size_t kMostJobsInRound = 256;
 constexpr std::size_t kFewJobs = 3;
-/// A round begins no further attempt after this time, so that other slots get their turn.
-constexpr std::chrono::milliseconds kRoundTime{5};
 constexpr std::size_t kRoundReplyBytes = std::size_t{1} << 20U;
+constexpr std::size_t kRoundHeldBytes = std::size_t{32} << 20U;
 /// A larger reply would delay the replication on the same connection, so its script runs on its client's node.
 constexpr std::size_t kMostForeignReplyBytes = std::size_t{128} * 1024;
 /// Beyond this many bytes in all rounds, those with large values are refused.
 constexpr std::size_t kMostHeldBytes = std::size_t{128} << 20U;
-/// A transaction that is given up has an unknown outcome, so it gets some time even after the deadline.
-constexpr std::chrono::milliseconds kLeastCommitTime{500};
-
-void answer_with(ScriptJobPtr job, std::error_code error) { job->handler({.error = error}); }
 
 }  // namespace
 
@@ -37,159 +31,145 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   Round& operator=(const Round&) = delete;
 
   void begin(Interpreter* interpreter) {
-    if (interpreter == nullptr) return fail_all(dht::Errc::stopped);
-    const dht::Instant now = service_.now();
-    drop_late_jobs(now);
-    if (jobs_.empty()) return end();
-    for (const ScriptJobPtr& job : jobs_)
-      job->run.request().for_each_key([this](std::string_view key) { steps_.push_back(Step::read(key)); });
-    if (steps_.empty()) return run_attempts(*interpreter);
-    std::ranges::sort(steps_, {}, &Step::key);
-    steps_.erase(std::unique(steps_.begin(), steps_.end(), [](const Step& a, const Step& b) { return a.key == b.key; }),
-                 steps_.end());
-    table_.transact(steps_, {std::chrono::ceil<std::chrono::milliseconds>(jobs_.front()->deadline - now)},
-                    [self = shared_from_this()](std::error_code error, dht::TransactionResult result) {
-                      self->take_entries(error, std::move(result));
-                    });
+    const ScriptRequest& first = jobs_.front()->run.request();
+    flow_->tenant = first.tenant;
+    flow_->estimate_bytes = first.client ? first.client->estimate_bytes.load() : 0;
+    for (const ScriptJobPtr& job : jobs_) {
+      if (transaction_.join(*job, began_)) job->run.add_keys_to(transaction_);
+    }
+    answer_ended_jobs();
+    if (interpreter == nullptr || transaction_.read() == Next::compute) return compute(interpreter);
+    send(began_, &Round::take_entries);
     // The primary usually answers inside the call. Then this task goes on, so that other writers have little time.
-    if (is_other_side_ready_.exchange(true)) go_on(interpreter);
+    if (is_other_side_ready_.exchange(true)) compute(interpreter);
   }
 
  private:
-  void drop_late_jobs(dht::Instant now) {
-    for (ScriptJobPtr& job : jobs_) {
-      if (job->deadline > now) continue;
-      job->handler({.error = job->last_error, .reply = error_reply(kLateScript)});
-      job.reset();
-    }
-    std::erase(jobs_, nullptr);
-  }
+  using Next = OptimisticTransaction::Next;
+  using State = Participant::State;
 
-  void take_entries(std::error_code error, dht::TransactionResult result) {
-    for (std::size_t i = 0; i < result.steps.size(); ++i) {
-      held_bytes_ += value_of(result.steps[i]).size();
-      entries_.add(steps_[i].key, std::move(result.steps[i]));
-    }
-    const std::size_t held_by_others = queues_.held_bytes_.fetch_add(held_bytes_);
-    const bool has_room = held_bytes_ <= dht::kSmallRequestBytes || held_by_others < kMostHeldBytes;
-    read_error_ = error || has_room ? error : dht::Errc::overloaded;
-    if (!is_other_side_ready_.exchange(true)) return;
-    if (read_error_) return fail_or_repeat(read_error_);
-    queues_.executor_.post(jobs_.front()->run.pace(),
-                           [self = shared_from_this()](Interpreter* interpreter) { self->go_on(interpreter); });
-  }
-
-  void go_on(Interpreter* interpreter) {
-    if (interpreter == nullptr) return fail_all(dht::Errc::stopped);
-    read_error_ ? fail_or_repeat(read_error_) : run_attempts(*interpreter);
-  }
-
-  /// Afterwards `jobs_` has the jobs that wait for the commit.
-  void run_attempts(Interpreter& interpreter) {
-    const dht::Instant began = service_.now();
-    std::size_t reply_bytes = 0;
-    for (ScriptJobPtr& job : jobs_) {
-      const dht::Instant now = &job == jobs_.data() ? began : service_.now();
-      if (now - began > kRoundTime || reply_bytes > kRoundReplyBytes) {
-        unfinished_.push_back(std::move(job));
-      } else if (job->foreign && !job->foreign->is_for(service_.admin.id(), *service_.admin.map())) {
-        answer_with(std::move(job), dht::Errc::not_applied);
-      } else if (auto used = attempt(interpreter, job, now)) {
-        entries_.merge(*std::move(used));
-        reply_bytes += job->run.outcome().reply.size();
-      }
-    }
-    std::erase(jobs_, nullptr);
-    entries_.has_changes() ? commit() : answer_all();
-  }
-
-  /// Takes the job unless it waits for the commit.
-  std::optional<EntryCopies> attempt(Interpreter& interpreter, ScriptJobPtr& job, dht::Instant now) {
-    const bool had_slot = job->run.slot().has_value();
-    std::optional<EntryCopies> used = job->run.attempt(interpreter, service_, entries_, job->deadline - now);
-    const bool fits = job->run.outcome().reply.size() <= kMostForeignReplyBytes;
-    if (used && (!job->foreign || (fits && job->foreign->keep()))) return used;
-    if (used) {
-      answer_with(std::move(job), dht::Errc::not_applied);
-    } else if (had_slot || !job->run.slot()) {
-      unfinished_.push_back(std::move(job));
-    } else {
-      queues_.reroute_(std::move(job));
-    }
-    return std::nullopt;
-  }
-
-  void commit() {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(jobs_.front()->deadline - service_.now());
-    table_.transact(entries_.guarded_steps(), {std::max(left, kLeastCommitTime)},
-                    [self = shared_from_this()](std::error_code error, const dht::TransactionResult&) {
-                      error ? self->fail_or_repeat(error) : self->answer_all();
+  void send(dht::Instant now, void (Round::*take)(std::error_code, dht::TransactionResult&)) {
+    flow_->turn_bytes = 0;
+    const dht::base::FlowScope scope(*flow_);
+    table_.transact(transaction_.steps(), {transaction_.timeout(now)},
+                    [self = shared_from_this(), take](std::error_code error, dht::TransactionResult result) {
+                      (*self.*take)(error, result);
                     });
   }
 
-  /// Each answer from another thread would wake the event loop by itself.
-  void answer_all() {
-    if (jobs_.size() <= kFewJobs || queues_.loop_ == nullptr) return answer_each();
-    queues_.loop_->post([self = shared_from_this()] { self->answer_each(); });
+  /// Returns false if there is no room for these bytes.
+  bool hold(std::size_t bytes) {
+    held_bytes_ += bytes;
+    return queues_.held_bytes_.fetch_add(bytes) < kMostHeldBytes || held_bytes_ <= dht::kSmallRequestBytes;
   }
 
-  void answer_each() {
-    for (ScriptJobPtr& job : jobs_) {
-      ScriptRun& run = job->run;
-      if (job->foreign && run.outcome().has_written && service_.admin.map()->cluster != job->foreign->cluster()) {
-        answer_with(std::move(job), dht::Errc::outcome_unknown);  // it may have changed this node's own copy
-      } else if (run.messages().empty()) {
-        job->handler(std::move(run.outcome()));
-      } else {
-        publish_script_messages(service_, std::move(run.messages()), [job = std::move(job)](std::string failure) {
-          if (!failure.empty()) job->run.outcome().reply = std::move(failure);
-          job->handler(std::move(job->run.outcome()));
-        });
+  void take_entries(std::error_code error, dht::TransactionResult& result) {
+    if (!hold(dht::base::value_bytes_in(result))) error = dht::Errc::overloaded;
+    if (transaction_.take(error, result, began_) == Next::end) return end();
+    if (!is_other_side_ready_.exchange(true)) return;
+    jobs_.front()->run.post(queues_.executor_,
+                            [self = shared_from_this()](Interpreter* interpreter) { self->compute(interpreter); });
+  }
+
+  void compute(Interpreter* interpreter) {
+    dht::Instant now = service_.now();
+    const dht::Instant end_of_task = now + kScriptTaskTime;
+    for (const ScriptJobPtr& job : jobs_) {
+      if (interpreter == nullptr) {
+        job->fail(dht::Errc::stopped);
+      } else if (now > end_of_task || is_full_) {
+        break;
+      } else if (job->foreign && !job->foreign->is_for(service_.admin.id(), *service_.admin.map())) {
+        job->fail(dht::Errc::not_applied);
+      } else if (job->has_time(now)) {
+        attempt(*interpreter, *job, now);
       }
     }
-    end();
+    interpreter == nullptr ? end() : commit_or_end(transaction_.commit(), now);
   }
 
-  void fail_or_repeat(std::error_code error) {
-    const bool is_conflict = error == dht::Errc::precondition_failed;
-    // These errors may be the fault of one job, so each is tried by itself.
-    const bool is_shared = jobs_.size() > 1 && (error == dht::Errc::too_large || error == dht::Errc::out_of_memory ||
-                                                error == dht::Errc::different_slots);
+  void attempt(Interpreter& interpreter, ScriptJob& job, dht::Instant& now) {
+    std::optional<EntryCopies> used = job.run.attempt(interpreter, service_, transaction_.entries(), job.deadline, now);
+    const ScriptOutcome& outcome = job.run.outcome();
+    // The cause of a stop may be a write that will not be committed.
+    if (!used || (outcome.was_stopped && transaction_.entries().has_changes())) return;
+    if (job.foreign && (outcome.reply.size() > kMostForeignReplyBytes || !job.foreign->keep()))
+      return job.fail(dht::Errc::not_applied);
+    reply_bytes_ += outcome.reply.size();
+    const std::size_t used_bytes = used->bytes();
+    transaction_.add_result(job, *std::move(used));
+    // Each script's values are kept, because the scripts after it may be left out of the commit.
+    const bool has_room = job.state == State::done || (hold(used_bytes) && held_bytes_ < kRoundHeldBytes);
+    is_full_ = !has_room || reply_bytes_ > kRoundReplyBytes;
+  }
+
+  void take_commit(std::error_code error, dht::TransactionResult& result) {
     const dht::Instant now = service_.now();
+    // The clients' slow requests tell what the round has waited for.
+    for (std::size_t i = 0; now - began_ >= dht::base::kShortestDelay && i < jobs_.size(); ++i) {
+      if (const auto& client = jobs_[i]->run.request().client)
+        client->delays.add(began_, now, flow_->delays.explain(began_, now, dht::base::DelayCause::queue));
+    }
+    const Next next = transaction_.take(error, result, now);
+    error&& next == Next::end ? end() : commit_or_end(next, now);
+  }
+
+  void commit_or_end(Next next, dht::Instant now) {
+    if (next == Next::send) {
+      answer_ended_jobs();
+      return send(now, &Round::take_commit);
+    }
+    // Each answer from another thread would wake the event loop by itself.
+    if (jobs_.size() <= kFewJobs || queues_.loop_ == nullptr) return end();
+    queues_.loop_->post([self = shared_from_this()] { self->end(); });
+  }
+
+  void answer_ended_jobs() {
     for (ScriptJobPtr& job : jobs_) {
-      job->last_error = is_conflict ? dht::Errc::conflict : error;
-      job->runs_alone |= is_shared;
-      const bool has_only_read = error == dht::Errc::outcome_unknown && !job->run.outcome().has_written;
-      if (has_only_read) job->last_error = dht::Errc::not_applied;
-      // The round had the deadline of its first job.
-      const bool has_time = error == dht::Errc::not_applied && &job != jobs_.data() && job->deadline > now;
-      if (!is_conflict && !is_shared && !has_only_read && !has_time) answer_with(std::move(job), error);
+      if (job->state != State::open) answer(std::move(job));
     }
     std::erase(jobs_, nullptr);
-    unfinished_.insert(unfinished_.begin(), std::make_move_iterator(jobs_.begin()),
-                       std::make_move_iterator(jobs_.end()));
-    end();
   }
 
-  void fail_all(std::error_code error) {
-    for (ScriptJobPtr& job : jobs_)
-      answer_with(std::move(job), error);
-    end();
+  void answer(ScriptJobPtr job) {
+    ScriptRun& run = job->run;
+    if (job->state == State::failed) {
+      return job->handler({.error = job->error,
+                           .reply = job->error ? "" : error_reply(kLateScript),
+                           .was_stopped = !job->error,
+                           .run_time = run.outcome().run_time});
+    }
+    if (job->foreign && run.outcome().has_written && service_.admin.map()->cluster != job->foreign->cluster())
+      return job->handler({.error = dht::Errc::outcome_unknown});  // it may have changed this node's own copy
+    if (run.request().client && had_slot_) run.request().client->note_cost(flow_->estimate_bytes / std::ssize(jobs_));
+    run.outcome().found_keys = run.request().found_keys;
+    if (run.messages().empty()) return job->handler(std::move(run.outcome()));
+    publish_script_messages(service_, std::move(run.messages()), [job = std::move(job)](std::string failure) {
+      if (!failure.empty()) job->run.outcome().reply = std::move(failure);
+      job->handler(std::move(job->run.outcome()));
+    });
   }
 
-  void end() { queues_.end_round(id_, std::move(unfinished_)); }
+  void end() {
+    answer_ended_jobs();
+    if (!had_slot_ && !jobs_.empty() && jobs_.front()->run.slot())
+      queues_.reroute_(std::move(std::exchange(jobs_, {}).front()));
+    queues_.end_round(id_, std::move(jobs_));
+  }
 
   ScriptQueues& queues_;
   RedisService& service_;
   const QueueId id_;
   Jobs jobs_;
-  Jobs unfinished_;
+  const bool had_slot_ = jobs_.front()->run.slot().has_value();  ///< otherwise the round has one job
+  const dht::Instant began_ = service_.now();
   dht::Table& table_ = queues_.table_of(jobs_.front()->run.request().database);
-  std::vector<Step> steps_;                        ///< of the read
+  const std::shared_ptr<dht::base::Flow> flow_ = std::make_shared<dht::base::Flow>();
+  OptimisticTransaction transaction_{service_.limits.max_value_bytes};
   std::atomic<bool> is_other_side_ready_ = false;  ///< of the task and the read's handler, the later one goes on
-  std::error_code read_error_;
-  EntryCopies entries_{service_.limits.max_value_bytes};
   std::size_t held_bytes_ = 0;
+  std::size_t reply_bytes_ = 0;
+  bool is_full_ = false;
 };
 
 ScriptQueues::ScriptQueues(RedisService& service, ScriptExecutor& executor, std::function<void(ScriptJobPtr)> reroute)
@@ -204,7 +184,7 @@ dht::Table& ScriptQueues::table_of(access::Database database) noexcept {
 
 void ScriptQueues::add(ScriptJobPtr job) {
   const std::optional<std::uint32_t> slot = job->run.slot();
-  const ScriptPace pace = job->run.pace();
+  const ScriptRun& run = job->run;
   const ScriptRequest& request = job->run.request();
   // A round is one transaction, so each partition of a slot has its own queue.
   const std::optional<std::string_view> key = request.first_key();
@@ -215,12 +195,12 @@ void ScriptQueues::add(ScriptJobPtr job) {
   const auto [queue, is_new] = queues_.try_emplace(id);
   queue->second.push_back(std::move(job));
   lock.unlock();
-  if (is_new) begin_round(id, pace);
+  if (is_new) begin_round(id, run);
 }
 
-void ScriptQueues::begin_round(QueueId id, ScriptPace pace) {
-  executor_.post(pace,
-                 [this, id](Interpreter* interpreter) { std::make_shared<Round>(*this, id)->begin(interpreter); });
+void ScriptQueues::begin_round(QueueId id, const ScriptRun& first) {
+  first.post(executor_,
+             [this, id](Interpreter* interpreter) { std::make_shared<Round>(*this, id)->begin(interpreter); });
 }
 
 ScriptQueues::Jobs ScriptQueues::take_jobs(QueueId id) {
@@ -242,18 +222,20 @@ ScriptQueues::Jobs ScriptQueues::take_jobs(QueueId id) {
 }
 
 void ScriptQueues::end_round(QueueId id, Jobs unfinished) {
+  const auto last = std::stable_partition(unfinished.begin(), unfinished.end(),
+                                          [](const ScriptJobPtr& job) { return !job->runs_last; });
   std::unique_lock lock(mutex_);
   const auto queue = queues_.find(id);
   Jobs& waiting = queue->second;
-  waiting.insert(waiting.begin(), std::make_move_iterator(unfinished.begin()),
-                 std::make_move_iterator(unfinished.end()));
+  waiting.insert(waiting.begin(), std::make_move_iterator(unfinished.begin()), std::make_move_iterator(last));
+  std::move(last, unfinished.end(), std::back_inserter(waiting));
   if (waiting.empty()) {
     queues_.erase(queue);
     return;
   }
-  const ScriptPace pace = waiting.front()->run.pace();
+  const ScriptRun& first = waiting.front()->run;
   lock.unlock();
-  begin_round(id, pace);
+  begin_round(id, first);
 }
 
 }  // namespace dhtd::redis

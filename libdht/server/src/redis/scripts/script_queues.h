@@ -1,8 +1,6 @@
 // ScriptQueues: runs scripts on this node, one hash slot's after the other. The scripts that wait for a slot form a
-// round: one read of their keys, their attempts in a row, and one transaction. So they never conflict with each other,
-// and a hot key costs one write to the backups for many scripts.
-//
-// A round is repeated if another client has changed its keys, and never after an unknown outcome.
+// round, which is one OptimisticTransaction. So they never conflict with each other, and a hot key costs one write to
+// the backups for many scripts. A round counts for the token of its first script.
 //
 // Thread rule: `add` may be called from any thread. The handlers are called on any thread.
 #pragma once
@@ -26,13 +24,10 @@ namespace dhtd::redis {
 
 using ScriptHandler = dht::Function<void(ScriptOutcome)>;
 
-struct ScriptJob {
+struct ScriptJob : Participant {
   ScriptRun run;
-  dht::Instant deadline;
   ScriptHandler handler;
   std::shared_ptr<ForeignCall> foreign{};  ///< set if another member has sent the job
-  std::error_code last_error{};            ///< why its last round has failed
-  bool runs_alone = false;
 };
 using ScriptJobPtr = std::unique_ptr<ScriptJob>;
 
@@ -50,9 +45,9 @@ class ScriptQueues {
   /// A database and a slot, or a single job without keys.
   using QueueId = std::uint64_t;
 
-  void begin_round(QueueId id, ScriptPace pace);
+  void begin_round(QueueId id, const ScriptRun& first);
   Jobs take_jobs(QueueId id);
-  /// Puts `unfinished` before the jobs that have come meanwhile.
+  /// Puts `unfinished` before the jobs that have come meanwhile, or after them: see `Participant::runs_last`.
   void end_round(QueueId id, Jobs unfinished);
   dht::Table& table_of(access::Database database) noexcept;
 
@@ -61,7 +56,7 @@ class ScriptQueues {
   dht::Scheduler* const loop_ = service_.unchecked_table.time_source();  ///< may be null
   const std::function<void(ScriptJobPtr)> reroute_;
   std::deque<dht::PrefixedTable> databases_;  ///< from number 1 on
-  std::atomic<std::size_t> held_bytes_ = 0;   ///< of the values that all rounds have read
+  std::atomic<std::size_t> held_bytes_ = 0;   ///< of the values that all rounds hold
 
   std::mutex mutex_;                          // guards the members below
   std::unordered_map<QueueId, Jobs> queues_;  ///< each has a round in flight

@@ -32,7 +32,7 @@ ScriptRouter::ScriptRouter(RedisService& service, ScriptExecutor& executor, dht:
 
 void ScriptRouter::run(ScriptRequest request, ScriptHandler handler) {
   route(std::make_unique<ScriptJob>(
-      ScriptJob{ScriptRun(std::move(request)), service_.now() + service_.deadline(), std::move(handler)}));
+      ScriptJob{{service_.now() + service_.deadline()}, ScriptRun(std::move(request)), std::move(handler)}));
 }
 
 void ScriptRouter::route(ScriptJobPtr job) {
@@ -66,9 +66,10 @@ void ScriptRouter::forward(ScriptJobPtr job, const dht::ClusterMapPtr& map, dht:
                     outcome = decode_script_outcome(answer).value_or(ScriptOutcome{dht::Errc::outcome_unknown});
                   if (outcome.error == dht::Errc::outcome_unknown && job->run.request().is_read_only)
                     outcome.error = dht::Errc::not_applied;
+                  if (const auto& client = job->run.request().client) client->add_job_time(outcome.run_time);
                   if (outcome.is_malformed) service_.scripts.erase(job->run.request().script->sha1);
                   if (!may_run_here(outcome.error)) return job->handler(std::move(outcome));
-                  job->last_error = dht::Errc::not_applied;
+                  job->error = dht::Errc::not_applied;
                   queues_.add(std::move(job));
                 });
 }
@@ -99,6 +100,8 @@ void ScriptRouter::answer(std::string_view bytes, dht::Function<void(std::string
   if (loads) return reply(encode_script_outcome({}));
   if (is_stopping_ && script->pace != ScriptPace::quick) return reply({});
   question->request.script = std::move(script);
+  if (service_.accounts != nullptr)
+    question->request.tenant = &service_.accounts->account_named(question->request.token_name);
   const auto call =
       std::make_shared<ForeignCall>(question->cluster, question->request.slot().value_or(0), std::move(reply));
   if (!call->is_for(service_.admin.id(), *service_.admin.map())) return call->give_back();
@@ -111,7 +114,7 @@ void ScriptRouter::answer(std::string_view bytes, dht::Function<void(std::string
     foreign_calls_.erase(place);
   };
   queues_.add(std::make_unique<ScriptJob>(ScriptJob{
-      ScriptRun(std::move(question->request)), service_.now() + question->time_left, std::move(answer_call), call}));
+      {service_.now() + question->time_left}, ScriptRun(std::move(question->request)), std::move(answer_call), call}));
 }
 
 std::vector<std::shared_ptr<ForeignCall>> ScriptRouter::open_calls() {

@@ -221,19 +221,21 @@ void ScriptRun::note_pace(ScriptEnd end, bool was_long) const noexcept {
 }
 
 std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisService& service,
-                                              const EntryCopies& entries, dht::Duration time_left) {
-  outcome_ = {};
+                                              const EntryCopies& entries, dht::Instant deadline, dht::Instant& now) {
+  outcome_ = {.run_time = outcome_.run_time};
   messages_.clear();
   Attempt attempt(*this, service, entries);
   const Arguments words = request_.words.get();
-  const std::optional<dht::Instant> began = pace_ == ScriptPace::slow ? std::optional(service.now()) : std::nullopt;
   const ScriptEnd end =
       interpreter.run({*request_.script, words.first(request_.key_count), words.subspan(request_.key_count),
-                       request_.version, limits_of(service, time_left), attempt.seed, request_.only_compiles},
+                       request_.version, limits_of(service, deadline - now), attempt.seed, request_.only_compiles},
                       attempt, outcome_.reply);
+  const dht::Instant began = std::exchange(now, service.now());
+  outcome_.run_time += now - began;
+  if (request_.client) request_.client->add_job_time(now - began);
   outcome_.is_malformed = end == ScriptEnd::malformed;
   if (outcome_.is_malformed) service.scripts.erase(request_.script->sha1);
-  if (!request_.only_compiles) note_pace(end, began && service.now() - *began > kLongRun);
+  if (!request_.only_compiles) note_pace(end, pace_ == ScriptPace::slow && now - began > kLongRun);
   if (end == ScriptEnd::replied && !attempt.has_found_keys()) {
     outcome_.has_written = attempt.used.has_changes();
     for (const Step& step : request_.reports_changes ? attempt.used.changing_steps() : std::vector<Step>())

@@ -14,12 +14,16 @@
 #include <utility>
 #include <vector>
 
+#include "base/accounting/flow.h"
 #include "pubsub/broker.h"
 #include "redis/scripts/interpreter.h"
 #include "redis/service.h"
-#include "redis/transactions/entry_copies.h"
+#include "redis/transactions/optimistic_transaction.h"
 
 namespace dhtd::redis {
+
+/// A task begins no further script after this time, so that other slots get their turn.
+inline constexpr std::chrono::milliseconds kScriptTaskTime{5};
 
 struct ScriptRequest {
   ScriptPtr script{};
@@ -33,6 +37,9 @@ struct ScriptRequest {
   bool only_compiles = false;
   /// The keys that the script has used beside KEYS. Steps refer to them while further ones are added.
   std::list<std::string> found_keys{};
+  std::string token_name{};
+  dht::base::Tenant tenant = nullptr;         ///< the token's account on this node
+  std::shared_ptr<dht::base::Flow> client{};  ///< null if the client is on another node
 
   /// Calls `visit` with each key that must be read before an attempt.
   void for_each_key(auto visit) const {
@@ -57,9 +64,11 @@ struct ScriptOutcome {
   std::string reply{};      ///< if there is no such error
   bool has_written = false;
   bool is_malformed = false;
-  bool was_refused = false;       ///< a command had a key or channel outside the token's prefix
-  std::vector<Change> changes{};  ///< see `ScriptRequest::reports_changes`
-  bool was_stopped = false;       ///< by the server, and not by an error of the script itself
+  bool was_refused = false;             ///< a command had a key or channel outside the token's prefix
+  std::vector<Change> changes{};        ///< see `ScriptRequest::reports_changes`
+  bool was_stopped = false;             ///< by the server, and not by an error of the script itself
+  dht::Duration run_time{};             ///< of all attempts
+  std::list<std::string> found_keys{};  ///< see `ScriptRequest::found_keys`
 };
 
 class ScriptRun {
@@ -69,11 +78,17 @@ class ScriptRun {
   const ScriptRequest& request() const noexcept { return request_; }
   std::optional<std::uint32_t> slot() const noexcept { return slot_; }
   ScriptPace pace() const noexcept { return pace_; }
+  void post(ScriptExecutor& executor, ScriptExecutor::Task task) const {
+    executor.post(pace_, request_.tenant, std::move(task));
+  }
+  void add_keys_to(OptimisticTransaction& transaction) const {
+    request_.for_each_key([&transaction](std::string_view key) { transaction.need(key); });
+  }
 
   /// Returns the entries that the script has used, as it has left them. They are none if it was aborted. Returns
-  /// nullopt if it needs another attempt, because it has found further keys, or has become slow.
+  /// nullopt if it needs another attempt, because it has found further keys, or has become slow. Advances `now`.
   std::optional<EntryCopies> attempt(Interpreter& interpreter, RedisService& service, const EntryCopies& entries,
-                                     dht::Duration time_left);
+                                     dht::Instant deadline, dht::Instant& now);
 
   // The results of the last attempt.
   ScriptOutcome& outcome() noexcept { return outcome_; }

@@ -2,18 +2,20 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <utility>
 
 #include "base/model/transaction_run.h"
 #include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
+namespace {
 
-EntryCopies::Copy EntryCopies::Copy::of(std::optional<dht::StoredEntry> entry) noexcept {
-  Copy copy{.first_version = entry ? entry->version : 0, .first_expiry_ms = entry ? entry->expires_at_ms : 0};
-  copy.entry = std::move(entry);
-  return copy;
+std::shared_ptr<dht::StoredEntry> to_shared(std::optional<dht::StoredEntry> entry) {
+  return entry ? std::make_shared<dht::StoredEntry>(*std::move(entry)) : nullptr;
 }
+
+}  // namespace
 
 /// An expiry that no command has set is kept, because the TTL that was read would lengthen it.
 Step EntryCopies::Copy::storing_step(std::string_view key) const noexcept {
@@ -33,14 +35,29 @@ EntryCopies::Copy& EntryCopies::copy_of(std::string_view key) {
                                                        : copies_.emplace_hint(found, key, Copy())->second;
 }
 
+EntryCopies::Copy& EntryCopies::set_entry(std::string_view key, SharedEntry entry) {
+  Copy& copy = copy_of(key);
+  const std::size_t bytes = key.size() + (entry ? entry->value.size() : 0);
+  bytes_ += bytes - std::exchange(copy.counted_bytes, bytes);
+  copy.entry = std::move(entry);
+  return copy;
+}
+
+void EntryCopies::begin_with(std::string_view key, SharedEntry entry) {
+  Copy& copy = set_entry(key, std::move(entry));
+  copy.first_version = copy.entry ? copy.entry->version : 0;
+  copy.first_expiry_ms = copy.entry ? copy.entry->expires_at_ms : 0;
+  copy.is_added = true;
+}
+
 void EntryCopies::add(std::string_view key, dht::StepResult read) {
-  copy_of(key) = Copy::of(dht::base::copy_of_entry(std::move(read)));
+  begin_with(key, to_shared(dht::base::copy_of_entry(std::move(read))));
 }
 
 bool EntryCopies::add_from(const EntryCopies& other, std::string_view key) {
   const auto found = other.copies_.find(key);
   const bool is_known = found != other.copies_.end();
-  copy_of(key) = is_known ? Copy::of(found->second.entry) : Copy();
+  begin_with(key, is_known ? found->second.entry : nullptr);
   return is_known;
 }
 
@@ -50,8 +67,10 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
   // A single step that fails changes nothing, so it needs no further copy.
   const bool is_in_place = steps.size() == 1;
   for (std::size_t i = 0; i < transaction.keys().size(); ++i) {
-    std::optional<dht::StoredEntry>& entry = copy_of(transaction.keys()[i].key).entry;
-    is_in_place ? transaction.set_entry(i, std::move(entry)) : transaction.set_entry(i, entry);
+    const SharedEntry& entry = copy_of(transaction.keys()[i].key).entry;
+    if (!entry) continue;
+    is_in_place&& entry.use_count() == 1 ? transaction.set_entry(i, std::move(*entry))
+                                         : transaction.set_entry(i, *entry);
   }
   // No command looks at versions, so any version will do.
   std::error_code error = transaction.run(dht::base::kCopyTimeMs, max_value_bytes_, [] { return dht::Version{1}; });
@@ -62,8 +81,7 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
   if (error && !is_in_place) throw CommandError(error_text(error));
   const bool only_expires = is_in_place && steps.front().action == Step::Action::expire;
   for (auto& state : transaction.keys()) {
-    Copy& copy = copy_of(state.key);
-    copy.entry = std::move(state.entry);
+    Copy& copy = set_entry(state.key, to_shared(std::move(state.entry)));
     copy.is_changed |= state.is_changed;
     copy.has_new_value |= state.is_changed && !only_expires;
     copy.has_new_ttl |= state.has_new_ttl;
@@ -72,11 +90,10 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
   return std::move(transaction.result().steps);
 }
 
-void EntryCopies::merge(EntryCopies later) {
-  for (auto& [key, its] : later.copies_) {
-    Copy& copy = copy_of(key);
-    copy.entry = std::move(its.entry);
-    copy.is_used = true;
+void EntryCopies::merge(const EntryCopies& later) {
+  for (const auto& [key, its] : later.copies_) {
+    if (copies_.try_emplace(key, its).second) bytes_ += its.counted_bytes;
+    Copy& copy = set_entry(key, its.entry);
     copy.is_changed |= its.is_changed;
     copy.has_new_value |= its.has_new_value;
     copy.has_new_ttl |= its.has_new_ttl;
@@ -88,9 +105,10 @@ bool EntryCopies::has_changes() const noexcept {
 }
 
 bool EntryCopies::is_too_large() const noexcept {
+  if (bytes_ <= dht::kMaxTransactionBytes) return false;
   dht::base::TransactionSize size;
   for (const auto& [key, copy] : copies_)
-    size.add(key.size() + (copy.entry ? copy.entry->value.size() : 0));
+    size.add(copy.counted_bytes);
   return size.is_too_large();
 }
 
@@ -104,10 +122,17 @@ std::vector<Step> EntryCopies::changing_steps() const {
 
 std::vector<Step> EntryCopies::guarded_steps() const {
   std::vector<Step> steps;
-  for (const auto& [key, copy] : copies_) {
-    if (copy.is_used) steps.emplace_back(copy.storing_step(key)).condition = dht::base::has_version(copy.first_version);
-  }
+  steps.reserve(copies_.size());
+  for (const auto& [key, copy] : copies_)
+    steps.emplace_back(copy.storing_step(key)).condition = dht::base::has_version(copy.first_version);
   return steps;
+}
+
+void EntryCopies::reduce_to_guards(std::vector<Step>& steps) {
+  for (auto& [key, copy] : copies_) {
+    copy.entry.reset();
+    if (copy.is_added) steps.push_back({.key = key, .condition = dht::base::has_version(copy.first_version)});
+  }
 }
 
 }  // namespace dhtd::redis

@@ -3,11 +3,12 @@
 // Thread rule: use an object from one thread at a time.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -21,43 +22,61 @@ namespace dhtd::redis {
 
 class EntryCopies {
  public:
+  /// Only for merging.
+  EntryCopies() = default;
   explicit EntryCopies(std::size_t max_value_bytes) noexcept : max_value_bytes_(max_value_bytes) {}
 
   void add(std::string_view key, dht::StepResult read);
   /// Begins with the present entry of `other`. Returns false, and takes the key for absent, if `other` lacks it.
   bool add_from(const EntryCopies& other, std::string_view key);
   bool has(std::string_view key) const noexcept { return copies_.contains(key); }
+  bool has_key_that(auto matches) const {
+    return std::ranges::any_of(copies_, [&](const auto& item) { return matches(std::string_view(item.first)); });
+  }
+  std::size_t size() const noexcept { return copies_.size(); }
+  /// Of keys and values.
+  std::size_t bytes() const noexcept { return bytes_; }
 
   /// A key that was not added is absent. Throws CommandError, and changes nothing, if a step fails.
   std::vector<dht::StepResult> run(std::span<const Step> steps);
-  /// Takes the entries of `later`, which were added from this object.
-  void merge(EntryCopies later);
+  /// Takes the entries of `later`, which began where those of this object have ended.
+  void merge(const EntryCopies& later);
 
+  /// The key must be known.
+  bool is_changed(std::string_view key) const noexcept { return copies_.find(key)->second.is_changed; }
   bool has_changes() const noexcept;
   /// True if one transaction cannot store the entries.
   bool is_too_large() const noexcept;
   /// One step for each changed entry. The steps refer to this object.
   std::vector<Step> changing_steps() const;
-  /// Also has a step for each entry that was only read by `merge`d copies. All steps require the version that was read.
+  /// Also has a step for each entry that was only read. All steps require the version that was read.
   std::vector<Step> guarded_steps() const;
+  /// Frees the values, and appends a step for each added key that only requires the version that was read.
+  void reduce_to_guards(std::vector<Step>& steps);
 
  private:
+  /// Null if the key is absent. Objects share an entry until steps run on it.
+  using SharedEntry = std::shared_ptr<dht::StoredEntry>;
+
   struct Copy {
-    std::optional<dht::StoredEntry> entry{};
+    SharedEntry entry{};
     dht::Version first_version = 0;
     std::uint64_t first_expiry_ms = 0;
-    bool is_used = false;
+    std::size_t counted_bytes = 0;
+    bool is_added = false;
     bool is_changed = false;
     bool has_new_value = false;
     bool has_new_ttl = false;
 
-    static Copy of(std::optional<dht::StoredEntry> entry) noexcept;
     Step storing_step(std::string_view key) const noexcept;
   };
 
   Copy& copy_of(std::string_view key);
+  Copy& set_entry(std::string_view key, SharedEntry entry);
+  void begin_with(std::string_view key, SharedEntry entry);
 
-  std::size_t max_value_bytes_;
+  std::size_t max_value_bytes_ = 0;
+  std::size_t bytes_ = 0;
   std::map<std::string, Copy, std::less<>> copies_;
 };
 

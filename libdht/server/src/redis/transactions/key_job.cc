@@ -25,15 +25,8 @@ constexpr std::size_t kResultWindowBytes = 1024 * 1024;
 /// Replies are built at once up to this size. Larger ones are measured first, which costs a second pass.
 constexpr std::size_t kUnmeasuredReplyBytes = 1024 * 1024;
 
-std::size_t value_bytes_in(const dht::TransactionResult& result) noexcept {
-  std::size_t bytes = 0;
-  for (const dht::StepResult& step : result.steps)
-    bytes += step.value ? step.value->size() : 0;
-  return bytes;
-}
-
+/// Ends early at a transaction with too many steps, because a command may have a million keys.
 std::deque<SlotTransaction> group_by_slot(KeyJob& job, const JobContext& context) {
-  const std::size_t max_value_bytes = context.service.limits.max_value_bytes;
   std::deque<SlotTransaction> transactions;
   const KeyLocator locator(context.service.admin, context.database);
   std::unordered_map<KeyGroup, SlotTransaction*> by_group;
@@ -43,12 +36,13 @@ std::deque<SlotTransaction> group_by_slot(KeyJob& job, const JobContext& context
       SlotTransaction*& transaction =
           by_group[job.may_split_slots ? locator.group_of(key) : KeyGroup{context.database.slot_of(key)}];
       if (transaction == nullptr || (job.may_split_slots && transaction->size() == dht::kMaxTransactionSteps)) {
-        transaction = &transactions.emplace_back(job.watched, max_value_bytes);
+        transaction = &transactions.emplace_back(job.watched, context.service);
       }
       transaction->add(command, i);
+      if (transaction->size() > dht::kMaxTransactionSteps) return transactions;
     }
   }
-  if (transactions.empty() && !job.watched.empty()) transactions.emplace_back(job.watched, max_value_bytes);
+  if (transactions.empty() && !job.watched.empty()) transactions.emplace_back(job.watched, context.service);
   return transactions;
 }
 
@@ -75,24 +69,29 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
   }
 
  private:
+  using Progress = SlotTransaction::Progress;
+
   void begin_transactions() {
     const dht::Instant give_up_at = context_.service.now() + context_.service.deadline();
     while (!result_.error && next_ < transactions_.size() && steps_under_way_ < kStepWindow &&
            arrived_bytes_ < kResultWindowBytes) {
-      steps_under_way_ += transactions_[next_].size();
-      send(transactions_[next_++], give_up_at);
+      SlotTransaction& transaction = transactions_[next_++];
+      if (transaction.begin(give_up_at) == Progress::failed) return fail(transaction.error());
+      steps_under_way_ += transaction.size();
+      send(transaction);
     }
   }
 
-  void send(SlotTransaction& transaction, dht::Instant give_up_at) {
-    auto take_later = listener::on_thread_of(context_.host, [self = shared_from_this(), &transaction, give_up_at](
-                                                                std::error_code error, dht::TransactionResult result) {
-      self->take(transaction, give_up_at, error, std::move(result));
-    });
+  void send(SlotTransaction& transaction) {
+    auto take_later = listener::on_thread_of(
+        context_.host, [self = shared_from_this(), &transaction](std::error_code error, dht::TransactionResult result) {
+          self->arrived_bytes_ -= dht::base::value_bytes_in(result);
+          self->go_on(transaction, transaction.take(error, std::move(result)));
+        });
     context_.table.transact(
-        transaction.steps(), {context_.service.deadline()},
+        transaction.steps(), {transaction.timeout()},
         [this, take_later = std::move(take_later)](std::error_code error, dht::TransactionResult result) mutable {
-          arrived_bytes_ += value_bytes_in(result);
+          arrived_bytes_ += dht::base::value_bytes_in(result);
           take_later(error, std::move(result));
         });
   }
@@ -106,47 +105,31 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
     if (returned_bytes_ > context_.service.limits.max_batch_bytes) fail(dht::Errc::too_large, kReplyLimit);
   }
 
-  void take(SlotTransaction& transaction, dht::Instant give_up_at, std::error_code error,
-            dht::TransactionResult result) {
-    const std::size_t bytes = value_bytes_in(result);
-    arrived_bytes_ -= bytes;
-    go_on(transaction, give_up_at, error, bytes, transaction.take(error, std::move(result)));
-  }
-
-  /// `bytes` is the size of the values in the last result.
-  void go_on(SlotTransaction& transaction, dht::Instant give_up_at, std::error_code error, std::size_t bytes,
-             SlotTransaction::Progress progress) {
-    while (progress == SlotTransaction::Progress::deciding) {
+  void go_on(SlotTransaction& transaction, Progress progress) {
+    for (bool is_first = true; progress == Progress::deciding && (is_first || context_.host.has_time());
+         is_first = false)
       progress = transaction.decide_next();
-      if (progress != SlotTransaction::Progress::deciding || context_.host.has_time()) continue;
-      return context_.host.post([self = shared_from_this(), &transaction, give_up_at, bytes] {
-        self->go_on(transaction, give_up_at, {}, bytes, SlotTransaction::Progress::deciding);
-      });
-    }
     switch (progress) {
-      case SlotTransaction::Progress::send_again:
-        if (!error || context_.service.now() < give_up_at) return send(transaction, give_up_at);
-        fail(dht::Errc::conflict);
-        break;
-      case SlotTransaction::Progress::needs_interpreter:
-        return run_script(transaction, give_up_at, bytes);
-      case SlotTransaction::Progress::done:
+      case Progress::send:
+        return send(transaction);
+      case Progress::deciding:
+        return context_.host.post(
+            [self = shared_from_this(), &transaction] { self->go_on(transaction, Progress::deciding); });
+      case Progress::needs_interpreter:
+        return run_scripts(transaction);
+      case Progress::done:
         result_.has_written |= transaction.has_written();
         ++done_;
-        collect(bytes + transaction.script_reply_bytes());
+        collect(transaction.returned_bytes());
         break;
-      case SlotTransaction::Progress::watched_key_changed:
+      case Progress::watched_key_changed:
         result_.has_watched_key_changed = true;
         break;
-      case SlotTransaction::Progress::too_large:
-        fail(dht::Errc::too_large);
-        break;
-      case SlotTransaction::Progress::script_stopped:
+      case Progress::script_stopped:
         fail(dht::Errc::not_applied, {}, transaction.stop_reply());
         break;
-      case SlotTransaction::Progress::deciding:
-      case SlotTransaction::Progress::failed:
-        fail(error);
+      case Progress::failed:
+        fail(transaction.error());
         break;
     }
     steps_under_way_ -= transaction.size();
@@ -154,16 +137,17 @@ class KeyJobRun : public std::enable_shared_from_this<KeyJobRun> {
     if (steps_under_way_ == 0) finish();
   }
 
-  void run_script(SlotTransaction& transaction, dht::Instant give_up_at, std::size_t bytes) {
-    auto go_on_later = listener::on_thread_of(context_.host, [self = shared_from_this(), &transaction, give_up_at,
-                                                              bytes](std::error_code error, auto progress) {
-      self->go_on(transaction, give_up_at, error, bytes, progress);
-    });
-    context_.service.lua->executor().post(
-        transaction.script_pace(), [&service = context_.service, &transaction, give_up_at,
-                                    go_on_later = std::move(go_on_later)](Interpreter* interpreter) mutable {
-          if (interpreter == nullptr) return go_on_later(dht::Errc::stopped, SlotTransaction::Progress::failed);
-          go_on_later({}, transaction.run_script(*interpreter, service, give_up_at - service.now()));
+  void run_scripts(SlotTransaction& transaction) {
+    auto go_on_later = listener::on_thread_of(
+        context_.host, [self = shared_from_this(), &transaction](std::error_code error, Progress progress) {
+          if (error) self->fail(error);
+          self->go_on(transaction, progress);
+        });
+    transaction.present_script().post(
+        context_.service.lua->executor(),
+        [&transaction, go_on_later = std::move(go_on_later)](Interpreter* interpreter) mutable {
+          if (interpreter == nullptr) return go_on_later(dht::Errc::stopped, Progress::failed);
+          go_on_later({}, transaction.run_scripts(*interpreter));
         });
   }
 

@@ -1,6 +1,6 @@
 #include "redis/transactions/slot_transaction.h"
 
-#include <algorithm>
+#include <list>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -12,25 +12,6 @@
 
 namespace dhtd::redis {
 namespace {
-
-Step require_version(std::string_view key, dht::Version version) {
-  return {.key = key, .condition = dht::base::has_version(version)};
-}
-
-/// Returns steps that own their bytes, and a reply that is ready.
-Translation script_effects(std::vector<Step> steps, std::string reply) {
-  auto bytes = std::make_unique<std::string>();
-  for (const Step& step : steps)
-    bytes->append(step.key).append(step.value);
-  std::string_view rest = *bytes;
-  for (Step& step : steps) {
-    for (std::string_view* view : {&step.key, &step.value}) {
-      *view = rest.substr(0, view->size());
-      rest.remove_prefix(view->size());
-    }
-  }
-  return {.steps = std::move(steps), .reply = fixed_reply(std::move(reply)).reply, .value = std::move(bytes)};
-}
 
 /// Runs a command on the copies. Returns the translation that replaces the command's own, if there is one.
 std::optional<Translation> try_command(Translation& translation, std::span<const Step> steps, EntryCopies& copies) try {
@@ -48,146 +29,184 @@ std::optional<Translation> try_command(Translation& translation, std::span<const
 }  // namespace
 
 struct SlotTransaction::Decision {
-  EntryCopies copies;
-  std::vector<Step> guards{};
-  std::vector<CommandStep> chosen{};
+  OptimisticTransaction attempt;
+  std::vector<CommandStep> chosen{};  ///< one for each of `steps_`
+  EntryCopies script_writes{};        ///< not chosen yet, so that scripts in a row write each key once
+  std::list<dht::OwnedSteps> script_steps{};
   dht::base::TransactionSize computed{};
   std::size_t next = 0;  ///< an index into `added_`
 };
 
-SlotTransaction::SlotTransaction(const WatchedVersions& watched, std::size_t max_value_bytes) noexcept
-    : watched_(watched), max_value_bytes_(max_value_bytes) {}
+SlotTransaction::SlotTransaction(const WatchedVersions& watched, RedisService& service) noexcept
+    : watched_(watched), service_(service) {}
 
 SlotTransaction::~SlotTransaction() = default;
 
 void SlotTransaction::add(TranslatedCommand& command, std::size_t step) {
   added_.push_back({&command, step});
-  if (command.translation.decide || command.script) is_reading_ = true;
+  if (command.translation.decide || command.script) must_read_ = true;
 }
 
-std::span<const Step> SlotTransaction::steps() {
-  if (steps_.empty()) is_reading_ ? prepare_reads() : prepare_writes({}, added_);
-  return steps_;
+std::string_view SlotTransaction::exceeded_limit() const {
+  dht::base::TransactionSize bytes;
+  std::set<std::string_view> guarded;
+  for (const auto& [command, index] : added_) {
+    bytes.add(command->translation.steps[index]);
+    if (must_read_) guarded.insert(command->translation.steps[index].key);
+  }
+  if (bytes.is_too_large()) return kTransactionBytesLimit;
+  return size() + guarded.size() > dht::kMaxTransactionSteps ? kStepsLimit : "";
+}
+
+std::vector<Step> SlotTransaction::watch_checks() const {
+  std::vector<Step> checks;
+  checks.reserve(size());
+  for (const auto& [key, version] : watched_)
+    checks.push_back({.key = key, .condition = dht::base::has_version(version)});
+  return checks;
+}
+
+SlotTransaction::Progress SlotTransaction::begin(dht::Instant deadline) {
+  participant_.deadline = deadline;
+  if (must_read_) return begin_attempt();
+  steps_ = watch_checks();
+  for (const auto& [command, index] : added_)
+    steps_.push_back(command->translation.steps[index]);
+  return Progress::send;
+}
+
+SlotTransaction::Progress SlotTransaction::begin_attempt() {
+  steps_.clear();
+  returned_bytes_ = 0;
+  decision_ = std::make_unique<Decision>(Decision{OptimisticTransaction(service_.limits.max_value_bytes)});
+  OptimisticTransaction& attempt = decision_->attempt;
+  if (!attempt.join(participant_, service_.now())) return fail(error() ? error() : dht::Errc::not_applied);
+  for (const auto& [command, index] : added_) {
+    attempt.need(command->translation.steps[index].key);
+    if (command->script && index == 0) command->script->add_keys_to(attempt);
+  }
+  return Progress::send;
+}
+
+std::span<const Step> SlotTransaction::steps() const noexcept {
+  return decision_ ? decision_->attempt.steps() : steps_;
+}
+
+std::chrono::milliseconds SlotTransaction::timeout() const {
+  return decision_ ? decision_->attempt.timeout(service_.now()) : service_.deadline();
 }
 
 SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::TransactionResult result) {
   const bool has_changed = error == dht::Errc::precondition_failed;
   if (has_changed && result.failed_step.value_or(0) < watched_.size()) return Progress::watched_key_changed;
-  if (has_changed || error == dht::Errc::not_an_integer || error == dht::Errc::out_of_range) {
-    prepare_reads();
-    return Progress::send_again;
+  if (decision_) {
+    const OptimisticTransaction::Next next = decision_->attempt.take(error, result, service_.now());
+    return follow(next, std::move(result));
   }
-  if (error) return Progress::failed;
-  if (is_reading_) return begin_decision(std::move(result.steps));
-  has_written_ = !dht::base::only_reads(steps_);
-  std::size_t next = steps_.size() - sent_.size();
-  steps_.clear();  // they refer to the values that are freed below
-  for (const auto& [command, index] : sent_) {
-    command->results.resize(command->effective().steps.size());
-    command->results[index] = std::move(result.steps[next++]);
-    command->effective().value.reset();  // a job may compute a large value in each of many slots
-  }
-  return Progress::done;
+  if (!error) return finish(result, added_);
+  const bool has_step_failed = has_changed || error == dht::Errc::not_an_integer || error == dht::Errc::out_of_range;
+  return has_step_failed ? begin_attempt() : fail(error);
 }
 
-std::set<std::string_view> SlotTransaction::keys() const {
-  std::set<std::string_view> all;
-  for (const auto& [command, index] : added_) {
-    all.insert(command->translation.steps[index].key);
-    if (command->script && index == 0)
-      command->script->request().for_each_key([&all](std::string_view key) { all.insert(key); });
-  }
-  return all;
-}
-
-std::string_view SlotTransaction::exceeded_limit() const {
-  dht::base::TransactionSize bytes;
-  for (const auto& [command, index] : added_)
-    bytes.add(command->translation.steps[index]);
-  if (bytes.is_too_large()) return kTransactionBytesLimit;
-  return size() + (is_reading_ ? keys().size() : 0) > dht::kMaxTransactionSteps ? kStepsLimit : "";
-}
-
-void SlotTransaction::prepare_reads() {
-  is_reading_ = true;
-  steps_.clear();
-  for (const std::string_view key : keys())
-    steps_.push_back(Step::read(key));
-}
-
-SlotTransaction::Progress SlotTransaction::begin_decision(std::vector<dht::StepResult> read) {
-  decision_ = std::make_unique<Decision>(Decision{EntryCopies(max_value_bytes_)});
-  script_reply_bytes_ = 0;
-  for (std::size_t i = 0; i < read.size(); ++i) {
-    decision_->guards.push_back(require_version(steps_[i].key, read[i].version));
-    decision_->copies.add(steps_[i].key, std::move(read[i]));
-  }
-  return Progress::deciding;
+SlotTransaction::Progress SlotTransaction::follow(OptimisticTransaction::Next next, dht::TransactionResult result) {
+  if (next == OptimisticTransaction::Next::send) return Progress::send;
+  if (next == OptimisticTransaction::Next::compute) return Progress::deciding;
+  if (participant_.state == Participant::State::open) return begin_attempt();
+  return error() ? Progress::failed : finish(result, decision_->chosen);
 }
 
 SlotTransaction::Progress SlotTransaction::decide_next() {
   Decision& decision = *decision_;
-  if (decision.next == added_.size()) {
-    prepare_writes(decision.guards, std::move(decision.chosen));
-    decision_.reset();
-    return Progress::send_again;
-  }
-  TranslatedCommand& command = *added_[decision.next].command;
-  if (command.script) return Progress::needs_interpreter;
+  if (decision.computed.is_too_large()) return fail(dht::Errc::too_large);
+  if (decision.next < added_.size() && added_[decision.next].command->script) return Progress::needs_interpreter;
+  choose_script_writes();
+  if (decision.next == added_.size()) return follow(decision.attempt.commit(watch_checks(), steps_));
+  const std::size_t first = decision.next;
+  TranslatedCommand& command = *added_[first].command;
   std::vector<Step> own_steps;
-  for (std::size_t i = decision.next; i < added_.size() && added_[i].command == &command; ++i)
-    own_steps.push_back(command.translation.steps[added_[i].index]);
-  command.decided = try_command(command.translation, own_steps, decision.copies);
-  return choose_steps();
+  for (; decision.next < added_.size() && added_[decision.next].command == &command; ++decision.next)
+    own_steps.push_back(command.translation.steps[added_[decision.next].index]);
+  std::optional<Translation> decided = try_command(command.translation, own_steps, decision.attempt.entries());
+  // A command with steps in other slots is never decided, and other threads may be reading it.
+  if (decided || command.decided) command.decided = std::move(decided);
+  for (std::size_t i = 0; i < (command.decided ? command.decided->steps : own_steps).size(); ++i) {
+    decision.chosen.push_back({&command, command.decided ? i : added_[first + i].index});
+    steps_.push_back(command.effective().steps[decision.chosen.back().index]);
+  }
+  if (command.decided && command.decided->value) decision.computed.add(command.decided->value->size());
+  return Progress::deciding;
 }
 
 ScriptRun& SlotTransaction::present_script() const { return *added_[decision_->next].command->script; }
 
-ScriptPace SlotTransaction::script_pace() const { return present_script().pace(); }
+std::string SlotTransaction::stop_reply() const {
+  return participant_.state == Participant::State::failed ? error_reply(kLateScript) : present_script().outcome().reply;
+}
 
-const std::string& SlotTransaction::stop_reply() const { return present_script().outcome().reply; }
+SlotTransaction::Progress SlotTransaction::run_scripts(Interpreter& interpreter) {
+  const auto is_slow = [this] { return present_script().pace() == ScriptPace::slow; };
+  if (is_slow()) return run_script(interpreter);
+  const dht::Instant end = service_.now() + kScriptTaskTime;
+  Progress progress = run_script(interpreter);
+  while ((progress == Progress::deciding || (progress == Progress::needs_interpreter && !is_slow())) &&
+         service_.now() < end)
+    progress = progress == Progress::deciding ? decide_next() : run_script(interpreter);
+  return progress;
+}
 
-SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter, RedisService& service,
-                                                      dht::Duration time_left) {
-  TranslatedCommand& command = *added_[decision_->next].command;
-  const ScriptPace pace = script_pace();
-  std::optional<EntryCopies> used = command.script->attempt(interpreter, service, decision_->copies, time_left);
-  if (!used) {
-    // A script that has only become slow needs no further keys, so the earlier commands need not run again.
-    if (script_pace() != pace) return Progress::needs_interpreter;
-    prepare_reads();
-    return Progress::send_again;
+SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter) {
+  auto& [attempt, chosen, script_writes, script_steps, computed, next] = *decision_;
+  TranslatedCommand& command = *added_[next].command;
+  dht::Instant now = service_.now();
+  if (!participant_.has_time(now)) return error() ? Progress::failed : Progress::script_stopped;
+  const auto used = command.script->attempt(interpreter, service_, attempt.entries(), participant_.deadline, now);
+  if (!used) {  // only this script runs again
+    command.script->add_keys_to(attempt);
+    return follow(attempt.read());
   }
+  // The script may have been stopped only because its entries do not belong together.
+  if (command.script->outcome().was_stopped && !attempt.is_snapshot() && now < participant_.deadline)
+    return begin_attempt();
   if (command.script->outcome().was_stopped) return Progress::script_stopped;
   std::string& reply = command.script->outcome().reply;
-  script_reply_bytes_ += reply.size();
-  decision_->computed.add(reply.size());
-  command.decided = script_effects(used->changing_steps(), std::move(reply));
-  decision_->copies.merge(*std::move(used));
-  return choose_steps();
+  returned_bytes_ += reply.size();
+  computed.add(reply.size());
+  command.decided = fixed_reply(std::move(reply));
+  attempt.entries().merge(*used);
+  script_writes.merge(*used);
+  next += command.translation.steps.size();
+  // The entries that were read, and those that are written, may each fill a transaction.
+  const bool may_fit = script_writes.bytes() <= 2 * (dht::kMaxTransactionBytes + service_.limits.max_value_bytes);
+  return may_fit ? Progress::deciding : fail(dht::Errc::too_large);
 }
 
-SlotTransaction::Progress SlotTransaction::choose_steps() {
-  auto& [copies, guards, chosen, computed, next] = *decision_;
-  TranslatedCommand& command = *added_[next].command;
-  for (; next < added_.size() && added_[next].command == &command; ++next) {
-    if (!command.decided) chosen.push_back(added_[next]);
+void SlotTransaction::choose_script_writes() {
+  const EntryCopies written = std::exchange(decision_->script_writes, {});
+  if (!written.has_changes()) return;
+  for (const Step& step : decision_->script_steps.emplace_back(written.changing_steps()).get())
+    decision_->computed.add(steps_.emplace_back(step));
+  decision_->chosen.resize(steps_.size());
+}
+
+SlotTransaction::Progress SlotTransaction::finish(dht::TransactionResult& result, std::span<const CommandStep> sent) {
+  has_written_ = !dht::base::only_reads(steps_);
+  returned_bytes_ += dht::base::value_bytes_in(result);
+  std::size_t next = result.steps.size() - sent.size();
+  steps_.clear();  // they refer to the values that are freed below
+  for (const auto& [command, index] : sent) {
+    dht::StepResult& step = result.steps[next++];
+    if (command == nullptr) continue;
+    command->results.resize(command->effective().steps.size());
+    command->results[index] = std::move(step);
+    command->effective().value.reset();  // a job may compute a large value in each of many slots
   }
-  for (std::size_t i = 0; command.decided && i < command.decided->steps.size(); ++i)
-    chosen.push_back({&command, i});
-  if (command.decided && command.decided->value) computed.add(command.decided->value->size());
-  return computed.is_too_large() ? Progress::too_large : Progress::deciding;
+  decision_.reset();
+  return Progress::done;
 }
 
-void SlotTransaction::prepare_writes(std::span<const Step> guards, std::vector<CommandStep> steps) {
-  is_reading_ = false;
-  sent_ = std::move(steps);
-  steps_.clear();
-  for (const auto& [key, version] : watched_)
-    steps_.push_back(require_version(key, version));
-  steps_.insert(steps_.end(), guards.begin(), guards.end());
-  for (const auto& [command, index] : sent_)
-    steps_.push_back(command->effective().steps[index]);
+SlotTransaction::Progress SlotTransaction::fail(std::error_code error) noexcept {
+  participant_.fail(error);
+  return Progress::failed;
 }
 
 }  // namespace dhtd::redis

@@ -3,8 +3,7 @@
 //
 // Usually the commands' steps are sent as they are. In two cases the entries are read first: a command must compute
 // (`Translation::decide`, or a Lua script), or an addition has failed, which in Redis does not stop the other commands.
-// The commands then run on copies of the entries. The resulting steps are sent with the condition that the entries are
-// unchanged.
+// The commands then run in an OptimisticTransaction, as its only participant.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -14,13 +13,13 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <system_error>
 #include <vector>
 
 #include "redis/scripts/script_run.h"
+#include "redis/transactions/optimistic_transaction.h"
 #include "redis/transactions/translation.h"
 
 namespace dhtd::redis {
@@ -40,19 +39,10 @@ struct TranslatedCommand {
 
 class SlotTransaction {
  public:
-  enum class Progress {
-    send_again,
-    deciding,
-    needs_interpreter,
-    done,
-    watched_key_changed,
-    too_large,
-    script_stopped,
-    failed
-  };
+  enum class Progress { send, deciding, needs_interpreter, done, watched_key_changed, script_stopped, failed };
 
   /// `watched` and the added commands must outlive this object, and must not move.
-  SlotTransaction(const WatchedVersions& watched, std::size_t max_value_bytes) noexcept;
+  SlotTransaction(const WatchedVersions& watched, RedisService& service) noexcept;
   ~SlotTransaction();
   /// Adds step number `step` of the command's translation. Add the commands in their order.
   void add(TranslatedCommand& command, std::size_t step);
@@ -60,46 +50,51 @@ class SlotTransaction {
   /// The limit for which the table would certainly refuse the first send (see `limit_text`), or an empty text.
   std::string_view exceeded_limit() const;
 
-  /// The steps to send next.
-  std::span<const Step> steps();
-  /// After `done` the commands have their results. After `failed`, `error` is the outcome of the transaction.
+  Progress begin(dht::Instant deadline);
+  // Call these after `send`.
+  std::span<const Step> steps() const noexcept;
+  std::chrono::milliseconds timeout() const;
+  /// After `done` the commands have their results.
   Progress take(std::error_code error, dht::TransactionResult result);
   /// Call this after `deciding`. It runs one command on the copies of the entries.
   Progress decide_next();
   // Call these after `needs_interpreter`.
-  ScriptPace script_pace() const;
-  Progress run_script(Interpreter& interpreter, RedisService& service, dht::Duration time_left);
-  /// The script's reply after `script_stopped`. Nothing was written, because the other commands may rely on the script.
-  const std::string& stop_reply() const;
-  /// The size of the replies of its scripts.
-  std::size_t script_reply_bytes() const noexcept { return script_reply_bytes_; }
+  ScriptRun& present_script() const;
+  /// Runs the present script, and the commands after it while the task has time.
+  Progress run_scripts(Interpreter& interpreter);
+  /// The outcome after `failed`.
+  std::error_code error() const noexcept { return participant_.error; }
+  /// The reply after `script_stopped`. Nothing was written, because the other commands may rely on the script.
+  std::string stop_reply() const;
+  /// The size of its results, and of the replies of its scripts.
+  std::size_t returned_bytes() const noexcept { return returned_bytes_; }
   /// True after `done` if one of the steps was not a read. A skipped step counts, too.
   bool has_written() const noexcept { return has_written_; }
 
  private:
   struct CommandStep {
-    TranslatedCommand* command = nullptr;
+    TranslatedCommand* command = nullptr;  ///< null for a write of scripts
     std::size_t index = 0;
   };
 
   struct Decision;
 
-  std::set<std::string_view> keys() const;
-  ScriptRun& present_script() const;
-  void prepare_reads();
-  Progress begin_decision(std::vector<dht::StepResult> read);
-  /// Moves on to the command after the present one, whose `decided` is set if it needs that.
-  Progress choose_steps();
-  void prepare_writes(std::span<const Step> guards, std::vector<CommandStep> steps);
+  std::vector<Step> watch_checks() const;
+  Progress begin_attempt();
+  Progress follow(OptimisticTransaction::Next next, dht::TransactionResult result = {});
+  Progress run_script(Interpreter& interpreter);
+  void choose_script_writes();
+  Progress finish(dht::TransactionResult& result, std::span<const CommandStep> sent);
+  Progress fail(std::error_code error) noexcept;
 
   const WatchedVersions& watched_;
-  const std::size_t max_value_bytes_;
+  RedisService& service_;
   std::vector<CommandStep> added_;
-  bool is_reading_ = false;
+  Participant participant_;
+  bool must_read_ = false;
   bool has_written_ = false;
-  std::size_t script_reply_bytes_ = 0;
-  std::vector<Step> steps_;  ///< the reads; or version checks of watched and read keys, then the steps of `sent_`
-  std::vector<CommandStep> sent_;
+  std::size_t returned_bytes_ = 0;
+  std::vector<Step> steps_;  ///< of the commands; without a Decision they follow the checks of the watched keys
   std::unique_ptr<Decision> decision_;
 };
 

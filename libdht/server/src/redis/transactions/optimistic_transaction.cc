@@ -1,0 +1,115 @@
+#include "redis/transactions/optimistic_transaction.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace dhtd::redis {
+
+bool OptimisticTransaction::join(Participant& participant, dht::Instant now) {
+  if (!participant.has_time(now)) return false;
+  participant.runs_last = false;
+  waiting_.push_back({&participant});
+  return true;
+}
+
+void OptimisticTransaction::need(std::string_view key) {
+  if (entries_.has(key)) return;
+  entries_.add(key, {});
+  steps_.push_back(Step::read(key));
+}
+
+void OptimisticTransaction::add_result(Participant& participant, EntryCopies used) {
+  const bool writes = used.has_changes();
+  if (writes && waiting_.size() > 1) entries_.merge(used);
+  if (writes || !is_snapshot() || used.has_key_that([this](auto key) { return entries_.is_changed(key); })) {
+    results_.push_back({&participant, writes, std::move(used)});
+  } else {
+    participant.state = Participant::State::done;  // it has taken effect at the time of the read
+  }
+}
+
+OptimisticTransaction::Next OptimisticTransaction::commit() {
+  is_committing_ = true;
+  waiting_ = std::exchange(results_, {});
+  entries_ = {};
+  // A single result is never committed again, so it need not be kept.
+  for (Part& part : waiting_)
+    waiting_.size() == 1 ? std::swap(entries_, part.used) : entries_.merge(part.used);
+  steps_ = entries_.guarded_steps();
+  return steps_.empty() ? end({}) : Next::send;
+}
+
+OptimisticTransaction::Next OptimisticTransaction::commit(std::vector<Step> checks, std::span<const Step> writes) {
+  if (checks.empty() && writes.empty() && is_snapshot()) return end({});
+  is_committing_ = true;
+  waiting_.front().writes = !dht::base::only_reads(writes);
+  steps_ = std::move(checks);
+  entries_.reduce_to_guards(steps_);
+  steps_.insert(steps_.end(), writes.begin(), writes.end());
+  return Next::send;
+}
+
+dht::Instant OptimisticTransaction::first_deadline() const noexcept {
+  const auto deadline_of = [](const Part& part) { return part.participant->deadline; };
+  return deadline_of(*std::ranges::min_element(waiting_, {}, deadline_of));
+}
+
+/// A commit that is given up has an unknown outcome, so it gets some time even after the deadline.
+std::chrono::milliseconds OptimisticTransaction::timeout(dht::Instant now) const noexcept {
+  using std::chrono::milliseconds;
+  return std::max(std::chrono::ceil<milliseconds>(first_deadline() - now), milliseconds(is_committing_ ? 500 : 1));
+}
+
+OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, dht::TransactionResult& result,
+                                                        dht::Instant now) {
+  if (error == dht::Errc::precondition_failed) {
+    const bool may_spare_others = waiting_.size() > 1 && result.failed_step;
+    return may_spare_others ? commit_without(steps_.at(*result.failed_step).key, now) : end(dht::Errc::conflict);
+  }
+  if (error || is_committing_) return end(error);
+  for (std::size_t i = 0; i < result.steps.size(); ++i) {
+    read_size_.add(value_of(result.steps[i]).size());
+    entries_.add(steps_[i].key, std::move(result.steps[i]));
+  }
+  steps_.clear();
+  ++reads_;
+  const bool fits = !read_size_.is_too_large() && entries_.size() <= dht::kMaxTransactionSteps;
+  return fits ? Next::compute : end(dht::Errc::too_large);
+}
+
+OptimisticTransaction::Next OptimisticTransaction::commit_without(std::string_view changed_key, dht::Instant now) {
+  std::set<std::string_view> stale{changed_key};
+  for (Part& part : waiting_) {
+    if (part.participant->has_time(now) && !part.used.has_key_that([&](auto key) { return stale.contains(key); })) {
+      results_.push_back(std::move(part));
+      continue;
+    }
+    part.participant->error = dht::Errc::conflict;
+    part.participant->runs_last = part.writes && part.used.has(changed_key);
+    for (const Step& step : part.used.changing_steps())
+      stale.insert(step.key);
+  }
+  return commit();
+}
+
+OptimisticTransaction::Next OptimisticTransaction::end(std::error_code error) {
+  using dht::Errc;
+  if (waiting_.empty()) return Next::end;
+  const bool may_be_fault_of_one = waiting_.size() > 1 && (error == Errc::too_large || error == Errc::out_of_memory ||
+                                                           error == Errc::different_slots);
+  const dht::Instant timed_out_at = first_deadline();
+  for (const Part& part : std::exchange(waiting_, {})) {
+    Participant& one = *part.participant;
+    const bool has_only_read = error == Errc::outcome_unknown && !part.writes;
+    const bool has_more_time = error == Errc::not_applied && one.deadline > timed_out_at;
+    one.error = has_only_read ? Errc::not_applied : error;
+    one.runs_alone |= may_be_fault_of_one;
+    one.runs_last = error == Errc::conflict;
+    if (error == Errc::conflict || may_be_fault_of_one || has_only_read || has_more_time) continue;
+    one.state = error ? Participant::State::failed : Participant::State::done;
+  }
+  return Next::end;
+}
+
+}  // namespace dhtd::redis

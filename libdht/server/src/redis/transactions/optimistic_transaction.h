@@ -1,0 +1,95 @@
+// OptimisticTransaction: one attempt to read entries of a hash slot, compute on their copies, and write if they are
+// unchanged. It has the rules for retries and deadlines of EXEC and EVAL. Pure logic: the owner computes, sends
+// `steps()` to the table, and passes the answer to `take`.
+//
+// Several clients may share the read and the commit. A conflict repeats only the participants that have used the
+// changed key, or a write of such a participant. No write is repeated after an unknown outcome.
+//
+// Thread rule: use an object from one thread at a time.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <span>
+#include <string_view>
+#include <system_error>
+#include <vector>
+
+#include <dht/scheduler.h>
+
+#include "base/model/transaction_run.h"
+#include "redis/transactions/entry_copies.h"
+
+namespace dhtd::redis {
+
+/// The work of one client, through all its attempts. It takes effect as a whole, or not at all.
+struct Participant {
+  /// A participant that is `open` at the end of an attempt needs another one.
+  enum class State : std::uint8_t { open, done, failed };
+
+  /// Fails the participant if its deadline has passed. It keeps the error of its last attempt, which may be none.
+  bool has_time(dht::Instant now) noexcept {
+    if (now >= deadline) state = State::failed;
+    return state == State::open;
+  }
+  void fail(std::error_code cause) noexcept {
+    state = State::failed;
+    error = cause;
+  }
+
+  dht::Instant deadline{};
+  State state = State::open;
+  std::error_code error{};
+  bool runs_alone = false;  ///< it may have caused the error of a shared attempt
+  bool runs_last = false;   ///< it may lose its next attempt, too, so others should not build on its writes
+};
+
+class OptimisticTransaction {
+ public:
+  enum class Next : std::uint8_t { send, compute, end };
+
+  explicit OptimisticTransaction(std::size_t max_value_bytes) noexcept : entries_(max_value_bytes) {}
+
+  /// Returns false if it is too late. Otherwise the participant must live until `commit`, and then while it is open.
+  bool join(Participant& participant, dht::Instant now);
+  /// Adds a key to the next read, unless it is known. The key must stay valid until `take`.
+  void need(std::string_view key);
+  /// May be called again for keys that the computation finds.
+  Next read() const noexcept { return steps_.empty() ? Next::compute : Next::send; }
+  /// False after several reads. Only the commit then proves that the entries have existed together.
+  bool is_snapshot() const noexcept { return reads_ <= 1; }
+
+  EntryCopies& entries() noexcept { return entries_; }
+  /// Takes the entries that a participant has used, as it has left them. Later participants see its changes.
+  void add_result(Participant& participant, EntryCopies used);
+  /// Stores the results, with one step for each key.
+  Next commit();
+  /// For a single participant that has computed steps. `checks` are the first steps that are sent, `writes` the last.
+  Next commit(std::vector<Step> checks, std::span<const Step> writes);
+
+  std::span<const Step> steps() const noexcept { return steps_; }
+  std::chrono::milliseconds timeout(dht::Instant now) const noexcept;
+  /// Moves the values out of the result of a read.
+  Next take(std::error_code error, dht::TransactionResult& result, dht::Instant now);
+
+ private:
+  struct Part {
+    Participant* participant = nullptr;
+    bool writes = false;
+    EntryCopies used{};
+  };
+
+  dht::Instant first_deadline() const noexcept;
+  Next commit_without(std::string_view changed_key, dht::Instant now);
+  Next end(std::error_code error);
+
+  EntryCopies entries_;
+  std::vector<Step> steps_;
+  std::vector<Part> waiting_;  ///< for the answer to `steps_`
+  std::vector<Part> results_;  ///< for the next commit
+  dht::base::TransactionSize read_size_;
+  unsigned reads_ = 0;
+  bool is_committing_ = false;
+};
+
+}  // namespace dhtd::redis
