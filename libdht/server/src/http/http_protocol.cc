@@ -72,6 +72,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   }
   void stream(RequestTag tag, ContentType type, BodyPiece first, std::unique_ptr<BodySource> source) override {
     deliver([this, tag, type, first = std::move(first), source = std::move(source)]() mutable {
+      const dht::base::FlowScope scope(host_.client());  // the source may go on in a completion handler
       session_.stream(tag, type, std::move(first), std::move(source), sink());
     });
   }
@@ -80,6 +81,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   void send_piece(RequestTag tag, BodyPiece piece) override {
     const bool is_large = piece.bytes.size() > listener::kSmallRequestBytes;
     auto answer = [this, tag, piece = std::move(piece)]() mutable {
+      const dht::base::FlowScope scope(host_.client());
       session_.send_piece(tag, std::move(piece), sink());
     };
     is_large ? deliver(std::move(answer)) : deliver_later(std::move(answer));

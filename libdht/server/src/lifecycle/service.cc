@@ -189,6 +189,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                   .program_routes = added,
                   .before_database_write = [this] { redis_->database_marker.note_write(*table_, steady_now()); }});
   redis_.emplace(redis_parts());
+  redis_->accounts = &*access_;
   if (script_threads_) redis_->lua = &script_router_.emplace(*redis_, *script_threads_, node_->inspection().queries);
   log_start(options_, parts, bound);
   log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"",
