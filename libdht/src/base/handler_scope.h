@@ -7,6 +7,10 @@
 // Thread rule: each thread has its own scopes.
 #pragma once
 
+#include <cstdint>
+#include <system_error>
+#include <utility>
+
 #include <dht/function.h>
 
 namespace dht::base {
@@ -32,5 +36,12 @@ class HandlerScope {
 
   static inline constinit thread_local unsigned depth_ = 0;
 };
+
+/// Answers an operation that has not begun with `error` and an empty result. Returns 0, the id of no operation.
+template <typename... Result>
+std::uint64_t refuse(std::error_code error, Function<void(std::error_code, Result...)> handler) {
+  HandlerScope::give([error, handler = std::move(handler)]() mutable { handler(error, Result{}...); });
+  return 0;
+}
 
 }  // namespace dht::base

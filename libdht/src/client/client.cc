@@ -27,12 +27,6 @@ ClientOptions checked(ClientOptions options) {
   return options;
 }
 
-template <typename Handler>
-OperationId refuse(std::error_code error, Handler handler) {
-  base::HandlerScope::give([error, handler = std::move(handler)]() mutable { handler(error, {}); });
-  return 0;
-}
-
 }  // namespace
 
 /// Gives the dispatcher its lock, time and events, and calls the handlers outside of the lock.
@@ -194,7 +188,7 @@ void Client::when_ready(std::chrono::milliseconds timeout, const std::stop_token
 }
 
 OperationId Client::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
-  if (const std::error_code error = base::check_key(key, kMaxKeyBytes)) return refuse(error, std::move(handler));
+  if (const std::error_code error = base::check_key(key, kMaxKeyBytes)) return base::refuse(error, std::move(handler));
   return impl_->submit(
       client::make_request(request::Get{key, options.changed_from}, options.deadline, std::move(handler)));
 }
@@ -205,7 +199,7 @@ OperationId Client::do_write(const WriteRequest& request, const WriteOptions& op
   std::error_code error = base::check_key(request.key, kMaxKeyBytes);
   if (!error && request.value.size() > kMaxValueBytes) error = Errc::too_large;
   if (!error && !options.ttl.is_valid()) error = Errc::invalid_argument;
-  if (error) return refuse(error, std::move(handler));
+  if (error) return base::refuse(error, std::move(handler));
   const request::Write write{request, options.precondition, options.ttl};
   return impl_->submit(client::make_request(write, options.deadline, std::move(handler)));
 }
@@ -213,14 +207,14 @@ OperationId Client::do_write(const WriteRequest& request, const WriteOptions& op
 OperationId Client::do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                                 TransactionHandler handler) {
   if (const std::error_code error = base::check_steps(steps, kMaxKeyBytes, kMaxValueBytes))
-    return refuse(error, std::move(handler));
+    return base::refuse(error, std::move(handler));
   return impl_->submit(client::make_request(request::Transact{steps}, options.deadline, std::move(handler)));
 }
 
 OperationId Client::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
   if (options.only_own || options.prefix.size() > kMaxKeyBytes || options.segment >= options.segments)
-    return refuse(Errc::invalid_argument, std::move(handler));
-  if (options.segment != 0) return refuse({}, std::move(handler));
+    return base::refuse(Errc::invalid_argument, std::move(handler));
+  if (options.segment != 0) return base::refuse({}, std::move(handler));
   const auto page_bytes = static_cast<std::uint32_t>(std::min(options.page_bytes, kMaxValueBytes));
   const request::ListTable list{
       from, page_bytes, options.page_entries, options.with_values, options.only_counts, options.prefix};
@@ -229,7 +223,7 @@ OperationId Client::do_list(TableCursor from, const ListOptions& options, TableP
 
 OperationId Client::do_read_changes(const ChangeQuery& query, ChangePageHandler handler) {
   if (query.prefix.size() > kMaxKeyBytes || query.token.size() > kMaxKeyBytes)
-    return refuse(Errc::invalid_argument, std::move(handler));
+    return base::refuse(Errc::invalid_argument, std::move(handler));
   return impl_->submit(
       client::make_request(request::ReadChanges{query}, std::max(query.deadline, query.wait), std::move(handler)));
 }

@@ -20,7 +20,7 @@ Request make_body_request(wire::MessageType type, std::string_view body, std::ch
 
 void ClientBroker::publish(pubsub::Message message, std::chrono::milliseconds deadline, PublishHandler handler) {
   if (message.channel.size() > kMaxKeyBytes || message.payload.size() > kMaxValueBytes)
-    return pubsub::RefusingBroker(Errc::too_large).publish({}, deadline, std::move(handler));
+    return void(base::refuse(Errc::too_large, std::move(handler)));
   Request request = make_body_request(
       wire::MessageType::publish, pubsub::encode_publication_head({}, 0, &message).append(message.payload), deadline,
       [handler = std::move(handler)](std::error_code error, std::string_view receivers) mutable {

@@ -27,8 +27,7 @@ class ChangeRequest {
     const std::uint64_t number = ++shared->generation;
     const bool is_cancelled = shared->is_cancelled;
     lock.unlock();
-    if (is_cancelled)
-      return base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::cancelled, {}); });
+    if (is_cancelled) return void(base::refuse(Errc::cancelled, std::move(handler)));
     const OperationId operation = table.read_changes(
         query, [shared, handler = std::move(handler)](std::error_code error, ChangePage page) mutable {
           shared->end();

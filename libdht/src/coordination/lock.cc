@@ -281,8 +281,7 @@ std::optional<Lock> Lock::try_acquire(Table& table, std::string_view key, LockOp
 
 void Lock::request(Table& table, std::string_view key, LockOptions options, std::stop_token stop,
                    RequestHandler handler) {
-  if (!is_lock_ttl(options.ttl))
-    return base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::invalid_argument, {}); });
+  if (!is_lock_ttl(options.ttl)) return void(base::refuse(Errc::invalid_argument, std::move(handler)));
   auto holder = base::TableUser::make<Holder>(table, key, std::move(options), false);
   std::make_shared<Acquisition>(std::move(holder), std::move(stop), std::move(handler))->write();
 }

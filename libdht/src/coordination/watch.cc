@@ -38,7 +38,7 @@ class Watch::Impl final : public base::TableUser, public std::enable_shared_from
 
  private:
   void read(WatchHandler handler) {
-    if (table() == nullptr) return end_without_table(std::move(handler));
+    if (table() == nullptr) return void(base::refuse(Errc::stopped, std::move(handler)));
     const ChangeQuery query = state_.query();
     expect_answer_within(client::longest_answer_time(query));
     request_.send(query, [self = shared_from_this(), handler = std::move(handler)](std::error_code error,
@@ -47,12 +47,8 @@ class Watch::Impl final : public base::TableUser, public std::enable_shared_from
     });
   }
 
-  static void end_without_table(WatchHandler handler) {
-    base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::stopped, {}); });
-  }
-
   void on_page(std::error_code error, ChangePage page, WatchHandler handler) {
-    if (table() == nullptr) return end_without_table(std::move(handler));
+    if (table() == nullptr) return void(base::refuse(Errc::stopped, std::move(handler)));
     events_.clear();
     taken_ = 0;
     Status status = state_.take(error, std::move(page), events_);
@@ -86,19 +82,15 @@ Watch& Watch::operator=(Watch&& other) noexcept {
 void Watch::next(WatchHandler handler) {
   const std::shared_ptr<Impl> impl = impl_;  // the handler may destroy the watch
   if (impl) return impl->next(std::move(handler));
-  base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::stopped, {}); });
+  base::refuse(Errc::stopped, std::move(handler));
 }
 
 WatchEvent Watch::next(std::error_code& error) {
   error.clear();
   if (std::optional<WatchEvent> event = try_next()) return *std::move(event);
   Table* const table = impl_ ? impl_->table() : nullptr;
-  if (table != nullptr && !base::BlockingCall::is_allowed(*table)) {
-    error = Errc::would_deadlock;
-    return {};
-  }
-  if (table == nullptr) {
-    error = Errc::stopped;
+  if (table == nullptr || !base::BlockingCall::is_allowed(*table)) {
+    error = table != nullptr ? Errc::would_deadlock : Errc::stopped;
     return {};
   }
   base::AwaitedResult<WatchEvent> awaited;

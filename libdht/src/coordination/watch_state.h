@@ -32,8 +32,6 @@ class WatchState {
   /// that query cancels this. Do not call it while a query is in flight.
   void catch_up() noexcept { catches_up_ = true; }
 
-  /// Resumes after all events so far. Empty during a listing.
-  const std::string& token() const noexcept { return token_; }
   /// That of the last page.
   std::chrono::milliseconds age() const noexcept { return age_; }
 

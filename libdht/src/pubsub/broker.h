@@ -41,15 +41,15 @@ class RefusingBroker final : public Broker {
   explicit RefusingBroker(std::error_code error) noexcept : error_(error) {}
 
   void publish(Message /*message*/, std::chrono::milliseconds /*deadline*/, PublishHandler handler) override {
-    base::HandlerScope::give([error = error_, handler = std::move(handler)]() mutable { handler(error, 0); });
+    base::refuse(error_, std::move(handler));
   }
   void subscribe(const std::shared_ptr<Inbox>& /*inbox*/, std::span<const Topic> /*topics*/,
                  std::chrono::milliseconds /*deadline*/, ConfirmHandler handler) override {
-    base::HandlerScope::give([error = error_, handler = std::move(handler)]() mutable { handler(error); });
+    base::refuse(error_, std::move(handler));
   }
   void unsubscribe(const Inbox& /*inbox*/, std::span<const Topic> /*topics*/) override {}
   void count(TopicQuery /*query*/, std::chrono::milliseconds /*deadline*/, CountHandler handler) override {
-    base::HandlerScope::give([error = error_, handler = std::move(handler)]() mutable { handler(error, {}); });
+    base::refuse(error_, std::move(handler));
   }
 
  private:

@@ -147,8 +147,7 @@ Subscription& Subscription::operator=(Subscription&& other) noexcept {
 
 void Subscription::next(MessageHandler handler) {
   const std::shared_ptr<Impl> impl = impl_;  // the handler may destroy the subscription
-  if (!impl || impl->is_inherited())
-    return base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::stopped, {}); });
+  if (!impl || impl->is_inherited()) return void(base::refuse(Errc::stopped, std::move(handler)));
   impl->wait(std::move(handler));
   impl->answer();
 }
