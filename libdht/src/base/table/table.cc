@@ -56,6 +56,14 @@ std::int64_t sum_in(const TransactionResult& result) {
   return sum;
 }
 
+/// Returns the result of `call`, or throws the error that `call` sets.
+auto or_throw(const Table& table, std::string_view operation, std::string_view key, auto call) {
+  std::error_code error;
+  auto result = call(error);
+  if (error) throw_table_error(table, error, operation, key);
+  return result;
+}
+
 [[noreturn]] void fail(const Table& table, std::error_code error, std::span<const TransactionStep> steps,
                        const TransactionResult& result) {
   const std::string_view key = steps.empty() ? std::string_view() : steps[result.failed_step.value_or(0)].key;
@@ -173,45 +181,28 @@ TablePage Table::list(TableCursor from, const ListOptions& options, std::error_c
 // Blocking calls that throw.
 
 std::optional<Entry> Table::update(std::string_view key, UpdateFunction function, const UpdateOptions& options) {
-  std::error_code error;
-  auto entry = update(key, std::move(function), options, error);
-  if (error) throw_table_error(*this, error, "update", key);
-  return entry;
+  return or_throw(*this, "update", key, [&](auto& error) { return update(key, std::move(function), options, error); });
 }
 
 std::optional<Entry> Table::get(std::string_view key, const ReadOptions& options) {
-  std::error_code error;
-  auto entry = get(key, options, error);
-  if (error) throw_table_error(*this, error, "get", key);
-  return entry;
+  return or_throw(*this, "get", key, [&](auto& error) { return get(key, options, error); });
 }
 
 ChangeResult Table::wait_for_change(std::string_view key, Version known, std::chrono::milliseconds time) {
-  std::error_code error;
-  ChangeResult result = wait_for_change(key, known, time, error);
-  if (error) throw_table_error(*this, error, "wait_for_change", key);
-  return result;
+  return or_throw(*this, "wait_for_change", key, [&](auto& error) { return wait_for_change(key, known, time, error); });
 }
 
 std::vector<std::optional<Entry>> Table::multi_get(std::span<const std::string_view> keys, const ReadOptions& options) {
-  std::error_code error;
-  auto entries = multi_get(keys, options, error);
-  if (error) throw_table_error(*this, error, "multi_get", keys.empty() ? std::string_view() : keys.front());
-  return entries;
+  return or_throw(*this, "multi_get", keys.empty() ? std::string_view() : keys.front(),
+                  [&](auto& error) { return multi_get(keys, options, error); });
 }
 
 WriteResult Table::put(std::string_view key, std::string_view value, const WriteOptions& options) {
-  std::error_code error;
-  const WriteResult result = put(key, value, options, error);
-  if (error) throw_table_error(*this, error, "put", key);
-  return result;
+  return or_throw(*this, "put", key, [&](auto& error) { return put(key, value, options, error); });
 }
 
 WriteResult Table::erase(std::string_view key, const WriteOptions& options) {
-  std::error_code error;
-  const WriteResult result = erase(key, options, error);
-  if (error) throw_table_error(*this, error, "erase", key);
-  return result;
+  return or_throw(*this, "erase", key, [&](auto& error) { return erase(key, options, error); });
 }
 
 Version Table::compare_and_set(std::string_view key, Version expected, std::string_view value, Ttl ttl) {
@@ -240,24 +231,15 @@ std::optional<TransactionResult> Table::try_transact(std::span<const Transaction
 }
 
 std::int64_t Table::increment(std::string_view key, std::int64_t amount, const IncrementOptions& options) {
-  std::error_code error;
-  const std::int64_t sum = increment(key, amount, options, error);
-  if (error) throw_table_error(*this, error, "increment", key);
-  return sum;
+  return or_throw(*this, "increment", key, [&](auto& error) { return increment(key, amount, options, error); });
 }
 
 bool Table::expire(std::string_view key, Ttl ttl, const TransactionOptions& options) {
-  std::error_code error;
-  const bool existed = expire(key, ttl, options, error);
-  if (error) throw_table_error(*this, error, "expire", key);
-  return existed;
+  return or_throw(*this, "expire", key, [&](auto& error) { return expire(key, ttl, options, error); });
 }
 
 TablePage Table::list(TableCursor from, const ListOptions& options) {
-  std::error_code error;
-  TablePage page = list(from, options, error);
-  if (error) throw_table_error(*this, error, "listing of entries", {});
-  return page;
+  return or_throw(*this, "listing of entries", {}, [&](auto& error) { return list(from, options, error); });
 }
 
 // Loops over entries.

@@ -52,19 +52,16 @@ std::string TableUser::explain(std::error_code error) const {
   return is_inherited() ? kInheritedText : "the table was destroyed. It must outlive the objects that use it";
 }
 
-Instant TableUser::now() const {
-  return clock_ != nullptr ? clock_->now() : Instant{std::chrono::steady_clock::now().time_since_epoch()};
-}
-
 void TableUser::expect_answer_within(std::chrono::milliseconds deadline) {
-  if (table() != nullptr) answer_due_ = now() + std::clamp(deadline, {}, kLongestTime) + BlockingCall::kGrace;
+  if (table() != nullptr) answer_due_ = now_on(clock_) + std::clamp(deadline, {}, kLongestTime) + BlockingCall::kGrace;
 }
 
 bool TableUser::wait_for(WaitableEvent& completion) {
   Table* const used = table();
   if (used == nullptr) return completion.is_done();
-  return BlockingCall::wait(*used, completion,
-                            [this] { return table() != nullptr ? answer_due_.load() - now() : Duration::zero(); });
+  return BlockingCall::wait(*used, completion, [this] {
+    return table() != nullptr ? answer_due_.load() - now_on(clock_) : Duration::zero();
+  });
 }
 
 }  // namespace base

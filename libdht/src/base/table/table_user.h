@@ -53,7 +53,6 @@ class TableUser {
   friend class dht::Table;
 
   static void attach(const std::shared_ptr<TableUser>& user, Table& table);
-  Instant now() const;
 
   std::atomic<Table*> table_;
   const Scheduler* const clock_;

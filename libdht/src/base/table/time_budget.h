@@ -14,23 +14,24 @@ namespace dht::base {
 /// The longest time allowed for an option or a deadline. A longer time could overflow when it is added to an Instant.
 inline constexpr std::chrono::milliseconds kLongestTime = std::chrono::hours(24 * 365);
 
+/// A null `clock` means real time.
+inline Instant now_on(const Scheduler* clock) {
+  return clock != nullptr ? clock->now() : Instant{std::chrono::steady_clock::now().time_since_epoch()};
+}
+
 class TimeBudget {
  public:
   /// A null `clock` means real time.
   TimeBudget(const Scheduler* clock, std::chrono::milliseconds time)
-      : clock_(clock), end_(now() + std::clamp(time, std::chrono::milliseconds(0), kLongestTime)) {}
+      : clock_(clock), end_(now_on(clock_) + std::clamp(time, std::chrono::milliseconds(0), kLongestTime)) {}
 
   /// Never below zero.
   std::chrono::milliseconds left() const {
-    return std::chrono::ceil<std::chrono::milliseconds>(std::max(end_ - now(), Duration::zero()));
+    return std::chrono::ceil<std::chrono::milliseconds>(std::max(end_ - now_on(clock_), Duration::zero()));
   }
-  bool is_spent() const { return now() >= end_; }
+  bool is_spent() const { return now_on(clock_) >= end_; }
 
  private:
-  Instant now() const {
-    return clock_ != nullptr ? clock_->now() : Instant{std::chrono::steady_clock::now().time_since_epoch()};
-  }
-
   const Scheduler* clock_;
   Instant end_;
 };
