@@ -1,7 +1,7 @@
 #include "directory.h"
 
+#include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstdint>
 #include <cstring>
 #include <filesystem>
@@ -17,6 +17,7 @@
 
 #include <dht/error.h>
 
+#include "base/integer_text.h"
 #include "base/read_file.h"
 #include "file_handle.h"
 #include "layout.h"
@@ -50,21 +51,14 @@ std::vector<std::string> names_in(const std::string& directory) {
 /// True if the directory has no data. Ignores a file of an interrupted `write_format`, and the folder `lost+found`,
 /// which some file systems create.
 bool counts_as_empty(const std::vector<std::string>& names) {
-  for (const std::string& name : names) {
-    if (name != kNewFormatFile && name != "lost+found") return false;
-  }
-  return true;
+  return std::ranges::all_of(names, [](const auto& name) { return name == kNewFormatFile || name == "lost+found"; });
 }
 
 std::optional<std::uint32_t> read_format(const std::string& directory) {
   std::istringstream file(base::read_file(fs::path(directory) / kFormatFile));
   std::string line;
   if (!std::getline(file, line) || !line.starts_with(kFormatWord)) return std::nullopt;
-  std::uint32_t number = 0;
-  const char* const end = line.data() + line.size();
-  const auto [at, error] = std::from_chars(line.data() + kFormatWord.size(), end, number);
-  if (error != std::errc{} || at != end) return std::nullopt;
-  return number;
+  return base::parse_decimal<std::uint32_t>(line.substr(kFormatWord.size()));
 }
 
 void check_format(const std::string& directory) {
@@ -139,8 +133,7 @@ DirectoryState prepare_directory(const std::string& directory) {
   if (error) throw cannot_use(directory, error.value());
   const std::vector<std::string> names = names_in(directory);
   if (::access(directory.c_str(), R_OK | W_OK | X_OK) != 0) throw cannot_use(directory, errno);
-  for (const std::string& name : names) {
-    if (name != kFormatFile) continue;
+  if (std::ranges::count(names, kFormatFile) != 0) {
     check_format(directory);
     return state_of(directory, names);
   }

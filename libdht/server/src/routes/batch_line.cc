@@ -1,7 +1,6 @@
 #include "routes/batch_line.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <iterator>
 #include <limits>
@@ -14,6 +13,7 @@
 
 #include <dht/export_format.h>
 
+#include "base/integer_text.h"
 #include "routes/seconds.h"
 
 namespace dhtd {
@@ -177,11 +177,9 @@ class LineReader {
     return bytes.has_value();
   }
   bool take_version(std::string_view digits) {
-    dht::Version version = 0;
-    const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), version);
-    if (parsed.ec != std::errc() || parsed.ptr != digits.data() + digits.size()) return false;
-    line_.condition = version == 0 ? dht::Precondition::absent() : dht::Precondition::matches(version);
-    return true;
+    const auto version = dht::base::parse_decimal<dht::Version>(digits);
+    if (version) line_.condition = *version == 0 ? dht::Precondition::absent() : dht::Precondition::matches(*version);
+    return version.has_value();
   }
 
   BatchLine& line_;

@@ -1,8 +1,8 @@
 #include "routes/etag.h"
 
-#include <charconv>
 #include <utility>
 
+#include "base/integer_text.h"
 #include "http/text.h"
 
 namespace dhtd {
@@ -42,11 +42,7 @@ bool lists_version(std::string_view list, dht::Version version, bool counts_weak
 
 std::optional<dht::Version> parse_etag(std::string_view tag) noexcept {
   if (tag.size() < 3 || tag.front() != '"' || tag.back() != '"') return std::nullopt;
-  const auto digits = tag.substr(1, tag.size() - 2);
-  dht::Version version = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), version);
-  const bool canonical = error == std::errc() && end == digits.data() + digits.size() && digits.front() != '0';
-  return canonical ? std::optional(version) : std::nullopt;
+  return tag[1] == '0' ? std::nullopt : dht::base::parse_decimal<dht::Version>(tag.substr(1, tag.size() - 2));
 }
 
 std::optional<dht::Version> parse_known_version(std::string_view if_none_match) noexcept {

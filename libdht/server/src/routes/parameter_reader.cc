@@ -1,13 +1,13 @@
 #include "routes/parameter_reader.h"
 
 #include <algorithm>
-#include <charconv>
 #include <system_error>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/assert.h"
+#include "base/integer_text.h"
 #include "http/target.h"
 #include "routes/seconds.h"
 
@@ -68,10 +68,8 @@ std::optional<std::chrono::milliseconds> ParameterReader::seconds(std::string_vi
 std::optional<std::int64_t> ParameterReader::integer(std::string_view name, std::int64_t least, std::int64_t most) {
   const auto value = text(name);
   if (!value) return std::nullopt;
-  std::int64_t number = 0;
-  const char* const end = value->data() + value->size();
-  const auto parsed = std::from_chars(value->data(), end, number);
-  if (parsed.ec == std::errc() && parsed.ptr == end && number >= least && number <= most) return number;
+  const auto number = dht::base::parse_decimal<std::int64_t>(*value);
+  if (number && *number >= least && *number <= most) return number;
   refuse(fmt::format("'{}' must be an integer from {} to {}, and not '{}'.", name, least, most, shown(*value)));
   return std::nullopt;
 }
