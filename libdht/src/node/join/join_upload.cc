@@ -110,10 +110,7 @@ void JoinUpload::next_step() {
       phase_ = Phase::rounds;
       [[fallthrough]];
     case Phase::rounds:
-      if (own_.join_source().written_keys() <= kFewKeys || rounds_ == kMaxRounds) {
-        if (handler_) end({});
-        return;
-      }
+      if (own_.join_source().written_keys() <= kFewKeys || rounds_ == kMaxRounds) return end({});
       ++rounds_;
       return begin_round();
     case Phase::finishing:
@@ -187,12 +184,11 @@ void JoinUpload::add(PartitionId target, Batch batch) {
   ++batches_under_way_;
   bytes_under_way_ += batch.bytes;
   targets_[target].waiting.push_back(std::move(batch));
-  if (!targets_[target].under_way) send_next(target);
+  if (targets_[target].waiting.size() == 1) send_next(target);
 }
 
 void JoinUpload::send_next(PartitionId target) {
   Target& state = targets_[target];
-  state.under_way = true;
   request::Merge merge{{.joiner = attempt_,
                         .from = own_.cluster(),
                         .number = ++state.number,
@@ -235,7 +231,6 @@ void JoinUpload::on_batch_done(PartitionId target, std::error_code error) {
   Target& state = targets_[target];
   const Batch batch = std::move(state.waiting.front());
   state.waiting.pop_front();
-  state.under_way = false;
   --batches_under_way_;
   bytes_under_way_ -= batch.bytes;
   note_acknowledged(batch);
@@ -339,9 +334,7 @@ void JoinUpload::fail(std::error_code error) {
 }
 
 void JoinUpload::end(Status status) {
-  StatusHandler handler = std::move(handler_);
-  handler_ = nullptr;
-  if (handler) handler(std::move(status));
+  if (handler_) std::exchange(handler_, nullptr)(std::move(status));
 }
 
 }  // namespace dht::node

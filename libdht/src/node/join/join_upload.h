@@ -57,8 +57,7 @@ class JoinUpload {
   };
   struct Target {
     std::uint64_t number = 0;
-    bool under_way = false;
-    std::deque<Batch> waiting{};
+    std::deque<Batch> waiting{};  ///< the first batch is in flight
   };
   struct Acknowledged {
     std::string key;
