@@ -17,12 +17,6 @@ namespace dht {
 namespace {
 
 /// Fails an operation in a forked child.
-template <typename Result>
-OperationId refuse_in_child(Function<void(std::error_code, Result)> handler) {
-  base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(Errc::stopped, {}); });
-  return 0;
-}
-
 void refuse_in_child(StatusHandler handler) { handler({Errc::stopped, base::kInheritedText}); }
 
 }  // namespace
@@ -50,7 +44,7 @@ void Node::join(std::string_view peers, JoinGoal goal, StatusHandler handler) {
 
 void Node::leave(StatusHandler handler) {
   if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
-  impl_->leave(std::move(handler));
+  impl_->membership().leave(std::move(handler));
 }
 
 void Node::step_aside(StatusHandler handler) {
@@ -62,7 +56,7 @@ ScrubRequest Node::verify() { return impl_->is_inherited() ? 0 : impl_->verify()
 
 void Node::leave_if_it_fits(StatusHandler handler) {
   if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
-  impl_->leave_if_it_fits(std::move(handler));
+  impl_->membership().leave_if_it_fits(std::move(handler));
 }
 
 void Node::leave_for_good(StatusHandler handler) {
@@ -72,12 +66,12 @@ void Node::leave_for_good(StatusHandler handler) {
 
 void Node::forget(std::string_view name, StatusHandler handler) {
   if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
-  impl_->forget(std::string(name), std::move(handler));
+  impl_->membership().forget(std::string(name), std::move(handler));
 }
 
 void Node::recover(StatusHandler handler) {
   if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
-  impl_->recover(std::move(handler));
+  impl_->membership().recover(std::move(handler));
 }
 
 void Node::raise_protocol(StatusHandler handler) {
@@ -91,7 +85,7 @@ void Node::set_copies(CopyCounts counts, StatusHandler handler) {
 }
 
 void Node::find_cut(CutHandler handler) {
-  if (impl_->is_inherited()) return void(refuse_in_child(std::move(handler)));
+  if (impl_->is_inherited()) return void(base::refuse(Errc::stopped, std::move(handler)));
   impl_->find_cut(std::move(handler));
 }
 
@@ -139,8 +133,8 @@ NodeStatus Node::status() const {
 }
 
 void Node::fetch_statistics(StatisticsHandler handler) {
-  if (impl_->is_inherited()) return void(refuse_in_child(std::move(handler)));
-  impl_->fetch_statistics(std::move(handler));
+  if (impl_->is_inherited()) return void(base::refuse(Errc::stopped, std::move(handler)));
+  impl_->membership().fetch_statistics(std::move(handler));
 }
 
 ClusterMapPtr Node::map() const {
@@ -190,12 +184,12 @@ Placement& Node::placement() noexcept { return impl_->placement(); }
 const NodeMetrics& Node::metrics() const noexcept { return impl_->metrics(); }
 
 OperationId Node::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
-  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  if (impl_->is_inherited()) return base::refuse(Errc::stopped, std::move(handler));
   return impl_->get(key, options, std::move(handler));
 }
 
 OperationId Node::do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
-  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  if (impl_->is_inherited()) return base::refuse(Errc::stopped, std::move(handler));
   if (options.precondition.kind == Precondition::Kind::value)
     return base::write_as_transaction(*this, request, options, std::move(handler));
   return impl_->write(request, options, std::move(handler));
@@ -203,17 +197,17 @@ OperationId Node::do_write(const WriteRequest& request, const WriteOptions& opti
 
 OperationId Node::do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                               TransactionHandler handler) {
-  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  if (impl_->is_inherited()) return base::refuse(Errc::stopped, std::move(handler));
   return impl_->transact(steps, options, std::move(handler));
 }
 
 OperationId Node::do_list(TableCursor from, const ListOptions& options, TablePageHandler handler) {
-  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  if (impl_->is_inherited()) return base::refuse(Errc::stopped, std::move(handler));
   return impl_->list(from, options, std::move(handler));
 }
 
 OperationId Node::do_read_changes(const ChangeQuery& query, ChangePageHandler handler) {
-  if (impl_->is_inherited()) return refuse_in_child(std::move(handler));
+  if (impl_->is_inherited()) return base::refuse(Errc::stopped, std::move(handler));
   return impl_->read_changes(query, std::move(handler));
 }
 

@@ -215,10 +215,6 @@ void Node::Impl::join(std::string_view peers, JoinGoal goal, StatusHandler handl
   membership_->join(std::move(*list), goal, std::move(handler));
 }
 
-void Node::Impl::leave(StatusHandler handler) { membership_->leave(std::move(handler)); }
-
-void Node::Impl::leave_if_it_fits(StatusHandler handler) { membership_->leave_if_it_fits(std::move(handler)); }
-
 void Node::Impl::leave_for_good(StatusHandler handler) {
   broker_->expect_stop(true);
   membership_->leave_for_good(std::move(handler));
@@ -236,12 +232,6 @@ void Node::Impl::step_aside(StatusHandler handler) {
     handler(std::move(status));
   });
 }
-
-void Node::Impl::forget(std::string name, StatusHandler handler) {
-  membership_->forget(std::move(name), std::move(handler));
-}
-
-void Node::Impl::recover(StatusHandler handler) { membership_->recover(std::move(handler)); }
 
 void Node::Impl::raise_protocol(StatusHandler handler) {
   if (map()->least_protocol >= kWatchProtocol) return handler({});

@@ -65,23 +65,19 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void find_cut(CutHandler handler) { node::find_cut(watch_parts_, std::move(handler)); }
   std::shared_ptr<pubsub::Broker> broker() const noexcept { return broker_; }
   detail::Inspection& inspection() noexcept { return inspection_; }
+  Membership& membership() noexcept { return *membership_; }
   Placement& placement() noexcept { return placement_; }
   void cancel(OperationId id);
   void expect(std::span<const std::string_view> keys) { current()->table().expect(keys); }
   bool runs_on_this_thread() const noexcept { return strand_.runs_on_this_thread(); }
 
   void join(std::string_view peers, JoinGoal goal, StatusHandler handler);
-  void leave(StatusHandler handler);
-  void leave_if_it_fits(StatusHandler handler);
   void leave_for_good(StatusHandler handler);
   void step_aside(StatusHandler handler);
-  void forget(std::string name, StatusHandler handler);
-  void recover(StatusHandler handler);
   void raise_protocol(StatusHandler handler);
   void set_copies(CopyCounts counts, StatusHandler handler);
   ScrubRequest verify() { return takes_clients() ? scrubber_.request() : 0; }
   NodeStatus status() const;
-  void fetch_statistics(StatisticsHandler handler) { membership_->fetch_statistics(std::move(handler)); }
   ClusterMapPtr map() const { return current()->map(); }
   /// See Node::is_ready. `map` must be the current map.
   bool is_ready(const ClusterMap& map) const;
@@ -164,6 +160,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
     return std::min(options_.watch_history_bytes,
                     options_.max_memory_bytes == 0 ? UINT64_MAX : options_.max_memory_bytes / 10);
   }
+  /// The most requests that one pass over the partitions may have in flight.
+  std::size_t widest_window() const noexcept { return options_.max_requests_in_flight / 8 + 1; }
   std::error_code check_node(std::error_code own = {}) const;
   std::error_code check_key(std::string_view key) const;
   std::error_code check_transaction(std::span<const TransactionStep> steps) const;

@@ -100,15 +100,15 @@ OperationId Node::Impl::list(TableCursor from, const ListOptions& options, Table
     must_defer ? operations_.post(strand_, std::move(refuse)) : refuse({});
     return 0;
   }
-  const auto call = std::make_shared<node::ListCall>(
-      node::ListCall::Parts{strand_, operations_, list_calls_, options_.max_requests_in_flight / 8 + 1}, session,
-      *std::move(listing), options, std::move(handler));
+  const auto call =
+      std::make_shared<node::ListCall>(node::ListCall::Parts{strand_, operations_, list_calls_, widest_window()},
+                                       session, *std::move(listing), options, std::move(handler));
   must_defer ? call->go_on_later() : call->go_on();
   return 0;
 }
 
 void Node::Impl::await_takeovers(std::vector<PartitionId> partitions, Duration patience, Function<void()> done) {
-  const std::size_t window = std::min<std::size_t>(node::kWidestWindow, options_.max_requests_in_flight / 8 + 1);
+  const std::size_t window = std::min<std::size_t>(node::kWidestWindow, widest_window());
   node::await_takeovers({strand_, operations_, current(), window}, std::move(partitions), strand_.now() + patience,
                         std::move(done));
 }

@@ -17,14 +17,13 @@
 namespace dht::node {
 namespace {
 
-void check_bytes(std::string_view setting, std::size_t value, std::size_t most) {
+void check_up_to(std::string_view setting, std::size_t value, std::size_t most) {
   if (value >= 1 && value <= most) return;
   throw std::invalid_argument(fmt::format("{} cannot be {}; it must be from 1 to {}", setting, value, most));
 }
 
-void check_least(std::string_view setting, std::int64_t value, std::int64_t least) {
-  if (value >= least) return;
-  throw std::invalid_argument(fmt::format("{} cannot be {}; it must be {} or more", setting, value, least));
+void check_not_zero(std::string_view setting, std::uint64_t value) {
+  if (value == 0) throw std::invalid_argument(fmt::format("{} cannot be 0; it must be 1 or more", setting));
 }
 
 void check_time(std::string_view setting, std::chrono::milliseconds value, std::chrono::milliseconds least) {
@@ -34,16 +33,16 @@ void check_time(std::string_view setting, std::chrono::milliseconds value, std::
 }
 
 void check_limits(const NodeOptions& options) {
-  check_bytes("max_key_bytes", options.max_key_bytes, kMaxKeyBytes);
-  check_bytes("max_value_bytes", options.max_value_bytes, kMaxValueBytes);
-  if (!options.metadata.empty()) check_bytes("metadata", options.metadata.size(), kMaxMetadataBytes);
+  check_up_to("max_key_bytes", options.max_key_bytes, kMaxKeyBytes);
+  check_up_to("max_value_bytes", options.max_value_bytes, kMaxValueBytes);
+  if (!options.metadata.empty()) check_up_to("metadata", options.metadata.size(), kMaxMetadataBytes);
   constexpr std::size_t kMostIndexPrefixes = 16;  // each write is compared with all
   if (options.index_prefixes.size() > kMostIndexPrefixes || std::ranges::count(options.index_prefixes, "") != 0) {
     throw std::invalid_argument(
         fmt::format("at most {} prefixes can be indexed (--index-prefix), and none may be empty", kMostIndexPrefixes));
   }
-  check_least("max_requests_in_flight", options.max_requests_in_flight == 0 ? 0 : 1, 1);
-  check_least("max_moves_per_node", options.max_moves_per_node.value_or(1), 1);
+  check_not_zero("max_requests_in_flight", options.max_requests_in_flight);
+  check_not_zero("max_moves_per_node", options.max_moves_per_node.value_or(1));
   check_time("join_step_timeout", options.join_step_timeout, std::chrono::milliseconds(1));
   check_time("leave_timeout", options.leave_timeout, std::chrono::milliseconds(1));
   check_time("return_patience", options.return_patience, std::chrono::milliseconds(0));
@@ -137,9 +136,7 @@ NodeOptions completed(NodeOptions options, const Address& address, const Partiti
   if (options.scrub_interval.count() < 0) throw std::invalid_argument("scrub_interval cannot be negative");
   if (options.scrub_bytes_per_s == 0)
     throw std::invalid_argument("scrub_bytes_per_s cannot be 0; a scrub_interval of 0 switches the scrub off");
-  if (options.weight == 0 || options.weight > kMostWeight)
-    throw std::invalid_argument(
-        fmt::format("weight cannot be {}; it must be from 1 to {}", options.weight, kMostWeight));
+  check_up_to("weight", options.weight, kMostWeight);
   if (options.when_full == WhenFull::evict && storage.is_durable()) {
     throw std::invalid_argument(
         "a node that keeps its entries on disk cannot ask for eviction: a delete frees no disk space at once. Start it "
