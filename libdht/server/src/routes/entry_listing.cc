@@ -119,9 +119,7 @@ http::BodyPiece EntryListSource::end_with(std::error_code error) const {
     piece.failure->message =
         "The request was not carried out: 'cursor' must be the 'next' of an earlier answer to GET /kv.";
   }
-  std::string json = http::to_json(*piece.failure);
-  json.insert(1, fmt::format("\"next\":\"{}\",", selection_.from));
-  piece.bytes = std::move(json);
+  piece.bytes = http::to_json(*piece.failure).insert(1, fmt::format("\"next\":\"{}\",", selection_.from));
   return piece;
 }
 

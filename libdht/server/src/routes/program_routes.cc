@@ -13,6 +13,7 @@
 
 #include "admin/gate.h"
 #include "base/accounting/log_budget.h"
+#include "base/letter_case.h"
 #include "http/target.h"
 #include "http/text.h"
 
@@ -33,9 +34,8 @@ PathMethods methods_named(std::string_view name) noexcept {
 }
 
 bool is_made_of(std::string_view text, std::string_view signs) noexcept {
-  return std::ranges::all_of(text, [signs](char c) {
-    return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || signs.find(c) != signs.npos;
-  });
+  return std::ranges::all_of(text,
+                             [signs](char c) { return dht::base::is_alphanumeric(c) || signs.find(c) != signs.npos; });
 }
 
 std::string_view fault_of(const dht::HttpRoute& route) {

@@ -10,9 +10,6 @@
 namespace dhtd {
 namespace {
 
-/// Returns this node's record in the map; null if the map does not list this node.
-const dht::NodeRecord* find_self(const ClusterAdmin& admin, const dht::ClusterMap& map) { return map.find(admin.id()); }
-
 /// The number of partitions of which only this node has a current copy.
 std::uint32_t only_copies(const dht::NodeStatus& status) {
   const auto self = std::ranges::find(status.members, status.id, &dht::MemberStatus::id);
@@ -123,7 +120,7 @@ std::string why_not_ready(const ClusterAdmin& admin, const SharedServiceState& s
   if (const std::string cause = refusal_cause(status); !cause.empty()) return "Not ready. " + cause;
   if (status.search && !status.search->summary.empty()) return "Not ready. " + status.search->summary;
   const auto map = admin.map();
-  const auto* self = find_self(admin, *map);
+  const auto* self = map->find(admin.id());
   if (self == nullptr)
     return "Not ready: this node is in no cluster at the moment. It is joining a cluster, or founding its own.";
   if (self->state == dht::NodeState::leaving) return "Not ready: this node is leaving its cluster.";
@@ -204,7 +201,7 @@ std::string why_not_applied(const ClusterAdmin& admin, KeyGroup group) {
   if (std::string message = why_refused(admin); !message.empty()) return message;
   const bool ready = admin.is_ready();
   const auto map = admin.map();
-  const auto* self = find_self(admin, *map);
+  const auto* self = map->find(admin.id());
   if (!ready && self != nullptr && self->state == dht::NodeState::active) {
     return "The request was not carried out: this node holds no lease, because it has no contact with a majority of "
            "the voters. No entry is lost. Send the request to another member, or again when GET /readyz says ready.";

@@ -27,7 +27,10 @@ dht::MemberStatistics statistics_of(dht::NodeId node, const dht::ClusterStatisti
   return found != statistics.members.end() && found->node == node ? *found : dht::MemberStatistics{};
 }
 
-Json to_json(const dht::ZoneReport& report) {
+Json zones_to_json(const dht::NodeStatus& status) {
+  dht::ZoneReport report = dht::report_zones(*status.map);
+  // The map shows an excluded member as down, so the advice would be to start or to forget a member that runs.
+  if (std::ranges::count(status.symptoms, dht::Symptom::Kind::excluded, &dht::Symptom::kind) > 0) report.advice.clear();
   Json list = Json::array();
   for (const dht::ZoneStatus& zone : report.zones) {
     list.push_back({{"name", zone.name},
@@ -39,13 +42,6 @@ Json to_json(const dht::ZoneReport& report) {
                     {"needed_for_majority", zone.is_needed_for_majority}});
   }
   return {{"survives_loss", report.survives_loss}, {"advice", report.advice}, {"list", list}};
-}
-
-Json zones_to_json(const dht::NodeStatus& status) {
-  dht::ZoneReport report = dht::report_zones(*status.map);
-  // The map shows an excluded member as down, so the advice would be to start or to forget a member that runs.
-  if (std::ranges::count(status.symptoms, dht::Symptom::Kind::excluded, &dht::Symptom::kind) > 0) report.advice.clear();
-  return to_json(report);
 }
 
 Json symptoms_to_json(const dht::NodeStatus& status) {
