@@ -19,10 +19,6 @@ Json fetch_report(HttpClient& client, const NodeRequest& request) try {
                      "The node at --server runs release 0.3.0 or an older one, which has no such report.");
 }
 
-void add_if_given(std::string& target, std::string_view name, const std::optional<std::string>& value) {
-  if (value) add_parameter(target, name, *value);
-}
-
 std::vector<std::string> missing_members(const Json& report) {
   std::vector<std::string> sentences;
   for (const Json& member : report.at("members")) {

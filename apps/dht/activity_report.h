@@ -14,7 +14,6 @@ namespace dht_tool {
 
 /// Explains the answer of a node that is too old for reports.
 Json fetch_report(HttpClient& client, const NodeRequest& request);
-void add_if_given(std::string& target, std::string_view name, const std::optional<std::string>& value);
 /// Returns a sentence for each member that the report lacks.
 std::vector<std::string> missing_members(const Json& report);
 

@@ -176,21 +176,13 @@ void print_warnings(const std::vector<std::string>& messages) {
     print_notice("Warning: " + message);
 }
 
-std::string fetch_cluster_id(HttpClient& client) {
-  return client.get_json("/dht/where?key=any").at("cluster");  // unlike the status, this does not ask the leader
-}
+std::string fetch_cluster_id(HttpClient& client) { return client.get_json(kClusterIdTarget).at("cluster"); }
 
 CommandError cluster_changed_error(const ServerOptions& server) {
   return {ExitCode::unavailable,
           fmt::format("The node at {} serves another table now: it has joined or left a cluster, or was restarted "
                       "without its data. Repeat the command with a member as --server.",
                       server.address)};
-}
-
-ClusterStatus wait_for_status(const Invocation& call,
-                              const std::function<std::string(const ClusterStatus&)>& obstacle) {
-  HttpClient client(call.server);
-  return wait_for_status(client, call, obstacle);
 }
 
 ClusterStatus wait_for_status(HttpClient& client, const Invocation& call,

@@ -116,7 +116,6 @@ CommandError cluster_changed_error(const ServerOptions& server);
 
 /// Fetches the status until `obstacle` returns an empty text, and returns this status. Also waits while the node cannot
 /// be reached. Tells the user what it waits for. Throws CommandError after --timeout.
-ClusterStatus wait_for_status(const Invocation& call, const std::function<std::string(const ClusterStatus&)>& obstacle);
 /// Afterwards `client` uses the node that has sent the status.
 ClusterStatus wait_for_status(HttpClient& client, const Invocation& call,
                               const std::function<std::string(const ClusterStatus&)>& obstacle);

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <sstream>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include <CLI/CLI.hpp>
@@ -106,8 +107,6 @@ class ToolParser {
   void add_activity_commands();
   void add_plan_commands();
   void add_file_commands();
-  void add_if_version();
-  void add_least_members();
   void finish_server_options();
   std::string explain(const CLI::ParseError& error) const;
 
@@ -140,9 +139,26 @@ class ToolParser {
     option("--db", call_.database, "N", description)
         ->check(CLI::Range(0U, dht::RedisDatabase::kCount - 1).description(""));
   }
-  void order(const char* description) {
-    option("--sort", call_.order, "requests|bytes|cpu", description)
-        ->transform(CLI::IsMember({"requests", "bytes", "cpu"}, CLI::ignore_case).description(""));
+  /// `words` are the possible values, with | between them. An enumeration must have the same order.
+  template <typename Value>
+  void choice(const char* name, Value& value, const char* words, const char* description) {
+    const std::vector<std::string> all = CLI::detail::split(words, '|');
+    const auto set = [&value, all](const std::string& word) {
+      if constexpr (std::is_enum_v<Value>) {
+        value = static_cast<Value>(std::ranges::find(all, word) - all.begin());
+      } else {
+        value = word;
+      }
+    };
+    with_type(last_->add_option_function<std::string>(name, set, description), words)
+        ->transform(CLI::IsMember(all, CLI::ignore_case).description(""));
+  }
+  void order(const char* description) { choice("--sort", call_.order, "requests|bytes|cpu", description); }
+  void add_if_version() {
+    option("--if-version", call_.if_version, "VERSION", "Only if the entry has this version")->check(check_version);
+  }
+  CLI::Option* add_least_members(const char* description = "Also wait until the cluster has at least N members") {
+    return option("--members", call_.least_members, "N", description)->check(up_to(100'000));
   }
   void json(const char* description) { flag("--json", call_.json, description); }
 
@@ -151,8 +167,6 @@ class ToolParser {
   CLI::App* parent_ = &app_;
   CLI::App* last_ = &app_;
   CommandFunction chosen_ = nullptr;
-  std::string format_;
-  std::string rule_ = "newer";
 };
 
 ToolParser::ToolParser(Invocation& call) : call_(call) {
@@ -188,19 +202,9 @@ void ToolParser::add_common_options() {
          "Use TLS, and trust the CA in this PEM file\n(default: $DHT_TLS_AUTHORITY, or the system's trust store)");
   option("--timeout", server.timeout_s, "SECONDS",
          "How long to wait for an answer (default: 30), and for the cluster\nin --wait, stop-next, verify, join, leave "
-         "and "
-         "forget (default: no limit)")
+         "and forget (default: no limit)")
       ->check(check_seconds);
   flag("-q,--quiet", call_.quiet, "Show no progress and no summary");
-}
-
-void ToolParser::add_if_version() {
-  option("--if-version", call_.if_version, "VERSION", "Only if the entry has this version")->check(check_version);
-}
-
-void ToolParser::add_least_members() {
-  option("--members", call_.least_members, "N", "Also wait until the cluster has at least N members")
-      ->check(up_to(100'000));
 }
 
 void ToolParser::add_entry_commands() {
@@ -262,11 +266,9 @@ void ToolParser::add_entry_commands() {
 
 void ToolParser::add_cluster_commands() {
   command("status", run_status, "Show the cluster and its members");
-  option("--wait", call_.wait, "healthy",
-         "First wait until all members are active, all copies exist, and\nrebalancing is done")
-      ->transform(CLI::IsMember({"healthy"}, CLI::ignore_case).description(""));
-  add_least_members();
-  last_->get_option("--members")->needs("--wait");
+  choice("--wait", call_.wait, "healthy",
+         "First wait until all members are active, all copies exist, and\nrebalancing is done");
+  add_least_members()->needs("--wait");
   json("Print the answer of /dht/status");
 
   command("verify", run_verify, "Let all members read their files and compare their copies",
@@ -395,8 +397,7 @@ void ToolParser::add_file_commands() {
   option("DIR", call_.file, "", "The directory; it is created if it is missing")->required()->check(check_not_empty);
   option("--keep", call_.keep, "N", "Keep this many backups, with the new one (default: all)")->check(up_to(1'000'000));
   option("--prefix", call_.prefix, "TEXT", "Only keys of database 0 that begin with this text");
-  option("--members", call_.least_members, "N", "Wait up to --timeout for at least N members, up or down")
-      ->check(up_to(100'000));
+  add_least_members("Wait up to --timeout for at least N members, up or down");
   flag("--force", call_.force, "Also delete old backups if the new one has less than half their entries");
   option("--metrics-file", call_.metrics_file, "FILE", "After a success, write its time for Prometheus' node exporter");
 
@@ -406,15 +407,13 @@ void ToolParser::add_file_commands() {
       "or the output of 'consul kv export' or 'etcdctl get -w json'.\n"
       "The whole file is checked first. An import deletes nothing, and may be interrupted and repeated.");
   option("FILE", call_.file, "", "The file, or - for the standard input")->required()->check(check_not_empty);
-  option("--if", rule_, "newer|absent|always",
+  choice("--if", call_.rule, "newer|absent|always",
          "When to write an entry. absent: if the key has no entry. newer: also\nif the file's entry was written later "
-         "than the cluster's\n(default: newer)")
-      ->transform(CLI::IsMember({"newer", "absent", "always"}, CLI::ignore_case).description(""));
-  option("--format", format_, "entries|object|etcd|consul",
+         "than the cluster's\n(default: newer)");
+  choice("--format", call_.reading, "entries|object|etcd|consul",
          "How to read JSON. entries: objects with a plain key and value, also inside\nanother object. etcd: the same, "
-         "both in "
-         "base64. consul: the value in base64.\nobject: each name of one object is a key (default: as the file looks)")
-      ->transform(CLI::IsMember({"entries", "object", "etcd", "consul"}, CLI::ignore_case).description(""));
+         "both in base64. consul: the value in base64.\n"
+         "object: each name of one object is a key (default: as the file looks)");
   option("--prefix", call_.prefix, "TEXT", "Only keys that begin with this text");
   database("Only the entries of this database (default: 0 with --prefix, else all)");
   flag("--check", call_.only_check, "Only check the file; needs no cluster");
@@ -428,8 +427,7 @@ void ToolParser::add_file_commands() {
 
 void ToolParser::finish_server_options() {
   ServerOptions& server = call_.server;
-  const std::vector<std::string> addresses = CLI::detail::split(server.address, ',');
-  for (const std::string& address : addresses) {
+  for (const std::string& address : CLI::detail::split(server.address, ',')) {
     if (const std::string fault = check_address(address); !fault.empty())
       throw CommandError(ExitCode::bad_usage, fault + ". Check --server and DHT_SERVER.");
     const std::string typed = CLI::detail::to_lower(CLI::detail::trim_copy(address));
@@ -489,12 +487,6 @@ CommandFunction ToolParser::parse(int argc, const char* const* argv) {
     throw CommandError(ExitCode::bad_usage, explain(error));
   }
   finish_server_options();
-  call_.rule = rule_ == "newer" ? ImportRule::newer : rule_ == "absent" ? ImportRule::absent : ImportRule::always;
-  call_.reading = format_ == "entries"  ? JsonReading::entries
-                  : format_ == "object" ? JsonReading::object
-                  : format_ == "etcd"   ? JsonReading::etcd
-                  : format_ == "consul" ? JsonReading::consul
-                                        : JsonReading::by_look;
   return chosen_;
 }
 

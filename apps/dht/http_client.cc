@@ -171,7 +171,7 @@ std::string HttpClient::probe(const std::string& address) {
   constexpr double kProbeTimeoutS = 2;
   server_.address = address;
   bool has_passed_on = false;
-  const Json where = parse_json(send_once({.target = "/dht/where?key=any"}, has_passed_on, kProbeTimeoutS).body);
+  const Json where = parse_json(send_once({.target = kClusterIdTarget}, has_passed_on, kProbeTimeoutS).body);
   if (!where.contains("cluster")) throw to_command_error(200, "");
   return where.at("cluster");
 }
@@ -332,8 +332,9 @@ std::string percent_encode(std::string_view bytes) {
   return text;
 }
 
-void add_parameter(std::string& target, std::string_view name, std::string_view value) {
-  target += fmt::format("{}{}={}", target.find('?') == std::string::npos ? '?' : '&', name, percent_encode(value));
+void add_parameter(std::string& target, std::string_view name, const std::optional<std::string>& value) {
+  if (!value) return;
+  target += fmt::format("{}{}={}", target.find('?') == std::string::npos ? '?' : '&', name, percent_encode(*value));
 }
 
 void add_database(std::string& target, const Invocation& call) {

@@ -27,6 +27,9 @@ using Json = nlohmann::ordered_json;
 /// The default of --timeout: how long a node may be silent or unavailable.
 inline constexpr double kDefaultTimeoutS = 30;
 
+/// Its answer names the cluster. Unlike the status, it does not need the leader.
+inline constexpr const char* kClusterIdTarget = "/dht/where?key=any";
+
 struct NodeRequest {
   std::string method = "GET";
   std::string target{};
@@ -80,7 +83,8 @@ Json parse_json(std::string_view text);
 /// Turns an HTTP status and a node's error in JSON into an exception.
 CommandError to_command_error(long status, std::string_view json);
 std::string percent_encode(std::string_view bytes);
-void add_parameter(std::string& target, std::string_view name, std::string_view value);
+/// Adds nothing for nullopt.
+void add_parameter(std::string& target, std::string_view name, const std::optional<std::string>& value);
 /// Adds --db, if the user has given it.
 void add_database(std::string& target, const Invocation& call);
 

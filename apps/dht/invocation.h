@@ -39,7 +39,7 @@ struct ServerOptions {
   }
 };
 
-/// When an entry of a file is written.
+/// When an entry of a file is written. In the order of the words of --if.
 enum class ImportRule : std::uint8_t { newer, absent, always };
 
 struct Invocation {

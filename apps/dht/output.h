@@ -27,7 +27,4 @@ std::string shortened(std::string text, std::size_t most);
 /// Such as "1 entry" or "2 entries".
 std::string counted(std::uint64_t count, std::string_view singular, std::string_view plural);
 
-/// Returns a text such as "a,b,c".
-std::string comma_separated(const std::vector<std::string>& names);
-
 }  // namespace dht_tool

@@ -19,6 +19,13 @@
 namespace dht_tool {
 namespace {
 
+Json ask_members(const Invocation& call, const NodeRequest& request) {
+  HttpClient client(call.server);
+  Json report = fetch_report(client, request);
+  std::ranges::for_each(missing_members(report), print_notice);
+  return report;
+}
+
 std::string milliseconds_cell(const Json& request, const char* name) {
   const double time_ms = request.at(name);
   return time_ms < 0.05 ? "-" : fmt::format("{:.{}f}", time_ms, time_ms < 100 ? 1 : 0);
@@ -68,12 +75,10 @@ void print_connections(const Json& report) {
 
 void run_slow(const Invocation& call) {
   NodeRequest request{.method = call.threshold ? "POST" : "GET", .target = "/dht/slow"};
-  add_if_given(request.target, "threshold", call.threshold);
-  add_if_given(request.target, "over", call.over);
-  add_if_given(request.target, "limit", call.limit);
-  HttpClient client(call.server);
-  const Json report = fetch_report(client, request);
-  std::ranges::for_each(missing_members(report), print_notice);
+  add_parameter(request.target, "threshold", call.threshold);
+  add_parameter(request.target, "over", call.over);
+  add_parameter(request.target, "limit", call.limit);
+  const Json report = ask_members(call, request);
   if (call.json) return print_line(report.dump());
   if (!call.threshold && !report.at("requests").empty()) return print_slow_requests(report.at("requests"));
   if (call.quiet) return;
@@ -83,13 +88,11 @@ void run_slow(const Invocation& call) {
 
 void run_clients(const Invocation& call) {
   NodeRequest request{.method = call.connection ? "POST" : "GET", .target = "/dht/clients"};
-  add_if_given(request.target, "close", call.connection);
-  add_if_given(request.target, "match", call.match);
-  add_if_given(request.target, "sort", call.order);
-  add_if_given(request.target, "limit", call.limit);
-  HttpClient client(call.server);
-  const Json report = fetch_report(client, request);
-  std::ranges::for_each(missing_members(report), print_notice);
+  add_parameter(request.target, "close", call.connection);
+  add_parameter(request.target, "match", call.match);
+  add_parameter(request.target, "sort", call.order);
+  add_parameter(request.target, "limit", call.limit);
+  const Json report = ask_members(call, request);
   if (call.json) return print_line(report.dump());
   std::uint64_t connections = 0;
   for (const Json& member : report.at("members")) {

@@ -30,7 +30,7 @@ constexpr int kWatchSeconds = 5;
 NodeRequest entry_request(const char* method, const Invocation& call) {
   NodeRequest request{.method = method, .target = "/kv/" + percent_encode(call.key)};
   add_database(request.target, call);
-  if (call.ttl) add_parameter(request.target, "ttl", *call.ttl);
+  add_parameter(request.target, "ttl", call.ttl);
   if (call.keep_ttl) add_parameter(request.target, "keep-ttl", "true");
   if (call.if_version) request.extra_header = fmt::format("If-Match: \"{}\"", *call.if_version);
   if (call.if_absent || call.if_version == "0") request.extra_header = "If-None-Match: *";
@@ -141,7 +141,7 @@ void run_ls(const Invocation& call) {
   add_parameter(request.target, "prefix", call.prefix);
   if (call.with_values) add_parameter(request.target, "values", "true");
   if (call.sorts) add_parameter(request.target, "sorted", "true");
-  if (call.limit) add_parameter(request.target, "limit", *call.limit);
+  add_parameter(request.target, "limit", call.limit);
   LineSplitter lines;
   JsonLineParser parser;
   bool is_complete = false;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cluster_status.h"
 #include "commands/commands.h"
@@ -85,7 +86,8 @@ void wait_for_copies(Invocation call) {
   call.quiet = true;  // the bar replaces the notices
   std::uint64_t most_missing = 0;
   bool has_warned = false;
-  wait_for_status(call, [&](const ClusterStatus& status) -> std::string {
+  HttpClient client(call.server);
+  wait_for_status(client, call, [&](const ClusterStatus& status) -> std::string {
     const std::uint64_t missing = status.partitions("under_replicated");
     most_missing = std::max(most_missing, missing);
     bar.show(most_missing - missing, most_missing);
@@ -155,7 +157,7 @@ void run_leave(const Invocation& call) {
 }
 
 void run_forget(const Invocation& call) {
-  const std::string names = comma_separated(call.names);
+  const std::string names = fmt::to_string(fmt::join(call.names, ","));
   // The answer says what is lost, so --quiet does not hide it.
   write_standard_output(
       HttpClient(call.server).send({.method = "POST", .target = "/dht/forget?name=" + percent_encode(names)}).body);
@@ -195,7 +197,8 @@ void run_set_copies(const Invocation& call) {
   Invocation without_notices = call;
   without_notices.quiet = true;
   bool has_warned = false;
-  const ClusterStatus after = wait_for_status(without_notices, [&](const ClusterStatus& status) -> std::string {
+  HttpClient poller(call.server);
+  const ClusterStatus after = wait_for_status(poller, without_notices, [&](const ClusterStatus& status) -> std::string {
     show(status);
     warn_once_of_room(status, has_warned);
     // A copy on a member that is down is replaced only after --return-patience.

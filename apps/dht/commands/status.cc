@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <dht/units.h>
 
@@ -88,7 +89,7 @@ void print_risks(const ClusterStatus& status) {
     return print_line(
         fmt::format("\nAll requests are refused until this node reaches {} of these voters: {}. Start the "
                     "missing ones, or check the network.",
-                    needed, comma_separated(voters)));
+                    needed, fmt::join(voters, ",")));
   }
   const auto living = static_cast<std::size_t>(std::ranges::count_if(status.members(), [&](const MemberRow& member) {
     return member.lease && std::ranges::count(voters, member.name) > 0;
@@ -172,7 +173,8 @@ void print_copies_in_memory(const ClusterStatus& status) {
 void run_status(const Invocation& call) {
   HttpClient client(call.server);
   const auto obstacle = [&](const ClusterStatus& status) { return status.why_not_healthy(call.least_members); };
-  const ClusterStatus status = call.wait.empty() ? ClusterStatus::fetch(client) : wait_for_status(call, obstacle);
+  const ClusterStatus status =
+      call.wait.empty() ? ClusterStatus::fetch(client) : wait_for_status(client, call, obstacle);
   if (call.json) return print_line(status.json().dump());
   const std::string fault = status.why_not_healthy();
   print_line(first_line(status, fault));
@@ -226,7 +228,8 @@ void run_stop_next(const Invocation& call) {
   // A member that has just crashed counts as alive until its lease ends. So each member must send a new heartbeat.
   std::map<std::string, std::uint64_t> first_uptimes_ms;
   NextStop next;
-  const ClusterStatus status = wait_for_status(call, [&](const ClusterStatus& now) {
+  HttpClient client(call.server);
+  const ClusterStatus status = wait_for_status(client, call, [&](const ClusterStatus& now) {
     next = choose_next_stop(now, call);
     std::string reason = next.obstacle;
     if (!reason.empty()) {

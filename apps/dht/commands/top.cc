@@ -123,7 +123,7 @@ void draw(ScreenLines lines, ScreenSize size) {
 
 void run_top(const Invocation& call) {
   NodeRequest request{.target = "/dht/top"};
-  add_if_given(request.target, "sort", call.order);
+  add_parameter(request.target, "sort", call.order);
   add_parameter(request.target, "limit", call.limit.value_or(std::to_string(kUsualTopRows)));
   HttpClient client(call.server);
   const bool is_live = !call.once && (call.json || ::isatty(STDOUT_FILENO) == 1);

@@ -48,7 +48,7 @@ void EntrySink::add(JsonLine entry, std::uint64_t line) {
     if (!key_hashes_.emplace(std::hash<std::string>{}(entry.key), dht::extend_export_checksum(0, entry.key)).second)
       refuse_file("line {} has the key '{}' a second time. Keep only one of its values", line, shown_key());
   }
-  are_values_base64_ = are_values_base64_ && entry.version == 0 && is_base64_of_text(*entry.value);
+  are_values_base64_ = are_values_base64_ && entry.version == 0 && is_text(dht::decode_base64(*entry.value));
   has_padding_ = has_padding_ || entry.value->ends_with('=');
   ++report.entries;
   if (handler_) handler_(std::move(entry));
@@ -67,9 +67,8 @@ void EntrySink::finish() {
       "with 'key' and 'value', --format consul decodes the values, and --format etcd also the keys.");
 }
 
-bool is_base64_of_text(std::string_view text) {
+bool is_text(const std::optional<std::string>& bytes) {
   const auto is_control = [](unsigned char c) { return c < ' ' && c != '\t' && c != '\r' && c != '\n'; };
-  const std::optional<std::string> bytes = dht::decode_base64(text);
   return bytes && dht::is_utf8(*bytes) && std::ranges::none_of(*bytes, is_control);
 }
 

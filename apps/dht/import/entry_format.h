@@ -79,8 +79,8 @@ template <typename... Values>
 /// Returns seconds, or nullopt for -1, which Redis tells for a key that does not expire. `line` is for messages.
 std::optional<double> parse_ttl(std::string_view text, std::uint64_t line);
 
-/// Plain words that are valid base64 by chance hardly ever decode to text.
-bool is_base64_of_text(std::string_view text);
+/// For the result of `decode_base64`. Plain words that are valid base64 by chance hardly ever decode to text.
+bool is_text(const std::optional<std::string>& bytes);
 
 /// Returns the name of a field or column in lower case, without blanks at its ends.
 std::string plain_name(std::string_view name);

@@ -75,8 +75,9 @@ void JsonEntries::finish() {
         "Warning: the keys look like etcd's base64, but are read as they are. Decode them like the values, or decode "
         "neither and use --format etcd.");
   }
-  if (place_ && (is_of_etcd_ || reading_ != JsonReading::entries) &&
-      (is_guessed_ || reading_ == JsonReading::entries) && !has_values_) {
+  // With --format etcd or consul, the user has accepted that all values are empty.
+  const bool needs_values = reading_ == JsonReading::entries ? is_of_etcd_ : is_guessed_;
+  if (place_ && needs_values && !has_values_) {
     refuse_file(
         "it has no values: they were left out, as by etcdctl's --keys-only, or all are empty. Export them too, or add "
         "--format {} for empty ones",
@@ -114,7 +115,7 @@ void JsonEntries::take_field(const std::string& name, std::optional<std::string>
 std::string JsonEntries::bytes_of(std::string_view name, std::string text) {
   const bool is_by_reading = reading_ == JsonReading::etcd || (reading_ == JsonReading::consul && name == "value");
   if (!is_by_reading && !name.ends_with("64")) {
-    if (name == "key" && are_keys_base64_) are_keys_base64_ = is_base64_of_text(text);
+    if (name == "key" && are_keys_base64_) are_keys_base64_ = is_text(dht::decode_base64(text));
     return text;
   }
   std::optional<std::string> bytes = dht::decode_base64(text);
@@ -122,7 +123,7 @@ std::string JsonEntries::bytes_of(std::string_view name, std::string text) {
     refuse_file("line {} has a key or value that should be base64, but is not{}", line_,
                 is_by_reading ? ". If all keys and values are decoded already, use --format entries" : "");
   }
-  if (is_by_reading && is_guessed_ && !is_base64_of_text(text)) note_doubt();
+  if (is_by_reading && is_guessed_ && !is_text(bytes)) note_doubt();
   return *std::move(bytes);
 }
 

@@ -7,6 +7,7 @@
 
 namespace dht_tool {
 
-enum class JsonReading : std::uint8_t { by_look, entries, object, etcd, consul };
+/// In the order of the words of --format.
+enum class JsonReading : std::uint8_t { entries, object, etcd, consul, by_look };
 
 }  // namespace dht_tool
