@@ -1,5 +1,6 @@
 #include "log.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/chrono.h>
@@ -17,39 +18,18 @@
 namespace dhtd {
 namespace {
 
-std::string_view level_name(dht::LogLevel level) noexcept {
-  switch (level) {
-    case dht::LogLevel::debug:
-      return "debug";
-    case dht::LogLevel::info:
-      return "info";
-    case dht::LogLevel::warning:
-      return "warning";
-    case dht::LogLevel::error:
-      return "error";
-  }
-  return "error";
-}
+struct LevelForms {
+  dht::LogLevel level;
+  spdlog::level::level_enum in_spdlog;
+  std::string_view name;
+};
 
-spdlog::level::level_enum to_spdlog(dht::LogLevel level) noexcept {
-  switch (level) {
-    case dht::LogLevel::debug:
-      return spdlog::level::debug;
-    case dht::LogLevel::info:
-      return spdlog::level::info;
-    case dht::LogLevel::warning:
-      return spdlog::level::warn;
-    case dht::LogLevel::error:
-      return spdlog::level::err;
-  }
-  return spdlog::level::err;
-}
+constexpr LevelForms kLevels[] = {{dht::LogLevel::debug, spdlog::level::debug, "debug"},
+                                  {dht::LogLevel::info, spdlog::level::info, "info"},
+                                  {dht::LogLevel::warning, spdlog::level::warn, "warning"},
+                                  {dht::LogLevel::error, spdlog::level::err, "error"}};
 
-dht::LogLevel from_spdlog(spdlog::level::level_enum level) noexcept {
-  if (level <= spdlog::level::debug) return dht::LogLevel::debug;
-  if (level == spdlog::level::info) return dht::LogLevel::info;
-  return level == spdlog::level::warn ? dht::LogLevel::warning : dht::LogLevel::error;
-}
+const LevelForms& forms_of(dht::LogLevel level) { return *std::ranges::find(kLevels, level, &LevelForms::level); }
 
 std::string timestamp(std::chrono::system_clock::time_point at) {
   const auto seconds = std::chrono::floor<std::chrono::seconds>(at);
@@ -72,8 +52,8 @@ class LogWriterSink final : public spdlog::sinks::base_sink<spdlog::details::nul
 
  private:
   void sink_it_(const spdlog::details::log_msg& message) override {
-    writer_.write(format_log_line(format_, from_spdlog(message.level), message.time,
-                                  {message.payload.data(), message.payload.size()}));
+    const dht::LogLevel level = std::ranges::find(kLevels, message.level, &LevelForms::in_spdlog)->level;
+    writer_.write(format_log_line(format_, level, message.time, {message.payload.data(), message.payload.size()}));
   }
   void flush_() override { writer_.flush(kLastLines); }
 
@@ -86,11 +66,11 @@ class LogWriterSink final : public spdlog::sinks::base_sink<spdlog::details::nul
 std::string format_log_line(LogFormat format, dht::LogLevel level, std::chrono::system_clock::time_point at,
                             std::string_view message) {
   if (format == LogFormat::text) {
-    return fmt::format("{} {:<7} {}\n", timestamp(at), level_name(level), dht::escape_controls(message));
+    return fmt::format("{} {:<7} {}\n", timestamp(at), forms_of(level).name, dht::escape_controls(message));
   }
   nlohmann::ordered_json json;
   json["time"] = timestamp(at);
-  json["level"] = level_name(level);
+  json["level"] = forms_of(level).name;
   json["message"] = message;
   return dht::escape_controls_as_json(json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)) +
          "\n";
@@ -107,7 +87,7 @@ Log::~Log() { flush(); }
 dht::LogSink Log::sink() const {
   return [logger = logger_, least = least_](dht::LogLevel level, std::string_view line) {
     if (level < least && !line.starts_with(dht::kAuditLinePrefix)) return;
-    logger->log(to_spdlog(level), spdlog::string_view_t(line.data(), line.size()));
+    logger->log(forms_of(level).in_spdlog, spdlog::string_view_t(line.data(), line.size()));
   };
 }
 
