@@ -1,15 +1,11 @@
-// Members that still run, but have a broken link or a sick disk. The leader excludes them, and failover serves their
+// Members that still run, but have a broken link or are silent. The leader excludes them, and failover serves their
 // keys. The simulator's liveness runs check the same on random clusters.
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
-#include <memory>
-#include <numeric>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <system_error>
 #include <utility>
 #include <vector>
@@ -18,88 +14,16 @@
 
 #include <dht/partitioner.h>
 #include <dht/subscription.h>
-#include <dht/symptom.h>
 #include <dht/testing/cluster.h>
 
 #include "support/cluster_checks.h"
 #include "support/durable_cluster.h"
+#include "support/sick_cluster.h"
 
 namespace dht::testing {
 namespace {
 
 using namespace std::chrono_literals;
-
-/// A cluster with a lease of one second. Node 0 leads.
-class SickCluster {
- public:
-  static constexpr int kKeyCount = 64;
-
-  explicit SickCluster(ClusterOptions options) : cluster(with_log(std::move(options))) {
-    REQUIRE(cluster.run_until([this] { return is_whole(cluster); }, 1min));
-    put_all(cluster, 0, kKeyCount, "old");
-    log_.clear();
-  }
-
-  /// Puts all keys through `node` at once, and repeats each put that fails. Returns the time until all have succeeded.
-  Duration time_to_put_all(std::size_t node) {
-    std::vector<int> numbers(kKeyCount);
-    std::iota(numbers.begin(), numbers.end(), 0);
-    return time_to_put(node, numbers);
-  }
-  Duration time_to_put(std::size_t node, const std::vector<int>& numbers) {
-    const Instant start = cluster.timeline().now();
-    left_ = numbers.size();
-    for (const int i : numbers)
-      put_until_done(node, i);
-    REQUIRE(cluster.run_until([this] { return left_ == 0; }, 1min));
-    return cluster.timeline().now() - start;
-  }
-
-  /// The symptoms that `node` shows, one in each line.
-  std::string symptoms(std::size_t node) {
-    const NodeStatus status = cluster.node(node).status();
-    std::string lines;
-    for (const Symptom& symptom : status.symptoms)
-      lines += describe(symptom, *status.map) + "\n";
-    return lines;
-  }
-  bool shows(std::size_t node, std::string_view text) { return symptoms(node).find(text) != std::string::npos; }
-  /// Counts the lines in the log of node 0 that begin with `text`.
-  std::ptrdiff_t logged(std::string_view text) const {
-    return std::ranges::count_if(log_, [text](const std::string& line) { return line.starts_with(text); });
-  }
-  bool is_ready(std::size_t node) { return cluster.node(node).is_ready(); }
-  void cut(std::size_t one, std::size_t other) { cluster.network().cut(cluster.address(one), cluster.address(other)); }
-  /// Ends all faults of the network, and returns the time until all members are ready.
-  Duration time_to_heal() {
-    const Instant start = cluster.timeline().now();
-    cluster.network().heal();
-    REQUIRE(cluster.run_until([this] { return is_whole(cluster) && symptoms(0).empty(); }, 5min));
-    return cluster.timeline().now() - start;
-  }
-
- private:
-  ClusterOptions with_log(ClusterOptions options) {
-    options.on_new_process = [this](const NewProcess& process) {
-      if (process.node == 0) process.options.log = [this](LogLevel, std::string_view line) { log_.emplace_back(line); };
-      return nullptr;
-    };
-    return options;
-  }
-  void put_until_done(std::size_t node, int i) {
-    const std::string number = std::to_string(i);
-    cluster.table(node).put("key" + number, "new" + number, [this, node, i](std::error_code error, WriteResult) {
-      if (!error) --left_;
-      if (error && error != Errc::stopped) put_until_done(node, i);
-    });
-  }
-
-  std::vector<std::string> log_;
-  std::size_t left_ = 0;
-
- public:
-  Cluster cluster;  ///< last: its nodes use the other fields
-};
 
 ClusterOptions in_memory(std::size_t nodes) { return {.nodes = nodes, .seed = 7, .node = {.partitions = 32}}; }
 
@@ -262,30 +186,6 @@ TEST_CASE("an excluded member serves again if it has the last copy of a partitio
   CHECK(scenario::is_down(cluster, 0, 1));
 }
 
-TEST_CASE("the last copies of a member whose disk hangs do not hold up its other partitions") {
-  SickCluster sick(durable(5));
-  Cluster& cluster = sick.cluster;
-  cluster.crash(2);
-  sick.time_to_put_all(0);
-  const ClusterMapPtr map = cluster.node(0).map();
-  const NodeId victim = cluster.node(1).id();
-  REQUIRE(cluster.node(0).status().members[map->index_of(victim)].only_copy > 0);
-  cluster.disk(1).hang();
-  const Instant start = cluster.timeline().now();
-  int shared = 0;
-  for (int i = 0; i < SickCluster::kKeyCount; ++i) {
-    const std::string key = "key" + std::to_string(i);
-    const PartitionRecord& record = map->partitions[HashSlotPartitioner().partition_of(key, 32)];
-    if (record.primary != victim || record.backups.empty()) continue;
-    ++shared;
-    std::error_code error;
-    cluster.table(0).put(key, "first", error);
-    cluster.table(0).put(key, "second");
-  }
-  CHECK(shared > 0);
-  CHECK(cluster.timeline().now() - start < 3s);
-}
-
 TEST_CASE("a member with a last copy hands it to a member that it reaches before it is excluded") {
   ClusterOptions options = in_memory(3);
   options.node.replicas = 1;
@@ -312,18 +212,6 @@ TEST_CASE("an excluded member refuses at once what it cannot pass on") {
     CHECK(error == (scenario::is_primary(sick.cluster, 0, key) ? std::error_code{} : Errc::not_applied));
   }
   CHECK(sick.cluster.timeline().now() - start < 1s);
-}
-
-TEST_CASE("a member whose disk hangs stays down while the leader restarts") {
-  SickCluster sick(durable(5));
-  Cluster& cluster = sick.cluster;
-  cluster.disk(1).hang();
-  cluster.run_for(6s);
-  stop_in_order(cluster, 0);
-  CHECK_FALSE(cluster.run_until([&] { return !scenario::is_down(cluster, 2, 1); }, 3s));
-  cluster.restart(0);
-  CHECK_FALSE(cluster.run_until([&] { return !scenario::is_down(cluster, 2, 1); }, 10s));
-  CHECK(sick.time_to_put_all(2) < 1s);
 }
 
 TEST_CASE("a member with a broken link stays down when the leader crashes") {
@@ -432,79 +320,6 @@ TEST_CASE("an excluded member can leave") {
   REQUIRE(sick.cluster.run_until([&] { return leave.is_done(); }, 5s));
   CHECK_FALSE(leave.status());
   CHECK(sick.cluster.node(0).map()->nodes.size() == 2);
-}
-
-TEST_CASE("a member whose disk hangs is excluded once, and the status names the disk") {
-  SickCluster sick(durable(3));
-  sick.cluster.disk(1).hang();
-  CHECK(sick.time_to_put_all(0) < 3s);
-  sick.cluster.run_for(30s);
-  CHECK_FALSE(sick.is_ready(1));
-  CHECK(sick.shows(2, "node1 excluded: its disk is slow"));
-  CHECK(sick.shows(2, "node1: sync pending for 3"));
-  CHECK(sick.logged("node1 at node1:9876 is down") == 1);
-  CHECK(sick.cluster.node(0).status().healthy == 32);
-
-  SUBCASE("it returns when the disk does") {
-    sick.cluster.disk(1).resume();
-    CHECK(sick.time_to_heal() < 8s);
-  }
-  SUBCASE("it can step aside") {
-    const PendingStatus aside = sick.cluster.step_aside(1);
-    CHECK(sick.cluster.run_until([&] { return aside.is_done(); }, 2s));
-  }
-  SUBCASE("a restart ends the exclusion") {
-    sick.cluster.crash(1);
-    sick.cluster.disk(1).resume();
-    sick.cluster.restart(1);
-    CHECK(sick.cluster.run_until([&] { return sick.is_ready(1); }, 1s));
-  }
-}
-
-TEST_CASE("a leader whose disk hangs hands over, and its crash loses no partition") {
-  SickCluster sick(durable(3));
-  sick.cluster.disk(0).hang();
-  CHECK(sick.time_to_put_all(1) < 5s);
-  CHECK(scenario::leader_of(sick.cluster, 1) != 0);
-  sick.cluster.crash(0, MemoryNetwork::Crash::machine);
-  sick.cluster.run_for(3s);
-  CHECK(found(sick.cluster, 2, SickCluster::kKeyCount, "new") == SickCluster::kKeyCount);
-}
-
-TEST_CASE("with all disks slow, the cluster is slow but whole") {
-  SickCluster sick(durable(3));
-  const Revision before = sick.cluster.node(0).map()->revision;
-  for (std::size_t node = 0; node < 3; ++node)
-    sick.cluster.disk(node).slow_down(3s);
-  CHECK(sick.time_to_put_all(0) >= 3s);
-  sick.cluster.run_for(20s);
-  CHECK(sick.cluster.node(0).map()->revision == before);
-  CHECK(sick.logged("this node holds no lease") == 0);
-  CHECK(sick.shows(0, "node2: sync pending"));
-  CHECK_FALSE(sick.shows(0, "excluded"));
-
-  SUBCASE("it even survives the crash of its leader") {
-    sick.cluster.crash(0);
-    CHECK(sick.cluster.run_until(
-        [&] {
-          return sick.cluster.node(1).status().unserved == 0 && sick.is_ready(2) &&
-                 scenario::is_down(sick.cluster, 1, 0);
-        },
-        2min));
-  }
-}
-
-TEST_CASE("a pause of a process is not taken for a slow disk") {
-  SickCluster sick(durable(3));
-  for (int round = 0; round < 20; ++round) {
-    sick.cluster.run_for(1s + round * 13ms);
-    sick.cluster.disk(1).slow_down(100ms);
-    sick.cluster.pause(1);
-    sick.cluster.run_for(3s);
-    sick.cluster.resume(1);
-  }
-  CHECK(sick.logged("node1: sync pending") == 0);
-  CHECK(sick.logged("node1 excluded") == 0);
 }
 
 TEST_CASE("requests that were sent to a dead machine do not wait for their deadline") {

@@ -4,7 +4,8 @@ scenario_names = ['catch_up', 'churn', 'client', 'clock', 'crash', 'deployment',
                   'majority_loss', 'memory', 'mixed_cluster', 'old_directory', 'operations', 'protocol_gate', 'pubsub',
                   'replication', 'restart', 'snapshot', 'standing_alone', 'storage_failure', 'takeover', 'watch',
                   'watch_history', 'zones', 'index', 'many_prefixes', 'inspection', 'room', 'copy_progress',
-                  'scrub', 'twins', 'restart_clock', 'static_membership', 'placement', 'discovery', 'wrong_parts']
+                  'scrub', 'twins', 'restart_clock', 'static_membership', 'placement', 'discovery', 'wrong_parts',
+                  'orderly_stop', 'sick_disk']
 scenario_sources = files('support/cluster_checks.cc', 'support/workload.cc')
 foreach name : scenario_names
   scenario_sources += files(name + '_test.cc')
@@ -16,7 +17,7 @@ scenario_exe = executable('scenario', scenario_sources, include_directories: dht
                           override_options: in_units)
 # Under a sanitizer these take a minute each, so the step `asan_long` runs them.
 long_scenarios = get_option('b_sanitize') == 'none' ? [] : ['catch_up', 'failure', 'gray_failure', 'growth', 'join',
-                                                            'leave', 'restart', 'takeover']
+                                                            'leave', 'orderly_stop', 'restart', 'sick_disk', 'takeover']
 foreach name : scenario_names
   test('scenario_' + name, scenario_exe, args: '--source-file=*/' + name + '_test.cc', timeout: 300,
        suite: ['scenario', name in long_scenarios ? ['long'] : []])
