@@ -1,19 +1,23 @@
 // What TcpTransport adds to the transport contract: listening, back-off, threads, shutdown at any moment.
 #include <algorithm>
 #include <atomic>
-#include <ctime>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include <asio/executor_work_guard.hpp>
 #include <dirent.h>
 #include <doctest/doctest.h>
 #include <malloc.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <dht/asio.h>
 
@@ -44,47 +48,40 @@ TEST_CASE("a transport listens on every address of its host, on one port") {
   CHECK(reached >= 1);
 }
 
-/// CPU time of this thread, so that other processes do not disturb the measurement.
-double cpu_seconds() {
-  timespec time{};
-  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-  return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_nsec) * 1e-9;
+/// The new memory that this thread has read or written so far, by its page faults.
+std::int64_t touched_bytes() {
+  rusage usage{};
+  ::getrusage(RUSAGE_THREAD, &usage);
+  return usage.ru_minflt * ::getpagesize();
 }
 
-/// The longest step of sending a long frame, as a share of the whole time.
-double longest_step_share() {
+TEST_CASE("no single step of sending a long frame reads or copies a large part of it") {
 #if defined(M_PERTURB)
   ::mallopt(M_PERTURB, 0);  // Meson has glibc fill each block when it is allocated, which would be a long step
 #endif
   TcpWorld world;
   Party anna(world, kAnna);
   Party bert(world, kBert);
-  const auto value = std::make_shared<const std::string>(kMaxFramePayload, 'v');
-  const SharedBytes rest{value, *value};
-  const double start = cpu_seconds();
-  double longest = 0;
-  double total = 0;
-  double before = start;
+  ::prctl(PR_SET_THP_DISABLE, 1L, 0L, 0L, 0L);  // a huge page would count as a small one
+  // The value is new memory, so that reading it counts, too.
+  const std::shared_ptr<void> value(::mmap(nullptr, kMaxFramePayload, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0),
+                                    [](void* mapping) { ::munmap(mapping, kMaxFramePayload); });
+  REQUIRE(value.get() != MAP_FAILED);
+  const SharedBytes rest{value, {static_cast<const char*>(value.get()), kMaxFramePayload}};
+  const std::int64_t start = touched_bytes();
+  std::int64_t total = 0;
+  std::int64_t largest_step = 0;
   anna.transport().send(bert.peer(), Lane::request, {1, "", &rest});
   // Called after each step. The last step does not count: in it the receiver of this test copies the frame.
   REQUIRE(world.run_until([&] {
     if (bert.heard.count(Kind::request) == 1) return true;
-    const double now = cpu_seconds();
-    longest = std::max(longest, now - before);
-    total = now - start;
-    before = now;
+    const std::int64_t before = std::exchange(total, touched_bytes() - start);
+    largest_step = std::max(largest_step, total - before);
     return false;
   }));
-  return longest / total;
-}
-
-TEST_CASE("no single step of sending a long frame takes a large part of the whole time") {
-  // A step that copies the frame is long in every run. One in which the kernel was slow to provide memory is not.
-  constexpr double kMostShare = 1.0 / 6;
-  double least_share = 1;
-  for (int run = 0; run < 10 && least_share >= kMostShare; ++run)
-    least_share = std::min(least_share, longest_step_share());
-  CHECK(least_share < kMostShare);
+  CHECK(total > 0);
+  // A sanitizer touches several bytes for each one, and an emulator may keep its huge pages.
+  CHECK(largest_step < std::max<std::int64_t>(total, kMaxFramePayload) / 6);
 }
 
 TEST_CASE("listening on an address that is in use or does not exist throws system_error") {
