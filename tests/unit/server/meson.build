@@ -49,7 +49,8 @@ unit_server = executable('unit_server',
   ),
   cpp_args: [light_test_args, coroutine_test_args, uses_rocksdb ? ['-DDHT_HAS_ROCKSDB'] : []],
   include_directories: server_include,
-  dependencies: [doctest_main_dep, dht_server_dep, dht_rocksdb_dep, dht_testing_dep, dhtd_log_dep, server_uses],
+  dependencies: [doctest_main_dep, dht_server_dep, dht_gnutls_dep, dht_rocksdb_dep, dht_testing_dep, dhtd_log_dep,
+                 server_uses],
   objects: optimized_objects, override_options: in_units)
 test('unit_server', unit_server, suite: ['unit', 'threads'], timeout: 120,
      workdir: meson.project_source_root())
