@@ -30,13 +30,17 @@ struct Sums {
   std::uint64_t virtual_us = 0;
   std::uint64_t fingerprint = 0;  ///< a sum, so that the order of the seeds does not matter
   dht::testing::FaultCounts faults{};
+  Coverage coverage{};
   std::vector<Outcome> failed{};
 };
 
 class Campaign {
  public:
-  explicit Campaign(const Options& options)
-      : options_(options), rest_{options.seed, options.seed + options.runs}, workers_(options.jobs) {}
+  Campaign(const Options& options, const Simulator& simulate)
+      : options_(options),
+        simulate_(simulate),
+        rest_{options.seed, options.seed + options.runs},
+        workers_(options.jobs) {}
 
   ExitCode run() {
     const auto begin = Clock::now();
@@ -62,8 +66,7 @@ class Campaign {
   }
 
   std::unique_ptr<Worker> start(Range range) const {
-    return std::make_unique<Worker>(
-        range, [this](std::uint64_t seed) { return dht::testing::simulate(options_.of_seed(seed)); });
+    return std::make_unique<Worker>(range, [this](std::uint64_t seed) { return simulate_(options_.of_seed(seed)); });
   }
 
   void step() {
@@ -95,6 +98,8 @@ class Campaign {
     sums_.virtual_us += outcome.virtual_us;
     sums_.fingerprint += outcome.fingerprint;
     sums_.faults += outcome.faults;
+    for (const auto& [name, count] : outcome.coverage)
+      sums_.coverage[name] += count;
     if (outcome.code == kClean) return;
     fmt::print("seed {}: {}\n", outcome.seed, outcome.reason);
     std::fflush(stdout);
@@ -104,6 +109,14 @@ class Campaign {
   std::uint64_t count(ExitCode code) const {
     return static_cast<std::uint64_t>(std::count_if(sums_.failed.begin(), sums_.failed.end(),
                                                     [&](const Outcome& outcome) { return outcome.code == code; }));
+  }
+
+  std::string missed_cases() const {
+    std::string names;
+    for (const auto& [name, count] : sums_.coverage) {
+      if (count == 0 && sums_.seeds >= kSeedsForCoverage) names += " " + name;
+    }
+    return names;
   }
 
   void print(double seconds) const {
@@ -122,6 +135,11 @@ class Campaign {
       faults += fmt::format(" {} {},", description.name, sums_.faults[description.fault]);
     faults.back() = '\n';
     fmt::print("faults:{}", faults);
+    std::string reached;
+    for (const auto& [name, count] : sums_.coverage)
+      reached += fmt::format("{} {} {}", reached.empty() ? "" : ",", name, count);
+    if (!reached.empty()) fmt::print("reached:{}\n", reached);
+    if (!missed_cases().empty()) fmt::print("failed: no seed has reached{}\n", missed_cases());
     fmt::print("failed: {} wrong answers, {} stalls, {} crashes\n", count(kWrongAnswer), count(kStall), count(kCrash));
   }
 
@@ -129,10 +147,11 @@ class Campaign {
     for (const ExitCode code : {kWrongAnswer, kStall, kCrash}) {
       if (count(code) > 0) return code;
     }
-    return kClean;
+    return missed_cases().empty() ? kClean : kStall;
   }
 
   const Options options_;
+  const Simulator& simulate_;
   Range rest_;
   std::vector<std::unique_ptr<Worker>> workers_;  ///< null if no seeds are left
   Sums sums_;
@@ -140,6 +159,6 @@ class Campaign {
 
 }  // namespace
 
-ExitCode run_campaign(const Options& options) { return Campaign(options).run(); }
+ExitCode run_campaign(const Options& options, const Simulator& simulate) { return Campaign(options, simulate).run(); }
 
 }  // namespace sim

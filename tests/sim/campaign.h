@@ -8,7 +8,10 @@
 
 namespace sim {
 
-/// Prints each failed seed at once, and the sums at the end.
-ExitCode run_campaign(const Options& options);
+/// A shorter campaign may miss a case of the Coverage by chance.
+inline constexpr std::uint64_t kSeedsForCoverage = 20;
+
+/// Prints each failed seed at once, and the sums at the end. A case that no seed has reached counts as a stall.
+ExitCode run_campaign(const Options& options, const Simulator& simulate);
 
 }  // namespace sim

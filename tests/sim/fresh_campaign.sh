@@ -5,5 +5,5 @@
 set -eu
 commit=$(git -C "$(dirname -- "$0")" rev-parse HEAD)
 first=$((0x$(echo "$commit" | cut -c1-6) * 100000 + 1))
-echo "sim --first $first --runs $2"
+echo "${1##*/} --first $first --runs $2"
 exec "$1" --first "$first" --runs "$2" --jobs "$(nproc)"

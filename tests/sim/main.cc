@@ -30,9 +30,9 @@ int main(int argc, char** argv) {
           fmt::print("{:<20} {}\n", description.name, description.what);
         return sim::kClean;
       case sim::Options::Task::replay:
-        return sim::replay(parsed.options);
+        return sim::replay(parsed.options, dht::testing::simulate);
       case sim::Options::Task::campaign:
-        return sim::run_campaign(parsed.options);
+        return sim::run_campaign(parsed.options, dht::testing::simulate);
     }
   } catch (const std::exception& error) {
     fmt::print(stderr, "sim: {}\n", error.what());

@@ -25,7 +25,7 @@ ExitCode exit_code_of(dht::testing::Ending ending) noexcept {
   return kStall;
 }
 
-Outcome outcome_of(std::uint64_t seed, const dht::testing::SimulationReport& report) {
+Outcome outcome_of(std::uint64_t seed, const Report& report) {
   Outcome outcome{.seed = seed, .code = exit_code_of(report.ending)};
   if (outcome.code != kClean) outcome.reason = fmt::format("{}: {}", report.property, first_line(report.reason));
   outcome.operations = report.operations;
@@ -33,6 +33,7 @@ Outcome outcome_of(std::uint64_t seed, const dht::testing::SimulationReport& rep
   outcome.virtual_us = static_cast<std::uint64_t>(report.virtual_time / std::chrono::microseconds(1));
   outcome.fingerprint = report.fingerprint;
   outcome.faults = report.faults;
+  outcome.coverage = report.coverage;
   return outcome;
 }
 
@@ -41,6 +42,9 @@ std::string to_line(const Outcome& outcome) {
                                  outcome.operations, outcome.undecided, outcome.virtual_us, outcome.fingerprint);
   for (const auto& description : dht::testing::fault_descriptions())
     line += fmt::format(" {}", outcome.faults[description.fault]);
+  line += fmt::format(" {}", outcome.coverage.size());
+  for (const auto& [name, count] : outcome.coverage)
+    line += fmt::format(" {} {}", name, count);
   return line + " " + outcome.reason;
 }
 
@@ -53,6 +57,10 @@ std::optional<Outcome> from_line(std::string_view line) {
   outcome.code = static_cast<ExitCode>(code);
   for (const auto& description : dht::testing::fault_descriptions())
     in >> outcome.faults[description.fault];
+  std::size_t cases = 0;
+  in >> cases;
+  for (std::string name; cases > 0 && in >> name; --cases)
+    in >> outcome.coverage[name];
   if (!in) return std::nullopt;
   in.get();
   std::getline(in, outcome.reason);

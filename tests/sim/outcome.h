@@ -4,15 +4,28 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <dht/testing/simulation.h>
 
 namespace sim {
 
 enum ExitCode { kClean = 0, kWrongAnswer = 1, kBadUsage = 2, kStall = 3, kCrash = 4 };
+
+/// How often each case has occurred that a campaign must reach. A name is one word.
+using Coverage = std::map<std::string, std::uint64_t>;
+
+struct Report : dht::testing::SimulationReport {
+  Report(SimulationReport report) : SimulationReport(std::move(report)) {}
+
+  Coverage coverage;
+};
+using Simulator = std::function<Report(const dht::testing::SimulationOptions&)>;
 
 struct Outcome {
   std::uint64_t seed = 0;
@@ -23,10 +36,11 @@ struct Outcome {
   std::uint64_t virtual_us = 0;
   std::uint64_t fingerprint = 0;
   dht::testing::FaultCounts faults{};
+  Coverage coverage{};
 };
 
 ExitCode exit_code_of(dht::testing::Ending ending) noexcept;
-Outcome outcome_of(std::uint64_t seed, const dht::testing::SimulationReport& report);
+Outcome outcome_of(std::uint64_t seed, const Report& report);
 
 /// Without a line feed.
 std::string to_line(const Outcome& outcome);

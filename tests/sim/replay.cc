@@ -12,10 +12,10 @@
 namespace sim {
 namespace {
 
-ExitCode run(const Options& options) {
+ExitCode run(const Options& options, const Simulator& simulate) {
   dht::testing::SimulationOptions traced = options.of_seed(options.seed);
   traced.trace = [](std::string_view line) { fmt::print("{}\n", line); };
-  const auto report = dht::testing::simulate(traced);
+  const auto report = simulate(traced);
   fmt::print("{} operations, {:.3f} virtual seconds, fingerprint {:016x}\n", report.operations,
              std::chrono::duration<double>(report.virtual_time).count(), report.fingerprint);
   if (report.ending == dht::testing::Ending::clean) {
@@ -31,13 +31,13 @@ ExitCode run(const Options& options) {
 
 }  // namespace
 
-ExitCode replay(const Options& options) {
+ExitCode replay(const Options& options, const Simulator& simulate) {
   const pid_t pid = fork();
   if (pid < 0) throw std::system_error(errno, std::generic_category(), "fork");
   if (pid == 0) {
     // Prints line by line, so that the message of a failed assertion comes after the trace that led to it.
     std::setvbuf(stdout, nullptr, _IOLBF, BUFSIZ);
-    _exit(run(options));
+    _exit(run(options, simulate));
   }
   int status = 0;
   waitpid(pid, &status, 0);

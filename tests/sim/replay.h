@@ -10,6 +10,6 @@ namespace sim {
 
 /// The output is the same each time. The seed runs in a process of its own, so that a crash is reported like other
 /// failures.
-ExitCode replay(const Options& options);
+ExitCode replay(const Options& options, const Simulator& simulate);
 
 }  // namespace sim

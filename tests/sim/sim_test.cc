@@ -9,6 +9,7 @@
 #include <doctest/doctest.h>
 #include <unistd.h>
 
+#include "campaign.h"
 #include "options.h"
 #include "worker.h"
 
@@ -136,6 +137,17 @@ TEST_CASE("a seed that crashes the process is reported with its last line of out
   CHECK(outcomes.at(3).code == sim::kCrash);
   CHECK(outcomes.at(3).reason == "crash: libdht: invariant broken: x");
   CHECK(outcomes.at(5).code == sim::kClean);
+}
+
+TEST_CASE("a campaign fails if none of its seeds reaches a case") {
+  const sim::Simulator simulate = [](const dht::testing::SimulationOptions& options) {
+    sim::Report report = SimulationReport{};
+    report.coverage = {{"common", 3}, {"rare", options.seed == 1 ? 1 : 0}};
+    return report;
+  };
+  CHECK(sim::run_campaign({.seed = 1, .runs = sim::kSeedsForCoverage}, simulate) == sim::kClean);
+  CHECK(sim::run_campaign({.seed = 2, .runs = sim::kSeedsForCoverage}, simulate) == sim::kStall);
+  CHECK(sim::run_campaign({.seed = 2, .runs = 1}, simulate) == sim::kClean);
 }
 
 TEST_CASE("a seed that hangs is given up") {

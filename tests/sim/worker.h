@@ -24,7 +24,7 @@ struct Range {
   bool empty() const noexcept { return first == end; }
 };
 
-using Simulate = std::function<dht::testing::SimulationReport(std::uint64_t seed)>;
+using Simulate = std::function<Report(std::uint64_t seed)>;
 
 class Worker {
  public:
