@@ -27,3 +27,4 @@ test('sim_program', executable('sim_test', sim_parts + files('sim_test.cc'),
                                dependencies: [dht_testing_dep, doctest_main_dep, fmt_dep], override_options: in_units), suite: 'sim')
 
 subdir('register')
+subdir('server')

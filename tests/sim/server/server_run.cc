@@ -1,0 +1,109 @@
+#include "server_run.h"
+
+#include <algorithm>
+
+#include "server.h"
+#include "workload.h"
+
+namespace sim::server {
+namespace {
+
+constexpr Duration kPatience = 2min;
+
+Fleet::Setting draw_server_setting(Dice& dice, const dht::testing::SimulationOptions& options) {
+  dht::testing::FaultSet faults = fleet_faults();
+  for (const auto& description : dht::testing::fault_descriptions()) {
+    if (!options.faults.contains(description.fault)) faults.erase(description.fault);
+  }
+  Fleet::Setting setting = draw_setting(dice, faults, options.nodes);
+  // The server's deadlines are fixed, so a run takes many seconds. Short leases would spend them on heartbeats.
+  setting.node.lease = std::max(*setting.node.lease, 300ms);
+  setting.pace = std::clamp<Duration>(setting.pace, 100ms, 500ms);
+  if (!setting.durable) setting.node.replicas = std::max(*setting.node.replicas, 2U);
+  if (options.trace) options.trace(describe(setting));
+  return setting;
+}
+
+class ServerRun {
+ public:
+  explicit ServerRun(const dht::testing::SimulationOptions& options)
+      : dice_(options.seed),
+        setting_(draw_server_setting(dice_, options)),
+        fleet_(setting_, options, seen_, dice_.roll()),
+        workload_(fleet_, seen_, dice_.roll()) {}
+  ~ServerRun() { fleet_.end_all(); }
+
+  Report run() {
+    workload_.start();
+    fleet_.inject_faults();
+    fleet_.cluster().run_until([this] { return !seen_.findings.empty(); }, fleet_.time_of_faults());
+    workload_.stop();
+    fleet_.heal();
+    wait_for_replies();
+    wait_for_rest();
+    drain();
+    seen_.is_healed = true;
+    for (const std::size_t place : fleet_.running())
+      workload_.try_each_kind(place, [this] { wait_for_replies(); });
+    drain();
+    if (seen_.findings.empty()) workload_.check_end();
+
+    Report report = seen_.findings.report();
+    report.virtual_time = now().since_start;
+    report.operations = seen_.requests;
+    report.faults = fleet_.counts();
+    report.fingerprint = seen_.fingerprint;
+    report.coverage = seen_.coverage;
+    return report;
+  }
+
+ private:
+  Instant now() { return fleet_.cluster().timeline().now(); }
+
+  /// Runs until `obstacle` returns an empty text, or until there is a finding.
+  void wait(const char* property, Duration interval, const std::function<std::string()>& obstacle) {
+    for (const Instant end = now() + kPatience; seen_.findings.empty(); fleet_.cluster().run_for(interval)) {
+      const std::string reason = obstacle();
+      if (reason.empty()) return;
+      if (now() >= end) seen_.stall(property, reason);
+    }
+  }
+
+  void wait_for_replies() {
+    wait("answered in time", 5ms, [this] { return workload_.is_idle() ? "" : "a request has no reply"; });
+  }
+
+  /// A connection to a crashed machine would break only at its next request, whose outcome would be unknown.
+  void wait_for_rest() {
+    Instant last_unrest = now();
+    wait("progress", 100ms, [&] {
+      fleet_.cluster().network().probe_idle_connections();
+      const std::optional<std::string> unrest = fleet_.unrest();
+      if (unrest) last_unrest = now();
+      return unrest.value_or(now() - last_unrest < 2 * *setting_.node.lease ? "the rest does not last" : "");
+    });
+  }
+
+  void drain() {
+    if (seen_.findings.empty()) workload_.disconnect();
+    wait("nothing in flight", 100ms, [this] {
+      for (const std::size_t place : fleet_.running()) {
+        const std::string remains = fleet_.server(place).remains();
+        if (!remains.empty()) return fmt::format("node{} still has {}", place, remains);
+      }
+      return std::string();
+    });
+  }
+
+  Observations seen_;
+  Dice dice_;
+  const Fleet::Setting setting_;
+  Fleet fleet_;
+  Workload workload_;
+};
+
+}  // namespace
+
+Report simulate(const dht::testing::SimulationOptions& options) { return ServerRun(options).run(); }
+
+}  // namespace sim::server

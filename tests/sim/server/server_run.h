@@ -1,0 +1,26 @@
+// simulate: one run of server_sim. Clients speak HTTP and the Redis protocol to servers on simulated nodes, first with
+// faults and then without. The properties:
+//
+//   constant sum        transfers keep the sum of their accounts, in each atomic read and at the end
+//   applied once        an acknowledged write is applied once, a refused one never, and any other at most once
+//   whole transactions  the commands of an EXEC fail together, except for a script's own error
+//   linearizable        the transfers of a slot have one order, and a request sees all that was answered before it
+//   ordered pipelines   the Redis commands of one connection and slot take effect in their order
+//   safe renames        a rename loses no value, write or expiry, and only one rename of a value succeeds
+//   answered once       no reply lacks a request, and only a node that stops closes a connection
+//   answered in order   each reply fits its request
+//   answered in time    a request with none before it is answered within its deadline
+//   lawful answers      each error is one that a fault may cause
+//   one thread          only its own thread wakes a session
+//   nothing in flight   a server without clients holds no request, operation, script or request memory
+//   progress            after the faults the cluster comes to rest, and each kind of request succeeds on each member
+#pragma once
+
+#include "../outcome.h"
+
+namespace sim::server {
+
+/// Uses `seed`, `faults`, `nodes` and `trace` of the options.
+Report simulate(const dht::testing::SimulationOptions& options);
+
+}  // namespace sim::server
