@@ -127,7 +127,7 @@ void Fleet::inject_faults() {
     inject_faults();
     if (running().empty()) return;
     const std::size_t place = dice_.pick(running());
-    if (dice_.percent(20)) return add_load(place);
+    if (dice_.percent(7)) return add_load(place);
     const Fault fault = kInjected[dice_.below(kInjected.size())];
     if (!setting_.faults.contains(fault) || cluster().is_paused(place) || !inject(fault, place)) return;
     ++counts_[fault];

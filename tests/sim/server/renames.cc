@@ -8,8 +8,6 @@ namespace {
 
 constexpr const char* kFirstValue = "first";
 constexpr const char* kSecondValue = "second";
-/// The time for attempts, and the five steps of the last attempt.
-constexpr int kDeadlinesAcrossSlots = 1;
 
 }  // namespace
 
@@ -48,7 +46,6 @@ void Renames::send(const Race& race, Rename& rename, Client& client) {
   };
   client.send({.name = command + " to " + rename.target,
                .bytes = redis_command({command, race.source, rename.target}),
-               .deadlines = race.is_in_one_slot ? 1 : kDeadlinesAcrossSlots,
                .on_reply = on_reply});
 }
 
