@@ -31,11 +31,28 @@ foreach program : [sim, register_sim, scenario_exe, unit_agreement, unit_leader,
                         dependencies: [fmt_dep, rocksdb_dep, threads_dep], link_language: 'cpp')
 endforeach
 
+# The same for the server's protocols. Its other parts have no planted bugs.
+if is_variable('server_sim')
+  planted_server_parts = []
+  foreach name, sources : {'http': server_http_sources, 'redis': server_redis_sources + server_common_sources}
+    planted_server_parts += static_library('replaceable_' + name, sources, include_directories: server_include,
+      cpp_args: [replaceable, version_args], dependencies: server_includes_of, override_options: replaceable_options)
+  endforeach
+  foreach part : server_parts
+    planted_server_parts += part.name() in ['server_http', 'server_redis'] ? [] : [part]
+  endforeach
+  replaceable_server_lib = shared_library('dht_server_replaceable', link_whole: planted_server_parts,
+                                          link_with: [replaceable_lib, dht_gnutls_lib], dependencies: server_links_dep)
+  finders += executable('server_sim', objects: server_sim.extract_all_objects(recursive: false),
+                        link_with: [replaceable_server_lib, replaceable_lib], dependencies: [fmt_dep, threads_dep],
+                        link_language: 'cpp')
+endif
+
 # Most of the time for a bug goes into headers, so the common ones are precompiled. Meson would do that for each target.
 # clang can precompile their templates, too. It need not be installed before the bugs are built.
 compile_bug = ['env', 'LD_PRELOAD=libjemalloc.so.2', 'clang++', '-std=c++20', '-O0', '-fPIC', '-pthread',
                '-fvisibility-inlines-hidden', '-D_FILE_OFFSET_BITS=64', asio_args, dht_node_args]
-foreach folder : ['include', 'src', 'rocksdb/include']
+foreach folder : ['include', 'src', 'rocksdb/include', 'server/include', 'server/src']
   compile_bug += '-I' + meson.project_source_root() / 'libdht' / folder
 endforeach
 precompiled = custom_target('planted_headers', input: 'common_headers.h', output: 'common_headers.pch',
