@@ -73,7 +73,7 @@ class Fleet {
   Observations& seen_;
   Dice dice_;
   const bool has_lasting_pressure_ = dice_.percent(30);
-  const bool has_long_faults_ = dice_.percent(30);  ///< so that many requests reach their deadline
+  const bool has_long_faults_ = dice_.percent(30);  ///< so that requests reach their deadline
   dht::testing::simulation::LogWatch log_watch_;
   std::map<std::size_t, Process*> processes_;  ///< by place; valid while the process runs
   std::vector<std::size_t> members_;           ///< with those that join or will restart, and without `leaver_`

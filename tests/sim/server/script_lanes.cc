@@ -20,11 +20,12 @@ ScriptLanes::ScriptLanes(dht::Scheduler& scheduler, std::uint64_t seed)
       interpreter_(dhtd::lua::make_interpreter({.now = [this] { return Instant{cpu_time_ += kTimeOfReading}; },
                                                 .cpu_time = [this] { return cpu_time_; }})) {}
 
-void ScriptLanes::post(dhtd::redis::ScriptPace pace, Task task) {
+void ScriptLanes::post(dhtd::redis::ScriptPace pace, dht::base::Tenant tenant, Task task) {
   if (is_stopped_) return task(nullptr);
   Lane& lane = lanes_[pace == dhtd::redis::ScriptPace::slow ? 1 : 0];
-  lane.tasks.push_back(std::move(task));
-  if (lane.tasks.size() == 1) plan(lane);
+  const bool was_empty = lane.tasks.empty();
+  lane.tasks.push(pace, tenant, std::move(task));
+  if (was_empty) plan(lane);
 }
 
 void ScriptLanes::plan(Lane& lane) {
@@ -37,8 +38,9 @@ void ScriptLanes::run_first(Lane& lane) {
   const dht::base::HandlerScope scope;
   const Duration before = cpu_time_;
   is_in_task_ = true;
-  lane.tasks.front()(interpreter_.get());
-  lane.tasks.pop_front();
+  auto [tenant, task] = lane.tasks.pop();
+  std::exchange(task, nullptr)(interpreter_.get());
+  lane.tasks.charge(tenant, cpu_time_ - before);
   is_in_task_ = false;
   lane.free_at = scheduler_.now() + (cpu_time_ - before);
   if (cpu_time_ - before > kLongScript) busy_until_ = std::max(busy_until_, lane.free_at);
@@ -57,8 +59,8 @@ void ScriptLanes::stop() {
   is_stopped_ = true;
   for (Lane& lane : lanes_) {
     lane.timer.reset();
-    for (Task& task : std::exchange(lane.tasks, {}))
-      task(nullptr);
+    while (!lane.tasks.empty())
+      lane.tasks.pop().second(nullptr);
   }
 }
 

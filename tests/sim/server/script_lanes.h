@@ -3,11 +3,10 @@
 #pragma once
 
 #include <array>
-#include <deque>
 #include <memory>
 
+#include "lua/task_queue.h"
 #include "observations.h"
-#include "redis/scripts/interpreter.h"
 
 namespace sim::server {
 
@@ -15,7 +14,7 @@ class ScriptLanes final : public dhtd::redis::ScriptExecutor {
  public:
   ScriptLanes(dht::Scheduler& scheduler, std::uint64_t seed);
 
-  void post(dhtd::redis::ScriptPace pace, Task task) override;
+  void post(dhtd::redis::ScriptPace pace, dht::base::Tenant tenant, Task task) override;
   /// Begins no further task for this time, as if other clients ran slow scripts.
   void occupy(Duration time);
   /// As in lua::ScriptThreads.
@@ -28,7 +27,7 @@ class ScriptLanes final : public dhtd::redis::ScriptExecutor {
 
  private:
   struct Lane {
-    std::deque<Task> tasks;
+    dhtd::lua::TaskQueue tasks;
     Instant free_at;
     std::unique_ptr<dht::Scheduler::Timer> timer;
   };

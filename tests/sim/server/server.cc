@@ -33,6 +33,7 @@ Server::Server(Parts parts, std::uint64_t seed)
     tokens.push_back({name, dhtd::access::Role::write, "", dhtd::access::sha256_of(name)});
   access_.set_tokens(tokens);
   admin_.read_lease_from(parts_.node.inspection().lease);
+  redis_.accounts = &access_;
   redis_.lua = &script_router_;
   parts_.node.inspection().queries.set_answerer(std::bind_front(&Server::answer_member, this));
   give_back_scripts_regularly();
