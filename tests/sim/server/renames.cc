@@ -46,6 +46,7 @@ void Renames::send(const Race& race, Rename& rename, Client& client) {
   };
   client.send({.name = command + " to " + rename.target,
                .bytes = redis_command({command, race.source, rename.target}),
+               .deadlines = race.is_in_one_slot ? 1 : 6,  // earlier attempts, and the five steps of the last
                .on_reply = on_reply});
 }
 
