@@ -160,6 +160,24 @@ TEST_CASE("a node that left is still alone after a restart, with the entries tha
   CHECK(found(cluster, 0, 60, "a") == 60);
 }
 
+TEST_CASE("the last member does not join a node that left soon after the member's restart") {
+  Cluster cluster(
+      {.nodes = 0, .node = {.join = "node0:9876,node1:9876", .expect = 2, .partitions = 16}, .durable = true});
+  cluster.add_node();
+  cluster.add_node();
+  REQUIRE(cluster.run_until([&] { return cluster.node(0).is_ready() && is_whole(cluster); }, 30s));
+  put_all(cluster, 0, 60, "a");
+  cluster.crash(0);
+  cluster.restart(0);
+  REQUIRE(cluster.run_until([&] { return cluster.node(0).is_ready() && is_whole(cluster); }, 30s));
+  const ClusterId id = cluster.node(0).map()->cluster;
+  REQUIRE_FALSE(cluster.leave_and_wait(1));
+  cluster.run_for(70s);
+  CHECK(cluster.node(0).map()->cluster == id);
+  cluster.stop(1);
+  CHECK(found(cluster, 0, 60, "a") == 60);
+}
+
 TEST_CASE("a node that loses power when its cluster has just removed it is alone after its restart") {
   int let_go_before = 0;
   for (auto delay = 0us; delay < 30ms; delay += 500us) {

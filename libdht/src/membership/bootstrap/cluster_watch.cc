@@ -82,9 +82,10 @@ std::optional<Address> ClusterWatch::look_for_other_origin(const FoundPeers& pee
   const ClusterMapPtr own = member_.map();
   const bool is_empty = !parts_.heartbeats.cluster_has_entries();
   // The `join` list tells to which cluster a restarted node belongs. So if the node is alone, it joins that cluster
-  // even if both have entries.
-  const bool was_alone =
-      member_.has_past() && is_alone(*own, member_.id()) && member_.scheduler().now() < started_at_ + kBringingTime;
+  // even if both have entries. But the last member of a cluster must not follow a member that has just left it.
+  const ClusterMapPtr stored = member_.has_past() ? member_.options().past->map : nullptr;
+  const bool was_alone = stored && (stored->cluster != own->cluster || is_alone(*stored, member_.id())) &&
+                         is_alone(*own, member_.id()) && member_.scheduler().now() < started_at_ + kBringingTime;
   std::string warning;
   for (const auto& [address, peer] : peers.members()) {
     if (peer->map->table() == own->table() || !peer->holds_lease) continue;
