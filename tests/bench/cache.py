@@ -7,20 +7,13 @@ import random
 import re
 import sys
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any
 
 from harness.nodes import Servers
-from harness.resp import Connection, encode
+from harness.resp import Connection
 
 MIB = 1 << 20
-
-
-def pipeline(server: Connection, commands: Iterable[tuple[Any, ...]]) -> list[bytes]:
-    encoded = [encode(*command) for command in commands]
-    server.socket.sendall(b"".join(encoded))
-    return [server.read_raw() for _ in encoded]
 
 
 @contextmanager
@@ -42,9 +35,9 @@ def hit_rate(server: Connection, write_share: float) -> float:
         began = time.monotonic()
         keys = choose.choices(range(len(weights)), cum_weights=weights, k=100)
         written, read = keys[:int(write_share * 100)], keys[int(write_share * 100):]
-        missed = [key for key, reply in zip(read, pipeline(server, (("GET", key) for key in read)), strict=True)
-                  if reply.startswith(b"$-1")]
-        pipeline(server, (("SET", key, value) for key in written + missed))
+        missed = [key for key, reply in zip(read, server.pipeline(("GET", key) for key in read), strict=True)
+                  if reply is None]
+        server.pipeline(("SET", key, value) for key in written + missed)
         if step >= 750:
             hits, reads = hits + len(read) - len(missed), reads + len(read)
         time.sleep(max(0.0, began + 0.008 - time.monotonic()))
@@ -58,8 +51,8 @@ def resident_ratios(server: Connection, limit_mib: int) -> list[float]:
         peak = 0
         together = min(500, 1 + MIB // size)
         for first in range(0, 2 * limit_mib * MIB // size, together):
-            pipeline(server, (("SET", f"{size}:{key}", b"v" * size) for key in range(first, first + together)))
-            pipeline(server, (("GET", f"300:{random.randrange(0, limit_mib * MIB // 150, 10)}") for _ in range(200)))
+            server.pipeline(("SET", f"{size}:{key}", b"v" * size) for key in range(first, first + together))
+            server.pipeline(("GET", f"300:{random.randrange(0, limit_mib * MIB // 150, 10)}") for _ in range(200))
             found = re.search(rb"used_memory_rss:(\d+)", server.raw("INFO", "memory"))
             peak = max(peak, int(found[1]) if found else 0)
         peaks.append(peak / (limit_mib * MIB))

@@ -6,20 +6,19 @@ Usage: export_import.py BUILD_DIRECTORY [ENTRIES] [--disk]
 """
 import argparse
 import pathlib
-import re
 import subprocess
 import time
 
-from harness import HOST, require
+from harness import require
 from harness.nodes import Servers
+from harness.process import proc_field
 
 RULER_BATCH_ENTRIES = 10_000
 
 
 def peak_mib(process):
     """Zero if the process has ended."""
-    found = re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{process.pid}/status").read_text())
-    return int(found[1]) / 1024 if found else 0
+    return proc_field(process.pid, "status", "VmHWM") / 1024
 
 
 def measure(name, node, *command):
@@ -30,15 +29,6 @@ def measure(name, node, *command):
             time.sleep(0.01)
     require(client.returncode == 0, name)
     print(f"{name:22} {time.monotonic() - begin:7.1f} {client_mib:11.0f} {peak_mib(node.process) - node_mib:+16.0f}")
-
-
-def start_cluster(servers, name, on_disk):
-    nodes = []
-    for number in range(3):
-        options = [f"--data-dir={servers.directory}/{name}{number}"] if on_disk else []
-        nodes.append(servers.start_node(*options, join=nodes[0] if nodes else None))
-    servers.wait_until_safe(nodes)
-    return nodes[0], f"{HOST}:{nodes[0].port}"
 
 
 def batch_arguments(directory, entries, address):
@@ -61,13 +51,14 @@ def main():
     print(f"{options.entries} entries of 116 bytes\n{'':22} seconds  client MiB  node's peak MiB")
     with Servers(options.build / "apps/dhtd/dhtd") as servers:
         file = servers.directory / "export"
-        node, address = start_cluster(servers, "source", options.disk)
-        measure("baseline: POST /batch", node, "curl", *batch_arguments(servers.directory, options.entries, address))
-        measure("dht export", node, *dht, address, "export", file)
-        measure("baseline: GET /kv", node, "curl", "-fsS", f"{address}/kv?values")
-        node, address = start_cluster(servers, "target", options.disk)
-        measure("dht import", node, *dht, address, "import", file)
-        measure("dht import, repeated", node, *dht, address, "import", file)
+        node, *_ = servers.start_cluster(3, on_disk=options.disk)
+        measure("baseline: POST /batch", node, "curl",
+                *batch_arguments(servers.directory, options.entries, node.address))
+        measure("dht export", node, *dht, node.address, "export", file)
+        measure("baseline: GET /kv", node, "curl", "-fsS", f"{node.address}/kv?values")
+        node, *_ = servers.start_cluster(3, on_disk=options.disk)
+        measure("dht import", node, *dht, node.address, "import", file)
+        measure("dht import, repeated", node, *dht, node.address, "import", file)
         servers.wait_for("the target has all entries",
                          lambda: sum(member["entries"] for member in node.status()["members"]) == options.entries)
 

@@ -10,7 +10,7 @@ import time
 
 from harness import require
 from harness.nodes import Node, Servers
-from harness.resp import Connection, encode
+from harness.resp import Connection
 
 BATCH = 500
 PAUSE_S = 0.001
@@ -20,15 +20,15 @@ def fill(node: Node, entries: int, value_bytes: int) -> None:
     with Connection(node.port) as redis:
         for first in range(0, entries, BATCH):
             keys = range(first, min(first + BATCH, entries))
-            redis.socket.sendall(b"".join(encode("SET", key, random.randbytes(value_bytes)) for key in keys))
-            require({redis.read_raw() for _ in keys} == {b"+OK\r\n"}, "a put has failed")
+            replies = redis.pipeline(("SET", key, random.randbytes(value_bytes)) for key in keys)
+            require(set(replies) == {"OK"}, "a put has failed")
 
 
 def restart(servers: Servers, nodes: list[Node], scrubs: bool) -> None:
     for node in nodes:
         node.kill()
     for node in nodes:
-        node.launch([*node.process.args, f"--scrub-interval={'1ms' if scrubs else 0}"])
+        node.start(f"--scrub-interval={'1ms' if scrubs else 0}")
     servers.wait_until_safe(nodes)
     servers.wait_for("all members report their scrub", lambda: all(
         member["scrub"] and member["scrub"]["running"] == scrubs for member in nodes[0].status()["members"]))
@@ -52,11 +52,8 @@ def measure(node: Node, entries: int, value_bytes: int, seconds: float) -> dict[
 def compare(arguments: argparse.Namespace, entries: int, value_bytes: int) -> None:
     p99s: dict[tuple[str, bool], list[float]] = {}
     with Servers(arguments.dhtd) as servers:
-        nodes: list[Node] = []
-        for name in "abc":
-            nodes.append(servers.start_node(f"--data-dir={servers.directory / name}", "--threads=1", "--lease=1000",
-                                            f"--partitions={arguments.partitions}", join=nodes[0] if nodes else None))
-        servers.wait_until_safe(nodes)
+        nodes = servers.start_cluster(3, "--threads=1", "--lease=1000", f"--partitions={arguments.partitions}",
+                                      on_disk=True)
         fill(nodes[0], entries, value_bytes)
         for scrubs in (False, True) * arguments.runs:
             restart(servers, nodes, scrubs)

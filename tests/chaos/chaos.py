@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 import false_alarm
 import trial as trials
 from faults import DEFAULT_PARTITIONS, FAULTS
-from helpers import now_s, say
+from harness import now_s, say
 
 # The faults mostly wait, so several clusters run at a time.
 DEFAULT_JOBS = 4

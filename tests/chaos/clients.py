@@ -1,6 +1,5 @@
 """Connections that tell a refusal from an unknown outcome. They never repeat a request, and reconnect when needed."""
-import http.client
-import socket
+import contextlib
 
 from harness import resp
 
@@ -20,33 +19,42 @@ class UnexpectedAnswerError(Exception):
     """No fault justifies this answer."""
 
 
-class HttpClient:
+class ReconnectingClient:
 
     def __init__(self, node):
-        self._connection = http.client.HTTPConnection(node.host, node.port, timeout=TIMEOUT_S)
+        self._node = node
+        self._connection = None
 
     def close(self):
-        self._connection.close()
+        if self._connection:
+            self._connection.close()
+        self._connection = None
 
-    def request(self, method, path, body=None, headers=None, expected=(200, 201)):
-        """Returns the status, the entry's version or None, and the body."""
+    @contextlib.contextmanager
+    def _connected(self, connect):
         try:
-            if self._connection.sock is None:
-                self._connection.connect()
+            self._connection = self._connection or connect()
         except OSError as error:
             raise RefusedError from error
         try:
-            self._connection.request(method, path, body and body.encode(), headers or {})
-            response = self._connection.getresponse()
-            text = response.read().decode()
-        except (OSError, http.client.HTTPException) as error:
+            yield self._connection
+        except OSError as error:
             self.close()
             raise OutcomeUnknownError from error
-        if response.status not in expected:
-            error_type = {503: RefusedError, 504: OutcomeUnknownError}.get(response.status, UnexpectedAnswerError)
-            raise error_type(f"{method} {path}: {response.status} {text}")
-        tag = response.getheader("ETag")
-        return response.status, tag and int(tag.strip('"')), text
+
+
+class HttpClient(ReconnectingClient):
+
+    def request(self, method, path, body=None, headers=None, expected=(200, 201)):
+        """Returns the status, the entry's version or None, and the body."""
+        with self._connected(self._node.http) as connection:
+            answer = connection.request(method, path, body, headers)
+        if answer.fields.get("Connection") == "close":
+            self.close()
+        if answer.status not in expected:
+            error_type = {503: RefusedError, 504: OutcomeUnknownError}.get(answer.status, UnexpectedAnswerError)
+            raise error_type(f"{method} {path}: {answer.status} {answer.body.decode()}")
+        return answer.status, answer.version, answer.body.decode()
 
     def get(self, key):
         status, _, text = self.request("GET", f"/kv/{key}", expected=(200, 404))
@@ -59,32 +67,13 @@ class HttpClient:
         return int(self.request("POST", f"/kv/{key}?add=1")[2])
 
 
-class RedisClient:
-
-    def __init__(self, node):
-        self._address = node.host, node.port
-        self._socket = self._stream = None
-
-    def close(self):
-        if self._socket:
-            self._stream.close()
-            self._socket.close()
-        self._socket = self._stream = None
+class RedisClient(ReconnectingClient):
 
     def exchange(self, request, reply_count):
         """Sends encoded commands, and returns their replies."""
-        try:
-            if not self._socket:
-                self._socket = socket.create_connection(self._address, TIMEOUT_S)
-                self._stream = self._socket.makefile("rb")
-        except OSError as error:
-            raise RefusedError from error
-        try:
-            self._socket.sendall(request)
-            return [resp.read(self._stream) for _ in range(reply_count)]
-        except OSError as error:
-            self.close()
-            raise OutcomeUnknownError from error
+        with self._connected(self._node.redis) as connection:
+            connection.send(request)
+            return [connection.read() for _ in range(reply_count)]
 
     def call(self, *command):
         reply, = self.exchange(resp.encode(*command), 1)

@@ -20,7 +20,7 @@ def prepared(nodes):
         source = pathlib.Path(__file__).with_name("slow_sync.c")
         subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, source], check=True)
         for node in nodes:
-            node.environment |= {"LD_PRELOAD": library, "SYNC_DELAY_FILE": str(_delay_file(node))}
+            node.variables |= {"LD_PRELOAD": library, "SYNC_DELAY_FILE": str(_delay_file(node))}
         yield
 
 

@@ -3,10 +3,9 @@ import contextlib
 import time
 
 from clients import OutcomeUnknownError, RedisClient, RefusedError
-from harness import require, resp
-from helpers import now_s, say
+from harness import now_s, require, resp, say
+from harness.workers import Workers
 from network import one_way, share
-from workers import Workers
 
 CONNECTIONS_PER_NODE = 4
 PIPELINE_COMMANDS = 500

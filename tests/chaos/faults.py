@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 import disks
 import processes
-from helpers import now_s
+from harness import now_s
 from network import between, large, one_way, share
 
 DEFAULT_PARTITIONS = 1024

@@ -10,9 +10,8 @@ import time
 
 import processes
 from clients import HttpClient, OutcomeUnknownError, RefusedError
-from harness import free_ports, wait_for
-from helpers import now_s, say
-from workers import Workers
+from harness import now_s, say, wait_for
+from harness.workers import Workers
 
 LEASE_MS = 1000
 PARTITIONS = 1024
@@ -66,7 +65,7 @@ def kill_leader(nodes):
     time.sleep(OBSERVED_S)
     workers.stop()
     waits_s = {role: meter.finish() for role, meter in meters.items()}
-    leader.start(leader.program)
+    leader.start()
     return waits_s
 
 
@@ -78,10 +77,9 @@ def main():
     parser.add_argument("--interval", type=float, default=60, metavar="SECONDS")
     options = parser.parse_args()
     rounds = []
-    with processes.running([("127.0.0.1", port) for port in free_ports(3)], "abc") as nodes:
-        processes.configure(nodes, LEASE_MS, PARTITIONS, options.disk)
+    with processes.running(options.dhtd, LEASE_MS, PARTITIONS, options.disk) as nodes:
         for node in nodes:
-            node.start(options.dhtd)
+            node.start()
         for _ in range(options.kills):
             time.sleep(options.interval - OBSERVED_S)
             wait_for("the cluster is healthy", lambda: processes.is_healthy(nodes))

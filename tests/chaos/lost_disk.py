@@ -11,9 +11,8 @@ import time
 
 import processes
 from clients import HttpClient, OutcomeUnknownError, RefusedError
-from harness import free_ports, require, wait_for
-from helpers import say
-from workers import Workers
+from harness import require, say, wait_for
+from harness.workers import Workers
 
 LEASE_MS = 1000
 PARTITIONS = 16
@@ -62,11 +61,10 @@ def forget(node, through):
 
 
 def count_lost_writes(dhtd, minimum):
-    with processes.running([("127.0.0.1", port) for port in free_ports(3)], "abc") as nodes:
-        processes.configure(nodes, LEASE_MS, PARTITIONS, on_disk=True)
+    with processes.running(dhtd, LEASE_MS, PARTITIONS, on_disk=True) as nodes:
         for node in nodes:
             node.options += ["--replicas=3", f"--min-copies={minimum}", f"--move-rate={MOVE_RATE}"]
-            node.start(dhtd)
+            node.start()
         wait_for("the nodes form a cluster", lambda: processes.is_healthy(nodes))
         a, b, c = nodes
         writers = Writers(c)
@@ -74,13 +72,13 @@ def count_lost_writes(dhtd, minimum):
         wait_for(f"{a} is down", lambda: is_down(a, c))
         writers.wait_for_more(MISSED_WRITES)
         b.kill()
-        a.start(dhtd)
+        a.start()
         wait_for(f"{b} is down", lambda: is_down(b, c))
         writers.wait_for_more(EXPOSED_WRITES)
         c.kill()
         writers.stop()
-        shutil.rmtree(c.directory / c.name)
-        b.start(dhtd)
+        shutil.rmtree(c.data_directory)
+        b.start()
         wait_for(f"only {c} is down", lambda: processes.members_in(a.status(), "down") == {c.name})
         wait_for(f"{c} is removed", lambda: forget(c, a) or time.sleep(1))
         wait_for("all keys are served", lambda: a.status()["partitions"]["unserved"] == 0)

@@ -2,8 +2,8 @@
 from typing import NamedTuple
 
 import history
-from helpers import now_s
-from workers import Workers
+from harness import now_s
+from harness.workers import Workers
 
 PAUSE_S = 0.5
 

@@ -6,8 +6,8 @@ import math
 import threading
 
 from clients import HttpClient, OutcomeUnknownError, RefusedError, UnexpectedAnswerError
-from helpers import now_s
-from workers import Workers
+from harness import now_s
+from harness.workers import Workers
 
 # With this many keys, a given pair of nodes holds the two copies of some key with a probability over 99 %.
 KEYS_PER_PAIR = 6

@@ -7,8 +7,7 @@ import time
 import disks
 import network
 import processes
-from harness import require, wait_for
-from helpers import now_s, say
+from harness import now_s, require, say, wait_for
 from monitor import Monitor
 from probe import Probe, is_steady, longest_wait_s
 from workload import Workload
@@ -70,14 +69,14 @@ class Trial:
 
     def start(self, node):
         with self._network.at(node.host):
-            node.start(self.options.dhtd)
+            node.start()
 
     def repair(self):
         """Ends all faults."""
         self.drop("no fault", [])
         for node in self.nodes:
             disks.repair(node)
-            if node.process:
+            if node.must_run:
                 node.process.send_signal(signal.SIGCONT)
             else:
                 self.start(node)
@@ -156,9 +155,9 @@ class Trial:
 def running(options):
     """Yields a trial with a healthy cluster. In the end it checks the answers, and exits if anything has failed."""
     private_network = network.Network(len(options.zones))
-    with (processes.running([(host, PORT) for host in private_network.hosts], options.zones, options.logs) as nodes,
+    with (processes.running(options.dhtd, options.lease, options.partitions, options.disk, options.zones,
+                            [(host, PORT) for host in private_network.hosts], options.logs) as nodes,
           disks.prepared(nodes) if options.disk else contextlib.nullcontext()):
-        processes.configure(nodes, options.lease, options.partitions, options.disk)
         trial = Trial(options, nodes, private_network)
         for node in nodes:
             # The clients and the other nodes are not on loopback.

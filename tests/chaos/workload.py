@@ -8,10 +8,9 @@ import time
 
 import history
 from clients import HttpClient, OutcomeUnknownError, RedisClient, RefusedError, UnexpectedAnswerError
-from harness import wait_for
-from helpers import now_s, say
+from harness import now_s, say, wait_for
+from harness.workers import Workers
 from history import UNKNOWN, Operation
-from workers import Workers
 
 # Entries are registers that are written once, so no later write hides a loss. They cover most pairs of members.
 FIRST_ENTRIES = 100

@@ -23,7 +23,7 @@ def main(release, dhtd, protocol):
         check_entries(servers, c, entries)
         for entry in entries:
             response = request(a, "PUT", entry["key"], b"new")
-            require(response.version > entry.get("version", 0), f"a write to {entry} got {response}")
+            require((response.version or 0) > entry.get("version", 0), f"a write to {entry} got {response}")
 
 
 if __name__ == "__main__":

@@ -1,26 +1,20 @@
 """Starts the three nodes of a recorded release, and compares what a node serves with the recorded entries."""
-import collections
-import contextlib
-import http.client
 import json
-import socket
 import time
 import urllib.parse
 
-from harness import HOST, PATIENCE, free_port, require, resp, wait_for
+from harness import HOST, free_port, require, wait_for
+from harness.nodes import join_option
 
 NAMES = ("a", "b", "c")
 # A node stores the cluster time with an error of up to one second, and a busy machine delays the answer.
 END_TOLERANCE_SECONDS = 10
 
-Response = collections.namedtuple("Response", "status version ttl body")
-
 
 def start_durable_cluster(servers, *options, host=HOST):
     """The data directories are in `servers.directory`. Each start has new ports."""
     ports = {name: free_port() for name in NAMES}
-    join = "--join=" + ",".join(f"{host}:{port}" for port in ports.values())
-    nodes = [servers.launch_node(name, port, join, f"--data-dir={servers.directory / name}", *options, host=host)
+    nodes = [servers.launch_node(name, port, join_option(ports.values(), host), *options, host=host, on_disk=True)
              for name, port in ports.items()]
     servers.wait_until_safe(nodes)
     return nodes
@@ -28,24 +22,16 @@ def start_durable_cluster(servers, *options, host=HOST):
 
 def request(node, method, key, body=None, query=""):
     """`key` is percent-encoded. Repeats a request that was not carried out."""
-    give_up = time.monotonic() + PATIENCE
-    while True:
-        with contextlib.closing(http.client.HTTPConnection(node.host, node.port, timeout=PATIENCE)) as connection:
-            connection.request(method, f"/kv/{key}{query}", body)
-            response = connection.getresponse()
-            if response.status != 503 or time.monotonic() > give_up:
-                version = int(response.getheader("ETag", "0").strip('"'))
-                return Response(response.status, version, response.getheader("DHT-TTL"), response.read())
+    return wait_for(f"{node} answers {method} {key}",
+                    lambda: (answer := node.request(method, f"/kv/{key}{query}", body)).status != 503 and answer)
 
 
 def call_in_database(node, database, command):
     """Returns the bytes of the reply as a text. Repeats a command that was not applied."""
     def call():
-        with socket.create_connection((node.host, node.port), PATIENCE) as connection:
-            connection.sendall(resp.encode("SELECT", database) + resp.encode(*command) + resp.encode("QUIT"))
-            with connection.makefile("rb") as stream:
-                require(resp.read(stream) == "OK", f"SELECT {database} failed")
-                reply = stream.read().removesuffix(b"+OK\r\n").decode()
+        with node.redis() as connection:
+            require(connection.call("SELECT", database) == "OK", f"SELECT {database} failed")
+            reply = connection.raw(*command).decode()
         return not reply.startswith("-TRYAGAIN") and reply
 
     reply = wait_for(f"{node.name} answers {command}", call)
@@ -69,10 +55,11 @@ def is_served(node, entry, compares_version):
             return False
     if (redis := entry.get("redis")) and call_in_database(node, redis["database"], redis["command"]) != redis["reply"]:
         return False
+    ttl = response.fields.get("Dht-Ttl")
     if left is None:
-        has_same_end = response.ttl is None
+        has_same_end = ttl is None
     else:
-        has_same_end = response.ttl is not None and abs(float(response.ttl) - left) < END_TOLERANCE_SECONDS
+        has_same_end = ttl is not None and abs(float(ttl) - left) < END_TOLERANCE_SECONDS
     return (response.status == 200 and response.body == urllib.parse.unquote_to_bytes(entry["value"])
             and has_same_end and (response.version == entry["version"] or not compares_version))
 

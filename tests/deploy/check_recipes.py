@@ -19,11 +19,11 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 
 import yaml
 
 from harness import require, wait_for
+from harness.nodes import Servers
 from support import RECIPES, ROOT, Credentials, commands_of, get
 
 CREDENTIALS = "/etc/dhtd"
@@ -32,7 +32,8 @@ LONGEST_STOP = 65
 
 
 @dataclasses.dataclass
-class Node:
+class Service:
+    """What a recipe says about one node."""
     name: str
     host_names: list
     arguments: list
@@ -51,11 +52,11 @@ def compose_nodes():
         volume = re.search(rf"docker run .*-v (\S+):{CREDENTIALS} ", commands_of("compose.yaml"))[1]
         require(f"{volume}:{CREDENTIALS}:ro" in service["volumes"], "the credentials are not mounted")
         require(recipe["volumes"][volume]["external"], "Compose would make another volume for the credentials")
-        yield Node(name, [name, *service["networks"]["default"]["aliases"]],
-                   shlex.split(service["command"]),
-                   port=int(service["ports"][0].split(":")[-1]),
-                   environment=service["environment"],
-                   health_command=health[1:])
+        yield Service(name, [name, *service["networks"]["default"]["aliases"]],
+                      shlex.split(service["command"]),
+                      port=int(service["ports"][0].split(":")[-1]),
+                      environment=service["environment"],
+                      health_command=health[1:])
 
 
 def check_secret_volume(pod):
@@ -91,10 +92,11 @@ def kubernetes_nodes():
     for number in range(nodes["replicas"]):
         fields = {"metadata.name": f"dhtd-{number}", "metadata.namespace": "default", "spec.nodeName": f"vm{number}"}
         variables = {entry["name"]: fields[entry["valueFrom"]["fieldRef"]["fieldPath"]] for entry in container["env"]}
-        yield Node(fields["metadata.name"], [f"dhtd-{number}.{nodes['serviceName']}.default.svc", nodes["serviceName"]],
-                   [re.sub(r"\$\((\w+)\)", lambda name: variables[name[1]], text) for text in container["args"]],
-                   port=container["ports"][0]["containerPort"],
-                   health_paths=list(probes.values()))
+        yield Service(fields["metadata.name"],
+                      [f"dhtd-{number}.{nodes['serviceName']}.default.svc", nodes["serviceName"]],
+                      [re.sub(r"\$\((\w+)\)", lambda name: variables[name[1]], text) for text in container["args"]],
+                      port=container["ports"][0]["containerPort"],
+                      health_paths=list(probes.values()))
 
 
 def systemd_nodes():
@@ -103,8 +105,8 @@ def systemd_nodes():
     command = re.search(r"^ExecStart=\S+ (.*)$", unit, re.M)[1]
     peers = re.search(r"^join = (.*)$", (RECIPES / "dhtd.conf").read_text(encoding="utf-8"), re.M)[1]
     for name in re.findall(r"(\w+):9876", peers):
-        yield Node(name, [name], shlex.split(command.replace("%S", "/data")),
-                   environment={"DHTD_NAME": name, "DHTD_ADVERTISE": f"{name}:9876"})
+        yield Service(name, [name], shlex.split(command.replace("%S", "/data")),
+                      environment={"DHTD_NAME": name, "DHTD_ADVERTISE": f"{name}:9876"})
 
 
 class Machines:
@@ -139,24 +141,14 @@ def started(nodes, dhtd, addresses, directory, names=None):
     hosts.write_text("127.0.0.1 localhost\n" + "".join(f"{address} {' '.join(node.host_names)}\n"
                                                        for node, address in zip(known, first)),
                      encoding="utf-8")
-    with contextlib.ExitStack() as stack:
+    with Servers(dhtd) as servers:
         for node, address in zip(nodes, addresses):
-            log = stack.enter_context(open(directory / f"{node.name}.log", "wb"))
             (directory / node.name).mkdir()
             arguments = [text.replace("/data", f"{directory}/{node.name}") for text in node.arguments]
             arguments = [text.replace("/etc/", f"{directory}/") for text in arguments]
-            process = subprocess.Popen(
-                ["ip", "netns", "exec", address, "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts, dhtd,
-                 *arguments],
-                env={**os.environ, **node.environment}, stdout=log, stderr=log)
-            stack.callback(process.wait)
-            stack.callback(process.kill)
-        try:
-            yield
-        except BaseException:
-            for node in nodes:
-                print(f"--- {node.name}\n{(directory / f'{node.name}.log').read_text(encoding='utf-8')}")
-            raise
+            wrapper = ["ip", "netns", "exec", address, "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', hosts]
+            servers.launch(node.name, [dhtd, *arguments], variables=node.environment, wrapper=wrapper)
+        yield
 
 
 def publish(credentials, target):
@@ -208,15 +200,11 @@ def check_access(address, port, credentials):
 
 def wait_for_cluster(nodes, addresses, login=None):
     """A majority may found the cluster before the others join, so each node must see all members."""
-    give_up = time.monotonic() + 60
     names = sorted(node.name for node in nodes)
     for node, address in zip(nodes, addresses):
-        while (members := members_of(address, node.port, login)) != names:
-            require(time.monotonic() < give_up, f"{node.name} sees the members {members} after 60 s")
-            time.sleep(0.1)
-        while (answer := get(address, node.port, "/dht/safe-to-stop", login=login))[0] != 200:
-            require(time.monotonic() < give_up, f"{node.name} is not safe to stop after 60 s: {answer}")
-            time.sleep(0.1)
+        wait_for(f"{node.name} sees the members {names}", lambda: members_of(address, node.port, login) == names, 60)
+        wait_for(f"{node.name} is safe to stop",
+                 lambda: get(address, node.port, "/dht/safe-to-stop", login=login)[0] == 200, 60)
 
 
 def members_of(address, port, login):

@@ -4,22 +4,18 @@ commands through haproxy-redis.cfg.
 Usage: proxied_requests.py DHTD
 """
 import concurrent.futures
-import contextlib
-import http.client
 import json
 import os
 import pathlib
-import socket
 import subprocess
 import sys
-import tempfile
 import time
 
-from harness import PATIENCE, free_port, require, wait_for
-from harness.process import launch
-from harness.resp import encode
-from rolling_restart import NODE_PORTS, prepare
-from support import RECIPES, ROOT, Credentials, Login, get
+from harness import free_port, require, wait_for
+from harness.clients import HttpClient, request
+from harness.resp import Connection
+from rolling_restart import NODE_PORTS, start_haproxy, start_recipe
+from support import RECIPES, ROOT, get, protected_servers
 
 # These paths are for one certain node, or change the cluster for good, so the proxy refuses them.
 DENIED = ("/dht/join", "/dht/leave", "/dht/forget", "/dht/recover", "/dht/safe-to-stop", "/dht/peer",
@@ -52,17 +48,13 @@ def check_documented_paths(port, login, denies=True):
             expected = (403,) if path in DENIED else (200, 201, 204, 302, 426)
             expected = (404,) if "close=" in target else expected
             require(status in expected, f"{method} {target} gets {status}: {answer}")
-    waiting = Login(login.context, login.headers | {"If-None-Match": '"0"'})
-    status, answer = get("localhost", port, "/kv/absent?wait=2", login=waiting)
-    require(status == 304, f"a wait longer than the proxy's usual timeout gets {status}: {answer}")
+    answer = request("GET", "/kv/absent?wait=2", fields={"If-None-Match": '"0"'}, port=port, **login)
+    require(answer.status == 304, f"a wait longer than the proxy's usual timeout gets {answer}")
 
 
 def check_long_watch(port, login, prefix):
     """A watch without changes outlasts the server timeout of the recipe."""
-    connection = http.client.HTTPSConnection("localhost", port, timeout=PATIENCE, context=login.context)
-    with contextlib.closing(connection):
-        connection.request("GET", f"/watch?prefix={prefix}&values", headers=login.headers)
-        response = connection.getresponse()
+    with HttpClient(port, **login).open(f"/watch?prefix={prefix}&values") as response:
         require(response.status == 200, f"a watch gets {response.status}")
         events = map(json.loads, response)
         require(any(event["event"] == "synced" for event in events), "a watch ends during its listing")
@@ -93,52 +85,36 @@ def check_tool(dht, port, credentials):
 
 
 def ask_redis(port, credentials, *command):
-    with credentials.login(None).context.wrap_socket(socket.create_connection(("localhost", port), 30)) as connection:
-        connection.sendall(encode("AUTH", credentials.environment["APP"]) + encode(*command) + encode("QUIT"))
-        return connection.makefile("rb").read()
+    with Connection(port, **credentials.login("APP")) as connection:
+        return connection.raw(*command)
 
 
-def check_redis_balancer(dhtd, nodes, credentials, start):
+def check_redis_balancer(servers, nodes, credentials):
     """The third server waits for a cluster that never comes, so it answers PING, but serves no key."""
     port, waiting_port = free_port(), free_port()
-    start([dhtd, "--port", str(waiting_port), "--join", f"localhost:{free_port()}"], "waiting.log")
+    servers.add_node("waiting", waiting_port, f"--join=localhost:{free_port()}", host=None).start()
     wait_for("the waiting node runs", lambda: get("localhost", waiting_port, "/healthz")[0] == 200)
     require(b"PONG" in ask_redis(waiting_port, credentials, "PING"), "a node that is not ready does not answer PING")
     config = (RECIPES / "haproxy-redis.cfg").read_text(encoding="utf-8").replace(":6379", f":{port}")
     for recipe_port, real_port in zip(NODE_PORTS.values(), (nodes[0].port, nodes[1].port, waiting_port), strict=True):
         config = config.replace(f":{recipe_port} ", f":{real_port} ")
-    path = credentials.directory / "haproxy-redis.cfg"
-    path.write_text(config, encoding="utf-8")
-    log = start(["haproxy", "-db", "-f", path], "haproxy-redis.log")
-    wait_for("HAProxy drops the waiting node", lambda: "redis/c is DOWN" in log.read_text(encoding="utf-8"))
+    haproxy = start_haproxy(servers, "haproxy-redis", config)
+    wait_for("HAProxy drops the waiting node", lambda: "redis/c is DOWN" in haproxy.log())
     for _ in range(6):
         require(b"value" in ask_redis(port, credentials, "GET", "tool"), "a GET through the balancer fails")
 
 
-def run(dhtd, directory, stack):
-    credentials = Credentials("haproxy.cfg", dhtd, directory)
-
-    def start(command, log_name):
-        stack.callback(stack.enter_context(launch(command, directory / log_name, credentials.environment)).kill)
-        return directory / log_name
-
-    nodes, port, config = prepare(dhtd, credentials, False, directory)
-    recipe = config.read_text(encoding="utf-8")
+def run(servers, credentials):
+    nodes, port, recipe = start_recipe(servers, credentials, "--expect=3")
     timeout = f"timeout server {SERVER_TIMEOUT_S}s"
     require(timeout in recipe, "the recipe has another server timeout")
     # A second proxy with a short timeout shows quickly which requests have a longer one.
-    hasty_port, hasty_config = free_port(), directory / "haproxy-hasty.cfg"
-    hasty_config.write_text(recipe.replace(timeout, "timeout server 1500ms").replace(f":{port} ", f":{hasty_port} "),
-                            encoding="utf-8")
-    for node in nodes:
-        start([*node.command, "--expect", "3"], node.log_path.name)
-    for node in nodes:
-        node.wait_until("safe to stop", "/dht/safe-to-stop")
-    start(["haproxy", "-db", "-f", config], "haproxy.log")
-    start(["haproxy", "-db", "-f", hasty_config], "haproxy-hasty.log")
+    hasty_port = free_port()
+    start_haproxy(servers, "haproxy-hasty",
+                  recipe.replace(timeout, "timeout server 1500ms").replace(f":{port} ", f":{hasty_port} "))
     nginx_port, nginx_config = free_port(), credentials.directory / "nginx.conf"
     nginx_config.write_text(NGINX.format(port=nginx_port, node_port=nodes[0].port), encoding="utf-8")
-    start(["nginx", "-e", "stderr", "-p", credentials.directory, "-c", nginx_config], "nginx.log")
+    servers.launch("nginx", ["nginx", "-e", "stderr", "-p", credentials.directory, "-c", nginx_config])
     login = credentials.login("ADMIN")
     wait_for("the proxies answer", lambda: all(get("localhost", each, "/readyz", login=login)[0] == 200
                                                for each in (port, hasty_port, nginx_port)))
@@ -147,13 +123,13 @@ def run(dhtd, directory, stack):
         check_documented_paths(hasty_port, login)
         check_documented_paths(nginx_port, login, denies=False)
         for each in (port, nginx_port):
-            check_tool(pathlib.Path(dhtd).parents[1] / "dht/dht", each, credentials)
-        check_redis_balancer(dhtd, nodes, credentials, start)
+            check_tool(pathlib.Path(servers.dhtd).parents[1] / "dht/dht", each, credentials)
+        check_redis_balancer(servers, nodes, credentials)
         for watch in long_watches:
             watch.result()
 
 
 if __name__ == "__main__":
     os.environ["no_proxy"] = "*"
-    with tempfile.TemporaryDirectory() as work, contextlib.ExitStack() as processes:
-        run(sys.argv[1], pathlib.Path(work), processes)
+    with protected_servers(sys.argv[1]) as setting:
+        run(*setting)

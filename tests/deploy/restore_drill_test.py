@@ -10,7 +10,8 @@ import signal
 import subprocess
 import sys
 
-from harness import PATIENCE, free_ports, http_get, require
+from harness import PATIENCE, free_ports, require
+from harness.clients import request
 from harness.nodes import Servers
 from harness.process import SIGNS_OF_DEFECTS
 
@@ -49,7 +50,8 @@ def drill(folder, *blocks):
             require(shell.wait(2 * PATIENCE) == 0, "a command of the recipe has failed")
             require_values(ports[0], "saved")
             write(ports[0], "drill")
-            require(all(http_get(port, "/readyz") for port in ports), "a node of the drill is not ready")
+            require(all(request("GET", "/readyz", port=port).status == 200 for port in ports),
+                    "a node of the drill is not ready")
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(shell.pid, signal.SIGKILL)

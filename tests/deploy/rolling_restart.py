@@ -8,17 +8,15 @@ which request it was, what the answer was, and which node was being restarted.
 """
 import http.client
 import os
-import pathlib
 import random
-import signal
 import sys
-import tempfile
 import threading
 import time
 
-from harness import free_ports, require, wait_for
-from harness.process import launch
-from support import RECIPES, Credentials, get
+from harness import free_ports, require, say, wait_for
+from harness.nodes import join_option
+from harness.workers import Workers
+from support import RECIPES, get, protected_servers
 
 # The ports in examples/deploy/haproxy.cfg. The test replaces them by free ones.
 PROXY_PORT = 9000
@@ -31,62 +29,29 @@ LOCK_USERS = 3
 # Each client waits between its requests, so that the machine is not the limit.
 PAUSE = 0.002
 
-START = time.monotonic()
 
-
-def log(text):
-    print(f"{time.monotonic() - START:7.3f} s  {text}", flush=True)
-
-
-class Node:
-
-    def __init__(self, name, port, command, log_path, credentials):
-        self.credentials = credentials
-        self.name = name
-        self.port = port
-        self.command = command
-        self.log_path = log_path
-        self.process = None
-
-    def start(self):
-        self.process = launch(self.command, self.log_path, self.credentials.environment)
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        code = self.process.wait(timeout=70)
-        if code != 0:
-            raise RuntimeError(f"node {self.name} ended with exit code {code}")
-
-    def wait_until(self, state, path):
-        wait_for(f"node {self.name} is {state}",
-                 lambda: get("localhost", self.port, path, login=self.credentials.login("MONITOR"))[0] == 200)
-
-
-class Client(threading.Thread):
+class Client:
     """A client with one connection at a time. At random it closes its connection and opens a new one."""
 
-    def __init__(self, name, port, login, stopped):
-        super().__init__(name=name, daemon=True)
-        self.connection = http.client.HTTPSConnection("localhost", port, timeout=30, context=login.context)
-        self.login = login
-        self.stopped = stopped
+    def __init__(self, name, port, login):
+        self.name = name
+        self.connection = http.client.HTTPSConnection("localhost", port, timeout=30, context=login["tls"])
+        self.headers = {"Authorization": f"Bearer {login['token']}"}
         self.requests = 0
         self.slowest = 0.0
         self.failures = []
 
-    def run(self):
-        while not self.stopped.is_set():
-            self.step()
-            if random.random() < 0.1:
-                self.connection.close()
-            time.sleep(PAUSE)
+    def take_turn(self):
+        self.step()
+        if random.random() < 0.1:
+            self.connection.close()
 
     def send(self, method, key, body=None, headers=None, expected=(200,)):
         """Returns the status, the entity tag and the body; the status is None if there was no answer."""
         begin = time.monotonic()
         self.requests += 1
         try:
-            self.connection.request(method, f"/db/{key}", body, self.login.headers | (headers or {}))
+            self.connection.request(method, f"/db/{key}", body, self.headers | (headers or {}))
             response = self.connection.getresponse()
             answer = response.status, response.getheader("ETag"), response.read().decode()
         except (OSError, http.client.HTTPException) as error:
@@ -100,7 +65,7 @@ class Client(threading.Thread):
 
     def fail(self, text):
         self.failures.append(text)
-        log(f"FAILED: {self.name}: {text}")
+        say(f"FAILED: {self.name}: {text}")
 
 
 class Writer(Client):
@@ -152,48 +117,55 @@ class LockUser(Client):
         self.send("DELETE", lock, headers={"If-Match": tag})
 
 
+def wait_until_safe_to_stop(node):
+    wait_for(f"{node} is safe to stop", lambda: node.get("/dht/safe-to-stop"))
+
+
 def restart_all(nodes):
     for node in nodes:
-        node.wait_until("safe to stop", "/dht/safe-to-stop")
-        log(f"stopping {node.name}")
-        node.stop()
-        log(f"starting {node.name} again")
+        wait_until_safe_to_stop(node)
+        say(f"stopping {node.name}")
+        node.stop(seconds=70)
+        say(f"starting {node.name} again")
         node.start()
-        node.wait_until("ready", "/readyz")
-        log(f"{node.name} is ready")
+        wait_for(f"{node} is ready", node.is_ready)
+        say(f"{node.name} is ready")
 
 
-def prepare(dhtd, credentials, on_disk, directory):
+def start_haproxy(servers, name, config):
+    path = servers.directory / f"{name}.cfg"
+    path.write_text(config, encoding="utf-8")
+    return servers.launch(name, ["haproxy", "-db", "-f", path])
+
+
+def start_recipe(servers, credentials, *options, on_disk=False):
     """Returns the nodes, and HAProxy's port and configuration: the recipe with free ports."""
     proxy_port, *node_ports = free_ports(1 + len(NODE_PORTS))
-    peers = ",".join(f"localhost:{port}" for port in node_ports)
     config = (RECIPES / "haproxy.cfg").read_text(encoding="utf-8").replace(f":{PROXY_PORT}", f":{proxy_port}")
     nodes = []
     for (name, recipe_port), port in zip(NODE_PORTS.items(), node_ports):
         config = config.replace(f":{recipe_port}", f":{port}")
-        command = [dhtd, "--name", name, "--port", str(port), "--join", peers]
-        if on_disk:
-            command += ["--data-dir", str(directory / name)]
-        nodes.append(Node(name, port, command, directory / f"{name}.log", credentials))
-    config_path = directory / "haproxy.cfg"
-    config_path.write_text(config, encoding="utf-8")
-    return nodes, proxy_port, config_path
+        nodes.append(servers.add_node(name, port, join_option(node_ports, "localhost"), *options, host=None,
+                                      on_disk=on_disk, access=credentials.login("MONITOR")).start())
+    for node in nodes:
+        wait_until_safe_to_stop(node)
+    start_haproxy(servers, "haproxy", config)
+    return nodes, proxy_port, config
 
 
 def use_while_restarting(nodes, proxy_port, login):
     """Returns the number of failures that the clients saw."""
-    stopped = threading.Event()
-    writers = [Writer(f"writer-{i}", proxy_port, login, stopped) for i in range(WRITERS)]
-    users = [LockUser(f"user-{i}", proxy_port, login, stopped) for i in range(LOCK_USERS)]
+    workers = Workers()
+    writers = [Writer(f"writer-{i}", proxy_port, login) for i in range(WRITERS)]
+    users = [LockUser(f"user-{i}", proxy_port, login) for i in range(LOCK_USERS)]
     clients = writers + users
     for client in clients:
-        client.start()
+        workers.repeat(PAUSE, client.take_turn)
     time.sleep(0.5)
     restart_all(nodes)
     time.sleep(0.5)
-    stopped.set()
-    for client in clients:
-        client.join()
+    workers.stop()
+    require(not workers.errors, workers.errors)
 
     for writer in writers:
         for key in writer.acknowledged:
@@ -202,7 +174,7 @@ def use_while_restarting(nodes, proxy_port, login):
         _, tag, holder = users[0].send("GET", f"lock-{i}")
         if tag:
             users[0].fail(f"lock-{i} was never released: {holder} was not told that it had the lock")
-    log(f"{sum(client.requests for client in clients)} requests, {sum(user.taken for user in users)} locks taken; "
+    say(f"{sum(client.requests for client in clients)} requests, {sum(user.taken for user in users)} locks taken; "
         f"the slowest request took {max(client.slowest for client in clients) * 1000:.0f} ms")
     return sum(len(client.failures) for client in clients)
 
@@ -215,40 +187,16 @@ def check_access(proxy_port, credentials):
             require(answer[0] == expected, f"a write with the token {token} gets {answer}")
 
 
-def run(dhtd, on_disk, directory):
-    credentials = Credentials("haproxy.cfg", dhtd, directory)
-    login = credentials.login("APP")
-    nodes, proxy_port, config_path = prepare(dhtd, credentials, on_disk, directory)
-    proxy = None
-    try:
-        for node in nodes:
-            node.start()
-        for node in nodes:
-            node.wait_until("safe to stop", "/dht/safe-to-stop")
-        proxy = launch(["haproxy", "-db", "-f", config_path], directory / "haproxy.log", credentials.environment)
-        wait_for("HAProxy answers", lambda: get("localhost", proxy_port, "/readyz", login=login)[0] == 200)
-        check_access(proxy_port, credentials)
-        return use_while_restarting(nodes, proxy_port, login)
-    finally:
-        for process in [proxy, *(node.process for node in nodes)]:
-            if process is not None:
-                process.kill()
-                process.wait()
-
-
 def main():
     if len(sys.argv) != 3 or sys.argv[2] not in ("memory", "disk"):
         sys.exit(__doc__)
-    with tempfile.TemporaryDirectory() as directory:
-        directory = pathlib.Path(directory)
-        failures = 1
-        try:
-            failures = run(sys.argv[1], sys.argv[2] == "disk", directory)
-        finally:
-            if failures:
-                for path in sorted(directory.glob("*.log")):
-                    print(f"--- {path.name}\n{path.read_text(encoding='utf-8', errors='replace')}", end="")
-    sys.exit(f"{failures} failures" if failures else 0)
+    with protected_servers(sys.argv[1]) as (servers, credentials):
+        login = credentials.login("APP")
+        nodes, proxy_port, _ = start_recipe(servers, credentials, on_disk=sys.argv[2] == "disk")
+        wait_for("HAProxy answers", lambda: get("localhost", proxy_port, "/readyz", login=login)[0] == 200)
+        check_access(proxy_port, credentials)
+        failures = use_while_restarting(nodes, proxy_port, login)
+        require(not failures, f"{failures} failures")
 
 
 if __name__ == "__main__":

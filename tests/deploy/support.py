@@ -1,11 +1,13 @@
 """What the tests of this directory share: the credentials of a recipe, and requests with them."""
-import dataclasses
-import http.client
+import contextlib
 import os
 import pathlib
 import re
 import ssl
 import subprocess
+
+from harness.clients import request
+from harness.nodes import Servers
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RECIPES = ROOT / "examples" / "deploy"
@@ -14,12 +16,6 @@ RECIPES = ROOT / "examples" / "deploy"
 def commands_of(recipe):
     """The indented lines in the comments of a recipe."""
     return "".join(re.findall(r"^#   (.*\n)", (RECIPES / recipe).read_text(encoding="utf-8"), re.M))
-
-
-@dataclasses.dataclass
-class Login:
-    context: ssl.SSLContext
-    headers: dict
 
 
 class Credentials:
@@ -40,20 +36,19 @@ class Credentials:
         """`token` is the name of a variable, or None. The host is not checked: tests connect to IP addresses."""
         context = ssl.create_default_context(cafile=self.directory / "authority.pem")
         context.check_hostname = False
-        return Login(context, {"Authorization": f"Bearer {self.environment[token]}"} if token else {})
+        return {"tls": context, "token": token and self.environment[token]}
 
 
 def get(address, port, path, method="GET", body=None, login=None):
     """Returns the status and the body; the status is None if there was no answer. Uses TLS if there is a login."""
-    if login:
-        connection = http.client.HTTPSConnection(address, port, timeout=30, context=login.context)
-    else:
-        connection = http.client.HTTPConnection(address, port, timeout=30)
-    try:
-        connection.request(method, path, body, login.headers if login else {})
-        response = connection.getresponse()
-        return response.status, response.read().decode()
-    except OSError as error:
-        return None, str(error)
-    finally:
-        connection.close()
+    answer = request(method, path, body, host=address, port=port, timeout=30, excused=OSError, **login or {})
+    return answer.status, answer.body.decode()
+
+
+@contextlib.contextmanager
+def protected_servers(dhtd):
+    """Yields Servers that start each program with the credentials of haproxy.cfg, and these credentials."""
+    with Servers(dhtd) as servers:
+        credentials = Credentials("haproxy.cfg", dhtd, servers.directory)
+        servers.settings["variables"] = credentials.environment
+        yield servers, credentials

@@ -1,16 +1,19 @@
 """Starts and watches real processes, for all tests and benchmarks in Python. Run these with PYTHONPATH=tests.
 
-    harness          waiting, ports and plain HTTP requests
-    harness.process  one process and its log
-    harness.nodes    dhtd nodes, clusters of them, and redis-server
-    harness.resp     a raw connection that speaks Redis' protocol
+    harness          waiting, ports, and output with the time
+    harness.process  one process, its log, and what it uses
+    harness.nodes    dhtd nodes, and the owner of a test's nodes and other servers
+    harness.clients  raw connections, and HTTP
+    harness.resp     Redis' protocol
+    harness.metrics  a page of Prometheus metrics
+    harness.workers  work on other threads
 """
 import contextlib
 import fcntl
 import functools
-import http.client
 import os
 import random
+import resource
 import socket
 import tempfile
 import time
@@ -19,7 +22,16 @@ HOST = "127.0.0.1"
 # Seconds until a wait fails. Only a failing test waits so long.
 PATIENCE = 90
 
+_START_S = time.monotonic()
 _given_ports = set()
+
+
+def now_s():
+    return time.monotonic() - _START_S
+
+
+def say(text):
+    print(f"{now_s():8.3f} s  {text}\n", end="", flush=True)
 
 
 def require(condition, text):
@@ -27,12 +39,12 @@ def require(condition, text):
         raise SystemExit(f"FAILED: {text}")
 
 
-def wait_for(what, condition, seconds=PATIENCE):
+def wait_for(what, condition, seconds=PATIENCE, pause=0.05):
     """Returns the first true result of `condition`."""
     give_up = time.monotonic() + seconds
     while not (result := condition()):
         require(time.monotonic() < give_up, f"{what}: not within {seconds} s")
-        time.sleep(0.05)
+        time.sleep(pause)
     return result
 
 
@@ -61,12 +73,22 @@ def free_ports(count):
     return [free_port() for _ in range(count)]
 
 
-def http_get(port, path, host=HOST):
-    """The body of the answer, or None unless the status is 200."""
-    with contextlib.closing(http.client.HTTPConnection(host, port, timeout=PATIENCE)) as connection:
-        try:
-            connection.request("GET", path)
-            response = connection.getresponse()
-            return response.read() if response.status == 200 else None
-        except OSError:
-            return None
+def is_listening(port):
+    with socket.socket() as probe:
+        return probe.connect_ex((HOST, port)) == 0
+
+
+def raise_descriptor_limit():
+    """Returns the new limit."""
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    return most
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = (crc >> 1) ^ (0x82F63B78 if crc & 1 else 0)
+    return crc ^ 0xFFFFFFFF

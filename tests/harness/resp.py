@@ -6,7 +6,9 @@
 """
 import dataclasses
 import io
-import socket
+
+from . import require
+from .clients import Client
 
 
 @dataclasses.dataclass(frozen=True)
@@ -80,38 +82,42 @@ def _read_value(stream, raw):
     raise ValueError(f"Not a reply: {line}")
 
 
-class Connection:
-    """Reading raises ConnectionError if the server has closed the connection, and TimeoutError if it is silent."""
+class Connection(Client):
 
-    def __init__(self, port, timeout=60):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self._stream = self.socket.makefile("rb")
+    def __init__(self, port, timeout=60, token=None, **options):
+        super().__init__(port, timeout, **options)
+        if token:
+            self.authenticate(token)
 
-    def __enter__(self):
-        return self
+    def authenticate(self, token):
+        reply = self.call("AUTH", token)
+        require(reply == "OK", f"AUTH was answered with {reply}")
 
-    def __exit__(self, *_):
-        self.close()
-
-    def close(self):
-        self._stream.close()
-        self.socket.close()
-
-    def send(self, *command):
-        self.socket.sendall(encode(*command))
+    def read(self):
+        """The value of the next reply."""
+        return read(self.stream)
 
     def read_raw(self):
         """The bytes of the next reply."""
         raw = bytearray()
-        _read_value(self._stream, raw)
+        _read_value(self.stream, raw)
         return bytes(raw)
 
     def raw(self, *command):
         """Sends a command and returns the bytes of its reply."""
-        self.send(*command)
+        self.send(encode(*command))
         return self.read_raw()
 
     def call(self, *command):
         """Sends a command and returns the value of its reply."""
         return parse(self.raw(*command))
+
+    def error_of(self, *command):
+        """The first word of the error, or None if the command succeeds."""
+        return error_code(self.call(*command))
+
+    def pipeline(self, commands):
+        """Sends all commands at once and returns the values of their replies."""
+        encoded = [encode(*command) for command in commands]
+        self.send(b"".join(encoded))
+        return [self.read() for _ in encoded]

@@ -50,14 +50,9 @@ def is_expected(step, redis, dhtd):
 
 def send_bytes(connection, *pieces):
     """All that the server answers on a new connection to these bytes and a QUIT."""
-    answer = b""
     with Connection(connection.socket.getpeername()[1]) as fresh:
-        with contextlib.suppress(ConnectionError):
-            fresh.socket.sendall(b"".join(pieces) + encode("QUIT"))
-        with contextlib.suppress(ConnectionError):
-            while piece := fresh.socket.recv(1 << 16):
-                answer += piece
-    return answer
+        fresh.try_send(b"".join(pieces) + encode("QUIT"))
+        return fresh.read_to_end()
 
 
 def scan_all(connection, *options):

@@ -15,7 +15,7 @@ import sys
 import threading
 import time
 
-from harness import require
+from harness import require, say
 from harness.nodes import Servers
 from programs import PROGRAMS
 from workloads import KEYS
@@ -24,12 +24,6 @@ from workloads import KEYS
 PAUSE = 0.05
 # Twice the default, because a busy machine may stall a node for a second.
 LEASE_MS = 2000
-
-START = time.monotonic()
-
-
-def log(text):
-    print(f"{time.monotonic() - START:7.3f} s  {text}\n", end="", flush=True)
 
 
 class Client(threading.Thread):
@@ -64,7 +58,7 @@ class Client(threading.Thread):
                 time.sleep(PAUSE)
         except (SystemExit, BrokenPipeError) as failure:
             if not self._is_ending:
-                log(f"{self.name}: {failure}")
+                say(f"{self.name}: {failure}")
 
     def read(self, *words):
         return self._request(" ".join(words), may_fail=self._program.reads_may_fail)
@@ -93,7 +87,7 @@ class Client(threading.Thread):
         if not self.has_excuse:
             return False
         self.has_excuse = False
-        log(f"{self.name}: excused: {text}")
+        say(f"{self.name}: excused: {text}")
         return True
 
 
@@ -119,17 +113,17 @@ def kill_during_writes(servers, clients, node):
 
 
 def change_members(servers, clients, killed, leaving, staying):
-    log("a node joins")
+    say("a node joins")
     joined = servers.start_node("--lua", join=staying[0])
     servers.wait_until_safe([killed, leaving, *staying, joined])
     wait_for_progress(servers, clients)
 
-    log("a node leaves")
+    say("a node leaves")
     leaving.stop()
     servers.wait_until_safe([killed, *staying, joined])
     wait_for_progress(servers, clients)
 
-    log("a node is killed")
+    say("a node is killed")
     kill_during_writes(servers, clients, killed)
     servers.wait_until_safe([*staying, joined])
     wait_for_progress(servers, clients)
@@ -143,7 +137,7 @@ def main():
     with Servers(sys.argv[1]) as servers, contextlib.ExitStack() as stack:
         # The first node is the leader, so its failover takes longest.
         killed, leaving, *staying = servers.start_cluster(4, "--lua", f"--lease={LEASE_MS}")
-        log(f"{len(names)} clients start")
+        say(f"{len(names)} clients start")
         clients = [stack.enter_context(Client(programs[name], staying)) for name in names]
         for client in clients:
             client.start()
@@ -151,7 +145,7 @@ def main():
         change_members(servers, clients, killed, leaving, staying)
         failed = [client.name for client in clients if not client.is_alive()]
         require(not failed, ", ".join(failed))
-        log(f"{len(clients)} clients made {sum(client.steps for client in clients)} steps")
+        say(f"{len(clients)} clients made {sum(client.steps for client in clients)} steps")
 
 
 if __name__ == "__main__":

@@ -10,10 +10,10 @@ import dataclasses
 import sys
 
 from programs import SENTINEL_PROGRAMS
-from run_clients import LEASE_MS, Client, kill_during_writes, log, wait_for_progress
+from run_clients import LEASE_MS, Client, kill_during_writes, wait_for_progress
 
-from harness import HOST, free_port, require
-from harness.nodes import Server, Servers
+from harness import HOST, free_port, require, say
+from harness.nodes import Servers
 from harness.resp import Connection, parse
 
 NAME = "mymaster"
@@ -27,7 +27,7 @@ class SentinelClient(Client):
 
     def _use_excuse(self, text):
         if self.has_excuse:
-            log(f"{self.name}: excused: {text}")
+            say(f"{self.name}: excused: {text}")
         return self.has_excuse
 
 
@@ -60,23 +60,17 @@ COMPARISONS = {
 }
 
 
-@contextlib.contextmanager
-def real_sentinel(servers):
+def start_real_sentinel(servers):
     """It watches a master without replicas, and knows of another Sentinel, which does not run."""
     port, file = free_port(), servers.directory / "sentinel.conf"
     file.write_text(f"bind {HOST}\nport {port}\ndir {servers.directory}\n"
                     f"sentinel monitor {NAME} {HOST} {servers.start_redis().port} 2\n"
                     f"sentinel known-sentinel {NAME} {HOST} {free_port()} {'a' * 40}\n")
-    sentinel = Server("sentinel", port, ["redis-server", file, "--sentinel"], servers.directory)
-    try:
-        servers.wait_for("the real Sentinel listens", lambda: sentinel.is_listening() or sentinel.check())
-        yield sentinel
-    finally:
-        sentinel.kill()
+    return servers.wait_until_listening(servers.launch("sentinel", ["redis-server", file, "--sentinel"], port))
 
 
 def compare_replies(servers, node):
-    with real_sentinel(servers) as sentinel, Connection(sentinel.port) as real, Connection(node.port) as dhtd:
+    with Connection(start_real_sentinel(servers).port) as real, Connection(node.port) as dhtd:
         for protocol in 2, 3:
             for connection in real, dhtd:
                 require(fields_of(connection.call("HELLO", protocol))[b"proto"] == protocol, "HELLO has failed")
@@ -129,7 +123,7 @@ def check_failover(servers, end_node, nodes):
         elsewhere = [client.name for client in clients if client.node_id != own_id]
         require(not elsewhere, f"{elsewhere} do not use {own}")
 
-        log(f"{end_node.__name__} the node of the clients")
+        say(f"{end_node.__name__} the node of the clients")
         end_node(servers, clients, own, others)
         servers.wait_until_safe(others)
         wait_for_progress(servers, clients)
@@ -148,7 +142,7 @@ def main(dhtd):
         # The first node is the leader, so its failover takes longest.
         check_failover(servers, kill, nodes)
         check_failover(servers, stop, nodes[1:])
-        log("all clients have found another node")
+        say("all clients have found another node")
 
 
 if __name__ == "__main__":

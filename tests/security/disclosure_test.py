@@ -2,8 +2,8 @@
 import base64
 import unittest
 
+from harness.resp import encode
 from support.case import NodeTest
-from support.clients import command_bytes
 from support.credentials import Authority, Certificate, Secret, Tokens, replace_file
 
 # Every key, value and wrong token of these tests contains this text.
@@ -39,7 +39,7 @@ class DisclosureTest(NodeTest):
         for fields in ({"Authorization": f"Basic {self.basic}"}, {"Origin": MARK}, {"Content-Length": MARK}):
             node.request("PUT", f"/kv/{MARK}", fields=fields)
         for token in (self.tokens.admin, self.reader, None):
-            with node.redis(token) as client:
+            with node.redis(token=token) as client:
                 for command in (("SET", MARK, MARK), ("GET", MARK), ("INCR", MARK), (MARK, MARK), ("CONFIG", MARK),
                                 ("EVAL", f"return '{MARK}'", 1, MARK, MARK), ("AUTH", self.reader, MARK),
                                 ("HELLO", 3, "AUTH", MARK, self.reader)):
@@ -53,7 +53,7 @@ class DisclosureTest(NodeTest):
             answer = node.request("GET", path, token=self.reader)
             self.assertEqual(answer.status, 200)
             self.assert_discloses_nothing(answer.body.decode())
-        with node.redis(self.reader) as client:
+        with node.redis(token=self.reader) as client:
             self.assertIn(b"maxmemory", client.call("CONFIG", "GET", "*"))
             for command in ("CONFIG GET *", "CONFIG GET requirepass", "INFO everything", "CLIENT LIST", "CLIENT INFO",
                             "ACL LIST", "SLOWLOG GET", "KEYS *", "SCAN 0 COUNT 1000", "RANDOMKEY"):
@@ -107,11 +107,11 @@ class DisclosureTest(NodeTest):
     def test_flood_of_refusals_is_counted_and_hides_no_other_reason(self):
         node = self.start(self.tokens, token=self.reader)
         with node.redis() as client:
-            client.send(command_bytes("DEL", "public/key") * 1000)
+            client.send(encode("DEL", "public/key") * 1000)
             self.assertEqual({client.read().code for _ in range(1000)}, {"NOPERM"})
         node.request("GET", "/kv", token=MARK)
         self.wait_for_log(node, "access refused (unknown_token)")
-        self.assertEqual(node.refusals("role"), 1000)
+        self.assertEqual(node.metric("dhtd_refused_total", reason="role"), 1000)
         self.assertLess(node.log().count("access refused (role)"), 200)
 
 

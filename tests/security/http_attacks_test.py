@@ -57,7 +57,7 @@ class SmugglingTest(NodeTest):
         reader = tokens.add("reader", "read")
         node = self.start(tokens, token=tokens.admin)
         for token, status in ((None, 401), (reader, 403)):
-            with node.http(token) as client:
+            with node.http(token=token) as client:
                 body = client.encode("PUT", "/kv/smuggled", b"x", {"Authorization": f"Bearer {tokens.admin}"})
                 self.assertEqual(client.request("PUT", "/kv/key", fields={"Content-Length": len(body)}).status, status)
                 client.try_send(body)

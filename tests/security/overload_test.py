@@ -5,10 +5,10 @@ import select
 import time
 import unittest
 
+from harness.resp import encode
+from harness.workers import in_background
 from support import KIB, MIB
 from support.attack import LARGE_VALUE, OPTIONS, AttackTest
-from support.clients import command_bytes
-from support.load import in_background
 
 
 class OverloadTest(AttackTest):
@@ -48,7 +48,7 @@ class OverloadTest(AttackTest):
         node = self.start(*OPTIONS)
         node.request("PUT", "/db/large", LARGE_VALUE)
         with node.redis() as client:
-            client.try_send(command_bytes("GET", "large") * 8)
+            client.try_send(encode("GET", "large") * 8)
             ports = [f":{port:04X}" for port in (client.socket.getpeername()[1], client.socket.getsockname()[1])]
 
             def unsent_bytes():
@@ -62,7 +62,7 @@ class OverloadTest(AttackTest):
 
     def test_incomplete_redis_commands(self):
         node = self.start(*OPTIONS)
-        command = command_bytes("SET", "key", LARGE_VALUE)[:-3]
+        command = encode("SET", "key", LARGE_VALUE)[:-3]
         with self.under_attack(node), contextlib.ExitStack() as stack:
             clients = {client.socket: client for client in (stack.enter_context(node.redis()) for _ in range(200))}
             for client in clients.values():
@@ -104,7 +104,7 @@ class OverloadTest(AttackTest):
     def test_giant_pipeline(self):
         node = self.start(*OPTIONS)
         count = 1_000_000
-        pipeline = command_bytes("SET", "key", "x" * 100) * count
+        pipeline = encode("SET", "key", "x" * 100) * count
         with self.under_attack(node), node.redis() as client, in_background(client.send, pipeline):
             self.assertEqual(client.stream.read(5 * count).count(b"+OK\r\n"), count)
 
@@ -112,7 +112,7 @@ class OverloadTest(AttackTest):
         lease_seconds, depth = 4, 100
         cluster = self.start_cluster(3, *OPTIONS, f"--lease={lease_seconds * 1000}")
         clients = [self.enterContext(node.redis()) for node in cluster for _ in range(16)]
-        pipeline = command_bytes("SET", "hot", "value") * depth
+        pipeline = encode("SET", "hot", "value") * depth
         with self.under_attack(cluster[0]):
             end = time.monotonic() + lease_seconds + 1  # the nodes must renew their leases under the load
             for client in clients:

@@ -3,8 +3,8 @@ import signal
 import socket
 import unittest
 
+from harness.resp import encode
 from support.case import NodeTest
-from support.clients import command_bytes
 from support.credentials import Secret, Tokens
 from support.peer import ONLY_LOOPBACK, Peer
 
@@ -44,7 +44,7 @@ class ProtectedTest(NodeTest):
         node = self.start()
         for port in node.ports:
             with node.redis(port=port, source=self.outside) as client:
-                client.send(command_bytes("SET", "key", "value") * 2)
+                client.send(encode("SET", "key", "value") * 2)
                 self.assertRegex(client.read_to_end(), rb"\A-DENIED .*--tokens.*--insecure.*\n\Z")
         self.assertEqual(node.request("GET", "/kv/key").status, 404)
 
@@ -55,17 +55,17 @@ class ProtectedTest(NodeTest):
         for source in (self.outside, "127.0.0.1"):
             http, redis = node.http(source=source), node.redis(source=source)
             http.send(http.encode("PUT", f"/kv/http-{source}", b"value"))
-            redis.send(command_bytes("SET", f"redis-{source}", "value"))
+            redis.send(encode("SET", f"redis-{source}", "value"))
             http.reset()
             redis.reset()
         node.process.send_signal(signal.SIGCONT)
-        self.wait_for("both requests are refused", lambda: node.refusals("not_loopback") == 2)
+        node.wait_for_metric("dhtd_refused_total", 2, reason="not_loopback")
         self.wait_for("only the requests over loopback are carried out",
                       lambda: sorted(node.get("/db").split()) == [b"http-127.0.0.1", b"redis-127.0.0.1"])
 
     def test_peer_is_refused(self):
         node = self.start(host=self.outside)
-        with Peer(node.connect(source=self.outside), claims_secret=False) as peer:
+        with Peer(node, source=self.outside, claims_secret=False) as peer:
             self.assertEqual(peer.verdict, ONLY_LOOPBACK)
             self.assertIsNone(peer.ask_for_map())
         self.assert_join_refused(self.launch("--insecure", host=self.outside, join=node), "only connections over loop")
@@ -88,7 +88,7 @@ class ProtectedTest(NodeTest):
         for source in (self.outside, "127.0.0.1"):
             self.assertEqual(node.request("GET", "/kv", source=source).status, 401)
             self.assertEqual(node.request("GET", "/kv", source=source, token=tokens.admin).status, 200)
-            with Peer(node.connect(source=source), claims_secret=False) as peer:
+            with Peer(node, source=source, claims_secret=False) as peer:
                 self.assertIsNone(peer.ask_for_map())
 
 

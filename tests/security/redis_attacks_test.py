@@ -1,8 +1,8 @@
 """Short commands that have cost other servers much memory or time."""
 import unittest
 
+from harness.resp import encode
 from support.case import NodeTest
-from support.clients import command_bytes
 
 
 class RedisAttacksTest(NodeTest):
@@ -20,7 +20,7 @@ class RedisAttacksTest(NodeTest):
         with self.assert_memory_grows_less(node, 16):
             for _ in range(200):
                 client = self.enterContext(node.redis())
-                client.send(command_bytes("PING") + b"*1000000\r\n$4\r\nMGET\r\n")
+                client.send(encode("PING") + b"*1000000\r\n$4\r\nMGET\r\n")
                 self.assertEqual(client.read(), "PONG")
 
     def test_patterns_do_not_blow_up(self):

@@ -9,6 +9,11 @@ from support.load import GoodClient
 from support.peer import PROOF, Peer
 
 
+def presented_certificate(node):
+    with node.http() as client:
+        return client.socket.getpeercert(binary_form=True)
+
+
 class RotationTest(NodeTest):
 
     def setUp(self):
@@ -28,7 +33,7 @@ class RotationTest(NodeTest):
             self.wait_for_log(node, line, count + 1)
 
     def proven_peer(self, node, secret):
-        peer = self.enterContext(Peer(node.connect(tls=None)))
+        peer = self.enterContext(Peer(node, tls=None))
         peer.send_frame(PROOF, peer.proof(secret))
         return peer
 
@@ -53,8 +58,8 @@ class RotationTest(NodeTest):
             self.certificate.overwrite_with(certificate)
         self.as_admin["tls"] = authority.client_context()
         for node in cluster:
-            node.tls = self.as_admin["tls"]
-            self.assertEqual(node.presented_certificate(), certificate.der())
+            node.access["tls"] = self.as_admin["tls"]
+            self.assertEqual(presented_certificate(node), certificate.der())
 
     def replace_token(self, cluster, clients, old):
         with self.changing("tokens", *cluster):
@@ -92,7 +97,7 @@ class RotationTest(NodeTest):
 
         def check_refused(reason):
             self.wait_for_log(node, f"{reason}. The former contents stay in use")
-            self.assertEqual(node.presented_certificate(), old)
+            self.assertEqual(presented_certificate(node), old)
             self.wait_for("the metric is set", lambda: node.metric("dhtd_credentials_refused") == 1)
 
         replace_file(self.certificate.path, new.path.read_text())
@@ -101,7 +106,7 @@ class RotationTest(NodeTest):
         check_refused("the certificate, or one of its chain, has expired")
         self.certificate.overwrite_with(new)
         self.wait_for("the metric is cleared", lambda: node.metric("dhtd_credentials_refused") == 0)
-        self.assertEqual(node.presented_certificate(), new.der())
+        self.assertEqual(presented_certificate(node), new.der())
 
     def test_the_dates_of_the_whole_chain_count(self):
         self.certificate.overwrite_with(self.new(Certificate, self.authority, days=9))

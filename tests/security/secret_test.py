@@ -15,7 +15,7 @@ class SecretTest(NodeTest):
     def test_only_the_right_proof_gets_the_map(self):
         node = self.start(self.secret)
         secret = self.secret.first()
-        with Peer(node.connect()) as member:
+        with Peer(node) as member:
             member.send_frame(PROOF, member.proof(secret))
             self.assertEqual(member.read_frame(), (PROOF, member.proof(secret, b"dht acceptor")))
             self.assertIn(node.name.encode(), member.ask_for_map())
@@ -28,14 +28,14 @@ class SecretTest(NodeTest):
             "replayed": lambda peer: member.proof(secret),
         }
         for name, forge in forgeries.items():
-            with self.subTest(name), Peer(node.connect()) as peer:
+            with self.subTest(name), Peer(node) as peer:
                 peer.send_frame(PROOF, forge(peer))
                 self.assertEqual(peer.read_frame(), (PROOF, b""))
                 self.assertIsNone(peer.ask_for_map())
 
     def test_proof_covers_the_fields_of_a_later_version(self):
         node = self.start(self.secret)
-        with Peer(node.connect(), is_later_version=True) as member:
+        with Peer(node, is_later_version=True) as member:
             member.send_frame(PROOF, member.proof(self.secret.first()))
             self.assertEqual(member.read_frame(), (PROOF, member.proof(self.secret.first(), b"dht acceptor")))
             self.assertIn(node.name.encode(), member.ask_for_map())
@@ -43,7 +43,7 @@ class SecretTest(NodeTest):
     def test_proof_cannot_be_left_out(self):
         for node in (self.start(self.secret), self.start(self.new(Tokens))):
             for claims_secret, verdict in ((True, ACCEPTED), (False, NEEDS_SECRET)):
-                with Peer(node.connect(), claims_secret) as peer:
+                with Peer(node, claims_secret) as peer:
                     self.assertEqual(peer.verdict, verdict)
                     self.assertIsNone(peer.ask_for_map())
 
@@ -51,7 +51,7 @@ class SecretTest(NodeTest):
         """An attacker with a valid certificate cannot pass on the proof of a node without TLS."""
         authority = self.new(Authority)
         node = self.start(self.secret, self.new(Certificate, authority), tls=authority.client_context())
-        with Peer(node.connect()) as peer:
+        with Peer(node) as peer:
             peer.send_frame(PROOF, peer.proof(self.secret.first()))
             self.assertEqual(peer.read_frame(), (PROOF, b""))
 

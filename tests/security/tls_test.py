@@ -6,9 +6,9 @@ import ssl
 import subprocess
 import unittest
 
+from harness.resp import encode
 from support import KIB, MIB
 from support.case import NodeTest
-from support.clients import command_bytes
 from support.credentials import Authority, Certificate
 
 
@@ -32,7 +32,7 @@ class ModeTest(NodeTest):
         self.assertEqual(node.get("/kv/key"), b"value")
 
     def test_off_ends_a_handshake(self):
-        self.assertRaises(ssl.SSLError, self.start_in_mode("off").connect)
+        self.assertRaises(ssl.SSLError, self.start_in_mode("off").http)
 
     def test_renegotiation_ends_the_connection(self):
         node = self.start_in_mode("required")
@@ -73,7 +73,7 @@ class Tls13Test(NodeTest):
         self.http.send(self.http.encode("POST", "/kv/http?add=1") * 1000)
         for number in range(1, 1001):
             self.assertEqual(int(self.http.read().body), number)
-        self.redis.send(command_bytes("INCR", "redis") * 20000)
+        self.redis.send(encode("INCR", "redis") * 20000)
         for number in range(1, 20001):
             self.assertEqual(self.redis.read(), number)
 

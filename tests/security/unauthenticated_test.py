@@ -1,11 +1,12 @@
 """A client without a token gets little memory, few connections and little time (CVE-2025-21605)."""
 import unittest
 
+from harness.resp import encode
+from harness.workers import repeating
 from support import KIB, MIB
 from support.case import NodeTest
-from support.clients import command_bytes
 from support.credentials import Authority, Certificate, Tokens
-from support.load import GoodClient, repeating
+from support.load import GoodClient
 from support.peer import Peer
 
 TLS_RECORD_HEAD = b"\x16\x03\x01\x40\x00"
@@ -30,8 +31,8 @@ class UnauthenticatedTest(NodeTest):
             (b"GET /kv/", b"x", b"^HTTP/1.1 431"),
             (b"*2\r\n$4\r\nAUTH\r\n$100000000\r\n", b"x", b"unauthenticated bulk length"),
             (b"*1000000\r\n", b"$1\r\nx\r\n", b"unauthenticated multibulk length"),
-            (b"", command_bytes("PING"), rb"\A(-NOAUTH.*\n){16}\Z"),
-            (b"", command_bytes("AUTH", "guess"), rb"\A(-WRONGPASS.*\n){16}\Z"),
+            (b"", encode("PING"), rb"\A(-NOAUTH.*\n){16}\Z"),
+            (b"", encode("AUTH", "guess"), rb"\A(-WRONGPASS.*\n){16}\Z"),
             (b"", b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n", rb"(?s)\AHTTP/1.1 200(?!.*HTTP/1.1)"),
             (TLS_RECORD_HEAD + b"\x01\xff\xff\xff", b"x", b"^\x15"),  # a ClientHello of 16 MiB gets an alert
         )
@@ -59,7 +60,7 @@ class UnauthenticatedTest(NodeTest):
 
     def test_trickling_does_not_extend_the_time(self):
         node = self.start_with_tokens("--header-timeout=3")
-        silent = [self.stranger(node), self.enterContext(Peer(node.connect()))]
+        silent = [self.stranger(node), self.enterContext(Peer(node))]
         trickling = []
         for beginning in (b"GET /", b"*2\r\n$4\r\nAUTH\r\n$10000\r\n", TLS_RECORD_HEAD):
             trickling.append(self.stranger(node))

@@ -5,8 +5,8 @@ import socket
 import time
 import unittest
 
+from harness.resp import encode
 from support.attack import LARGE_VALUE, OPTIONS, AttackTest
-from support.clients import command_bytes
 
 
 class LocalAnswersTest(AttackTest):
@@ -47,10 +47,10 @@ class LocalAnswersTest(AttackTest):
             "POST", "/batch", "\n".join(json.dumps({"op": "get", "key": key}) for key in keys).encode()))
 
     def test_redis_replies(self):
-        self.check_unread_answers(lambda _, keys: b"".join(command_bytes("GET", key) for key in keys))
+        self.check_unread_answers(lambda _, keys: b"".join(encode("GET", key) for key in keys))
 
     def test_mget_replies(self):
-        self.check_unread_answers(lambda _, keys: command_bytes("MGET", *keys[:8]))
+        self.check_unread_answers(lambda _, keys: encode("MGET", *keys[:8]))
 
 
 class ForwardedAnswersTest(LocalAnswersTest):

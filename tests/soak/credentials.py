@@ -11,12 +11,13 @@ FILES = {"cluster-secret-file": "secret", "tokens": "tokens", "tls-authority": "
 
 
 class Credentials:
-    """All nodes read the same files. Clients on any thread read `tokens` and `tls`."""
+    """All nodes read the same files. Clients on any thread read `tokens` and `access`."""
 
     def __init__(self, dhtd, directory):
         self._dhtd = dhtd
         self._directory = directory
         self.options = [f"--{option}={directory / name}" for option, name in FILES.items()]
+        self.access = {}
         self._texts, self.tokens = self._generate()
         self._install(self._texts)
 
@@ -48,7 +49,8 @@ class Credentials:
             draft = self._directory / "draft"
             draft.write_text(text)
             draft.replace(self._directory / name)
-        self.tls = ssl.create_default_context(cafile=self._directory / "authority.pem")
+        self.access.update(token=self.tokens["admin"],
+                           tls=ssl.create_default_context(cafile=self._directory / "authority.pem"))
 
     def _run(self, *arguments):
         return subprocess.check_output([self._dhtd, *arguments], text=True).strip()

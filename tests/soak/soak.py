@@ -5,7 +5,6 @@
 """
 import argparse
 import collections
-import contextlib
 import functools
 import os
 import pathlib
@@ -21,9 +20,10 @@ from concurrent.futures import ThreadPoolExecutor
 sys.dont_write_bytecode = True
 
 import usage
-from cluster import Cluster
+from cluster import Churn
 from connections import HttpConnection, RedisConnection
 from harness import require
+from harness.nodes import Servers
 from traffic import VISITS, Writer
 
 # Seconds between two steps of a thread. With these pauses the test and its nodes need a quarter of a core.
@@ -112,7 +112,8 @@ def main():
     directory = pathlib.Path(tempfile.mkdtemp(prefix="dhtd-soak-"))
     print(f"The logs are in {directory}. They are kept if the test fails.", flush=True)
     begun = time.monotonic()
-    with contextlib.closing(Cluster(options.dhtd, directory)) as cluster:
+    with Servers(options.dhtd, parent=directory, logs=directory) as servers:
+        cluster = Churn(servers)
         cluster.start()
         Soak(cluster).run(options.minutes)
         cluster.stop()

@@ -6,10 +6,9 @@ import random
 import socket
 import time
 
-from harness import resp
-from connections import UNAVAILABLE, HttpConnection, RedisConnection, TlsConnection
+from connections import UNAVAILABLE, HttpConnection, RedisConnection
 from credentials import PREFIX
-from harness import HOST, PATIENCE, require
+from harness import HOST, PATIENCE, require, resp, wait_for
 
 KEYS_OF_WRITER = 1000
 LARGE_KEYS_OF_WRITER = 4
@@ -38,11 +37,8 @@ class Writer:
             self._write(keys)
 
     def verify_all(self):
-        give_up = time.monotonic() + PATIENCE
         for keys in self._batches():
-            while self._verify(keys) != keys:
-                require(time.monotonic() < give_up, f"some keys are not served within {PATIENCE} s")
-                time.sleep(0.5)
+            wait_for("all keys are served", lambda: self._verify(keys) == keys, pause=0.5)
 
     def _batches(self):
         return (self._keys[start:start + 50] for start in range(0, len(self._keys), 50))
@@ -102,7 +98,7 @@ def scrape_metrics(node):
 
 def wait_for_entry(node):
     with HttpConnection(node) as connection:
-        connection.request("GET", f"/kv/{scratch_key()}?wait=1", headers=['If-None-Match: "0"'],
+        connection.request("GET", f"/kv/{scratch_key()}?wait=1", fields={"If-None-Match": '"0"'},
                            expected=(200, 304, 404))
 
 
@@ -111,7 +107,7 @@ def abort_http(node):
     with HttpConnection(node) as connection:
         connection.put_all({LARGE_KEY: LARGE_VALUE})
         put = connection.encode("PUT", f"/kv/{LARGE_KEY}", LARGE_VALUE)
-        wait = connection.encode("GET", f"/kv/{scratch_key()}/absent?wait=3600", headers=['If-None-Match: "0"'])
+        wait = connection.encode("GET", f"/kv/{scratch_key()}/absent?wait=3600", fields={"If-None-Match": '"0"'})
         abort(connection, [put[:30], put[:-1000], wait, connection.encode("GET", "/kv?values"),
                            connection.encode("GET", f"/kv/{LARGE_KEY}") * 8])
 
@@ -120,7 +116,6 @@ def abort_redis(node):
     """Disconnects in a command, a transaction, or large replies."""
     key = scratch_key()
     with RedisConnection(node) as connection:
-        connection.authenticate()
         abort(connection, [resp.encode("SET", LARGE_KEY, LARGE_VALUE)[:-1000], resp.encode("GET", LARGE_KEY) * 8,
                            resp.encode("WATCH", key) + resp.encode("MULTI") + resp.encode("SET", key, "never")])
 
@@ -129,7 +124,7 @@ def abort(connection, last_messages):
     connection.socket.sendall(random.choice(last_messages))
     time.sleep(random.choice((0, 0.02)))
     if random.random() < 0.5:
-        connection.reset_on_close()
+        connection.reset()
 
 
 def fail_handshake(node):
@@ -146,9 +141,10 @@ def trespass_over_http(node):
 
 
 def trespass_over_redis(node):
-    with TlsConnection(node) as connection:
+    token = node.credentials.tokens["writer"]
+    with node.redis(token=None) as connection:
         for command, expected in [(("GET", "foreign"), b"-NOAUTH"), (("AUTH", "wrong"), b"-WRONGPASS"),
-                                  (("AUTH", connection.token), b"+OK"), (("GET", "foreign"), b"-NOPERM")]:
+                                  (("AUTH", token), b"+OK"), (("GET", "foreign"), b"-NOPERM")]:
             reply = connection.raw(*command)
             require(reply.startswith(expected), f"{command[0]} was answered with {reply} instead of {expected}")
 

@@ -1,6 +1,4 @@
 """The memory and the descriptors of nodes over time, and whether they are flat."""
-import os
-import pathlib
 import statistics
 
 # The samples are cut into this many windows. The first window is the warm-up. The second is compared with the last.
@@ -36,12 +34,11 @@ class Series:
 
 
 def resident_mebibytes(node):
-    pages = int(pathlib.Path(f"/proc/{node.process.pid}/statm").read_text().split()[1])
-    return pages * os.sysconf("SC_PAGE_SIZE") / 2**20
+    return node.resident_bytes() / 2**20
 
 
 def descriptors(node):
-    return len(os.listdir(f"/proc/{node.process.pid}/fd"))
+    return len(list(node.open_files()))
 
 
 def series_of(node):

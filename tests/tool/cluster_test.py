@@ -94,9 +94,7 @@ class Cluster(ToolTest):
 
     @unittest.skipUnless(os.environ["HAS_ROCKSDB"], "needs --data-dir")
     def test_forget_ends_when_the_copies_are_made(self):
-        a = self.node(f"--data-dir={self.directory}/a", "--return-patience=1000")
-        b, c = (self.node(f"--data-dir={self.directory}/{name}", "--return-patience=1000", join=a) for name in "bc")
-        self.servers.wait_until_safe([a, b, c])
+        a, b, c = self.cluster(3, "--return-patience=1000", on_disk=True)
         self.servers.wait_for("all report their memory", lambda: all(m["memory_bytes"] for m in a.status()["members"]))
         self.dht(a, "forget", c.name, code=REFUSED)
         c.kill()

@@ -1,13 +1,12 @@
 """Bits flip in the table files of real nodes, and the tests do what the status says. DHT_FLIPS is their number."""
-import concurrent.futures
 import contextlib
 import json
 import os
 import random
-import threading
 import unittest
 
-from harness.resp import Connection, encode
+from harness.resp import Connection
+from harness.workers import repeating
 from tool_case import NO, REFUSED, UNAVAILABLE, ToolTest, address
 
 
@@ -15,10 +14,7 @@ class DamageTest(ToolTest):
 
     def start_cluster(self, *options):
         self.random = random.Random(1)
-        self.nodes = []
-        for number in range(3):
-            self.nodes.append(self.node(f"--data-dir={self.directory}/node-{number}", "--partitions=8", *options,
-                                        join=self.nodes[0] if self.nodes else None))
+        self.nodes = self.cluster(3, "--partitions=8", *options, on_disk=True)
         self.wait_until_healthy(self.nodes[0])
         self.values = {}
         self.write_all(self.nodes[0])
@@ -31,8 +27,7 @@ class DamageTest(ToolTest):
         values = {f"key-{number}": self.random.randbytes(1000) for number in range(400)}
         with Connection(node.port) as redis:
             redis.call("SELECT", database)
-            redis.socket.sendall(b"".join(encode("SET", *entry) for entry in values.items()))
-            self.assertEqual({redis.read_raw() for _ in values}, {b"+OK\r\n"})
+            self.assertEqual(set(redis.pipeline(("SET", *entry) for entry in values.items())), {"OK"})
         self.values[database] = values
 
     def read_all(self, node, database=0):
@@ -103,23 +98,14 @@ class FlippedBits(DamageTest):
     @contextlib.contextmanager
     def load(self, node):
         """Every request must succeed, and every read must give the last value."""
-        def run():
-            keys = list(self.values[0])
-            with Connection(node.port) as redis:
-                while not done.wait(0.02):
-                    key, counter = random.choice(keys), f"counter-{random.randrange(50)}"
-                    self.assertEqual(redis.call("GET", key), self.values[0][key])
-                    self.counters[counter] = self.counters.get(counter, 0) + 1
-                    self.assertEqual(redis.call("INCR", counter), self.counters[counter])
+        def step():
+            key, counter = random.choice(list(self.values[0])), f"counter-{random.randrange(50)}"
+            self.assertEqual(redis.call("GET", key), self.values[0][key])
+            self.counters[counter] = self.counters.get(counter, 0) + 1
+            self.assertEqual(redis.call("INCR", counter), self.counters[counter])
 
-        done = threading.Event()
-        with concurrent.futures.ThreadPoolExecutor() as threads:
-            client = threads.submit(run)
-            try:
-                yield
-            finally:
-                done.set()
-            client.result()
+        with node.redis() as redis, repeating(step, pause=0.02):
+            yield
 
     def test_damage_costs_no_value_and_no_request(self):
         self.start_cluster()

@@ -4,17 +4,9 @@ import struct
 import time
 import unittest
 
+from harness import crc32c
 from harness.resp import Connection
 from tool_case import BAD_FILE, NO, NOWHERE, REFUSED, UNAVAILABLE, ToolTest, address
-
-
-def crc32c(data):
-    crc = 0xffffffff
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
-    return crc ^ 0xffffffff
 
 
 def make_export(*entries, format_number=1, **header):

@@ -15,7 +15,7 @@ import unittest
 from unittest import mock
 
 from harness import PATIENCE, wait_for
-from harness.resp import Connection, encode, error_code
+from harness.resp import error_code
 from tool_case import BACKUP_SHRANK, DHT, DHTD, NO, REFUSED, ToolTest, address
 
 MANUAL = pathlib.Path(__file__).resolve().parents[2] / "libdht/doc"
@@ -40,9 +40,7 @@ class IncidentTest(ToolTest):
         self.dht(self.nodes[0], "status", "--wait=healthy", f"--members={count}")
 
     def client(self, token, node=0):
-        connection = self.enterContext(Connection(self.nodes[node].port))
-        self.assertEqual(connection.call("AUTH", self.tokens[token]), "OK")
-        return connection
+        return self.enterContext(self.nodes[node].redis(token=self.tokens[token]))
 
     def type(self, command, code=0, **variables):
         """Runs a command of the manual. Returns what it prints."""
@@ -62,9 +60,7 @@ class IncidentTest(ToolTest):
         def run():
             with contextlib.suppress(OSError):
                 while not has_ended.wait(0.02):
-                    connection.socket.sendall(b"".join(encode("GET", key_of(i)) for i in range(100)))
-                    for _ in range(100):
-                        connection.read_raw()
+                    connection.pipeline(("GET", key_of(i)) for i in range(100))
 
         thread = threading.Thread(target=run)
         thread.start()

@@ -1,19 +1,16 @@
 """The tool and batches with keys of one hash slot in many partitions. Meson names tenant_server in DHTD."""
 import binascii
 import json
-import subprocess
 import unittest
 
 from harness.resp import Connection
-from tool_case import ToolTest, address
+from tool_case import ToolTest
 
 KEYS = [f"user{tenant}/{{cart}}{item}" for tenant in range(200) for item in range(5)]
 
 
 def batch(node, query, lines):
-    answers = subprocess.check_output(["curl", "-s", "--data-binary", "@-", f"{address(node)}/batch?{query}"],
-                                      input="\n".join(map(json.dumps, lines)).encode())
-    return [json.loads(answer) for answer in answers.splitlines()]
+    return node.request("POST", f"/batch?{query}", "\n".join(map(json.dumps, lines))).json_lines()
 
 
 def puts(keys):

@@ -1,15 +1,15 @@
 """What clients see while nodes restart, or while their files are rewritten."""
 import concurrent.futures
 import contextlib
-import http.client
 import os
 import subprocess
 import threading
 import unittest
 
-from harness import HOST, PATIENCE
+from harness import PATIENCE
+from harness.clients import HttpClient
 from harness.resp import Connection, Error
-from tool_case import DHTD, NODE_OPTIONS, REFUSED, ToolTest
+from tool_case import DHTD, REFUSED, ToolTest
 
 DISK = bool(os.environ.get("HAS_ROCKSDB"))
 
@@ -28,23 +28,19 @@ def repeat_command(port, command, has_begun):
 def repeat_request(port, target, has_begun):
     """Returns the failures among the answers, when the node has announced the end of the connection."""
     failures = []
-    with contextlib.closing(http.client.HTTPConnection(HOST, port, timeout=PATIENCE)) as connection:
+    with HttpClient(port) as connection:
         while True:
-            connection.request("POST" if "add" in target else "GET", target)
-            response = connection.getresponse()
-            body = response.read()
-            failures += [body] if response.status != 200 else []
+            answer = connection.request("POST" if "add" in target else "GET", target)
+            failures += [answer.body] if answer.status != 200 else []
             has_begun.set()
-            if response.will_close:
+            if answer.fields.get("Connection") == "close":
                 return failures
 
 
 class RestartTest(ToolTest):
 
-    def check_stop(self, options_of):
-        first = self.node(*options_of(0))
-        nodes = [first, *(self.node(*options_of(number), join=first) for number in (1, 2))]
-        self.servers.wait_until_safe(nodes)
+    def check_stop(self, on_disk):
+        first, *_ = self.cluster(3, on_disk=on_disk)
         commands = [("PUBLISH", "news", "hello"), ("PUBSUB", "NUMSUB", "news"), ("INCR", "sum"), ("INFO",)]
         clients = [*((repeat_command, command) for command in commands),
                    *((repeat_request, target) for target in ("/kv/count?add=1", "/dht/status", "/metrics"))]
@@ -58,23 +54,21 @@ class RestartTest(ToolTest):
             self.assertEqual([client.result() for client in running], [[]] * len(clients))
 
     def test_no_request_fails_at_a_stopping_node_in_memory(self):
-        self.check_stop(lambda _: [])
+        self.check_stop(on_disk=False)
 
     @unittest.skipUnless(DISK, "needs RocksDB")
     def test_no_request_fails_at_a_stopping_node_on_disk(self):
-        self.check_stop(lambda number: [f"--data-dir={self.directory}/{number}"])
+        self.check_stop(on_disk=True)
 
     @unittest.skipUnless(DISK, "needs RocksDB")
     def test_info_names_its_port_and_counts_the_ttls_after_a_restart(self):
-        options = (*NODE_OPTIONS, f"--data-dir={self.directory}/data")
-        node = self.node(options[-1])
+        node = self.node(on_disk=True)
         with Connection(node.port) as redis:
             for number in range(30):
                 redis.call("SET", number, "v", *(("EX", 3600) if number % 3 else ()))
         node.kill()
-        again = self.servers.launch_node(node.name, node.port, *options)
-        self.servers.wait_for("the node is back", again.is_ready)
-        for port in (again.port, again.redis_port, again.cluster_port):
+        again = self.node(name=node.name, port=node.port, on_disk=True)
+        for port in again.ports:
             with Connection(port) as redis:
                 self.assertIn(b"tcp_port:%d\r\n" % port, redis.call("INFO"))
         with Connection(again.port) as redis:

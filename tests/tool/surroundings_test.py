@@ -2,7 +2,6 @@
 import contextlib
 import json
 import os
-import re
 import socket
 import subprocess
 import unittest
@@ -10,13 +9,9 @@ import urllib.request
 from pathlib import Path
 from unittest import mock
 
-from harness import HOST, free_port
+from harness import HOST
 from harness.resp import Connection, encode
-from tool_case import BAD_FILE, DHTD, NODE_OPTIONS, UNAVAILABLE, ToolTest, address
-
-
-def peak_bytes(node):
-    return 1024 * int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{node.process.pid}/status").read_text("ascii"))[1])
+from tool_case import BAD_FILE, DHTD, UNAVAILABLE, ToolTest, address
 
 
 class Surroundings(ToolTest):
@@ -43,8 +38,7 @@ class Surroundings(ToolTest):
 
     def test_no_name_or_key_controls_the_terminal(self):
         text = "a\u009b31m\u202eb"
-        node = self.servers.launch_node(text, free_port(), *NODE_OPTIONS, "--zone", text)
-        self.servers.wait_for("the node is ready", node.is_ready)
+        node = self.node("--zone", text, name=text)
         self.dht(node, "put", text, text)
         for output in (self.dht(node, "ls", "--values"), self.dht(node, "ls", "--json"), self.dht(node, "status"),
                        self.dht(node, "where", text), node.log().encode()):
@@ -85,7 +79,7 @@ class Surroundings(ToolTest):
         answers = subprocess.check_output(["curl", "-s", "--data-binary", "@-", f"{address(node)}/batch"], input=body)
         self.assertRegex(answers, rb'(?s)"status":413.*--max-value-bytes.*"status":201')
         if b"__asan_init" not in Path(DHTD).read_bytes():  # the sanitizer keeps freed memory
-            self.assertLess(peak_bytes(node), 300 << 20)
+            self.assertLess(node.peak_bytes(), 300 << 20)
 
     def test_each_command_of_an_unread_pipeline_over_the_limit_gets_a_reply(self):
         node = self.node("--max-batch-bytes=1M")

@@ -30,8 +30,8 @@ class ToolTest(unittest.TestCase):
     def node(self, *options, **placement):
         return self.servers.start_node(*NODE_OPTIONS, *options, **placement)
 
-    def cluster(self, count):
-        return self.servers.start_cluster(count, *NODE_OPTIONS)
+    def cluster(self, count, *options, **settings):
+        return self.servers.start_cluster(count, *NODE_OPTIONS, *options, **settings)
 
     def begin(self, node, *arguments, stderr=subprocess.PIPE):
         """Starts dht, and returns its process."""
@@ -69,8 +69,7 @@ class ToolTest(unittest.TestCase):
 
     def fill(self, node, count, value_bytes=100):
         lines = (json.dumps({"op": "put", "key": f"key-{i}", "value": f"{i:0{value_bytes}}"}) for i in range(count))
-        answers = subprocess.check_output(["curl", "-s", "--data-binary", "@-", f"{address(node)}/batch"],
-                                          input="\n".join(lines).encode())
+        answers = node.request("POST", "/batch", "\n".join(lines)).body
         self.assertEqual(answers.count(b'"status":201'), count)
 
     def entries(self, node):

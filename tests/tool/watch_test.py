@@ -1,39 +1,24 @@
 """GET /watch, dht watch --prefix, dht export --consistent, and the protocol version that they need."""
 import base64
-import concurrent.futures
-import contextlib
-import http.client
 import json
 import subprocess
-import threading
 import time
 import unittest
 import urllib.parse
 
-from harness import HOST, PATIENCE
+from harness import PATIENCE, require, wait_for
+from harness.workers import repeating
 from tool_case import BAD_USAGE, DHTD, NOWHERE, REFUSED, ToolTest, address
 
 
-def connect(node):
-    return contextlib.closing(http.client.HTTPConnection(HOST, node.port, timeout=PATIENCE))
-
-
-def send(connection, method, target, body=None):
-    """Repeats a request that was not applied, and returns the body of the answer."""
-    give_up = time.monotonic() + PATIENCE
-    while True:
-        connection.request(method, target, body)
-        response = connection.getresponse()
-        answer = response.read()
-        if response.status < 300:
-            return answer
-        if response.status != 503 or time.monotonic() > give_up:
-            raise AssertionError(f"{method} {target}: {response.status} {answer}")
+def send(connection, *request):
+    """Repeats a request that was not applied."""
+    answer = wait_for(f"{request[:2]} is applied", lambda: (got := connection.request(*request)).status != 503 and got)
+    require(answer.status < 300, f"{request[:2]} gets {answer}")
 
 
 def put(node, key, value):
-    with connect(node) as connection:
-        send(connection, "PUT", f"/kv/{key}", value)
+    send(node, "PUT", f"/kv/{key}", value)
 
 
 def brief(events):
@@ -67,10 +52,8 @@ class Events:
 class WatchTest(ToolTest):
 
     def request(self, node, prefix, start="", headers=None):
-        connection = self.enterContext(connect(node))
-        connection.request("GET", f"/watch?prefix={urllib.parse.quote(prefix)}&values&from={start}",
-                           headers=headers or {})
-        return self.enterContext(connection.getresponse())
+        path = f"/watch?prefix={urllib.parse.quote(prefix)}&values&from={start}"
+        return self.enterContext(node.http().open(path, headers))
 
     def watch(self, *arguments, **options):
         response = self.request(*arguments, **options)
@@ -118,7 +101,7 @@ class Stream(WatchTest):
         keys = {f"c/{number}" for number in range(100)}
         for key in keys:
             put(cache, key, "x" * 1000)
-        with connect(cache) as connection:
+        with cache.http() as connection:
             for number in range(2000):
                 send(connection, "PUT", f"/kv/other-{number}", bytes(20_000))
         erase = watch.until(event="erase")[-1]
@@ -161,9 +144,7 @@ class Stream(WatchTest):
 
     def test_neither_head_nor_a_foreign_web_page_raises_the_protocol(self):
         node = self.node()
-        with connect(node) as connection:
-            connection.request("HEAD", "/watch")
-            self.assertEqual(connection.getresponse().status, 409)
+        self.assertEqual(node.request("HEAD", "/watch").status, 409)
         foreign = {"Sec-Fetch-Site": "cross-site"}
         self.assert_refused(self.request(node, "a", headers=foreign), 409, "foreign web page")
         self.synced_watch(node, "a", headers={"Sec-Fetch-Site": "same-origin"})
@@ -189,7 +170,7 @@ class Stream(WatchTest):
     def test_an_outdated_token_gives_a_reset(self):
         node = self.node("--watch-history=1M")
         _, token = self.watch(node, "c/").listing()
-        with connect(node) as connection:
+        with node.http() as connection:
             for _ in range(200):
                 send(connection, "PUT", "/kv/c/a", b"x" * 100_000)
         put(node, "c/a", "last")
@@ -254,7 +235,7 @@ class Cluster(WatchTest):
         listing, token = watch.listing()
         self.assertCountEqual(brief(listing), [("put", key, "old", "listing") for key in keys])
         a.stop()
-        with connect(b) as connection:
+        with b.http() as connection:
             for key in keys:
                 send(connection, "PUT", f"/kv/{key}", "new")
                 send(connection, "DELETE", f"/kv/{key}")
@@ -282,7 +263,7 @@ class Cluster(WatchTest):
         read_until("before")
         c.stop()
         write("meanwhile")
-        c.launch(c.process.args)
+        c.start()
         self.servers.wait_until_safe(nodes)
         write("after")
         read_until("after")
@@ -376,13 +357,8 @@ class Access(WatchTest):
         replacement.write_text("".join(line for line in self.tokens.read_text().splitlines(True) if "shop" not in line))
         replacement.chmod(0o600)
         replacement.replace(self.tokens)
-
-        def is_revoked():
-            with connect(self.server) as connection:
-                connection.request("GET", "/kv/shop/bread", headers=self.bearer("shop"))
-                return connection.getresponse().status == 401
-
-        self.servers.wait_for("the node has read the tokens", is_revoked)
+        self.servers.wait_for("the node has read the tokens", lambda: self.server.request(
+            "GET", "/kv/shop/bread", fields=self.bearer("shop")).status == 401)
         self.dht_as("writer", "put", "shop/bread", "1")
         self.assertEqual([event.get("error") for event in revoked.until(event="error")], ["unauthorized"])
         self.assertEqual(self.end(process, code=REFUSED, says="revoked"), b"")
@@ -406,19 +382,15 @@ class ConsistentExport(ToolTest):
     def keep_writing(self, node, step):
         """Repeats `step` until the test ends. Returns a function that tells the number of completed steps."""
         count = 0
-        stopped = threading.Event()
+        connection = self.enterContext(node.http())
 
-        def run():
+        def write():
             nonlocal count
-            with connect(node) as connection:
-                while not stopped.is_set():
-                    step(connection, count)
-                    count += 1
+            step(connection, count)
+            count += 1
 
-        writer = self.enterContext(concurrent.futures.ThreadPoolExecutor(1)).submit(run)
-        self.addCleanup(writer.result)
-        self.addCleanup(stopped.set)
-        return lambda: writer.result() if writer.done() else count
+        self.enterContext(repeating(write, pause=0))
+        return lambda: count
 
     def test_the_export_is_the_table_at_one_instant(self):
         a, b, c = self.cluster(3)

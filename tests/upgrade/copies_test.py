@@ -6,8 +6,7 @@ import subprocess
 import time
 
 import processes
-from harness import PATIENCE, require, wait_for
-from helpers import now_s, say
+from harness import PATIENCE, now_s, require, say, wait_for
 from rolling import COPIES_PROTOCOL, FIRST_PROTOCOL, LEASE_S, old_cluster, set_copies
 from users import LibraryUser
 
@@ -59,7 +58,7 @@ def main():
         old = subprocess.run([arguments.old_dhtd, *node.options], capture_output=True, text=True, timeout=PATIENCE,
                              check=False)
         require(old.returncode != 0 and "has format 6" in old.stderr, f"the old release says: {old.stderr}")
-        node.start(arguments.new_dhtd)
+        node.start(program=arguments.new_dhtd)
         wait_for("the member is back", lambda: processes.is_healthy(cluster.nodes))
 
 

@@ -5,7 +5,7 @@
 import concurrent.futures
 import sys
 
-from harness import free_port, require
+from harness import require
 from harness.nodes import Servers
 from harness.resp import Connection, error_code, parse
 
@@ -44,8 +44,7 @@ def check_messages(publishing, subscribing):
 
 def main(old_dhtd, new_dhtd):
     with Servers(old_dhtd) as old_servers, Servers(new_dhtd) as servers:
-        old = old_servers.launch_node("old", free_port(), *OPTIONS)
-        old_servers.wait_for("the old node is ready", old.is_ready)
+        old = old_servers.start_node(*OPTIONS, name="old")
         nodes = [servers.start_node(*OPTIONS, join=old) for _ in range(2)]
         servers.wait_until_safe([old, *nodes])
         check_collections(nodes)

@@ -3,19 +3,15 @@ Then upgrades again and raises the protocol with a watch, after which the old ve
 
 Usage: oldest_test.py OLD_DHTD NEW_DHTD memory|disk
 """
-import contextlib
 import hashlib
-import http.client
 import json
-import os
 import pathlib
 import re
 import subprocess
 import sys
 import time
 
-from harness import PATIENCE, require, wait_for
-from helpers import say
+from harness import PATIENCE, require, say, wait_for
 from rolling import FIRST_PROTOCOL, WATCH_PROTOCOL, old_cluster
 
 # Each combination of versions serves the clients for this time.
@@ -26,9 +22,7 @@ WATCHED_PREFIX = "entry-"
 
 def watch(node):
     """Returns the status and the first line of a watch, or None if the node asks to try again."""
-    with contextlib.closing(http.client.HTTPConnection(node.host, node.port, timeout=PATIENCE)) as connection:
-        connection.request("GET", f"/watch?prefix={WATCHED_PREFIX}")
-        response = connection.getresponse()
+    with node.http(timeout=PATIENCE).open(f"/watch?prefix={WATCHED_PREFIX}") as response:
         return None if response.status == 503 else (response.status, json.loads(response.readline()))
 
 
@@ -40,11 +34,7 @@ def require_watch(node):
 
 def peer_connections(nodes):
     """The open sockets with which the nodes have connected to each other, by their inodes."""
-    files = set()
-    for node in nodes:
-        for descriptor in pathlib.Path(f"/proc/{node.process.pid}/fd").iterdir():
-            with contextlib.suppress(FileNotFoundError):
-                files.add(os.readlink(descriptor))
+    files = {file for node in nodes for file in node.open_files()}
     ports = {node.port for node in nodes}
     rows = map(str.split, pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:])
     return {inode for _, _, remote, state, _, _, _, _, _, inode, *_ in rows
@@ -83,12 +73,12 @@ def upgrade_and_raise_protocol(cluster):
 
 
 def require_refused_directory(cluster, node):
-    before = checksums(node.directory / node.name)
+    before = checksums(node.data_directory)
     ended = subprocess.run([cluster.programs["old"], *node.options], capture_output=True, text=True,
                            timeout=PATIENCE, check=False)
     require(ended.returncode == 1 and "has format 5, and this version reads format 4" in ended.stderr,
             f"the old version ends with exit code {ended.returncode}: {ended.stderr}")
-    require(before and checksums(node.directory / node.name) == before, "the old version has changed the directory")
+    require(before and checksums(node.data_directory) == before, "the old version has changed the directory")
 
 
 def require_refused_handshake(cluster, node):
@@ -99,7 +89,7 @@ def require_refused_handshake(cluster, node):
 
     wait_for(f"{node} has left", lambda: not any(map(lists_node, others)))
     logged = len(node.log())
-    node.start(cluster.programs["old"])
+    node.start(program=cluster.programs["old"])
     wait_for(f"the log of {node} names the protocol",
              lambda: re.search("versions? of the protocol", node.log()[logged:]))
     require(node.get("/readyz") is None, "the old version is ready")

@@ -9,8 +9,7 @@ import argparse
 import itertools
 
 from clients import OutcomeUnknownError, RefusedError
-from harness import require
-from helpers import say
+from harness import require, say
 from rolling import COPIES_PROTOCOL, FIRST_PROTOCOL, WATCH_PROTOCOL, old_cluster, set_copies
 from shared_keys import SharedKeys
 from sorted_sets import SortedSets

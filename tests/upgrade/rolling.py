@@ -7,8 +7,7 @@ import subprocess
 
 import processes
 from clients import HttpClient
-from harness import free_ports, require, wait_for
-from helpers import say
+from harness import require, say, wait_for
 from probe import Probe, is_steady
 from workload import Workload
 
@@ -29,10 +28,7 @@ def has_lua(program):
 
 
 def start_node(node, program):
-    common_options = node.options
-    node.options = [*common_options, *(["--lua"] if has_lua(program) else [])]
-    node.start(program)
-    node.options = common_options
+    node.start(*(["--lua"] if has_lua(program) else []), program=program)
 
 
 def set_copies(node, expected):
@@ -126,8 +122,7 @@ def require_none(errors):
 def old_cluster(old_dhtd, new_dhtd, on_disk):
     """Yields a healthy cluster of the old version."""
     require(not os.path.samefile(old_dhtd, new_dhtd), "the old and the new dhtd are the same file")
-    with processes.running([("127.0.0.1", port) for port in free_ports(3)], "abc") as nodes:
-        processes.configure(nodes, LEASE_S * 1000, PARTITIONS, on_disk)
+    with processes.running(old_dhtd, LEASE_S * 1000, PARTITIONS, on_disk) as nodes:
         for node in nodes:
             start_node(node, old_dhtd)
         cluster = Cluster(nodes, {"old": old_dhtd, "new": new_dhtd})

@@ -7,12 +7,11 @@ import threading
 
 import history
 from clients import OutcomeUnknownError, RefusedError, UnexpectedAnswerError
-from harness import wait_for
-from helpers import now_s
+from harness import now_s, wait_for
+from harness.workers import Workers
 from history import UNKNOWN, Operation
 from rolling import require_none
 from users import COUNTER_KINDS, LibraryUser
-from workers import Workers
 
 # Both databases have these keys, so a request for the wrong database gives a wrong count.
 STRING_PREFIX = "shared-"

@@ -1,10 +1,9 @@
 """Sorted sets and Lua scripts in a cluster whose old nodes may know neither."""
 import contextlib
-import http.client
 import itertools
 
-from clients import TIMEOUT_S, OutcomeUnknownError, RedisClient, RefusedError
-from harness import http_get, require, wait_for
+from clients import OutcomeUnknownError, RedisClient, RefusedError
+from harness import require, wait_for
 from rolling import has_lua
 
 # The stored form of a sorted set in which "anna" has the score 1.5.
@@ -15,12 +14,6 @@ SCRIPT = """
 redis.call('ZADD', KEYS[1], redis.call('ZSCORE', KEYS[1], 'command') + 0.5, 'script')
 return redis.call('ZRANGE', KEYS[1], 0, -1, 'WITHSCORES')
 """
-
-
-def put_lookalike(node):
-    with contextlib.closing(http.client.HTTPConnection(node.host, node.port, timeout=TIMEOUT_S)) as connection:
-        connection.request("PUT", "/kv/lookalike", LOOKALIKE)
-        return connection.getresponse().status in (200, 201)
 
 
 def answer(client, *command):
@@ -39,12 +32,13 @@ class SortedSets:
         """All nodes must still have the old version."""
         self._cluster = cluster
         self._scores = itertools.count(1)
-        wait_for("the old version stores the value", lambda: put_lookalike(cluster.nodes[0]))
+        wait_for("the old version stores the value",
+                 lambda: cluster.nodes[0].request("PUT", "/kv/lookalike", LOOKALIKE).status in (200, 201))
 
     def check(self):
         for node in self._cluster.nodes:
             value = wait_for(f"{node} has the value that looks like a sorted set",
-                             lambda node=node: http_get(node.port, "/kv/lookalike", node.host))
+                             lambda node=node: node.get("/kv/lookalike"))
             require(value == LOOKALIKE, f"{node} reads {value} instead of {LOOKALIKE}")
             if has_lua(node.program):
                 self._check_commands(node)

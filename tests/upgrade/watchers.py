@@ -1,14 +1,13 @@
 """Watches of counters. Each change adds one, so a lost change shows as a gap in the values."""
 import contextlib
-import http.client
 import json
 import time
 
 from clients import TIMEOUT_S, RefusedError, UnexpectedAnswerError
 from harness import PATIENCE, require, wait_for
+from harness.workers import Workers
 from rolling import require_none
 from shared_keys import STRING_PREFIX
-from workers import Workers
 
 
 class WatchedCounters:
@@ -82,9 +81,7 @@ class Watchers:
             self._resumed.forget()
         path = f"/watch?prefix={STRING_PREFIX}&values" + (f"&from={self._token}" if self._token else "")
         give_up_s = time.monotonic() + PATIENCE
-        with contextlib.closing(http.client.HTTPConnection(node.host, node.port, timeout=3 * TIMEOUT_S)) as connection:
-            connection.request("GET", path)
-            response = connection.getresponse()
+        with node.http(timeout=3 * TIMEOUT_S).open(path) as response:
             if response.status != 200:
                 require(response.status == 503, f"a watch at {node} gets {response.status}: {response.read()}")
                 return False

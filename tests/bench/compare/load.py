@@ -1,10 +1,10 @@
 """Puts load on a server from another core, and measures the processor time that the server spends."""
 import os
 import re
-import socket
 import statistics
 import subprocess
 
+from harness.clients import HttpClient
 from servers import LOAD_CORE, Failed
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -68,28 +68,14 @@ def redis_requests(server, port, command, together, count, keys, cluster=False):
     return (server.cpu_seconds() - before) / count * 1e6
 
 
-def fill(port, first, last, headers=""):
+def fill(port, first, last, token=None):
     """Puts the keys from `first` to `last` - 1, a hundred at a time."""
-    with socket.create_connection(("127.0.0.1", port)) as connection:
-        answers = connection.makefile("rb")
+    with HttpClient(port, token) as client:
         for start in range(first, last, 100):
             numbers = range(start, min(start + 100, last))
-            connection.sendall(b"".join(put_request(number, headers) for number in numbers))
-            for _ in numbers:
-                read_ok(answers)
-
-
-def put_request(number, headers=""):
-    head = f"PUT /db/key:{number:012} HTTP/1.1\r\nHost: localhost\r\n{headers}Content-Length: {VALUE_BYTES}\r\n\r\n"
-    return head.encode() + b"v" * VALUE_BYTES
-
-
-def read_ok(answers):
-    line = answers.readline()
-    if not line.startswith(b"HTTP/1.1 200"):
-        raise Failed(f"a put was answered with {line.decode()}")
-    while line not in (b"\r\n", b""):
-        line = answers.readline()
+            client.send(b"".join(client.encode("PUT", f"/db/key:{n:012}", b"v" * VALUE_BYTES) for n in numbers))
+            if (statuses := {client.read().status for _ in numbers}) != {200}:
+                raise Failed(f"puts were answered with {statuses}")
 
 
 def interleaved(ours, theirs, pairs):

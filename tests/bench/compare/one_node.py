@@ -1,11 +1,11 @@
 """Parts of the comparison: one or two nodes beside the ruler."""
 import contextlib
 import resource
-import socket
 import tempfile
 import time
 
 import load
+from harness.clients import HttpClient
 from servers import BOTH_CORES, SERVER_CORE, http
 
 
@@ -26,7 +26,7 @@ def part_eviction(bench):
     """PUT at a node that has room for half of the keys that wrk sends in turn, so that each PUT evicts an entry."""
     keys = 1_000_000_000
     with bench.programs.nodes(1, options=("--max-memory", "32M", "--when-full", "evict")) as full, \
-            bench.programs.nodes(1, first_port=19100) as roomy:
+            bench.programs.nodes(1) as roomy:
         load.fill(full.port, 0, bench.keys // 4)
         for together in (1, 16):
             bench.compare(f"PUT at a full node, {together} at a time",
@@ -38,7 +38,7 @@ def part_forwarded(bench):
     """GET through a node that is not the primary of the key."""
     with bench.programs.nodes(2) as nodes, tempfile.NamedTemporaryFile() as others:
         load.fill(nodes.port, 0, bench.keys)
-        listed = http(nodes.port + 1, "GET", "/db").replace(b"\r\n", b"\n")
+        listed = http(nodes.ports[1], "GET", "/db").replace(b"\r\n", b"\n")
         others.write(listed)
         others.flush()
         bench.against_ruler("GET through the other of two nodes", nodes, "GET", others.name)
@@ -61,7 +61,7 @@ def part_connections(bench):
 
 def part_threads(bench):
     """Two threads compared with one: on the core of the servers, and on both cores, one of which the load uses, too."""
-    with bench.programs.nodes(1, first_port=19100) as one:
+    with bench.programs.nodes(1) as one:
         load.fill(one.port, 0, bench.keys)
         for cores, where in ((SERVER_CORE, "on one core"), (BOTH_CORES, "on both cores")):
             with bench.programs.nodes(1, threads=2, cores=cores) as two:
@@ -78,9 +78,7 @@ def part_idle(bench):
     with bench.programs.nodes(1) as node, contextlib.ExitStack() as stack:
         before = node.resident_bytes()
         for _ in range(bench.connections):
-            connection = stack.enter_context(socket.create_connection(("127.0.0.1", node.port)))
-            connection.sendall(b"GET /db/none HTTP/1.1\r\nHost: localhost\r\n\r\n")
-            connection.recv(1000)
+            stack.enter_context(HttpClient(node.port)).request("GET", "/db/none")
         bench.figure(f"{bench.connections} idle connections, in all", (node.resident_bytes() - before) / 2**20, "MiB")
 
 

@@ -26,7 +26,7 @@ def part_redis(bench):
             with bench.programs.ruler("redis") as ruler:
                 least = filled(bench, ruler, ruler.port)
                 bench.compare("the baseline's SET, 1 at a time", lambda: least("SET", 1), bench.programs.redis_name, lambda: theirs("SET", 1))
-        with bench.programs.nodes(1, threads=2, first_port=19100, cores=BOTH_CORES, redis_option="--redis-port") as two:
+        with bench.programs.nodes(1, threads=2, cores=BOTH_CORES, redis_option="--redis-port") as two:
             threaded = filled(bench, two, two.redis_port)
             for command in ("GET", "SET"):
                 bench.compare(f"{command}, two threads", lambda: threaded(command, 1),

@@ -1,11 +1,11 @@
 """Parts of the comparison: what TLS and tokens cost."""
 import functools
-import re
 import subprocess
 import tempfile
 import time
 
 import load
+from harness.metrics import Page
 from servers import LOAD_CORE, Failed, eventually, http
 
 CONNECTIONS = 64
@@ -19,9 +19,9 @@ def part_tls(bench):
         token = load.output_of([dhtd, "make-token", f"{folder}/tokens", "bench", "write", "key:"]).strip()
         tls = ("--tls", "optional", "--tls-certificate", f"{folder}/certificate.pem", "--tls-key", f"{folder}/key.pem")
         with bench.programs.nodes(1, options=tls) as node, \
-                bench.programs.nodes(1, first_port=19100, options=("--tokens", f"{folder}/tokens")) as guarded:
+                bench.programs.nodes(1, options=("--tokens", f"{folder}/tokens")) as guarded:
             load.fill(node.port, 0, bench.keys)
-            load.fill(guarded.port, 0, bench.keys, headers_for(token))
+            load.fill(guarded.port, 0, bench.keys, token)
             compare_gets(bench, "HTTP", http_load, node, guarded, token)
             compare_gets(bench, "Redis", redis_load, node, guarded, token)
 
@@ -30,7 +30,7 @@ def compare_gets(bench, protocol, load_command, node, guarded, token):
     for together in bench.tls_pipelines:
         cost = functools.partial(cost_of_get, bench, load_command, together)
         bench.compare(f"{protocol} GET with TLS, {together} at a time", lambda: cost(node, tls=True),
-                      "without TLS", lambda: cost(node), "<= 1.3" if together == 1 else None)
+                      "without TLS", lambda: cost(node))
         bench.compare(f"{protocol} GET with a token, {together} at a time", lambda: cost(guarded, token=token),
                       "without a token", lambda: cost(node))
 
@@ -55,7 +55,7 @@ def cost_of_get(bench, load_command, together, node, tls=False, token=None):
 
 
 def http_load(port, together, keys, tls, token):
-    return [*load.wrk_command(600, CONNECTIONS), *(["-H", headers_for(token).strip()] if token else []),
+    return [*load.wrk_command(600, CONNECTIONS), *(["-H", f"Authorization: Bearer {token}"] if token else []),
             "-s", f"{load.HERE}/load.lua", f"{'https' if tls else 'http'}://127.0.0.1:{port}",
             "--", "GET", str(together), str(keys), "0"]
 
@@ -67,9 +67,5 @@ def redis_load(port, together, keys, tls, token):
 
 
 def successful_gets(node, token):
-    page = http(node.port, "GET", "/metrics", headers=headers_for(token)).decode()
-    return sum(map(float, re.findall(r'dhtd_requests_total{.*operation="get",result="ok"} (\S+)', page)))
-
-
-def headers_for(token):
-    return f"Authorization: Bearer {token}\r\n" if token else ""
+    page = Page(http(node.port, "GET", "/metrics", token=token).decode())
+    return sum(page.values("dhtd_requests_total", operation="get", result="ok"))

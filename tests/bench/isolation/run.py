@@ -10,43 +10,31 @@ Usage: PYTHONPATH=tests python3 -B tests/bench/isolation/run.py DHTD [LOAD...] [
 The exit code is 1 if a lease lapses, the map changes, or the light client gets an error. A slow figure fails nothing.
 """
 import argparse
-import re
-import resource
 import sys
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
 from clients import Waits, run_heavy, run_light
-from harness import require
-from harness.nodes import Node, Server, Servers
-from harness.resp import Connection, encode, error_code, parse
+from harness import raise_descriptor_limit, require
+from harness.nodes import Node, Servers
+from harness.resp import Connection, encode, error_code
 from loads import LOADS, Load
 
 
 def prepare(port: int, load: Load) -> None:
     with Connection(port) as connection:
         connection.socket.sendall(load.preparation + encode("PING"))
-        while (reply := parse(connection.read_raw())) != "PONG":
+        while (reply := connection.read()) != "PONG":
             require(error_code(reply) is None, f"the preparation got {reply}")
 
 
-def peak_mib(server: Server) -> float:
-    if server.process is None:
-        return 0
-    status = Path(f"/proc/{server.process.pid}/status").read_text()
-    return int(status.partition("VmHWM:")[2].split()[0]) / 1024
-
-
-def total(nodes: list[Node], series: str) -> float:
-    pattern = re.compile(rf"^{re.escape(series)} (\S+)$".encode(), re.MULTILINE)
-    return sum(float(pattern.findall(node.get("/metrics"))[0]) for node in nodes)
+def revisions(nodes: list[Node]) -> list[float]:
+    return [node.metric("dhtd_map_revision") for node in nodes]
 
 
 def steps_over(nodes: list[Node], seconds: str) -> float:
-    pages = [node.get("/metrics").decode() for node in nodes]
-    buckets = [dict(re.findall(r'^dhtd_loop_step_seconds_bucket\{le="(.*)"} (\d+)$', page, re.MULTILINE))
-               for page in pages]
-    return sum(int(counts["+Inf"]) - int(counts[seconds]) for counts in buckets)
+    name = "dhtd_loop_step_seconds_bucket"
+    return float(sum(page.sum(name, le="+Inf") - page.sum(name, le=seconds) for page in map(Node.metrics, nodes)))
 
 
 def measure(name: str, heavy_port: int, ports: list[int], load: Load, seconds: float) -> Waits:
@@ -59,19 +47,16 @@ def measure(name: str, heavy_port: int, ports: list[int], load: Load, seconds: f
 
 def on_cluster(options: argparse.Namespace, name: str, load: Load) -> bool:
     with Servers(options.dhtd) as servers:
-        nodes: list[Node] = []
-        for number in range(3):
-            storage = [f"--data-dir={servers.directory}/data{number}"] if options.disk else []
-            nodes.append(servers.start_node(f"--lease={options.lease}", *storage, join=nodes[0] if nodes else None))
-        servers.wait_until_safe(nodes)
+        nodes = servers.start_cluster(3, f"--lease={options.lease}", on_disk=options.disk)
         leader = nodes[0].status()["leader"]
         loaded = next(node for node in nodes if (node.name == leader) == options.at_leader)
         prepare(loaded.redis_port, load)
-        revisions = total(nodes, "dhtd_map_revision")
+        before = revisions(nodes)
         waits = measure(name, loaded.redis_port, [node.redis_port for node in nodes], load, options.seconds)
-        print(f" {max(map(peak_mib, nodes)):9.0f} {steps_over(nodes, '0.01'):6.0f} {steps_over(nodes, '0.05'):6.0f}")
+        peak_mib = max(node.peak_bytes() for node in nodes) / 2**20
+        print(f" {peak_mib:9.0f} {steps_over(nodes, '0.01'):6.0f} {steps_over(nodes, '0.05'):6.0f}")
         faults = waits.errors[:3] + [f"{node.name} lost its lease" for node in nodes if "holds no lease" in node.log()]
-        if total(nodes, "dhtd_map_revision") != revisions:
+        if revisions(nodes) != before:
             faults.append("the map has changed")
         for fault in faults:
             print(f"  FAULT: {fault}")
@@ -84,7 +69,7 @@ def on_redis(options: argparse.Namespace, load: Load) -> None:
         redis = servers.start_redis(*durable, program=options.redis_server)
         prepare(redis.port, load)
         measure(f"  {Path(options.redis_server).name}", redis.port, [redis.port], load, options.seconds)
-        print(f" {peak_mib(redis):9.0f}")
+        print(f" {redis.peak_bytes() / 2**20:9.0f}")
 
 
 def main() -> int:
@@ -100,8 +85,7 @@ def main() -> int:
     options = parser.parse_intermixed_args()
     if unknown := set(options.loads) - set(LOADS):
         parser.error(f"unknown load {min(unknown)}; the loads are {', '.join(LOADS)}")
-    _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    raise_descriptor_limit()
     print(f"{'':20}  p99 ms  worst ms  pipelines  peak MiB    >10    >50")
     has_passed = True
     for name in options.loads or LOADS:

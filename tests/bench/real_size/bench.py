@@ -6,8 +6,8 @@ import time
 from collections.abc import Callable, Iterator
 
 from cluster import FIRST_NODES, Cluster
+from harness.nodes import Node, Servers
 from load import CONNECTION_ERROR, WRONG_VALUE, Load, Request, p99
-from node import Node
 from report import Figures, Verdict, note, print_figures
 from settings import COPIES, DEFAULT_CACHE_BYTES, MB, Settings
 from table import Table
@@ -38,6 +38,7 @@ class Step:
 class Bench:
     settings: Settings
     table: Table
+    servers: Servers
     cluster: Cluster
     load: Load
     verdict: Verdict
@@ -68,7 +69,7 @@ class Bench:
         requests, failed = self.check_requests(name, step.killed)
         wrong = self.table.wrong_keys(self.cluster.ports)
         self.verdict.expect(not wrong, f"{name}: {len(wrong)} values of the sample are wrong, first {wrong[:3]}")
-        self.cluster.check()
+        self.servers.check()
         memory = self.cluster.take_peak_memory()
         self.verdict.expect(self.settings.is_brief or memory <= 2 * DEFAULT_CACHE_BYTES,
                             f"{name}: a node has {memory >> 20} MiB resident, more than twice --cache")
@@ -82,7 +83,7 @@ class Bench:
         self.usual_sent = self.usual_written = 0
         with self.measure(name):
             end = time.monotonic() + (2 if self.settings.is_brief else 8)
-            self.cluster.wait_for("the sample is complete", lambda: time.monotonic() >= end)
+            self.servers.wait_for("the sample is complete", lambda: time.monotonic() >= end, pause=0.2)
         figures = self.figures[name]
         self.usual_sent = figures.sent_bytes / figures.seconds
         self.usual_written = figures.written_bytes / figures.seconds
@@ -105,6 +106,6 @@ class Bench:
 
     def _follows_from_kill(self, request: Request, killed: Node) -> bool:
         if request.failure == CONNECTION_ERROR:
-            return request.port == killed.port
+            return bool(request.port == killed.port)
         # With the long lease of --brief, a failover takes longer than a request waits.
         return request.failure == "OUTCOMEUNKNOWN" or (self.settings.is_brief and request.failure == "TRYAGAIN")

@@ -1,18 +1,18 @@
 """Starts and stops the nodes, keeps the load on the serving nodes, and waits for the cluster's states."""
 import contextlib
-import signal
+import resource
 import threading
 import time
 from collections.abc import Callable, Sequence
-from pathlib import Path
 
-from harness import HOST, free_port, require
-from harness.nodes import Node as HarnessNode
+from harness import free_port, free_ports
+from harness.nodes import Node, Servers, join_option
+from harness.workers import repeating
 from load import Load
-from node import Node
 from traffic import PeerTraffic
 
 FIRST_NODES = 3
+LEASE_LAPSED = "holds no lease any more"
 SAMPLE_SECONDS = 0.1
 # The leader plans moves in rounds, so the cluster can look settled between two rounds.
 STABLE_SECONDS = 0.4
@@ -20,13 +20,14 @@ STABLE_SECONDS = 0.4
 
 class Cluster:
 
-    def __init__(self, command: Sequence[str], data: Path, logs: Path, load: Load, timeout: float) -> None:
-        self.nodes: list[Node] = []
-        self.timeout = timeout
-        self._seed_ports = [free_port() for _ in range(FIRST_NODES)]
-        self._command = [*command, "--join=" + ",".join(f"{HOST}:{port}" for port in self._seed_ports)]
-        self._data = data
-        self._logs = logs
+    def __init__(self, servers: Servers, options: Sequence[str], load: Load) -> None:
+        self.nodes: list[Node] = servers.all
+        self._servers = servers
+        self._seed_ports = free_ports(FIRST_NODES)
+        self._options = [*options, join_option(self._seed_ports)]
+        # A node serves from when it is ready until it is told to stop or to leave. The values are its logged lapses.
+        self._serving: dict[Node, int] = {}
+        self._written_by_ended = 0
         self._load = load
         self._is_loaded = False
         self._lapsed_leases = 0
@@ -34,20 +35,11 @@ class Cluster:
         self._lock = threading.Lock()
         self._traffic = PeerTraffic()
         self._peak_memory = 0
-        self._closed = threading.Event()
-        threading.Thread(target=self._sample_until_closed, daemon=True).start()
-
-    def close(self) -> None:
-        self._closed.set()
-        processes = [node.process for node in self.nodes if node.process]
-        for process in processes:
-            process.kill()
-        for process in processes:
-            process.wait(self.timeout)
+        servers.enter_context(repeating(self._sample, SAMPLE_SECONDS))
 
     @property
     def serving(self) -> list[Node]:
-        return [node for node in self.nodes if node.is_serving]
+        return [node for node in self.nodes if node in self._serving]
 
     @property
     def ports(self) -> list[int]:
@@ -55,7 +47,7 @@ class Cluster:
 
     def bootstrap(self) -> None:
         for port in self._seed_ports:
-            self._add(port).launch()
+            self._add(port).start()
         for node in self.nodes:
             self._admit(node)
         self.wait_until_settled()
@@ -66,40 +58,27 @@ class Cluster:
         return node
 
     def start(self, node: Node) -> None:
-        node.launch()
+        node.start()
         self._admit(node)
 
     def stop(self, node: Node) -> None:
         self.withdraw(node)
-        code = self._end(node, signal.SIGTERM)
-        require(code == 0, f"{node.name} ended with exit code {code} after SIGTERM")
+        self._end(lambda: node.stop(self._servers.patience))
 
     def kill(self, node: Node) -> None:
         """The load uses the node until the node has ended, because nothing announces a crash."""
-        self._end(node, signal.SIGKILL)
+        self._end(node.kill)
         self.withdraw(node)
 
     def withdraw(self, node: Node) -> None:
         """Takes the node from the load, as a balancer would."""
         self._count_lapsed_leases()
-        node.is_serving = False
+        self._serving.pop(node, None)
         self.set_load(self._is_loaded)
 
     def set_load(self, is_on: bool) -> None:
         self._is_loaded = is_on
         self._load.use(self.ports if is_on else [])
-
-    def check(self) -> None:
-        for node in self.nodes:
-            code = node.reap()
-            require(code is None, f"{node.name} ended by itself with exit code {code}")
-
-    def wait_for(self, what: str, condition: Callable[[], bool], pause: float = 0.2) -> None:
-        give_up = time.monotonic() + self.timeout
-        while not condition():
-            self.check()
-            require(time.monotonic() < give_up, f"not within {self.timeout:.0f} s: {what}")
-            time.sleep(pause)
 
     def wait_until_settled(self) -> float:
         """Returns the time since which the serving nodes have all copies, in even shares."""
@@ -110,27 +89,26 @@ class Cluster:
             since = (since or time.monotonic()) if self._is_settled() else None
             return since is not None and time.monotonic() - since >= STABLE_SECONDS
 
-        self.wait_for(f"{[node.name for node in self.serving]} have all copies, in even shares", is_stable)
+        self._servers.wait_for(f"{self.serving} have all copies, in even shares", is_stable, pause=0.2)
         assert since is not None
         return since
 
     def sent_bytes(self) -> int:
         """The bytes between the nodes so far. Also samples the memory."""
         with self._lock:
-            nodes = list(self.nodes)
-            self._peak_memory = max([self._peak_memory, *(node.peak_memory_bytes() for node in nodes)])
-            pids = [process.pid for node in nodes if (process := node.process)]
-            return self._traffic.sample(pids, {node.port for node in nodes})
+            nodes = [node for node in self.nodes if node.process and node.process.returncode is None]
+            self._peak_memory = max([self._peak_memory, *(node.peak_bytes() for node in nodes)])
+            return self._traffic.sample(nodes)
 
     def written_bytes(self) -> int:
-        return sum(node.written_bytes() for node in self.nodes)
+        return self._written_by_ended + sum(int(node.written_bytes()) for node in self._servers.running)
 
     def take_peak_memory(self) -> int:
         """The peak resident memory of the largest node since the last call."""
         self.sent_bytes()
         with self._lock:
-            for node in self.nodes:
-                node.reset_peak_memory()
+            for node in self._servers.running:
+                node.forget_peak()
             peak, self._peak_memory = self._peak_memory, 0
             return peak
 
@@ -141,42 +119,38 @@ class Cluster:
         return count
 
     def _add(self, port: int) -> Node:
-        self.nodes.append(Node(f"node-{len(self.nodes)}", port, self._command, self._data, self._logs))
-        return self.nodes[-1]
+        name = f"node-{len(self.nodes)}"
+        return self._servers.add_node(name, port, *self._options, f"--zone={name}", on_disk=True)
 
     def _admit(self, node: Node) -> None:
-        self.wait_for(f"{node.name} is ready", lambda: node.answers("/readyz"), pause=0.05)
-        self._count_lapsed_leases()
-        node.is_serving = True
+        self._servers.wait_for(f"{node.name} is ready", node.is_ready)
+        self._serving[node] = node.log().count(LEASE_LAPSED)
         self.set_load(self._is_loaded)
 
-    def _end(self, node: Node, number: signal.Signals) -> int:
-        self.check()
+    def _end(self, end_node: Callable[[], object]) -> None:
+        self._servers.check()
         self.sent_bytes()  # the counters of the node's connections end with the process
-        node.send_signal(number)
-        give_up = time.monotonic() + self.timeout
-        while (code := node.reap()) is None:
-            require(time.monotonic() < give_up, f"{node.name} still runs {self.timeout:.0f} s after {number.name}")
-            time.sleep(0.02)
-        return code
+        # The final write_bytes of /proc/PID/io are added to the usage of the ended children, in blocks.
+        blocks = resource.getrusage(resource.RUSAGE_CHILDREN).ru_oublock
+        end_node()
+        self._written_by_ended += 512 * (resource.getrusage(resource.RUSAGE_CHILDREN).ru_oublock - blocks)
 
     def _is_settled(self) -> bool:
         nodes = self.serving
-        if not all(HarnessNode.is_safe_with(node, nodes) for node in nodes):
+        if not all(node.is_safe_with(nodes) for node in nodes):
             return False
         members = nodes[0].status().get("members", [])
         copies = [member["primary"] + member["backup"] for member in members if member["state"] != "down"]
         if not copies or max(copies) - min(copies) > 2:
             return False
-        return len(nodes) < FIRST_NODES or all(node.answers("/dht/safe-to-stop") for node in nodes)
+        return len(nodes) < FIRST_NODES or all(node.get("/dht/safe-to-stop") for node in nodes)
 
     def _count_lapsed_leases(self) -> None:
-        for node in self.nodes:
-            count = node.take_lapsed_leases()
-            self._lapsed_leases += count if node.is_serving else 0
+        for node, counted in self._serving.items():
+            self._serving[node] = node.log().count(LEASE_LAPSED)
+            self._lapsed_leases += self._serving[node] - counted
 
-    def _sample_until_closed(self) -> None:
+    def _sample(self) -> None:
         # The main thread samples too, and reports a lasting error.
-        while not self._closed.wait(SAMPLE_SECONDS):
-            with contextlib.suppress(OSError):
-                self.sent_bytes()
+        with contextlib.suppress(OSError):
+            self.sent_bytes()

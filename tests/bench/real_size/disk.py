@@ -1,10 +1,11 @@
 """Waits for flushes and compactions, so that their writes count for the step that has caused them."""
+import contextlib
 import time
 from collections.abc import Callable
 from pathlib import Path
 
 from bench import Bench
-from node import Node
+from harness.nodes import Node
 
 QUIET_SECONDS = 2
 # A compaction that frees space may begin about 30 s after the last move.
@@ -14,6 +15,15 @@ BRIEF_RECLAIM_DELAY_SECONDS = 10
 FREED_FACTOR = 1.1
 
 
+def table_files(node: Node) -> dict[Path, int]:
+    """The size of each table file. Unlike the write-ahead log, these files do not change under the light load."""
+    sizes = {}
+    for file in node.data_directory.rglob("*.sst"):
+        with contextlib.suppress(FileNotFoundError):
+            sizes[file] = file.stat().st_size
+    return sizes
+
+
 def wait_until_quiet(bench: Bench, quiet_seconds: Callable[[], float] = lambda: QUIET_SECONDS) -> None:
     """Returns when no table file has changed for `quiet_seconds()`."""
     files: list[dict[Path, int]] = []
@@ -21,11 +31,11 @@ def wait_until_quiet(bench: Bench, quiet_seconds: Callable[[], float] = lambda: 
 
     def is_quiet() -> bool:
         nonlocal files, changed
-        if (present := [node.table_files() for node in bench.cluster.serving]) != files:
+        if (present := [table_files(node) for node in bench.cluster.serving]) != files:
             files, changed = present, time.monotonic()
         return time.monotonic() - changed >= quiet_seconds()
 
-    bench.cluster.wait_for("the nodes have stopped writing table files", is_quiet, pause=0.25)
+    bench.servers.wait_for("the nodes have stopped writing table files", is_quiet, pause=0.25)
 
 
 def reclaim_delay(bench: Bench) -> float:
@@ -38,7 +48,7 @@ def wait_until_idle(bench: Bench) -> None:
 
 
 def table_bytes(node: Node) -> int:
-    return sum(node.table_files().values())
+    return sum(table_files(node).values())
 
 
 class SpaceWatch:

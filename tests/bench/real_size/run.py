@@ -23,12 +23,11 @@ target of --pace.
 import contextlib
 import signal
 import sys
-import tempfile
-from pathlib import Path
 
 from bench import Bench
 from cluster import Cluster
 from entries import Keys
+from harness.nodes import Servers
 from load import Load
 from pace import pace
 from report import Figures, Verdict, print_heading, report_growth
@@ -56,28 +55,16 @@ def run_steps(bench: Bench) -> None:
         (STEPS | {"pace": pace})[name](bench)
     bench.cluster.set_load(False)
     bench.check_requests("after the last step")
-    bench.cluster.check()
-    for node in bench.cluster.nodes:
-        bench.verdict.expect(not node.has_logged_defect(), f"{node.name} has logged a defect")
 
 
 def run_size(settings: Settings, gigabytes: float, verdict: Verdict) -> dict[str, Figures]:
     table = Table(Keys(gigabytes * 1e9, settings.has_large_values))
     timeout = LEAST_TIMEOUT_SECONDS + table.keys.bytes / SLOWEST_BYTES_PER_SECOND
-    with contextlib.ExitStack() as stack:
-        data = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="dht-real-size-")))
-        logs = settings.logs / f"{gigabytes:g}GB" if settings.logs else data
-        logs.mkdir(parents=True, exist_ok=True)
-        load = stack.enter_context(contextlib.closing(Load(table.keys)))
-        cluster = stack.enter_context(contextlib.closing(Cluster(settings.node_command, data, logs, load, timeout)))
-        bench = Bench(settings, table, cluster, load, verdict)
+    logs = settings.logs / f"{gigabytes:g}GB" if settings.logs else None
+    with contextlib.closing(Load(table.keys)) as load, Servers(settings.dhtd, logs=logs, patience=timeout) as servers:
+        bench = Bench(settings, table, servers, Cluster(servers, settings.node_options, load), load, verdict)
         print_heading(f"{gigabytes:g} GB")
-        try:
-            run_steps(bench)
-        except BaseException:
-            for node in cluster.nodes:
-                print(f"--- {node.name}", *node.log_lines()[-15:], sep="\n", flush=True)
-            raise
+        run_steps(bench)
     return bench.figures
 
 

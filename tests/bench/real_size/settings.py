@@ -30,8 +30,8 @@ class Settings:
     logs: Path | None
 
     @property
-    def node_command(self) -> list[str]:
-        return [str(self.dhtd), *(BRIEF_OPTIONS if self.is_brief else ())]
+    def node_options(self) -> Sequence[str]:
+        return BRIEF_OPTIONS if self.is_brief else ()
 
     @property
     def return_patience(self) -> int:

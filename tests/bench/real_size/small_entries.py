@@ -1,13 +1,11 @@
 """Millions of entries of 16 bytes on one node. Its filters and indexes are then far larger than with large values."""
 import contextlib
 import random
-import signal
-import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
-from harness import free_port, require, resp, wait_for
-from node import Node
+from harness import free_port, require, resp
+from harness.nodes import Node, Servers
 from report import Verdict, note
 from table import pipeline
 
@@ -43,22 +41,14 @@ def bytes_of_read(node: Node, numbers: Sequence[int], expected: Callable[[int], 
     before = node.read_bytes()
     for number, reply in pipeline([node.port], numbers, lambda number: bytes(resp.encode("GET", key(number)))):
         require(reply == expected(number), f"GET {key(number)!r} answers {reply!r}")
-    return (node.read_bytes() - before) // len(numbers)
+    return int(node.read_bytes() - before) // len(numbers)
 
 
 @contextlib.contextmanager
-def running(dhtd: Path, data: Path, port: int, cache: str) -> Iterator[Node]:
-    node = Node("small", port, [str(dhtd), "--lease=4000", f"--cache={cache}"], data, data)
-    node.launch()
-    try:
-        wait_for("the node is ready", lambda: node.answers("/readyz"))
-        yield node
-        node.send_signal(signal.SIGTERM)
-        require(node.process and node.process.wait(STOP_SECONDS) == 0, f"the node ends badly: {node.log_lines()[-5:]}")
-    finally:
-        if node.process:
-            node.process.kill()
-            node.process.wait()
+def running(servers: Servers, node: Node, cache: str) -> Iterator[None]:
+    servers.wait_for("the node is ready", node.start(f"--cache={cache}").is_ready)
+    yield
+    node.stop(STOP_SECONDS)
 
 
 def measure_reads(node: Node, entries: int, name: str, verdict: Verdict) -> None:
@@ -67,18 +57,19 @@ def measure_reads(node: Node, entries: int, name: str, verdict: Verdict) -> None
     hit = bytes_of_read(node, chance.sample(range(entries), READS), value)
     miss = bytes_of_read(node, chance.sample(range(2 * entries, 3 * entries), READS), lambda _: None)
     note(f"{name}: a GET reads {hit} bytes, and {miss} for an absent key; "
-         f"{node.peak_memory_bytes() >> 20} MiB resident")
+         f"{node.peak_bytes() >> 20} MiB resident")
     verdict.expect(max(hit, miss) <= MOST_BYTES_OF_READ, f"{name}: a GET reads {max(hit, miss)} bytes")
 
 
 def run_small_entries(dhtd: Path, millions: Sequence[float], verdict: Verdict) -> None:
-    port, stored = free_port(), 0
-    with tempfile.TemporaryDirectory(prefix="dht-real-size-") as data:
+    stored = 0
+    with Servers(dhtd) as servers:
+        node = servers.add_node("small", free_port(), "--lease=4000", on_disk=True)
         for size in millions:
             entries = int(size * 1e6) // KEYS_OF_COMMAND * KEYS_OF_COMMAND
-            with running(dhtd, Path(data), port, CACHES[0]) as node:
+            with running(servers, node, CACHES[0]):
                 fill(node, range(stored, entries))
             stored = entries
             for cache in CACHES:
-                with running(dhtd, Path(data), port, cache) as node:
+                with running(servers, node, cache):
                     measure_reads(node, entries, f"{size:g} million entries of 16 bytes, --cache={cache}", verdict)

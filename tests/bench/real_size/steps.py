@@ -6,7 +6,7 @@ import tool
 from bench import Bench
 from cluster import FIRST_NODES
 from disk import SpaceWatch, table_bytes, wait_until_quiet
-from node import Node
+from harness.nodes import Node
 from report import note
 from settings import MB
 

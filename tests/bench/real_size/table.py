@@ -3,12 +3,10 @@ import collections
 import contextlib
 import itertools
 import random
-import socket
 from collections.abc import Callable, Iterator, Sequence
-from typing import BinaryIO
 
 import entries
-from harness import HOST, require, resp
+from harness import require, resp
 
 # Many writes in flight share each sync, so the fill needs no --sync none.
 CONNECTIONS_PER_NODE = 2
@@ -22,21 +20,20 @@ def pipeline(ports: Sequence[int], numbers: Sequence[int],
              command: Callable[[int], bytes]) -> Iterator[tuple[int, object]]:
     """Yields each number with the reply to its command. Every connection always has one batch in flight."""
     with contextlib.ExitStack() as stack:
-        sockets = [stack.enter_context(socket.create_connection((HOST, port), TIMEOUT_SECONDS))
-                   for port in [*ports] * CONNECTIONS_PER_NODE]
-        links = [(link, stack.enter_context(link.makefile("rb"))) for link in sockets]
-        in_flight: collections.deque[tuple[Sequence[int], BinaryIO]] = collections.deque()
+        links = [stack.enter_context(resp.Connection(port, TIMEOUT_SECONDS))
+                 for port in [*ports] * CONNECTIONS_PER_NODE]
+        in_flight: collections.deque[tuple[Sequence[int], resp.Connection]] = collections.deque()
 
         def oldest_replies() -> list[tuple[int, object]]:
             batch, replies = in_flight.popleft()
-            return [(number, resp.read(replies)) for number in batch]
+            return [(number, replies.read()) for number in batch]
 
-        for first, (link, stream) in zip(range(0, len(numbers), BATCH_COMMANDS), itertools.cycle(links), strict=False):
+        for first, link in zip(range(0, len(numbers), BATCH_COMMANDS), itertools.cycle(links), strict=False):
             if len(in_flight) == len(links):
                 yield from oldest_replies()
             batch = numbers[first:first + BATCH_COMMANDS]
-            link.sendall(b"".join(map(command, batch)))
-            in_flight.append((batch, stream))
+            link.send(b"".join(map(command, batch)))
+            in_flight.append((batch, link))
         while in_flight:
             yield from oldest_replies()
 

@@ -11,16 +11,16 @@ from collections.abc import Generator
 
 import entries
 from bench import Bench
-from harness import HOST, require
-from node import Node
+from harness import require
+from harness.nodes import Node
 from report import note
 from settings import MB
 
 
 def output_of(bench: Bench, server: Node, *arguments: str) -> Generator[bytes, None, None]:
     """Yields the standard output in pieces. Fails unless the command ends in time with exit code 0."""
-    command = [str(bench.settings.dht), "--server", f"{HOST}:{server.port}", *arguments]
-    give_up = time.monotonic() + bench.cluster.timeout
+    command = [str(bench.settings.dht), "--server", server.address, *arguments]
+    give_up = time.monotonic() + bench.servers.patience
     with (tempfile.TemporaryFile() as errors,
           subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors) as process):
         assert process.stdout
@@ -28,14 +28,14 @@ def output_of(bench: Bench, server: Node, *arguments: str) -> Generator[bytes, N
             while True:
                 left = give_up - time.monotonic()
                 require(left > 0 and bool(select.select([process.stdout], [], [], left)[0]),
-                        f"not within {bench.cluster.timeout:.0f} s: dht {arguments[0]}")
+                        f"not within {bench.servers.patience:.0f} s: dht {arguments[0]}")
                 if not (piece := os.read(process.stdout.fileno(), 1 << 20)):
                     break
                 yield piece
-            code = process.wait(bench.cluster.timeout)
+            code = process.wait(bench.servers.patience)
         finally:
             process.kill()
-        bench.cluster.check()
+        bench.servers.check()
         errors.seek(0)
         message = errors.read()[-500:].decode(errors="replace").strip()
         require(code == 0, f"dht {arguments[0]} ended with exit code {code}: {message}")

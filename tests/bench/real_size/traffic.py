@@ -3,13 +3,13 @@
 A connection counts if a node has opened it to a node's port. So clients and other programs on loopback do not count.
 The counters end with the connection, so the bytes since the last sample of a closed connection are missing.
 """
-import contextlib
 import os
 import socket
 import struct
 from collections.abc import Collection, Iterator
-from pathlib import Path
 from typing import NamedTuple
+
+from harness.nodes import Node
 
 NETLINK_SOCK_DIAG = 4
 SOCK_DIAG_BY_FAMILY = 20
@@ -60,26 +60,18 @@ def tcp_sockets() -> Iterator[TcpSocket]:
                     yield TcpSocket(cookie, inode, int.from_bytes(port, "big"), sum(TCP_INFO.unpack_from(info)))
 
 
-def open_files(pids: Collection[int]) -> set[str]:
-    names = set()
-    for pid in pids:
-        with contextlib.suppress(OSError):
-            for descriptor in Path(f"/proc/{pid}/fd").iterdir():
-                with contextlib.suppress(OSError):
-                    names.add(os.readlink(descriptor))
-    return names
-
-
 class PeerTraffic:
 
     def __init__(self) -> None:
         self._bytes: dict[int, int] = {}
         self._of_clients: set[int] = set()
 
-    def sample(self, pids: Collection[int], ports: Collection[int]) -> int:
+    def sample(self, nodes: Collection[Node]) -> int:
         """Returns the bytes of all connections so far."""
+        ports = {node.port for node in nodes}
         sockets = [each for each in tcp_sockets() if each.remote_port in ports and each.cookie not in self._of_clients]
-        files = open_files(pids) if any(each.cookie not in self._bytes for each in sockets) else set()
+        has_new = any(each.cookie not in self._bytes for each in sockets)
+        files = {file for node in nodes for file in node.open_files()} if has_new else set()
         for each in sockets:
             if each.cookie in self._bytes or f"socket:[{each.inode}]" in files:
                 self._bytes[each.cookie] = each.both_ways_bytes

@@ -10,6 +10,7 @@ import time
 
 from harness import HOST, require, wait_for
 from harness.nodes import Node
+from harness.resp import error_code
 from small_nodes import PATIENCE_S, SmallNodes, batches, check_values, own_row, pipeline, put
 
 VALUE_BYTES = 20_000
@@ -119,8 +120,8 @@ def fill_and_empty(site: SmallNodes, node: Node, size: int, flushes: bool) -> No
     check_values(node, range(0, count // 2, count // 100), size)
     for command in [("FLUSHALL",)] if flushes else (("DEL", *numbers) for numbers in batches(count, 500)):
         reply, = pipeline(node, [command])
-        require(not reply.startswith(b"-"), f"{command[0]} gives {reply!r}")
-    require(pipeline(node, [("DBSIZE",)]) == [b":0\r\n"], "entries are left")
+        require(error_code(reply) is None, f"{command[0]} gives {reply!r}")
+    require(pipeline(node, [("DBSIZE",)]) == [0], "entries are left")
     wait_for("the space returns", lambda: own_row(node)["used_bytes"] < count * size // 4, PATIENCE_S)
     require(put(node, range(1), size), "an empty table refuses puts")
     print(f"  {count * size >> 20} MiB of values of {size} bytes, {full} % used; "

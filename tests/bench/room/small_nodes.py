@@ -7,9 +7,9 @@ import subprocess
 from collections.abc import Iterable
 from typing import Any
 
-from harness import HOST, free_port, require
+from harness import free_port, require
 from harness.nodes import Node, Servers
-from harness.resp import Connection, encode
+from harness.resp import Connection, error_code
 
 PATIENCE_S = 600
 BATCH_BYTES = 500_000
@@ -21,11 +21,9 @@ def value_of(number: int, size: int) -> bytes:
     return _NOISE[start:start + size]
 
 
-def pipeline(node: Node, commands: Iterable[tuple[object, ...]]) -> list[bytes]:
-    encoded = [encode(*command) for command in commands]
+def pipeline(node: Node, commands: Iterable[tuple[object, ...]]) -> list[object]:
     with Connection(node.redis_port, PATIENCE_S) as connection:
-        connection.socket.sendall(b"".join(encoded))
-        return [connection.read_raw() for _ in encoded]
+        return list(connection.pipeline(commands))
 
 
 def batches(count: int, size: int) -> Iterable[range]:
@@ -35,14 +33,14 @@ def batches(count: int, size: int) -> Iterable[range]:
 
 def put(node: Node, numbers: range, size: int) -> bool:
     """Returns False if a put was refused for lack of room."""
-    replies = set(pipeline(node, (("SET", number, value_of(number, size)) for number in numbers))) - {b"+OK\r\n"}
-    require(all(reply.startswith(b"-OOM") for reply in replies), f"a put has failed: {replies}")
+    replies = set(pipeline(node, (("SET", number, value_of(number, size)) for number in numbers))) - {"OK"}
+    require(all(error_code(reply) == "OOM" for reply in replies), f"a put has failed: {replies}")
     return not replies
 
 
 def check_values(node: Node, numbers: range, size: int) -> None:
     for number, reply in zip(numbers, pipeline(node, (("GET", number) for number in numbers)), strict=True):
-        require(reply == b"$%d\r\n%b\r\n" % (size, value_of(number, size)), f"GET {number} gives {reply[:200]!r}")
+        require(reply == value_of(number, size), f"GET {number} gives {reply!r:.200}")
 
 
 def own_row(node: Node) -> dict[str, Any]:
@@ -74,14 +72,13 @@ class SmallNodes(contextlib.ExitStack):
         return self.start(name, free_port(), seed)
 
     def start(self, name: str, port: int, seed: Node | None) -> Node:
-        options = ["--lease=3000", *([f"--join={HOST}:{seed.port}"] if seed else [])]
+        options = ["--lease=3000"]
         if self.on_disk:
             options += [f"--data-dir={self.disk_of(name)}/data", "--cache=32M", "--return-patience=10"]
         else:
             options += [f"--max-memory={self.megabytes}M"]
-        node: Node = self.servers.launch_node(name, port, *options)
+        node: Node = self.servers.start_node(*options, name=name, port=port, join=seed)
         self.callback(node.kill)
-        self.servers.wait_for(f"{name} is ready", node.is_ready)
         return node
 
     def percent_used(self, node: Node) -> int:

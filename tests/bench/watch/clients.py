@@ -2,13 +2,13 @@
 import itertools
 import selectors
 import socket
-import threading
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 from harness import HOST, PATIENCE, require
 from harness.resp import encode
+from harness.workers import repeating
 
 PREFIX = "watched/"
 VALUE = b"v" * 100
@@ -128,24 +128,15 @@ class Watcher(Client):
 @contextmanager
 def reading(watchers: Sequence[Watcher]) -> Iterator[None]:
     """Reads the watchers on another thread, and closes them at the end of the block."""
-    stop = threading.Event()
-
     def read() -> None:
-        with selectors.DefaultSelector() as selector:
-            for watcher in watchers:
-                selector.register(watcher.socket, selectors.EVENT_READ, watcher)
-            while not stop.is_set():
-                for ready, _ in selector.select(0.1):
-                    ready.data.receive()
-                    if ready.data.error:
-                        selector.unregister(ready.fileobj)
+        for ready, _ in selector.select(0.1):
+            ready.data.receive()
+            if ready.data.error:
+                selector.unregister(ready.fileobj)
 
-    thread = threading.Thread(target=read)
-    thread.start()
-    try:
-        yield
-    finally:
-        stop.set()
-        thread.join()
+    with selectors.DefaultSelector() as selector, ExitStack() as stack:
         for watcher in watchers:
-            watcher.close()
+            stack.callback(watcher.close)
+            selector.register(watcher.socket, selectors.EVENT_READ, watcher)
+        with repeating(read, pause=0):
+            yield

@@ -1,41 +1,18 @@
-"""Three members of etcd, and just enough gRPC to put and to watch.
+"""Just enough gRPC to put and to watch in etcd.
 
 etcd's JSON gateway would add a hop inside the server, and a gRPC library would add threads to the client. With plain
 sockets, etcd and dhtd are both measured on their own protocol and by the same code.
 """
 import itertools
 import struct
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
-from pathlib import Path
 
 from clients import VALUE, Client
-from harness import HOST, free_ports, http_get, require, wait_for
-from harness.nodes import Server
+from harness import require
 
 DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
 END_STREAM, ACK, END_HEADERS = 1, 1, 4
 INITIAL_WINDOW_SIZE = 4
 FRAME_HEADER_BYTES = 9
-
-
-@contextmanager
-def etcd_cluster(directory: Path, relays: dict[int, int] | None = None) -> Iterator[list[int]]:
-    """Yields the ports for clients. The members connect to the keys of `relays`, and listen on its values."""
-    ports = free_ports(3)
-    relays = relays or {port: port for port in free_ports(3)}
-    peers = {f"etcd-{number}": f"http://{HOST}:{port}" for number, port in enumerate(relays)}
-    with ExitStack() as stack:
-        for port, (name, peer), listened in zip(ports, peers.items(), relays.values(), strict=True):
-            url = f"http://{HOST}:{port}"
-            member = Server(name, port, [
-                "etcd", "--name", name, "--data-dir", directory / name, "--listen-client-urls", url,
-                "--advertise-client-urls", url, "--listen-peer-urls", f"http://{HOST}:{listened}",
-                "--initial-advertise-peer-urls", peer,
-                "--initial-cluster", ",".join(map("=".join, peers.items()))], directory)
-            stack.callback(member.kill)
-        wait_for("etcd is healthy", lambda: all(b"true" in (http_get(port, "/health") or b"") for port in ports))
-        yield ports
 
 
 def frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:

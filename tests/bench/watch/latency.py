@@ -13,10 +13,10 @@ from collections.abc import Callable
 from contextlib import ExitStack, closing
 
 from clients import HttpWriter, Watcher
-from etcd import EtcdWatcher, EtcdWriter, etcd_cluster
+from etcd import EtcdWatcher, EtcdWriter
 from harness import PATIENCE, require
 from harness.nodes import Servers
-from setting import Setting, Table, start_durable_cluster
+from setting import Setting, Table
 
 PAIRS = list(itertools.permutations(range(3), 2))
 PAUSE_SECONDS = 0.002
@@ -62,10 +62,10 @@ def median_and_p99(times: list[float]) -> tuple[str, str]:
 def latency(setting: Setting) -> None:
     require(shutil.which("etcd"), "the part latency needs etcd (Debian: etcd-server)")
     with Servers(setting.dhtd) as servers, ExitStack() as stack:
-        durable, in_memory = start_durable_cluster(servers), servers.start_cluster(3)
+        durable, in_memory = servers.start_cluster(3, on_disk=True), servers.start_cluster(3)
         probes = {
             "dhtd on disk": Probe(stack, [node.port for node in durable], HttpWriter, Watcher),
-            "etcd on disk": Probe(stack, stack.enter_context(etcd_cluster(servers.directory)), EtcdWriter, EtcdWatcher),
+            "etcd on disk": Probe(stack, servers.start_etcd(3), EtcdWriter, EtcdWatcher),
             "dhtd in memory": Probe(stack, [node.port for node in in_memory], HttpWriter, Watcher)}
         samples: dict[str, list[tuple[float, float]]] = {name: [] for name in probes}
         for probe in probes.values():

@@ -7,8 +7,8 @@ from contextlib import ExitStack, closing
 from functools import partial
 
 from clients import VALUE, HttpWriter, RedisWriter, Watcher
-from etcd import EtcdWatcher, EtcdWriter, etcd_cluster
-from harness import HOST, free_ports, http_get, require
+from etcd import EtcdWatcher, EtcdWriter
+from harness import HOST, free_ports, require
 from harness.nodes import Node, Servers
 from relay import relaying
 from setting import Setting, Table, cpu_seconds
@@ -60,7 +60,7 @@ def measure_dhtd(setting: Setting, round_trip_ms: int) -> list[str]:
         figures = [median_ms(partial(task, nodes[0])) for task in (list_config, watch_config)]
         fill(nodes[0], 1000 if setting.is_quick else 5000, b"v" * 4000)
         began = time.monotonic()
-        size = len(http_get(nodes[0].port, "/dht/export") or b"")
+        size = len(nodes[0].get("/dht/export") or b"")
         require(size, "the export has failed")
         return [*figures, f"{size / (time.monotonic() - began) / 1e6:.1f}"]
 
@@ -68,7 +68,7 @@ def measure_dhtd(setting: Setting, round_trip_ms: int) -> list[str]:
 def measure_etcd(setting: Setting, round_trip_ms: int) -> list[str]:
     targets = dict(zip(free_ports(3), free_ports(3), strict=True))
     with relaying(targets, round_trip_ms), Servers(setting.dhtd) as servers, ExitStack() as stack:
-        ports = stack.enter_context(etcd_cluster(servers.directory, targets))
+        ports = servers.start_etcd(3, relays=targets)
         writer = stack.enter_context(closing(EtcdWriter(ports[0])))
         for number in range(CONFIG_KEYS):
             writer.send_put(f"{CONFIG}{number}")

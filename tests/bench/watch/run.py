@@ -17,11 +17,11 @@ Values have 100 bytes, and no prefix has a hash tag, so each watch follows all p
 The exit code is 1 if a write fails, or if a watcher misses an event without a reset. A slow figure fails nothing.
 """
 import argparse
-import resource
 from pathlib import Path
 
 from cost import cost
 from export import export
+from harness import raise_descriptor_limit
 from latency import latency
 from network import index, network
 from setting import Setting
@@ -48,8 +48,7 @@ def main() -> None:
     dht = options.dht or (dhtd.with_name("dht") if dhtd.with_name("dht").is_file() else dhtd.parent.parent / "dht/dht")
     if "export" in parts and not dht.is_file():
         parser.error(f"{dht} is missing; name the program dht with --dht")
-    _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    raise_descriptor_limit()
     setting = Setting(dhtd, dht.absolute(), options.baseline and options.baseline.absolute(), options.quick)
     for part in parts:
         PARTS[part](setting)

@@ -1,10 +1,9 @@
-"""What all parts share: the programs, the start of a cluster, the use of CPU and memory, and the tables."""
-import re
+"""What all parts share: the programs, the CPU time, and the tables."""
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from harness.nodes import Node, Servers
+from harness.nodes import Node
 
 
 @dataclass(frozen=True)
@@ -15,23 +14,8 @@ class Setting:
     is_quick: bool
 
 
-def start_durable_cluster(servers: Servers) -> list[Node]:
-    nodes: list[Node] = []
-    for number in range(3):
-        nodes.append(servers.start_node(f"--data-dir={servers.directory}/data-{number}",
-                                        join=nodes[0] if nodes else None))
-    servers.wait_until_safe(nodes)
-    return nodes
-
-
 def cpu_seconds(nodes: Sequence[Node]) -> float:
-    """Reads schedstat, because the clock ticks of /proc/PID/stat are too coarse for a node at rest."""
-    return sum(int(thread.read_text().split()[0])
-               for node in nodes for thread in Path(f"/proc/{node.process.pid}/task").glob("*/schedstat")) / 1e9
-
-
-def resident_mib(node: Node) -> float:
-    return int(re.findall(r"VmRSS:\s*(\d+)", Path(f"/proc/{node.process.pid}/status").read_text())[0]) / 1024
+    return float(sum(node.cpu_seconds() for node in nodes))
 
 
 class Table:

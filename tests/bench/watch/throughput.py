@@ -6,7 +6,7 @@ from contextlib import ExitStack, closing
 from clients import RedisWriter, Watcher, reading
 from harness import require, wait_for
 from harness.nodes import Servers
-from setting import Setting, Table, resident_mib
+from setting import Setting, Table
 
 KEYS = 50_000
 DEPTH = 500
@@ -67,7 +67,7 @@ def stalled(setting: Setting) -> None:
         for done in range(1, rounds + 1):
             for name, node in nodes.items():
                 rates[name].append(unpaced_rate(writers[name], writes))
-                memory[name].append(resident_mib(node))
+                memory[name].append(node.resident_bytes() / 2**20)
             outcome(reader, done * writes)  # a reader that is behind would take CPU time from the next run
         table = Table(f"{rounds * writes} writes to {KEYS} keys on one node: median rate, and resident memory",
                       "writes/s", "MiB halfway", "MiB at the end")

@@ -5,7 +5,7 @@ from contextlib import closing
 from clients import RedisWriter, Watcher, reading
 from harness import require, wait_for
 from harness.nodes import Node, Servers
-from setting import Setting, Table, cpu_seconds, resident_mib
+from setting import Setting, Table, cpu_seconds
 
 # Slow enough for 1,000 watchers. A node that falls behind gets several changes with one poll, which costs less.
 WRITES_PER_SECOND = 50
@@ -85,7 +85,7 @@ def measure_prefixes(setting: Setting, table: Table, count: int) -> None:
             for each in clients:
                 require(not each.error and not each.resets and not each.puts, f"a watcher has failed. {each.error}")
         table.row(f"prefixes: {count}", f"{sync_seconds:.2f}", f"{at_rest:.2f}", f"{write_us:.1f}",
-                  f"{resident_mib(nodes[0]):.0f}")
+                  f"{nodes[0].resident_bytes() / 2**20:.0f}")
 
 
 def prefixes(setting: Setting) -> None:

@@ -1,16 +1,12 @@
 """The base class of the tests. It owns their files and nodes."""
 import contextlib
 import itertools
-import pathlib
-import resource
-import tempfile
-import time
 import unittest
 
-from harness import PATIENCE
+from harness import HOST, free_port, raise_descriptor_limit
+from harness.nodes import Servers
 
 from . import DHTD, MIB
-from .node import Node
 
 # On a busy machine no lease and no time-out must end by accident. A test's own options override these.
 DEFAULT_OPTIONS = {"--threads": 2, "--partitions": 16, "--lease": 10000, "--header-timeout": 600, "--idle-timeout": 600}
@@ -20,26 +16,23 @@ class NodeTest(unittest.TestCase):
     """A test fails if a node has ended by itself or has logged a defect."""
 
     def setUp(self):
-        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.servers = self.enterContext(Servers(DHTD))
+        self.directory = self.servers.directory
         self._numbers = itertools.count()
-        self._nodes = []
-        _, self.most_descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)
-        resource.setrlimit(resource.RLIMIT_NOFILE, (self.most_descriptors, self.most_descriptors))
+        self.most_descriptors = raise_descriptor_limit()
 
     def new(self, kind, *arguments, **options):
         """Makes an object of a class in credentials.py, with new files."""
         return kind(self.directory / f"{kind.__name__}-{next(self._numbers)}", *arguments, **options)
 
-    def launch(self, *options, join=None, **node_options):
+    def launch(self, *options, token=None, tls=None, **node_options):
         """Returns a node that listens. `options` are texts, or objects of credentials.py."""
         words = [word for option in options for word in getattr(option, "options", [option])]
         given = {word.partition("=")[0] for word in words}
         words += [f"{name}={value}" for name, value in DEFAULT_OPTIONS.items() if name not in given]
-        words += [f"--join={join.address}"] if join else []
-        node = Node(f"node-{len(self._nodes)}", [DHTD, *words], self.directory, **node_options)
-        self._nodes.append(node)
-        self.addCleanup(node.check)
-        self.addCleanup(node.kill)
+        node = self.servers.launch_node(f"node-{len(self.servers.all)}", free_port(), *words, **node_options,
+                                        access={"token": token, "tls": tls, "source": HOST},
+                                        excused=ConnectionRefusedError)
         self.wait_for_log(node, "listening")
         return node
 
@@ -64,12 +57,10 @@ class NodeTest(unittest.TestCase):
         self.wait_for(f"{node.name} logs '{text}'", lambda: node.log().count(text) >= times)
 
     def wait_for(self, what, condition):
-        give_up = time.monotonic() + PATIENCE
-        while not condition():
-            if time.monotonic() > give_up:
-                logs = ("\n".join([f"--- {node.name}", *node.log().splitlines()[-20:]]) for node in self._nodes)
-                self.fail("\n".join([f"Not within {PATIENCE} s: {what}", *logs]))
-            time.sleep(0.01)
+        try:
+            self.servers.wait_for(what, condition, pause=0.01)
+        except SystemExit as failure:
+            self.fail(f"{failure}\n{self.servers.log_ends()}")
 
     def assert_join_refused(self, joiner, reason):
         self.wait_for_log(joiner, reason)
@@ -77,9 +68,9 @@ class NodeTest(unittest.TestCase):
 
     @contextlib.contextmanager
     def assert_memory_grows_less(self, node, limit_mib):
-        before = node.peak_resident_bytes()
+        before = node.peak_bytes()
         yield
-        grown_mib = (node.peak_resident_bytes() - before) / MIB
+        grown_mib = (node.peak_bytes() - before) / MIB
         self.report(f"peak memory +{grown_mib:.0f} MiB, allowed {limit_mib}")
         self.assertLess(grown_mib, limit_mib)
 

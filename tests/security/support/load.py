@@ -1,35 +1,10 @@
 """Work in the background of a test."""
-import concurrent.futures
 import contextlib
 import statistics
 import threading
 import time
 
-
-@contextlib.contextmanager
-def in_background(function, *arguments):
-    """Calls the function in a thread. The end of the block waits for the call, and raises its exception."""
-    with concurrent.futures.ThreadPoolExecutor(1) as executor:
-        call = executor.submit(function, *arguments)
-        yield
-        call.result()
-
-
-@contextlib.contextmanager
-def repeating(step, pause=0.002):
-    """Calls `step` in a thread until the block ends, and then once more."""
-    has_ended = threading.Event()
-
-    def repeat():
-        while not has_ended.wait(pause):
-            step()
-        step()
-
-    with in_background(repeat):
-        try:
-            yield
-        finally:
-            has_ended.set()
+from harness.workers import repeating
 
 
 class GoodClient:
@@ -64,8 +39,7 @@ class GoodClient:
     def use_token(self, token):
         with self._lock:
             self._http.token = token
-            reply = self._redis.call("AUTH", token)
-            assert reply == "OK", reply
+            self._redis.authenticate(token)
 
     def summary(self):
         return (f"{len(self._durations)} times PUT and GET, median {statistics.median(self._durations) * 1000:.1f} ms, "

@@ -3,22 +3,14 @@ import contextlib
 import hmac
 import struct
 
-from .clients import CONNECTION_ENDED, HttpClient
+from harness import crc32c
+from harness.clients import CONNECTION_ENDED, HttpClient
 
 HELLO, CONFIRM, PROOF, CALL, ANSWER = 0xFF01, 0xFF03, 0xFF04, 32, 33
 ACCEPTED, NEEDS_SECRET, ONLY_LOOPBACK = 0, 5, 7
 _NODE_ID = 42
 # Three fields of tag, length and bytes: the id, the kind, and the caller.
 _CALL_OF_KIND_HELLO = bytes([1, 1, 1] + [2, 1, 1] + [3, 3, 1, 1, _NODE_ID])
-
-
-def _crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = (crc >> 1) ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 def _with_length(data):
@@ -28,8 +20,8 @@ def _with_length(data):
 class Peer(HttpClient):
     """Goes through the handshake up to the proof, and ignores a refusal."""
 
-    def __init__(self, connected_socket, claims_secret=True, is_later_version=False):
-        super().__init__(connected_socket, token=None)
+    def __init__(self, node, claims_secret=True, is_later_version=False, **options):
+        super().__init__(**node.client_options(token=None, **options))
         answer = self.request("GET", "/dht/peer", fields={"Connection": "Upgrade", "Upgrade": "dht/1"})
         assert answer.status == 101, answer
         version, control_lane, anybody, port, nonce = 2, 0, 0, 1, int(claims_secret)
@@ -47,7 +39,7 @@ class Peer(HttpClient):
 
     def send_frame(self, frame_type, payload):
         length, rest = struct.pack("<I", len(payload)), struct.pack("<HBB", frame_type, 0, 0) + payload
-        self.try_send(length + struct.pack("<I", _crc32c(length + rest)) + rest)
+        self.try_send(length + struct.pack("<I", crc32c(length + rest)) + rest)
 
     def read_frame(self):
         head = self.stream.read(12)

@@ -1,22 +1,28 @@
 """Clients that send exactly the given bytes. They repeat nothing and never reconnect."""
 import contextlib
 import dataclasses
+import http.client
 import json
 import socket
 import ssl
 import struct
 
-from harness import resp
+from . import HOST, PATIENCE
 
-command_bytes = resp.encode
 CONNECTION_ENDED = (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError)
 
 
 class Client:
+    """`tls` is an SSLContext. The server sees `source` as the client's address.
 
-    def __init__(self, connected_socket):
-        self.socket = connected_socket
-        self.stream = connected_socket.makefile("rb")
+    Reading raises ConnectionError if the server has closed the connection, and TimeoutError if it is silent.
+    """
+
+    def __init__(self, port, timeout=PATIENCE, host=HOST, tls=None, source=None):
+        connected = socket.create_connection((host, port), timeout, None if source in (None, host) else (source, 0))
+        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.socket = tls.wrap_socket(connected, server_hostname=host) if tls else connected
+        self.stream = self.socket.makefile("rb")
 
     def __enter__(self):
         return self
@@ -56,8 +62,13 @@ class Client:
 @dataclasses.dataclass
 class Answer:
     status: int
-    fields: dict
+    fields: dict  # with names in title case, such as Etag, because proxies change the case
     body: bytes
+
+    @property
+    def version(self):
+        """Of the entry, or None."""
+        return int(self.fields["Etag"].strip('"')) if "Etag" in self.fields else None
 
     def refusal(self):
         """The status and the error's code."""
@@ -69,33 +80,51 @@ class Answer:
 
 class HttpClient(Client):
 
-    def __init__(self, connected_socket, token):
-        super().__init__(connected_socket)
+    def __init__(self, port, token=None, **options):
+        super().__init__(port, **options)
         self.token = token
 
     def encode(self, method, path, body=b"", fields=None):
+        body = body.encode() if isinstance(body, str) else body or b""
         defaults = {"Host": "localhost", "Authorization": self.token and f"Bearer {self.token}",
                     "Content-Length": len(body)}
-        lines = "".join(f"{name}: {value}\r\n" for name, value in (defaults | (fields or {})).items() if value)
+        lines = "".join(f"{name}: {value}\r\n" for name, value in (defaults | (fields or {})).items()
+                        if value not in (None, 0))
         return f"{method} {path} HTTP/1.1\r\n{lines}\r\n".encode() + body
 
     def request(self, method, path, body=b"", fields=None):
         self.send(self.encode(method, path, body, fields))
-        return self.read()
+        return self.read(has_body=method != "HEAD")
+
+    def open(self, path, fields=None):
+        """Sends a GET whose answer may have no end. Returns an HTTPResponse, which takes over the connection."""
+        with self:
+            self.send(self.encode("GET", path, fields=fields))
+            response = http.client.HTTPResponse(self.socket)
+        response.begin()
+        return response
 
     def announce_put(self, path, size):
         """Sends only the head. The answer has the status 100 if the node wants the body."""
         return self.request("PUT", path, fields={"Content-Length": size, "Expect": "100-continue"})
 
-    def read(self):
+    def read(self, has_body=True):
         status = int(self._read_line().split()[1])
-        fields = dict(line.split(": ", 1) for line in iter(self._read_line, ""))
+        fields = {name.title(): value for name, value in (line.split(": ", 1) for line in iter(self._read_line, ""))}
+        if not has_body:
+            return Answer(status, fields, b"")
         if fields.get("Transfer-Encoding") == "chunked":
             return Answer(status, fields, b"".join(iter(self._read_chunk, b"")))
-        return Answer(status, fields, self.stream.read(int(fields.get("Content-Length", 0))))
+        return Answer(status, fields, self._read_bytes(int(fields.get("Content-Length", 0))))
 
     def _read_chunk(self):
-        return self.stream.read(int(self._read_line(), 16) + 2)[:-2]
+        return self._read_bytes(int(self._read_line(), 16) + 2)[:-2]
+
+    def _read_bytes(self, count):
+        data = self.stream.read(count)
+        if len(data) < count:
+            raise ConnectionError(f"The answer ends after {len(data)} of {count} bytes")
+        return data
 
     def _read_line(self):
         line = self.stream.readline()
@@ -104,22 +133,10 @@ class HttpClient(Client):
         return line[:-2].decode()
 
 
-class RedisClient(Client):
-
-    def __init__(self, connected_socket, token):
-        super().__init__(connected_socket)
-        if token:
-            reply = self.call("AUTH", token)
-            assert reply == "OK", reply
-
-    def read(self):
-        return resp.read(self.stream)
-
-    def call(self, *command):
-        self.send(command_bytes(*command))
-        return self.read()
-
-    def error_of(self, *command):
-        """The first word of the error, or None if the command succeeds."""
-        reply = self.call(*command)
-        return reply.code if isinstance(reply, resp.Error) else None
+def request(method, path, body=b"", fields=None, excused=(), **options):
+    """Sends one request on a new connection. After an exception of the types `excused`, the status is None."""
+    try:
+        with HttpClient(**options) as client:
+            return client.request(method, path, body, fields)
+    except excused as error:
+        return Answer(None, {}, repr(error).encode())
