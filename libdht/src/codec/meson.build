@@ -1,5 +1,6 @@
 dht_codec_sources = files(
   'export_format.cc',
+  'fields.cc',
   'tagged.cc',
   'text.cc',
   'units.cc',

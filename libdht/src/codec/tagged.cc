@@ -29,6 +29,12 @@ void TaggedWriter::put_bytes(std::uint32_t tag, std::string_view bytes) {
   bytes_.append(bytes);
 }
 
+void TaggedWriter::wrap_message(std::uint32_t tag, std::size_t start) {
+  std::string header;
+  append_header(header, tag, bytes_.size() - start);
+  bytes_.insert(start, header);
+}
+
 bool TaggedReader::next() noexcept {
   if (!ok_ || rest_.empty()) {
     field_ = {};

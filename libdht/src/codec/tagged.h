@@ -10,7 +10,7 @@
 //   message  a sequence of fields
 //   list     one field for each element, all with the same tag
 // If a field other than a list comes twice, the last one counts. If a field is missing, its value keeps the default.
-// The decoder of the message checks the fields that must be there.
+// The decoder of the message checks the fields that must be there. Most messages use a table (codec/fields.h).
 //
 //   TaggedWriter w;                          TaggedReader r(bytes);
 //   w.put_u64(1, revision);                  while (r.next()) {
@@ -44,6 +44,8 @@ class TaggedWriter {
   void put_bool(std::uint32_t tag, bool value) { put_u64(tag, value ? 1 : 0); }
   void put_bytes(std::uint32_t tag, std::string_view bytes);
   void put_message(std::uint32_t tag, const TaggedWriter& message) { put_bytes(tag, message.bytes_); }
+  /// Turns the fields from the offset `start` on into a nested message.
+  void wrap_message(std::uint32_t tag, std::size_t start);
   template <typename Tag>
   void put_id(std::uint32_t tag, Id<Tag> id) {
     put_u64(tag, id.value);

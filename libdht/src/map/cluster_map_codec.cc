@@ -12,7 +12,7 @@ namespace dht {
 std::string encode(const ClusterMap& map) {
   wire::TaggedWriter w = wire::write_head(map);
   for (const NodeRecord& node : map.nodes)
-    w.put_message(wire::map_tag::node, wire::write(node));
+    w.put_message(wire::map_tag::node, wire::write_fields(node));
   std::string roles;
   roles.reserve(map.partitions.size() * 10);
   for (const PartitionRecord& record : map.partitions)
@@ -30,9 +30,9 @@ std::optional<ClusterMap> decode_cluster_map(std::string_view bytes) {
   while (r.next()) {
     if (r.tag() == wire::map_tag::node) wire::append_in_order(r, nodes);
     if (r.tag() == wire::map_tag::roles) roles = r.bytes();
-    wire::read_head_field(r, map);
   }
-  if (!r.ok() || !is_valid_partition_count(map.settings.partitions)) return std::nullopt;
+  if (!r.ok() || !wire::read_head(bytes, map) || !is_valid_partition_count(map.settings.partitions))
+    return std::nullopt;
   map.nodes = std::move(nodes);
   for (PartitionId p = 0; p < map.settings.partitions; ++p) {
     PartitionRecord record;

@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "base/sip_hash.h"
-#include "codec/list.h"
+#include "codec/fields.h"
 #include "map/map_head.h"
 #include "map/node_record.h"
 #include "map/partition_record.h"
@@ -16,7 +16,7 @@ namespace {
 std::uint64_t hash_of_head(const ClusterMap& map) { return base::sip_hash(0, 0, wire::write_head(map).view()); }
 
 std::uint64_t hash_of_node(const NodeRecord* node) {
-  return node == nullptr ? 0 : base::sip_hash(1, 0, wire::write(*node).view());
+  return node == nullptr ? 0 : base::sip_hash(1, 0, wire::write_fields(*node).view());
 }
 
 std::uint64_t hash_of_partition(const ClusterMap& map, std::size_t p, std::string& buffer) {
@@ -72,7 +72,7 @@ std::string encode_difference(const ClusterMap& before, const ClusterMap& after)
   wire::TaggedWriter w = wire::write_head(after);
   for (const ChangedNode& node : changed_nodes(before, after)) {
     if (node.after != nullptr) {
-      w.put_message(wire::map_tag::node, wire::write(*node.after));
+      w.put_message(wire::map_tag::node, wire::write_fields(*node.after));
     } else {
       w.put_id(wire::map_tag::removed_node, node.before->id);
     }
@@ -94,21 +94,12 @@ std::optional<ClusterMap> apply_difference(const ClusterMap& before, std::string
   std::optional<std::string_view> roles;
   wire::TaggedReader r(bytes);
   while (r.next()) {
-    switch (r.tag()) {
-      case wire::map_tag::node:
-        wire::append_in_order(r, written);
-        break;
-      case wire::map_tag::removed_node:
-        wire::append_id(r, removed);
-        break;
-      case wire::map_tag::roles:
-        roles = r.bytes();
-        break;
-      default:
-        wire::read_head_field(r, map);
-    }
+    if (r.tag() == wire::map_tag::node) wire::append_in_order(r, written);
+    if (r.tag() == wire::map_tag::removed_node) wire::PlainForm::read(r, removed);
+    if (r.tag() == wire::map_tag::roles) roles = r.bytes();
   }
-  if (!r.ok() || !roles || !std::ranges::is_sorted(removed) || !is_newer(map, before)) return std::nullopt;
+  if (!r.ok() || !wire::read_head(bytes, map)) return std::nullopt;
+  if (!roles || !std::ranges::is_sorted(removed) || !is_newer(map, before)) return std::nullopt;
   apply_to_nodes(std::move(written), removed, map);
   if (!apply_to_partitions(*roles, map) || violation(map, &before)) return std::nullopt;
   return map;

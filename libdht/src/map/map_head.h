@@ -12,36 +12,13 @@
 
 namespace dht::wire {
 
+/// The tags of the fields outside the head.
 namespace map_tag {
-enum : std::uint32_t {
-  cluster = 1,
-  revision,
-  partitions,
-  replicas,
-  leader,
-  leader_term,
-  voter,
-  node,
-  roles,
-  next_voter,
-  lease_ms,
-  partitioner,
-  former,
-  scan_seed,
-  when_full,
-  removed_node,
-  least_protocol,
-  present_replicas,
-  min_copies,
-  wanted_min_copies,
-  raised_from,
-  former_replicas,
-  former_min_copies,
-};
+enum : std::uint32_t { node = 8, roles = 9, removed_node = 16 };
 }
 
 TaggedWriter write_head(const ClusterMap& map);
-/// Reads the current field into `map`. Ignores a field that does not belong to the head.
-void read_head_field(TaggedReader& r, ClusterMap& map);
+/// Reads the head of a map or a difference, and skips the other fields. Returns false if the bytes are malformed.
+bool read_head(std::string_view bytes, ClusterMap& map);
 
 }  // namespace dht::wire

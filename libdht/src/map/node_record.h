@@ -5,13 +5,11 @@
 
 #include <dht/cluster_map.h>
 
-#include "codec/tagged.h"
+#include "codec/fields.h"
 
 namespace dht::wire {
 
-TaggedWriter write(const NodeRecord& node);
-/// False if the bytes are malformed.
-bool read(TaggedReader r, NodeRecord& node);
+void visit_fields(FieldVisitor visit, NodeRecord& node);
 /// Reads the current field as the next element of `nodes`. The reader fails unless the ids are in ascending order.
 void append_in_order(TaggedReader& r, std::vector<NodeRecord>& nodes);
 

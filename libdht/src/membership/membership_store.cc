@@ -7,73 +7,58 @@
 #include <dht/error.h>
 
 #include "base/assert.h"
-#include "codec/tagged.h"
 #include "map/node_roles.h"
 #include "membership/static_record.h"
-#include "wire/agreement.h"
+#include "wire/control_fields.h"
+
+// These tags are stored on disk, so a tag must never change its meaning.
+
+namespace dht::wire {
+
+static void visit_fields(FieldVisitor visit, agreement::FoundingVoterState& state) {
+  visit({{1, state.promised, kAlways}, {2, state.accepted, kAlways}, {3, state.map, WholeMap{}}});
+}
+
+}  // namespace dht::wire
 
 namespace dht::cluster {
 namespace {
 
-/// These tags are stored on disk, so a tag must never change its meaning.
-enum Tag : std::uint32_t {
-  id = 1,
-  map,
-  since,
-  promised,
-  accepted,
-  accepted_map,
-  accepted_is_map,
-  is_renewed,
-  founding,
-  time_ahead_of_wall_ms,
-  has_left,
+struct CachedMap {
+  ClusterMapPtr& map;
+  EncodedMaps& encoded;
 };
-/// The tags of the fields inside `founding`.
-enum FoundingTag : std::uint32_t { founding_promised = 1, founding_accepted, founding_map };
 
-wire::TaggedWriter write(const agreement::FoundingVoterState& state) {
-  wire::TaggedWriter w;
-  w.put_message(founding_promised, write(state.promised));
-  w.put_message(founding_accepted, write(state.accepted));
-  if (state.map) w.put_bytes(founding_map, dht::encode(*state.map));
-  return w;
+struct CachedMapForm : wire::PlainForm {
+  static void write(wire::TaggedWriter& w, std::uint32_t tag, const CachedMap& cached) {
+    if (cached.map) w.put_bytes(tag, cached.encoded.of(cached.map));
+  }
+  static void read(wire::TaggedReader& r, CachedMap& cached) { wire::WholeMap::read(r, cached.map); }
+};
+
+void visit_membership(wire::FieldVisitor visit, StoredMembership& all, EncodedMaps& encoded) {
+  CachedMap map{all.map, encoded};
+  CachedMap accepted_map{all.voter.map, encoded};
+  bool accepted_is_map = all.map && all.voter.map == all.map;
+  visit({
+      {1, all.id, wire::kAlways},
+      {2, map, wire::kAlways, CachedMapForm{}},
+      {3, all.voter.since, wire::kAlways},
+      {4, all.voter.promised, wire::kAlways},
+      {5, all.voter.accepted, wire::kAlways},
+      {6, accepted_map, !accepted_is_map, CachedMapForm{}},
+      {7, accepted_is_map},
+      {8, all.is_renewed},
+      {9, all.founding},
+      {10, all.time_ahead_of_wall, wire::kAlways},
+      {11, all.has_left},
+  });
+  if (visit.is_reading() && accepted_is_map) all.voter.map = all.map;
 }
 
-bool read(wire::TaggedReader r, agreement::FoundingVoterState& state) {
-  while (r.next()) {
-    switch (r.tag()) {
-      case founding_promised:
-        if (!wire::read(r.message(), state.promised)) r.fail();
-        break;
-      case founding_accepted:
-        if (!wire::read(r.message(), state.accepted)) r.fail();
-        break;
-      case founding_map:
-        state.map = wire::read_map(r);
-        break;
-    }
-  }
-  return r.ok();
-}
-
-std::string encode(const StoredMembership& all, EncodedMaps& encoded) {
+std::string encode(StoredMembership& all, EncodedMaps& encoded) {
   wire::TaggedWriter w;
-  w.put_id(Tag::id, all.id);
-  w.put_bytes(Tag::map, encoded.of(all.map));
-  w.put_u64(Tag::since, all.voter.since);
-  w.put_message(Tag::promised, write(all.voter.promised));
-  w.put_message(Tag::accepted, write(all.voter.accepted));
-  if (all.voter.map == all.map) {
-    w.put_bool(Tag::accepted_is_map, true);
-  } else if (all.voter.map) {
-    w.put_bytes(Tag::accepted_map, encoded.of(all.voter.map));
-  }
-  if (all.is_renewed) w.put_bool(Tag::is_renewed, true);
-  if (all.founding) w.put_message(Tag::founding, write(*all.founding));
-  // A negative number is stored as its complement to 2^64.
-  w.put_u64(Tag::time_ahead_of_wall_ms, static_cast<std::uint64_t>(all.time_ahead_of_wall.count()));
-  if (all.has_left) w.put_bool(Tag::has_left, true);
+  visit_membership(wire::FieldVisitor(w), all, encoded);
   return std::move(w).take();
 }
 
@@ -85,47 +70,10 @@ bool is_same(const agreement::AcceptorState& a, const agreement::AcceptorState& 
 
 std::optional<StoredMembership> decode_remembered(std::string_view bytes) {
   StoredMembership all;
-  bool accepted_is_map = false;
+  EncodedMaps unused;
   wire::TaggedReader r(bytes);
-  while (r.next()) {
-    switch (r.tag()) {
-      case Tag::id:
-        all.id = r.id<NodeId>();
-        break;
-      case Tag::map:
-        all.map = wire::read_map(r);
-        break;
-      case Tag::since:
-        all.voter.since = r.u64();
-        break;
-      case Tag::promised:
-        if (!wire::read(r.message(), all.voter.promised)) r.fail();
-        break;
-      case Tag::accepted:
-        if (!wire::read(r.message(), all.voter.accepted)) r.fail();
-        break;
-      case Tag::accepted_map:
-        all.voter.map = wire::read_map(r);
-        break;
-      case Tag::accepted_is_map:
-        accepted_is_map = r.boolean();
-        break;
-      case Tag::is_renewed:
-        all.is_renewed = r.boolean();
-        break;
-      case Tag::time_ahead_of_wall_ms:
-        all.time_ahead_of_wall = std::chrono::milliseconds(static_cast<std::int64_t>(r.u64()));
-        break;
-      case Tag::has_left:
-        all.has_left = r.boolean();
-        break;
-      case Tag::founding:
-        if (!read(r.message(), all.founding.emplace())) r.fail();
-        break;
-    }
-  }
+  visit_membership(wire::FieldVisitor(r), all, unused);
   if (!r.ok() || !all.id || !all.map) return std::nullopt;
-  if (accepted_is_map) all.voter.map = all.map;
   all.voter.cluster = all.map->cluster;
   const bool is_other = all.voter.map && all.voter.map->cluster != all.map->cluster;
   const bool has_map = all.voter.map != nullptr;

@@ -3,48 +3,32 @@
 #include <algorithm>
 #include <stdexcept>
 #include <system_error>
-#include <utility>
 #include <vector>
 
 #include <dht/error.h>
 
-#include "codec/tagged.h"
+#include "codec/fields.h"
 
 namespace dht::cluster {
-namespace {
 
-namespace static_tag {
-enum : std::uint8_t { cluster_id = 1, primaries_digest, partitioner, scan_seed, is_adopted, time_ms, wall_ms };
-}  // namespace static_tag
-
-}  // namespace
-
-std::string encode_static_record(const StaticRecord& record) {
-  wire::TaggedWriter w;
-  w.put_id(static_tag::cluster_id, record.cluster);
-  w.put_u64(static_tag::primaries_digest, record.primaries_digest);
-  w.put_bytes(static_tag::partitioner, record.partitioner);
-  w.put_u64(static_tag::scan_seed, record.scan_seed);
-  w.put_bool(static_tag::is_adopted, record.is_adopted);
-  w.put_u64(static_tag::time_ms, static_cast<std::uint64_t>(record.time.count()));
-  w.put_u64(static_tag::wall_ms, static_cast<std::uint64_t>(record.wall.count()));
-  return std::move(w).take();
+static void visit_fields(wire::FieldVisitor visit, StaticRecord& record) {
+  visit({
+      {1, record.cluster, wire::kAlways},
+      {2, record.primaries_digest, wire::kAlways},
+      {3, record.partitioner, wire::kAlways},
+      {4, record.scan_seed, wire::kAlways},
+      {5, record.is_adopted, wire::kAlways},
+      {6, record.time, wire::kAlways},
+      {7, record.wall, wire::kAlways},
+  });
 }
+
+std::string encode_static_record(const StaticRecord& record) { return wire::write_fields(record).take(); }
 
 std::optional<StaticRecord> decode_static_record(std::string_view bytes) {
   if (bytes.empty()) return std::nullopt;
   StaticRecord record;
-  wire::TaggedReader r(bytes);
-  while (r.next()) {
-    if (r.tag() == static_tag::cluster_id) record.cluster = r.id<ClusterId>();
-    if (r.tag() == static_tag::primaries_digest) record.primaries_digest = r.u64();
-    if (r.tag() == static_tag::partitioner) record.partitioner = r.string();
-    if (r.tag() == static_tag::scan_seed) record.scan_seed = r.u64();
-    if (r.tag() == static_tag::is_adopted) record.is_adopted = r.boolean();
-    if (r.tag() == static_tag::time_ms) record.time = std::chrono::milliseconds(r.u64());
-    if (r.tag() == static_tag::wall_ms) record.wall = std::chrono::milliseconds(r.u64());
-  }
-  if (r.ok() && record.cluster) return record;
+  if (wire::read_fields(bytes, record) && record.cluster) return record;
   throw std::system_error(make_error_code(Errc::corrupt),
                           "the storage has returned a malformed record of the static membership; nothing was changed. "
                           "PartitionStorage::state must return the exact bytes of the last apply");

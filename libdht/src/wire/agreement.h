@@ -12,7 +12,6 @@
 #include <dht/cluster_map.h>
 #include <dht/types.h>
 
-#include "codec/tagged.h"
 #include "wire/ballot.h"
 
 namespace dht::wire {
@@ -90,26 +89,5 @@ struct Sender {
 
   bool operator==(const Sender&) const = default;
 };
-
-TaggedWriter write(const ClaimGap& gap);
-TaggedWriter write(const Sender& sender);
-TaggedWriter write(const Ballot& ballot);
-TaggedWriter write(const VoterRequest& request);
-TaggedWriter write(const VoterReply& reply);
-TaggedWriter write(const LeaseRequest& ask);
-TaggedWriter write(const LeaseGrant& grant);
-/// Reads one message. Returns false if the bytes are malformed.
-bool read(TaggedReader r, ClaimGap& gap);
-bool read(TaggedReader r, Sender& sender);
-bool read(TaggedReader r, Ballot& ballot);
-bool read(TaggedReader r, VoterRequest& request);
-bool read(TaggedReader r, VoterReply& reply);
-bool read(TaggedReader r, LeaseRequest& ask);
-bool read(TaggedReader r, LeaseGrant& grant);
-/// Reads the map in the reader's current field. If the map is malformed, returns null, and the reader has failed.
-ClusterMapPtr read_map(TaggedReader& r);
-TaggedWriter write_address(const Address& address);
-/// Reads the address in the reader's current field. If it is malformed, the reader has failed.
-Address read_address(TaggedReader& r);
 
 }  // namespace dht::wire

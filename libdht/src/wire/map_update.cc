@@ -1,50 +1,17 @@
 #include "wire/map_update.h"
 
-#include "codec/list.h"
 #include "map/node_roles.h"
 #include "wire/client.h"
+#include "wire/control_fields.h"
 
 namespace dht::wire {
 
-namespace {
-
-namespace update_tag {
-enum : std::uint32_t { revision = 1, digest, difference };
-}
-namespace difference_tag {
-enum : std::uint32_t { base = 1, bytes };
+static void visit_fields(FieldVisitor visit, MapDifference& difference) {
+  visit({{1, difference.base, kAlways}, {2, difference.bytes, kAlways}});
 }
 
-bool read_difference(TaggedReader r, MapDifference& difference) {
-  while (r.next()) {
-    if (r.tag() == difference_tag::base) difference.base = r.u64();
-    if (r.tag() == difference_tag::bytes) difference.bytes = r.string();
-  }
-  return r.ok();
-}
-
-}  // namespace
-
-TaggedWriter write(const MapUpdate& update) {
-  TaggedWriter w;
-  w.put_u64(update_tag::revision, update.revision);
-  w.put_u64(update_tag::digest, update.digest);
-  for (const MapDifference& difference : update.differences) {
-    TaggedWriter one;
-    one.put_u64(difference_tag::base, difference.base);
-    one.put_bytes(difference_tag::bytes, difference.bytes);
-    w.put_message(update_tag::difference, one);
-  }
-  return w;
-}
-
-bool read(TaggedReader r, MapUpdate& update) {
-  while (r.next()) {
-    if (r.tag() == update_tag::revision) update.revision = r.u64();
-    if (r.tag() == update_tag::digest) update.digest = r.u64();
-    if (r.tag() == update_tag::difference) append(r, update.differences, read_difference);
-  }
-  return r.ok();
+void visit_fields(FieldVisitor visit, MapUpdate& update) {
+  visit({{1, update.revision, kAlways}, {2, update.digest, kAlways}, {3, update.differences}});
 }
 
 /// Not in client.cc, so that a build of the client alone needs no cluster map.

@@ -10,8 +10,6 @@
 
 #include <dht/types.h>
 
-#include "codec/tagged.h"
-
 namespace dht::wire {
 
 struct MapDifference {
@@ -29,9 +27,5 @@ struct MapUpdate {
 
   bool operator==(const MapUpdate&) const = default;
 };
-
-TaggedWriter write(const MapUpdate& update);
-/// Returns false if the bytes are malformed. Does not look into the differences.
-bool read(TaggedReader r, MapUpdate& update);
 
 }  // namespace dht::wire

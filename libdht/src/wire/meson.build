@@ -3,12 +3,10 @@ dht_wire_sources = files(
   'control.cc',
   'fragment.cc',
   'handshake.cc',
-  'integrity.cc',
   'map_update.cc',
   'report.cc',
   'requested_settings.cc',
   'scrub_record.cc',
-  'space.cc',
   'static_list.cc',
 )
 dht_wire_node_lib = static_library('dht_wire', dht_wire_sources, cpp_args: fuzzed,

@@ -7,13 +7,12 @@
 #include <algorithm>
 #include <cstdint>
 #include <limits>
-#include <string>
+#include <utility>
+#include <vector>
 
 #include <dht/membership.h>
 #include <dht/storage.h>
 #include <dht/types.h>
-
-#include "codec/tagged.h"
 
 namespace dht::wire {
 
@@ -41,20 +40,6 @@ struct ConditionUpdate {
 
 /// Pairs of a node and a number, such as the node's count of claims.
 using NodeNumbers = std::vector<std::pair<NodeId, std::uint64_t>>;
-
-TaggedWriter write(const NodeReport& report);
-TaggedWriter write(const ConditionUpdate& update);
-TaggedWriter write(const ClusterStatistics& statistics);
-TaggedWriter write(const Symptom& symptom);
-std::string pack(const NodeNumbers& numbers);
-
-/// Reads one report. Returns false if the bytes are malformed.
-bool read(TaggedReader r, NodeReport& report);
-bool read(TaggedReader r, ConditionUpdate& update);
-bool read(TaggedReader r, ClusterStatistics& statistics);
-bool unpack(std::string_view bytes, NodeNumbers& numbers);
-/// Appends the symptom to `symptoms`, unless it is of a kind that a later release has added.
-bool read_symptom(TaggedReader r, std::vector<Symptom>& symptoms);
 
 /// Durations of symptoms and syncs travel in 32 bits, so that no sum or multiple of them overflows.
 constexpr std::uint64_t capped_ms(std::uint64_t duration_ms) noexcept {

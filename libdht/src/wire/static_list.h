@@ -7,8 +7,6 @@
 
 #include <dht/cluster_map.h>
 
-#include "codec/tagged.h"
-
 namespace dht::wire {
 
 struct StaticList {
@@ -23,8 +21,5 @@ struct StaticList {
 std::uint64_t primaries_digest(const ClusterMap& map);
 /// A hash of all that decides which node has a key. Nodes compare it, so the result must never change.
 std::uint64_t list_digest(const ClusterMap& map);
-
-TaggedWriter write(const StaticList& list);
-bool read(TaggedReader r, StaticList& list);
 
 }  // namespace dht::wire

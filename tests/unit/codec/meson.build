@@ -1,6 +1,7 @@
 # unit tests of libdht/src/codec
 unit_codec = executable('unit_codec',
   files(
+    'fields_test.cc',
     'tagged_test.cc',
     'text_test.cc',
     'units_test.cc',
