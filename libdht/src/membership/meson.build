@@ -18,6 +18,7 @@ dht_membership_sources = files(
   'bootstrap/found_peers.cc',
   'drivers/heartbeats.cc',
   'drivers/leader_driver.cc',
+  'drivers/leader_hand_over.cc',
   'drivers/membership_parts.cc',
   'drivers/statistics_requests.cc',
   'drivers/voter_driver.cc',

@@ -1,5 +1,5 @@
 // LeaderDriver: runs the leader's logic (Leader) while this node leads. It renews the leader's lease, changes and
-// pushes the map, sends orders and answers calls.
+// pushes the map, sends orders and answers calls. leader_hand_over.cc hands the leadership over.
 //
 // Thread rule: the membership's strand.
 #pragma once
