@@ -20,6 +20,7 @@ dht_leader_sources = files(
   'member_addresses.cc',
   'member_tracker.cc',
   'move_driver.cc',
+  'move_scheduling.cc',
   'protocol_gate.cc',
   'room.cc',
   'room_doubt.cc',

@@ -1,5 +1,6 @@
 // MoveDriver: moves partitions to the nodes that should hold them by the plan (target_layout.h). Its decisions depend
-// on the map and on the reports of the members. The driver's own state only saves work.
+// on the map and on the reports of the members. The driver's own state only saves work. move_scheduling.cc begins
+// the moves, and move_driver.cc finishes them.
 //
 // If node B should hold partition p and has no copy, B becomes a learner first:
 //   begin     B becomes a learner of p                                        (map)

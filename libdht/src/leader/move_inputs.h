@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <vector>
 
@@ -47,6 +48,11 @@ inline bool is_target(const ClusterMap& map, NodeId id, const MoveInputs& inputs
 inline bool is_alive(const ClusterMap& map, NodeId id, const MoveInputs& inputs) {
   const NodeRecord* node = map.find(id);
   return node != nullptr && node->state != NodeState::down && inputs.grants.is_alive(id, inputs.now);
+}
+
+inline const PartitionReport* report_on(PartitionId p, const std::map<PartitionId, const PartitionReport*>& reports) {
+  const auto found = reports.find(p);
+  return found != reports.end() ? found->second : nullptr;
 }
 
 /// Returns the backups and the primary of a partition.
