@@ -47,6 +47,7 @@ void QuorumRegister::learn(const ClusterMapPtr& chosen) {
   if (known_ == nullptr || chosen->cluster != known_->cluster) return;
   if (chosen->revision <= known_->revision) return;
   known_ = chosen;
+  if (chosen->leader == self_) yields_above_.reset();  // the winner has no rival
   // End the pause: `chosen` may settle the operation. It may show that this node is elected, and the cluster has no
   // leader until this node knows that.
   if (pause_) pause_ = scheduler_.call_later(Duration{}, [this] { end_pause(); });

@@ -361,6 +361,27 @@ TEST_CASE("a node that is made leader during its own election can give that up a
   CHECK_FALSE(bench.results[1].error);
 }
 
+TEST_CASE("a candidate that learns of its own election does not yield to a rival") {
+  Bench bench(map_of(1, {1, 2, 3}));
+  // Only node 2 accepts its election, and a read of node 3 completes it with a higher ballot.
+  bench.lost = [](auto from, auto to, const wire::Call& call) {
+    return call.kind == CallKind::accept ? from == 2 && to != 2 : to == 1;
+  };
+  bench.elect(2, lead(2));
+  bench.scheduler.run_for(std::chrono::milliseconds{10});
+  bench.read(3);
+  bench.scheduler.run_for(std::chrono::milliseconds{30});
+  REQUIRE(bench.results.size() == 1);
+  const ClusterMapPtr elected = bench.results[0].map;
+  REQUIRE(elected->leader == NodeId{2});
+
+  bench.lost = [](auto, auto, const wire::Call&) { return false; };
+  bench.at(2).learn(elected);
+  bench.scheduler.run_for(std::chrono::milliseconds{100});
+  REQUIRE(bench.results.size() == 2);
+  CHECK_FALSE(bench.results[1].error);
+}
+
 TEST_CASE("a read replaces a leader that one voter alone has accepted and the others have outvoted") {
   const ClusterMapPtr first = map_of(1, {1, 2, 3});
   Bench bench(first);
