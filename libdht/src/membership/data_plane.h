@@ -44,10 +44,10 @@ class DataPlane {
   template <typename Handler>
   auto on_control(Handler handler) {
     return [this, handler = std::move(handler)](auto... results) mutable {
-      if (!is_separate()) return handler(std::move(results)...);
-      control_.post([this, handler = std::move(handler), ... results = std::move(results)]() mutable {
+      auto pass = [this, handler = std::move(handler), ... results = std::move(results)]() mutable {
         if (!is_silent_) handler(std::move(results)...);
-      });
+      };
+      is_separate() ? control_.post(std::move(pass)) : pass();
     };
   }
 
@@ -65,7 +65,6 @@ class DataPlane {
 
   /// Drops all that waits for the node, now and later.
   void fall_silent();
-  bool is_silent() const noexcept { return is_silent_; }
   /// Calls the users' handlers that still wait. Later ones are called at once.
   void stop();
 

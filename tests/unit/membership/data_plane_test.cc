@@ -68,6 +68,21 @@ TEST_CASE_FIXTURE(TwoStrands, "DataPlane: a user's handler runs once, on the nod
   CHECK(calls == 1);
 }
 
+TEST_CASE_FIXTURE(TwoStrands, "DataPlane: a silent membership gets no result, with one strand or two") {
+  DataPlane on_one_strand(control, nullptr);
+  for (DataPlane* tested : {&plane, &on_one_strand}) {
+    std::vector<int> results;
+    const auto note = [&results](int result) { results.push_back(result); };
+    auto late = tested->on_control(note);
+    tested->on_control(note)(1);
+    control.run_until_idle();
+    tested->fall_silent();
+    late(2);
+    control.run_until_idle();
+    CHECK(results == std::vector{1});
+  }
+}
+
 struct WatchedLoop {
   static constexpr Duration kLease = 1s;
 

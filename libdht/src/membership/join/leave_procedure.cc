@@ -136,9 +136,7 @@ void LeaveProcedure::await_takeovers() {
     if (led_.contains(p) && record.has_backup(member_.id()) && can_serve) handed_over.push_back(p);
   }
   if (handed_over.empty()) return say_goodbye();
-  auto done = member_.data().on_control([this] {
-    if (!member_.data().is_silent()) say_goodbye();
-  });
+  auto done = member_.data().on_control([this] { say_goodbye(); });
   member_.data().notify(
       [handed_over = std::move(handed_over), patience, done = std::move(done)](MembershipCallbacks& node) mutable {
         node.await_takeovers(std::move(handed_over), patience, std::move(done));
