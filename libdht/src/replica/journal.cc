@@ -14,6 +14,16 @@ constexpr std::uint64_t kTicksPerMs = 4096;
 
 using PollStatus = wire::PollAnswer::Status;
 
+/// Returns the changes whose keys are wanted, and shares the bytes if these are all.
+wire::Changes select(const wire::Changes& changes, const auto& is_wanted) {
+  if (changes.size() == 1) return is_wanted(changes.front().key) ? changes : wire::Changes();
+  std::vector<StorageChange> wanted;
+  for (const StorageChange& change : changes) {
+    if (is_wanted(change.key)) wanted.push_back(change);
+  }
+  return wanted.size() == changes.size() ? changes : wire::Changes(wanted);
+}
+
 }  // namespace
 
 std::size_t bytes_of(const wire::JournalRecord& record) noexcept {

@@ -127,15 +127,6 @@ class Journal {
 
 /// The memory that a record takes, about.
 std::size_t bytes_of(const wire::JournalRecord& record) noexcept;
-/// Returns the changes whose keys are wanted, and shares the bytes if these are all.
-wire::Changes select(const wire::Changes& changes, const auto& is_wanted) {
-  if (changes.size() == 1) return is_wanted(changes.front().key) ? changes : wire::Changes();
-  std::vector<StorageChange> wanted;
-  for (const StorageChange& change : changes) {
-    if (is_wanted(change.key)) wanted.push_back(change);
-  }
-  return wanted.size() == changes.size() ? changes : wire::Changes(wanted);
-}
 bool has_key_with(std::string_view prefix, const wire::Changes& changes) noexcept;
 
 }  // namespace dht::replica

@@ -95,7 +95,7 @@ void Forwarder::set_cut_off_peers(const std::set<NodeId>& peers) {
 }
 
 void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_code error) {
-  if (error == Errc::incompatible && (divert_edit(way, id) || probe_for_group_poll(way, id))) return;
+  if (error == Errc::incompatible && probe_or_fall_back(way, id)) return;
   if (error != Errc::unreachable) {
     if (auto operation = parts_.operations.take(id)) operation->fail(error);
     return;
@@ -108,21 +108,30 @@ void Forwarder::end_unsent(const Destination& way, OperationId id, std::error_co
   retries_.add(id);
 }
 
-bool Forwarder::divert_edit(const Destination& way, OperationId id) {
+bool Forwarder::probe_or_fall_back(const Destination& way, OperationId id) {
   const std::uint16_t protocol = parts_.transport.protocol_of(way.peer, Lane::request);
   bool is_edit = false;
   OperationPtr probe;
   parts_.operations.visit(id, [&](Operation& waiting) {
     is_edit = waiting.facts.protocol > kBaseProtocol;
-    const bool may_be_new = !is_protocol_untold_ && (protocol == 0 || protocol >= waiting.facts.protocol);
-    if (!is_edit || !may_be_new || std::exchange(waiting.has_probed, true)) return;
-    const TransactionStep look{.key = waiting.facts.key};
+    const bool may_be_new = is_edit
+                                ? !is_protocol_untold_ && (protocol == 0 || protocol >= waiting.facts.protocol)
+                                : waiting.traits.type == wire::MessageType::group_poll && protocol != kWatchProtocol;
+    if (!may_be_new || std::exchange(waiting.has_probed, true)) return;
     const auto go_on = [&host = parts_.host, id](auto...) { host.route_in_current_session(id); };
-    probe = make_operation(request::Transact{{&look, 1}}, go_on, parts_.operations.next_id(), waiting.deadline,
-                           waiting.partition);
+    const auto make = [&](auto read) {
+      return make_operation(std::move(read), go_on, parts_.operations.next_id(), waiting.deadline, waiting.partition);
+    };
+    const TransactionStep look{.key = waiting.facts.key};
+    probe = is_edit ? make(request::Transact{{&look, 1}})
+                    : make(request::ListPartition{.page_bytes = 1, .page_entries = 1, .only_counts = true});
     probe->in_cluster = waiting.in_cluster;
   });
-  if (is_edit) probe ? static_cast<void>(add_and_send(way, probe)) : parts_.host.run_edit_fallback(id);
+  if (probe) {
+    parts_.host.wake_housekeeping();
+    return add_and_send(way, probe) || is_edit;
+  }
+  if (is_edit) parts_.host.run_edit_fallback(id);
   return is_edit;
 }
 
@@ -131,21 +140,6 @@ bool Forwarder::may_send_group_poll(const Destination& way, bool has_probed) {
   const std::uint16_t protocol = parts_.transport.protocol_of(way.peer, Lane::request);
   if (protocol != 0 && !has_told_protocol_) has_told_protocol_ = true;
   return protocol >= wire::kGroupPollProtocol || (has_probed && !has_told_protocol_);
-}
-
-bool Forwarder::probe_for_group_poll(const Destination& way, OperationId id) {
-  if (parts_.transport.protocol_of(way.peer, Lane::request) == kWatchProtocol) return false;
-  OperationPtr probe;
-  parts_.operations.visit(id, [&](Operation& waiting) {
-    if (waiting.traits.type != wire::MessageType::group_poll || std::exchange(waiting.has_probed, true)) return;
-    const auto go_on = [&host = parts_.host, id](auto...) { host.route_in_current_session(id); };
-    probe = make_operation(request::ListPartition{.page_bytes = 1, .page_entries = 1, .only_counts = true}, go_on,
-                           parts_.operations.next_id(), waiting.deadline, waiting.partition);
-    probe->in_cluster = waiting.in_cluster;
-  });
-  if (!probe) return false;
-  parts_.host.wake_housekeeping();
-  return add_and_send(way, probe);
 }
 
 void Forwarder::note_failed_connection(NodeId node) {

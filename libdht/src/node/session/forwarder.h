@@ -85,14 +85,12 @@ class Forwarder {
   /// Call this under the operation table's lock: `on_broken` must find every operation that was sent over a connection.
   std::error_code send_under_lock(const Destination& way, Operation& operation);
   void end_unsent(const Destination& way, OperationId id, std::error_code error);
-  /// Passes an edit to the EditFallback. But if the primary's protocol is not known, first opens the connection with a
-  /// read, and routes the edit again. Returns false if the operation is no edit.
-  bool divert_edit(const Destination& way, OperationId id);
+  /// For an edit or a GroupPoll. If the primary's protocol is not known, opens the connection with a read, and routes
+  /// the operation again. Otherwise passes an edit to the EditFallback. Returns false if the operation must fail.
+  bool probe_or_fall_back(const Destination& way, OperationId id);
   /// Release 0.3.0 closes the connection at a GroupPoll. So if the peer's version is not known, a read opens the
   /// connection first. Only a transport that never tells versions relies on the leader's word.
   bool may_send_group_poll(const Destination& way, bool has_probed);
-  /// Returns false if the operation must fail.
-  bool probe_for_group_poll(const Destination& way, OperationId id);
   OperationId on_wrong_node(const wire::ReplyHeader& header);
   /// True if the peer's record has this mark.
   bool is_barred(NodeId node, bool PeerRecord::*mark) const;

@@ -128,12 +128,10 @@ std::optional<replica::WriteOutcome> Primary::write(const WriteRequest& request,
     return replica::WriteOutcome{.error = Errc::overloaded};
   const bool is_put = request.kind == WriteRequest::Kind::put;
   const std::uint64_t added_bytes = is_put ? MemoryLimit::bytes_of_entry(request.key, request.value) : 0;
-  if (parts_.memory.may_refuse() && !has_room(added_bytes)) {
-    write_in_shortage(request, options, std::move(handler), shortage_for(added_bytes, true));
-    return std::nullopt;
-  }
-  return measure_growth(added_bytes, [&] {
-    return role_.keys().write(request, options, table_.operation_time(now_), handler, effects_);
+  const replica::Shortage shortage =
+      parts_.memory.may_refuse() ? shortage_for(added_bytes, false) : replica::Shortage();
+  return measure_growth(shortage.exists ? 0 : added_bytes, [&] {
+    return role_.keys().write(request, options, table_.operation_time(now_), handler, effects_, shortage);
   });
 }
 
@@ -152,20 +150,6 @@ std::optional<replica::TransactionOutcome> Primary::transact(std::span<const Tra
   return measure_growth(shortage.exists ? 0 : added_bytes, [&] {
     return role_.transactions().transact(steps, table_.operation_time(now_), handler, effects_, shortage);
   });
-}
-
-/// Only a transaction reads the entry that the put replaces.
-void Primary::write_in_shortage(const WriteRequest& request, const WriteOptions& options, WriteHandler handler,
-                                replica::Shortage shortage) {
-  const TransactionStep step = TransactionStep::put(request.key, request.value, options.precondition, options.ttl);
-  TransactionHandler then = [handler = std::move(handler)](std::error_code error,
-                                                           const TransactionResult& result) mutable {
-    if (error) return handler(error, {});
-    handler({}, {.version = result.steps.front().version, .existed = result.steps.front().existed});
-  };
-  shortage.exists = true;
-  effects_.answer(then,
-                  role_.transactions().transact({&step, 1}, table_.operation_time(now_), then, effects_, shortage));
 }
 
 replica::Shortage Primary::shortage_for(std::uint64_t added_bytes, bool rewrites) const {

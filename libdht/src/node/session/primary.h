@@ -71,8 +71,6 @@ class Primary {
   bool has_room(std::uint64_t added_bytes) const;
   /// `rewrites` is true if the write stores entries again, even if it adds nothing.
   replica::Shortage shortage_for(std::uint64_t added_bytes, bool rewrites) const;
-  void write_in_shortage(const WriteRequest& request, const WriteOptions& options, WriteHandler handler,
-                         replica::Shortage shortage);
   /// Returns `write()`, and sets `ReplicaActions::grown_bytes`. `added_bytes` ignores the entries that are replaced.
   template <typename Write>
   auto measure_growth(std::uint64_t added_bytes, Write write);

@@ -89,6 +89,7 @@ struct KeyOperations::WriteJob {
   Precondition precondition;
   Ttl ttl;
   OperationTime time;
+  Shortage shortage;
   bool existed = false;
   Version version = 0;              ///< the new version of the entry; zero before it is decided
   std::uint64_t expires_at_ms = 0;  ///< the new end of the entry
@@ -118,10 +119,10 @@ struct KeyOperations::WriteJob {
 
 std::optional<WriteOutcome> KeyOperations::write(const WriteRequest& request, const WriteOptions& options,
                                                  const OperationTime& time, WriteHandler& handler,
-                                                 ReplicaActions& effects) {
+                                                 ReplicaActions& effects, Shortage shortage) {
   DHT_ASSERT(sequencer_.status().is_serving());
   DHT_ASSERT(!request.key.empty());
-  WriteJob job{.request = request, .precondition = options.precondition, .ttl = options.ttl, .time = time};
+  WriteJob job{request, options.precondition, options.ttl, time, shortage};
   if (sequencer_.turns().is_free(request.key)) return start_write(job, handler, effects);
   job.own_bytes();
   sequencer_.turns().wait(
@@ -135,7 +136,7 @@ std::optional<WriteOutcome> KeyOperations::write(const WriteRequest& request, co
 
 std::optional<WriteOutcome> KeyOperations::start_write(WriteJob& job, WriteHandler& handler, ReplicaActions& effects) {
   // A transaction reads the value, too.
-  if (job.precondition.kind == Precondition::Kind::value) {
+  if (job.precondition.kind == Precondition::Kind::value || job.shortage.exists) {
     write_as_transaction(job, std::move(handler), effects);
     return std::nullopt;
   }
@@ -211,7 +212,7 @@ void KeyOperations::write_as_transaction(const WriteJob& job, WriteHandler handl
     if (error) return handler(error, {});
     handler({}, {.version = result.steps.front().version, .existed = result.steps.front().existed});
   };
-  transactions_.run_in_turn({&step, 1}, job.time, std::move(then), effects);
+  transactions_.run_in_turn({&step, 1}, job.time, std::move(then), effects, job.shortage);
 }
 
 // Scanning.

@@ -34,7 +34,7 @@ class KeyOperations {
                                  ReplicaActions& effects);
   /// Of `options`, uses the precondition and the time to live.
   std::optional<WriteOutcome> write(const WriteRequest& request, const WriteOptions& options, const OperationTime& time,
-                                    WriteHandler& handler, ReplicaActions& effects);
+                                    WriteHandler& handler, ReplicaActions& effects, Shortage shortage = {});
   /// Reads part of the entries, for listings and for a joining node that copies its table. May be called at any time.
   /// Returns no entries if this primary is drained: another node then is or becomes the primary.
   /// Given a `time`, which needs a serving primary, it erases and leaves out the entries that may expire at this time.

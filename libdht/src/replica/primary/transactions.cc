@@ -27,8 +27,8 @@ std::optional<TransactionOutcome> Transactions::transact(std::span<const Transac
 }
 
 void Transactions::run_in_turn(std::span<const TransactionStep> steps, const OperationTime& time,
-                               TransactionHandler handler, ReplicaActions& effects) {
-  TransactionJob job(steps, time, {});
+                               TransactionHandler handler, ReplicaActions& effects, Shortage shortage) {
+  TransactionJob job(steps, time, shortage);
   effects.answer(handler, read_entries(job, handler, effects));
 }
 

@@ -51,7 +51,7 @@ class Transactions {
                                              Shortage shortage = {});
   /// For an operation that already has the turn of the keys. Answers through `effects`.
   void run_in_turn(std::span<const TransactionStep> steps, const OperationTime& time, TransactionHandler handler,
-                   ReplicaActions& effects);
+                   ReplicaActions& effects, Shortage shortage = {});
   /// Ends up to `most` entries that have expired, and reads that have waited long enough. Call it regularly. Returns
   /// true if more entries may have expired.
   bool end_expired(const OperationTime& time, std::size_t most, ReplicaActions& effects);
