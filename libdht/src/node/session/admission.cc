@@ -6,6 +6,8 @@
 
 #include <dht/storage.h>
 
+#include "base/assert.h"
+
 namespace dht::node {
 namespace {
 
@@ -24,6 +26,8 @@ constexpr Duration kLongestPaceDebt = std::chrono::seconds(1);
 /// Light writes may be this far ahead of their rate before they wait, too.
 constexpr Duration kLightPaceLead = std::chrono::milliseconds(250);
 
+std::int64_t bytes_in_window(std::int64_t cost) noexcept { return std::max(cost, kLeastBytes); }
+
 }  // namespace
 
 std::uint64_t write_bytes_per_s(std::uint32_t pressure) noexcept {
@@ -33,9 +37,30 @@ std::uint64_t write_bytes_per_s(std::uint32_t pressure) noexcept {
   return pressure == 0 ? 0 : static_cast<std::uint64_t>(kFastestBytesPerS * std::exp2(-kHalvings * level));
 }
 
+inline void Admission::Window::add(MemberMask members, std::int64_t bytes) noexcept {
+  used_bytes += bytes;
+  followers |= members;
+  for_each_bit(members, [&](std::size_t bit) { used_bytes_of[bit] += bytes; });
+}
+
+MemberMask Admission::Window::bottlenecks() const noexcept {
+  MemberMask found = 0;
+  for_each_bit(followers, [&](std::size_t bit) {
+    if (used_bytes - used_bytes_of[bit] < kSpareBytes) found |= MemberMask{1} << bit;
+  });
+  return found;
+}
+
+inline bool Admission::Window::can_start() const noexcept {
+  if (queue.empty()) return false;
+  bool has_room = !is_full();
+  if (!has_room) for_each_bit(bottlenecks(), [&](std::size_t bit) { has_room |= queued_of[bit] < queue.size(); });
+  return has_room;
+}
+
 Admission::Ticket Admission::take(base::Flow& flow, const Claim& claim) {
   const base::Lock lock(mutex_);
-  return charge(window_for(claim), flow, cost_of(flow, claim));
+  return charge(window_for(claim), flow, claim.followers, cost_of(flow, claim));
 }
 
 Admission::Ticket Admission::try_take(base::Flow& flow, const Claim& claim) {
@@ -45,9 +70,10 @@ Admission::Ticket Admission::try_take(base::Flow& flow, const Claim& claim) {
   Window& window = window_for(claim);
   const bool is_light = bytes <= kLightBytes && flow.in_flight == 0 &&
                         (!is_paced(claim.writes) || next_light_write_at_ < strand_.now() + kLightPaceLead);
-  if (!is_light && !(window.queue.empty() && has_room(window))) return {};
+  const bool has_room = !window.is_full() || (window.bottlenecks() & ~claim.followers) != 0;
+  if (!is_light && (!has_room || window.can_start() || is_held_by_pace(window))) return {};
   if (is_paced(claim.writes)) advance(is_light ? next_light_write_at_ : next_write_at_, bytes);
-  return charge(window, flow, bytes);
+  return charge(window, flow, claim.followers, bytes);
 }
 
 void Admission::wait(base::Flow& flow, const Claim& claim, OperationId id) {
@@ -83,26 +109,26 @@ Admission::Window& Admission::window_for(const Claim& claim) {
   return windows_.emplace(key, Window{.is_here = !claim.primary, .writes = claim.writes}).first->second;
 }
 
-Admission::Ticket Admission::charge(Window& window, base::Flow& flow, std::int64_t bytes) {
-  bytes = std::max(bytes, kLeastBytes);
-  window.used_bytes += bytes;
+Admission::Ticket Admission::charge(Window& window, base::Flow& flow, MemberMask followers, std::int64_t bytes) {
+  bytes = bytes_in_window(bytes);
+  window.add(followers, bytes);
   ++flow.in_flight;
   update(window);
   Ticket ticket;
   ticket.flow_ = flow.shared_from_this();
-  ticket.place_ = {this, &window, bytes};
+  ticket.place_ = {this, &window, followers, bytes};
   return ticket;
 }
 
 void Admission::release(Ticket& ticket) {
   --ticket.flow_->in_flight;
   const base::Lock lock(mutex_);
-  ticket.place_.window->used_bytes -= ticket.place_.bytes;
+  ticket.place_.window->add(ticket.place_.followers, -ticket.place_.bytes);
   update(*ticket.place_.window);
 }
 
-bool Admission::has_room(const Window& window) const {
-  return window.used_bytes < kWindowBytes && (!is_paced(window.writes) || strand_.now() >= next_write_at_);
+bool Admission::is_held_by_pace(const Window& window) const {
+  return is_paced(window.writes) && strand_.now() < next_write_at_;
 }
 
 void Admission::advance(Instant& next_at, std::int64_t bytes) const {
@@ -120,18 +146,34 @@ void Admission::pace(const Claim& claim, std::int64_t bytes) {
 void Admission::enqueue(Backlog& backlog) {
   const Claim& claim = backlog.operations.front().claim;
   Window& window = window_for(claim);
-  window.queue.push(&backlog, backlog.tenant, std::max(cost_of(*backlog.flow, claim), kLeastBytes));
+  backlog.window = &window;
+  backlog.arrival = ++arrivals_;
+  window.queue.push(&backlog, backlog.tenant, bytes_in_window(cost_of(*backlog.flow, claim)));
+  for_each_bit(claim.followers, [&window](std::size_t bit) { ++window.queued_of[bit]; });
   update(window);
 }
 
+Admission::Backlog& Admission::dequeue(Window& window) {
+  Backlog* next = window.is_full() ? nullptr : window.queue.pop();
+  if (next == nullptr) {  // the flows that are passed keep their places in the fair order
+    const MemberMask bottlenecks = window.bottlenecks();
+    for (auto& [flow, backlog] : backlogs_) {
+      if (backlog.window != &window || (bottlenecks & ~backlog.operations.front().claim.followers) == 0) continue;
+      if (next == nullptr || backlog.arrival < next->arrival) next = &backlog;
+    }
+    DHT_ASSERT(next != nullptr);
+    window.queue.erase(next);
+  }
+  for_each_bit(next->operations.front().claim.followers, [&window](std::size_t bit) { --window.queued_of[bit]; });
+  return *next;
+}
+
 void Admission::update(const Window& window) {
-  const bool is_full = window.used_bytes >= kWindowBytes;
   if (window.is_here) {
-    const bool is_closed = is_full || !window.queue.empty() || is_paced(window.writes);
+    const bool is_closed = window.is_full() || !window.queue.empty() || is_paced(window.writes);
     (window.writes ? are_writes_closed_ : are_reads_closed_).store(is_closed, std::memory_order_relaxed);
   }
-  if (!is_full && !window.queue.empty() && !std::exchange(is_starting_, true))
-    strand_.post([this] { start_waiting(); });
+  if (window.can_start() && !std::exchange(is_starting_, true)) strand_.post([this] { start_waiting(); });
 }
 
 /// Takes the windows in turn.
@@ -142,16 +184,17 @@ std::optional<Admission::Admitted> Admission::admit_next() {
   for (std::size_t left = windows_.size(); left > 0; --left, ++at) {
     if (at == windows_.end()) at = windows_.begin();
     Window& window = at->second;
-    if (window.queue.empty()) continue;
-    if (!has_room(window)) {
-      waits_for_pace = waits_for_pace || window.used_bytes < kWindowBytes;
+    if (!window.can_start()) continue;
+    if (is_held_by_pace(window)) {
+      waits_for_pace = true;
       continue;
     }
     last_served_ = at->first;
-    Backlog& backlog = *window.queue.pop();
+    Backlog& backlog = dequeue(window);
     const Waiting operation = backlog.operations.front();
     backlog.operations.pop_front();
-    Admitted admitted{operation, charge(window, *backlog.flow, cost_of(*backlog.flow, operation.claim))};
+    Admitted admitted{
+        operation, charge(window, *backlog.flow, operation.claim.followers, cost_of(*backlog.flow, operation.claim))};
     backlog.operations.empty() ? static_cast<void>(backlogs_.erase(admitted.ticket.flow_.get())) : enqueue(backlog);
     return admitted;
   }

@@ -5,6 +5,10 @@
 // tell what its next one will cost. Reads and writes have separate windows, because a write may wait for a disk. A
 // flow's operations begin in their order. A light one does not wait if the flow has nothing else in flight.
 //
+// The operations that wait for a silent follower would keep a window full. So an operation also begins if all but
+// kSpareBytes of the window involve one member that does not hold its key. This needs no timeout, and a window grows by
+// at most kSpareBytes and one operation for each follower that a partition has.
+//
 // Thread rule: all methods may be called from any thread. The strand runs no task of a destroyed object.
 #pragma once
 
@@ -23,6 +27,7 @@
 
 #include "base/accounting/flow.h"
 #include "base/mutex.h"
+#include "node/session/member_mask.h"
 
 namespace dht::node {
 
@@ -34,11 +39,13 @@ class Admission {
 
  public:
   static constexpr std::int64_t kWindowBytes = std::int64_t{4} << 20U;
+  static constexpr std::int64_t kSpareBytes = kWindowBytes / 4;
   static constexpr std::int64_t kLightBytes = 4096;
 
   /// What an operation asks for.
   struct Claim {
     NodeId primary{};  ///< not set for this node
+    MemberMask followers = 0;
     bool writes = false;
     bool is_exact = false;  ///< true if the operation touches no more than `bytes`
     std::int64_t bytes = 0;
@@ -69,6 +76,7 @@ class Admission {
     struct Place {
       Admission* owner = nullptr;
       Window* window = nullptr;
+      MemberMask followers = 0;
       std::int64_t bytes = 0;
     };
 
@@ -113,12 +121,25 @@ class Admission {
     std::shared_ptr<base::Flow> flow{};
     base::Tenant tenant = nullptr;
     base::RingQueue<Waiting> operations{};
+    const Window* window = nullptr;
+    std::uint64_t arrival = 0;  ///< orders the flows by the time when they joined the queue
   };
   struct Window {
     bool is_here = false;
     bool writes = false;
     std::int64_t used_bytes = 0;
     base::FairQueue<Backlog*> queue{kLightBytes};
+    MemberMask followers = 0;  ///< of all operations so far
+    /// For each follower, the parts of `used_bytes` and of `queue` that involve it.
+    std::array<std::int64_t, kMemberBits> used_bytes_of{};
+    std::array<std::size_t, kMemberBits> queued_of{};
+
+    bool is_full() const noexcept { return used_bytes >= kWindowBytes; }
+    void add(MemberMask members, std::int64_t bytes) noexcept;
+    /// The followers that all but kSpareBytes of the window involve.
+    MemberMask bottlenecks() const noexcept;
+    /// True if a waiting operation has room.
+    bool can_start() const noexcept;
   };
   struct Admitted {
     Waiting operation;
@@ -133,12 +154,14 @@ class Admission {
   void pace(const Claim& claim, std::int64_t bytes);
 
   Window& window_for(const Claim& claim) DHT_REQUIRES(mutex_);
-  Ticket charge(Window& window, base::Flow& flow, std::int64_t bytes) DHT_REQUIRES(mutex_);
-  bool has_room(const Window& window) const DHT_REQUIRES(mutex_);
+  Ticket charge(Window& window, base::Flow& flow, MemberMask followers, std::int64_t bytes) DHT_REQUIRES(mutex_);
+  bool is_held_by_pace(const Window& window) const DHT_REQUIRES(mutex_);
   bool is_paced(bool writes) const noexcept DHT_REQUIRES(mutex_) { return writes && write_bytes_per_s_ != 0; }
   /// Moves `next_at` by the time that these bytes take at the present rate.
   void advance(Instant& next_at, std::int64_t bytes) const DHT_REQUIRES(mutex_);
   void enqueue(Backlog& backlog) DHT_REQUIRES(mutex_);
+  /// Removes the flow whose turn it is. `can_start` must be true.
+  Backlog& dequeue(Window& window) DHT_REQUIRES(mutex_);
   /// Call this after each change of a window.
   void update(const Window& window) DHT_REQUIRES(mutex_);
 
@@ -153,6 +176,7 @@ class Admission {
   std::map<std::pair<NodeId, bool>, Window> windows_ DHT_GUARDED_BY(mutex_);
   std::pair<NodeId, bool> last_served_ DHT_GUARDED_BY(mutex_);
   std::unordered_map<const base::Flow*, Backlog> backlogs_ DHT_GUARDED_BY(mutex_);
+  std::uint64_t arrivals_ DHT_GUARDED_BY(mutex_) = 0;
   std::uint64_t write_bytes_per_s_ DHT_GUARDED_BY(mutex_) = 0;
   Instant next_write_at_ DHT_GUARDED_BY(mutex_);
   Instant next_light_write_at_ DHT_GUARDED_BY(mutex_);

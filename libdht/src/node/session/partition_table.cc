@@ -30,8 +30,9 @@ PartitionTable::PartitionTable(const Parts& parts, ClusterMapPtr map, EffectRunn
       size_(map->settings.partitions),
       slots_(std::make_unique<LockedSlot[]>(size_)),
       map_(map) {
-  for_each_slot([&map](PartitionId partition, PartitionSlot& slot) {
+  for_each_slot([&](PartitionId partition, PartitionSlot& slot) {
     slot.primary = map->partitions[partition].primary;
+    slot.followers = member_bits_.followers_of(partition, *map);
     slot.revision = map->revision;
   });
 }

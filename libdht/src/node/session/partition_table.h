@@ -23,6 +23,7 @@
 #include "base/accounting/request_memory.h"
 #include "base/mutex.h"
 #include "base/striped.h"
+#include "node/session/member_mask.h"
 #include "node/session/partition_dropper.h"
 #include "node/session/partition_set.h"
 #include "replica/replica.h"
@@ -53,6 +54,7 @@ struct Parked {
 struct PartitionSlot {
   std::unique_ptr<Replica> replica{};
   NodeId primary{};              ///< the primary in the map of `revision`; none if it is down
+  MemberMask followers = 0;      ///< its backups and learners
   Revision revision = 0;         ///< revision of the map that this slot has adopted
   std::uint64_t operations = 0;  ///< counts the clients' operations that replicas in this slot have taken
   Parked parked{};
@@ -119,6 +121,8 @@ class PartitionTable final : public replica::ReplicaRunner {
   ClusterId id() const noexcept { return id_; }
   ClusterMapPtr map() const { return map_.load(); }
   void set_map(ClusterMapPtr map);
+  /// On the strand.
+  MemberBits& member_bits() noexcept { return member_bits_; }
   Duration lease() const { return std::chrono::milliseconds(map()->settings.lease_ms); }
   PartitionId partition_of(std::string_view key) const noexcept { return parts_.partitioner.partition_of(key, size_); }
   /// The partition of all keys with this prefix, if they have the same one.
@@ -261,6 +265,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   replica::JournalBudget journal_budget_{parts_.max_journal_bytes, parts_.max_journal_bytes / 2 / size_};
   replica::IndexContext indexes_{parts_.index_prefixes, parts_.index_bytes};
   replica::ScanMeter scan_meter_;
+  MemberBits member_bits_;
   const std::unique_ptr<LockedSlot[]> slots_;
   PartitionSet unreported_{size_};
   std::atomic<bool> is_paused_ = false;

@@ -36,6 +36,7 @@ class Primary {
   Instant now() const noexcept { return now_; }
   /// The bytes of values that the requests on this object have read and written so far.
   std::int64_t touched_bytes() const noexcept { return static_cast<std::int64_t>(effects_.touched_bytes); }
+  MemberMask followers() const noexcept { return slot_.followers; }
   Revision revision() const noexcept { return slot_.revision; }
 
   // These three return the outcome, and leave `handler` untouched. Or they return nullopt, and call `handler` later.

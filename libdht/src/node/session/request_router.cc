@@ -41,8 +41,12 @@ void RequestRouter::dispatch(OperationPtr operation, NodeId primary) {
 }
 
 void RequestRouter::admit(OperationPtr operation, base::Flow& flow, Admission::Claim claim) {
-  if (!claim.primary)
-    claim.primary = table_.with_slot(operation->partition, [this](auto& slot) { return remote_primary(slot); });
+  if (!claim.primary) {
+    table_.with_slot(operation->partition, [&](const PartitionSlot& slot) {
+      claim.primary = remote_primary(slot);
+      claim.followers = slot.followers;
+    });
+  }
   operation->ticket = admission_.try_take(flow, claim);
   if (operation->ticket) return dispatch(std::move(operation), claim.primary);
   if (!reserve_memory(*operation)) return operation->fail(Errc::overloaded);

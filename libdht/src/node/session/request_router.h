@@ -43,10 +43,10 @@ class RequestRouter {
     Kind::touched_bytes(result);
   };
   template <typename Kind>
-  static Admission::Claim claim_of(const Kind& request, bool writes, NodeId primary = {}) {
+  static Admission::Claim claim_of(const Kind& request, bool writes, MemberMask followers, NodeId primary = {}) {
     wire::EncodedSize counter;
     request.put(counter);
-    return {primary, writes, kIsCostExact<Kind>, static_cast<std::int64_t>(counter.size())};
+    return {primary, followers, writes, kIsCostExact<Kind>, static_cast<std::int64_t>(counter.size())};
   }
 
   /// The primary on another node, if an operation may be sent there now.
@@ -116,6 +116,11 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
   decltype(request.run(std::declval<Primary&>(), time, later)) outcome;
   OperationPtr refused;
   NodeId remote;
+  MemberMask followers = 0;
+  const auto find_holders = [&](const PartitionSlot& slot) {
+    remote = remote_primary(slot);
+    followers = slot.followers;
+  };
   const auto serve = [&](Primary& primary) {
     outcome = request.run(primary, time, later);
     if (flow != nullptr) {
@@ -125,13 +130,13 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
     }
     if (outcome) return;
     OperationPtr operation = make(Operation::State::in_replica);
-    if (flow != nullptr) operation->ticket = admission_.take(*flow, claim_of(request, writes));
+    if (flow != nullptr) operation->ticket = admission_.take(*flow, claim_of(request, writes, primary.followers()));
     if (!add(operation)) refused = std::move(operation);
   };
   if ((flow != nullptr && !admission_.is_open_here(*flow, writes)) ||
-      !with_primary(parts_, partition, serve, [&](const PartitionSlot& slot) { remote = remote_primary(slot); })) {
+      !with_primary(parts_, partition, serve, find_holders)) {
     OperationPtr operation = make(Operation::State::parked);
-    flow != nullptr ? admit(std::move(operation), *flow, claim_of(request, writes, remote))
+    flow != nullptr ? admit(std::move(operation), *flow, claim_of(request, writes, followers, remote))
                     : dispatch(std::move(operation), remote);
   }
   if (refused) refused->fail(refused->given_up(Errc::stopped));
