@@ -46,8 +46,8 @@ struct ReplicaActions {
   struct Read {
     GetHandler handler{};
     ReadOutcome outcome{};
-    /// If this is set, it is the value of `outcome.entry`. Many reads may wait for one large value, so each gets its
-    /// copy only when it is answered.
+    /// The value of `outcome.entry`, if one change has woken several reads. Each gets its copy only when it is
+    /// answered, which the owner may defer.
     std::shared_ptr<const std::string> shared_value{};
 
     void answer() {

@@ -87,8 +87,8 @@ void ClusterSession::after_unlock(ReplicaActions& effects) {
   if (!effects.writes.empty() || !effects.transactions.empty()) measure_waits(effects);
   evictor_.keep_up();
   if (table_.journal_budget().is_tight()) parts_.host.wake_housekeeping();
-  for (auto& read : effects.reads)
-    read.answer();
+  if (!effects.reads.empty())
+    effects.reads.size() == 1 ? effects.reads.front().answer() : woken_->answer(effects.reads);
   for (auto& write : effects.writes)
     write.handler(write.outcome.error, write.outcome.result);
   for (auto& transaction : effects.transactions)
@@ -245,6 +245,7 @@ void ClusterSession::detach() {
 
 void ClusterSession::retire() {
   table_.retire();
+  woken_->close();
   hold_.end();
   std::vector<OperationId> waiting = retries_.take();
   std::vector<std::pair<PartitionId, std::unique_ptr<Replica>>> dropped;

@@ -21,6 +21,7 @@
 #include "node/session/request_router.h"
 #include "node/session/slot_reporter.h"
 #include "node/session/suspect_copies.h"
+#include "node/session/woken_reads.h"
 
 namespace dht::node {
 
@@ -149,6 +150,7 @@ class ClusterSession final : private EffectRunner {
   MapFollower follower_{
       table_, {forwarder_, copies_, retained_, parts_.storage, parts_.drops, parts_.membership, parts_.host, log_}};
   JoinSource join_source_{table_, parts_.scheduler};
+  const std::shared_ptr<WokenReads> woken_ = std::make_shared<WokenReads>(parts_.scheduler, parts_.request_memory);
   Instant next_sweep_{};
   Instant next_parked_check_{};
   Instant next_expiry_run_{};

@@ -124,11 +124,10 @@ void Sequencer::release_frozen(ReplicaActions& effects) {
 }
 
 void Sequencer::wake_readers(std::span<const StorageChange> changes, ReplicaActions& effects) {
-  constexpr std::size_t kLargestCopiedValue = 1024;
   for (const StorageChange& change : changes) {
     const bool is_put = change.kind == StorageChange::Kind::put;
     std::vector<WaitingReads::WaitingRead> reads = waiting_reads_.take(change.key);
-    const bool is_shared = reads.size() > 1 && change.value.size() > kLargestCopiedValue;
+    const bool is_shared = reads.size() > 1;
     const auto shared = is_shared ? std::make_shared<const std::string>(change.value) : nullptr;
     for (WaitingReads::WaitingRead& read : reads) {
       if (read.known == (is_put ? change.version : 0)) {
