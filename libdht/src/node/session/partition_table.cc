@@ -42,6 +42,14 @@ std::string PartitionTable::damage() const {
   return named.empty() && has_had_hole_ ? "the storage cannot read some entries" : std::move(named);
 }
 
+bool PartitionTable::awaits_hand_over(PartitionId partition, std::error_code error, Duration time_left) const {
+  // An attempt that is in flight at the deadline would turn a refusal into an unknown outcome.
+  constexpr Duration kLeastTimeLeft = std::chrono::milliseconds(500);
+  if (error != Errc::not_applied || time_left <= kLeastTimeLeft || !is_damaged()) return false;
+  const ClusterMapPtr map = this->map();
+  return !map->partitions[partition].backups.empty() || map->partitions[partition].primary != self();
+}
+
 void PartitionTable::set_map(ClusterMapPtr map) {
   cluster_.store(map->cluster, std::memory_order_relaxed);
   map_.exchange(std::move(map));

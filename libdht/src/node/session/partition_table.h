@@ -111,6 +111,9 @@ class PartitionTable final : public replica::ReplicaRunner {
   /// See `Storage::damage`. Also set after `note_hole`, because a storage may return `corrupt` and name no damage.
   std::string damage() const;
   bool is_damaged() const { return !damage().empty(); }
+  /// True if a request that this node's replica has refused with `error` should be tried again, because the node is
+  /// damaged and about to hand the partition over.
+  bool awaits_hand_over(PartitionId partition, std::error_code error, Duration time_left) const;
   void note_hole() noexcept { has_had_hole_ = true; }
   /// True while the old storage of the partition is in use. A storage must not be open twice.
   bool is_dropping(PartitionId partition) const { return parts_.drops.is_under_way(id_, partition); }

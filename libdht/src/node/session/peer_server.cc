@@ -85,18 +85,19 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
   const wire::RequestHeader& header = message->header;
   const request::Facts facts = message->body.facts();
   if (!facts.key.empty() && table_.partition_of(facts.key) != header.partition) return false;
-  // The handler may outlive the session, so it uses only the transport and the host.
+  // The handler of a request to the node may outlive the session, and must not use the table.
   const auto reply_to = [&](Instant arrived) {
-    return [&transport = transport_, &host = parts_.host, link = from.link, id = header.request, arrived,
+    return [&transport = transport_, &host = parts_.host, &table = table_, link = from.link, id = header.request,
+            arrived, partition = header.partition, deadline_ms = header.deadline_ms,
             is_refusable = facts.effect != request::Effect::writes,
-            has_time = std::chrono::milliseconds(header.deadline_ms) > 2 * kRefusalMargin,
             was_parked = parked_at.has_value()](std::error_code error, typename Kind::Result result) {
       wire::ReplyCost cost;
       if (Kind::kTraits.origin == request::Traits::Origin::client) {
-        // A damaged node is about to hand over. The sender repeats a read by itself, but a write only after this reply.
-        if (error && error == Errc::not_applied && !is_refusable && has_time && host.is_damaged())
-          return send_reply<Kind>(transport, link, wrong_node(id, 0));
         cost.wait = host.read_clock() - arrived;
+        // The sender repeats a read by itself, but a write only after this reply.
+        if (error && !is_refusable &&
+            table.awaits_hand_over(partition, error, std::chrono::milliseconds(deadline_ms) - cost.wait))
+          return send_reply<Kind>(transport, link, wrong_node(id, 0));
         cost.cause = was_parked ? base::DelayCause::failover : base::StorageScope::cause_of_wait();
       }
       if constexpr (std::is_same_v<Kind, request::Transact>) cost.touched_bytes = error ? 0 : result.touched_bytes;

@@ -87,9 +87,7 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
   const bool writes = facts.effect == request::Effect::writes;
   const PartitionId partition = refusal ? 0 : table_.partition_of(facts.key);
   base::Flow* const flow = facts.waits_for_change || must_defer ? nullptr : base::Flow::current();
-  const auto make = [&](Operation::State state) -> OperationPtr {
-    // A write that this node's replica has taken is never sent again.
-    const bool may_run_again = state == Operation::State::parked || !writes;
+  const auto make = [&](Operation::State state, bool may_run_again = true) -> OperationPtr {
     auto operation = std::make_unique<RequestOperation<Kind>>(request, std::move(handler), !refusal && may_run_again);
     operation->id = id;
     operation->state = state;
@@ -129,7 +127,8 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
         admission_.learn(*flow, primary.touched_bytes());
     }
     if (outcome) return;
-    OperationPtr operation = make(Operation::State::in_replica);
+    // A write that the replica has applied never runs again. Until then, it may meet damage.
+    OperationPtr operation = make(Operation::State::in_replica, !writes || primary.touched_bytes() == 0);
     if (flow != nullptr) operation->ticket = admission_.take(*flow, claim_of(request, writes, primary.followers()));
     if (!add(operation)) refused = std::move(operation);
   };
@@ -142,6 +141,10 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
   if (refused) refused->fail(refused->given_up(Errc::stopped));
   if (!outcome) return id;
   auto& [error, result] = *outcome;
+  if (error && table_.awaits_hand_over(partition, error, time)) {
+    dispatch(make(Operation::State::parked), {});
+    return id;
+  }
   handler(error, std::move(result));
   return 0;
 }

@@ -25,8 +25,7 @@ class RetryList {
   }
   /// Removes and returns an operation that ends with `error`. If it is tried again instead, adds it and returns null.
   OperationPtr take_or_add(OperationId id, std::error_code error) {
-    OperationPtr ended =
-        operations_.take(id, [error](const Operation& one) { return !one.is_tried_again_after(error); });
+    OperationPtr ended = operations_.take(id, [&](const Operation& one) { return !error || !is_retried(one, error); });
     if (!ended) add(id);
     return ended;
   }
@@ -40,6 +39,11 @@ class RetryList {
   }
 
  private:
+  bool is_retried(const Operation& one, std::error_code error) const {
+    const bool has_kept_request = !one.facts.key.empty();
+    return one.is_tried_again_after(error) ||
+           (has_kept_request && table_.awaits_hand_over(one.partition, error, one.deadline - table_.now()));
+  }
   bool keep(OperationId id) {
     const base::Lock lock(mutex_);
     if (table_.is_retired()) return false;
