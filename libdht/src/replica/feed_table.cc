@@ -63,7 +63,7 @@ std::uint64_t FeedTable::open(std::string_view prefix, std::uint64_t new_id, Cha
     found->second.polled_at = std::max(found->second.polled_at, now);
     return found->second.id;
   }
-  if (!make_room(bytes_of_feed(prefix), now)) return 0;
+  if (!has_reserved_place(prefix) && !make_room(bytes_of_feed(prefix), now)) return 0;
   feeds_.emplace(prefix, Feed{.id = new_id, .opened = stamp, .polled_at = now});
   bytes_ += bytes_of_feed(prefix);
   unsent_.emplace_back(prefix);

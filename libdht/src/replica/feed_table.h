@@ -26,6 +26,8 @@ inline constexpr std::chrono::milliseconds kJournalRetention = std::chrono::minu
 /// The memory for the feeds of one copy of a partition.
 inline constexpr std::size_t kMostFeedBytes = std::size_t{384} * 1024;
 
+/// A backup watches the empty prefix. No limit on prefixes refuses that one, so other watches cannot prevent a backup.
+constexpr bool has_reserved_place(std::string_view prefix) noexcept { return prefix.empty(); }
 constexpr std::size_t bytes_of_feed(std::string_view prefix) noexcept { return 128 + prefix.size(); }
 
 class FeedTable {

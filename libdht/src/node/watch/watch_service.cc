@@ -13,6 +13,7 @@ namespace dht::node {
 namespace {
 
 constexpr std::size_t kMostWatchers = 16384;
+constexpr std::size_t kWatchersKeptForBackups = 16;
 /// A prefix without a hash tag has a feed in each partition. So many always fit, and no more if each needs a poll.
 constexpr std::size_t kMostPolls = 65536;
 constexpr std::uint64_t kMostFeedBytesOfNode = std::uint64_t{256} << 20U;
@@ -80,7 +81,8 @@ void WatchService::begin(std::unique_ptr<Call> call) {
   const OperationId id = call->id;
   if (!parts_.operations.visit(id, [](Operation&) {})) return;
   Call& added = *calls_.emplace(id, std::move(call)).first->second;
-  if (calls_.size() <= kMostWatchers) return advance(added);
+  const std::size_t reserve = replica::has_reserved_place(added.page.prefix()) ? kWatchersKeptForBackups : 0;
+  if (calls_.size() <= kMostWatchers + reserve) return advance(added);
   finish(added, {Errc::overloaded, fmt::format("The watch was refused, because this node has {} watchers. Use another "
                                                "node, or share one watch in your program.",
                                                kMostWatchers)});
@@ -121,7 +123,7 @@ void WatchService::advance(Call& call) {
     return finish(call, {Errc::not_applied, "This node has joined or left a cluster meanwhile. Try again."});
   if (!call.has_prefix && session->map()->least_protocol < kWatchProtocol) return raise_protocol(call);
   const std::string& text = call.page.prefix();
-  if (prefixes_.size() >= kMostPrefixes && !prefixes_.contains(text))
+  if (prefixes_.size() >= kMostPrefixes && !prefixes_.contains(text) && !replica::has_reserved_place(text))
     return finish(call, too_many("watched prefixes on one node", kMostPrefixes));
   if (prefixes_.empty()) close_timer_ = parts_.strand.call_later(kPrefixLinger, [this] { close_unused(); });
   Prefix* const prefix = &prefixes_[text];
@@ -225,7 +227,7 @@ Status WatchService::open(const std::string& text, Prefix& prefix, ClusterSessio
   update_sharing();
   const PollGroup::Range range = range_of(text, session);
   const std::uint64_t bytes = range.partitions * replica::bytes_of_feed(text);
-  const bool is_many = feeds_ + range.partitions > kMostPolls;
+  const bool is_many = feeds_ + range.partitions > kMostPolls && !replica::has_reserved_place(text);
   if (is_many && feed_bytes_ + bytes > most_feed_bytes_)
     return too_many("MiB for the watched prefixes of one node", most_feed_bytes_ >> 20U);
   if (is_many && !shares_polls_ && common_protocol_ == 0) return unanswered();
