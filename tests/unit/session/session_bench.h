@@ -88,12 +88,13 @@ struct SessionBench final : node::SessionHost {
     bool is_durable = false;
     std::uint64_t max_memory_bytes = 0;
     std::size_t request_memory_bytes = 1000;
+    DiskTimes disk_times{};
   };
 
   SessionBench(std::uint64_t id, const ClusterMap& map) : SessionBench(id, map, Options()) {}
   SessionBench(std::uint64_t id, const ClusterMap& map, const Options& options)
       : self{id},
-        storage(options.is_durable ? disk.open(scheduler, {}) : make_memory_storage()),
+        storage(options.is_durable ? disk.open(scheduler, options.disk_times) : make_memory_storage()),
         request_memory(options.request_memory_bytes),
         memory(options.max_memory_bytes, 1024, *storage),
         session({self, *this, scheduler, transport, *storage, drops, partitioner, membership, operations, admission,
@@ -108,8 +109,6 @@ struct SessionBench final : node::SessionHost {
   void run_edit_fallback(OperationId /*id*/) override { ++fallbacks; }
   void wake_housekeeping() override {}
   void wake_eviction() override {}
-  Instant read_clock() const override { return scheduler.now(); }
-  bool is_damaged() const override { return false; }
   void wake_placement() override {}
   void wake_copies() override {}
   bool limits_copies(Instant /*now*/) const override { return false; }

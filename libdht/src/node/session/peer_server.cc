@@ -85,15 +85,17 @@ bool PeerServer::serve(const LinkInfo& from, Frame frame, RequestMemory::Reserva
   const wire::RequestHeader& header = message->header;
   const request::Facts facts = message->body.facts();
   if (!facts.key.empty() && table_.partition_of(facts.key) != header.partition) return false;
-  // The handler of a request to the node may outlive the session, and must not use the table.
+  // The captures fit into a Function without an allocation.
   const auto reply_to = [&](Instant arrived) {
-    return [&transport = transport_, &host = parts_.host, &table = table_, link = from.link, id = header.request,
-            arrived, partition = header.partition, deadline_ms = header.deadline_ms,
+    return [&transport = transport_, &table = table_, link = from.link, id = header.request, arrived,
+            deadline_ms = header.deadline_ms, partition = static_cast<std::uint16_t>(header.partition),
             is_refusable = facts.effect != request::Effect::writes,
             was_parked = parked_at.has_value()](std::error_code error, typename Kind::Result result) {
       wire::ReplyCost cost;
-      if (Kind::kTraits.origin == request::Traits::Origin::client) {
-        cost.wait = host.read_clock() - arrived;
+      // The handler of a request to the node may outlive the table.
+      if (Kind::kTraits.origin == request::Traits::Origin::client &&
+          Kind::kTraits.target != request::Traits::Target::node) {
+        cost.wait = table.now() - arrived;
         // The sender repeats a read by itself, but a write only after this reply.
         if (error && !is_refusable &&
             table.awaits_hand_over(partition, error, std::chrono::milliseconds(deadline_ms) - cost.wait))

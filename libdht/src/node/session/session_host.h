@@ -11,7 +11,6 @@ namespace dht::node {
 
 class SessionHost {
  public:
-  virtual Instant read_clock() const = 0;
   /// Routes an operation in the node's current session, which may have replaced the caller's.
   virtual void route_in_current_session(OperationId id) = 0;
   /// Passes a parked transaction to the EditFallback.
