@@ -54,6 +54,21 @@ void check_security(const dht::ServerOptions& options, std::vector<std::string>&
   }
 }
 
+/// The node checks this too, but cannot name the sources of the options.
+void check_min_copies(const dht::ServerOptions& options, const OptionSources& sources) {
+  const std::uint32_t minimum = options.min_copies.value_or(1);
+  if (minimum <= 1) return;
+  const auto refuse = [&](std::string_view need, const std::string& option) {
+    throw std::invalid_argument(fmt::format("{} {} needs {}, which {} prevents; change one of the two",
+                                            source_of("--min-copies", sources), minimum, need,
+                                            source_of(option, sources)));
+  };
+  if (options.replicas && minimum >= *options.replicas)
+    refuse("one more copy for the restart of a member", "--replicas");
+  if (options.keep_protocol) refuse("protocol version 4", "--keep-protocol");
+  if (!options.sync_answers && !options.data_dir.empty()) refuse("every write on disk before its answer", "--sync");
+}
+
 template <typename Number>
 void check_range(std::string_view option, Number value, Number least, Number most, std::string_view unit = "") {
   if (value >= least && value <= most) return;
@@ -142,6 +157,7 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
                     "out",
                     called("--when-full"), called("--data-dir")));
   }
+  check_min_copies(options, sources);
   std::vector<std::string> warnings;
   if (options.when_full == dht::WhenFull::evict && options.max_memory_bytes == 0) {
     warnings.push_back(called("--when-full") +
