@@ -4,6 +4,7 @@
 #include <cmath>
 #include <sstream>
 #include <thread>
+#include <utility>
 
 #include <fmt/format.h>
 #include <sched.h>
@@ -11,6 +12,7 @@
 #include <dht/node.h>
 #include <dht/units.h>
 
+#include "base/accounting/memory_budgets.h"
 #include "base/read_file.h"
 #include "http/text.h"
 
@@ -20,11 +22,10 @@ namespace {
 constexpr std::uint64_t kMebibyte = std::uint64_t{1} << 20;
 /// cgroup v1 writes a number near 2^63 for "no limit".
 constexpr std::uint64_t kNoMemoryLimit = std::uint64_t{1} << 62;
-// The memory that a node needs besides requests in flight. libdht/doc/capacity.md states the same numbers.
 constexpr std::uint64_t kProcessBytes = 64 * kMebibyte;
 constexpr std::uint64_t kWriteBufferBytes = 100 * kMebibyte;
-constexpr double kMemoryPerCacheByte = 1.5;
-constexpr double kMemoryPerEntryByte = 2;
+/// Larger options count as this much, so that the sum cannot overflow.
+constexpr std::uint64_t kLargestBudget = std::uint64_t{1} << 56;
 
 /// Returns word number `index` of a file as a number; nullopt for "max", "-1" or a missing file.
 std::optional<std::uint64_t> number_in(const std::filesystem::path& path, int index = 0) {
@@ -48,6 +49,17 @@ void add_limits_of_group(const std::filesystem::path& group, ContainerLimits& li
     const std::uint64_t bytes = number_in(group / name).value_or(kNoMemoryLimit);
     if (bytes < limits.memory_bytes.value_or(kNoMemoryLimit)) limits.memory_bytes = bytes;
   }
+}
+
+/// The largest size of `option`, in MiB, with which the node fits into the limit; zero if there is none.
+std::uint64_t fitting_mib(dht::ServerOptions options, std::uint64_t dht::ServerOptions::*option,
+                          std::uint64_t limit_bytes) {
+  std::uint64_t fitting = 0;
+  for (std::uint64_t step = kLargestBudget; step >= kMebibyte; step /= 2) {
+    options.*option = fitting + step;
+    if (memory_need(options).total_bytes <= limit_bytes) fitting += step;
+  }
+  return fitting / kMebibyte;
 }
 
 }  // namespace
@@ -76,22 +88,48 @@ unsigned default_threads(const ContainerLimits& limits) {
   return static_cast<unsigned>(std::clamp<double>(busy, 1, dht::kMostThreads));
 }
 
-std::string warning_for_memory_limit(const dht::ServerOptions& options, const ContainerLimits& limits) {
-  if (!limits.memory_bytes) return {};
+MemoryNeed memory_need(const dht::ServerOptions& options) {
+  namespace base = dht::base;
+  const auto capped = [](std::uint64_t bytes) { return std::min(bytes, kLargestBudget); };
   const bool is_durable = !options.data_dir.empty();
-  const std::uint64_t fixed = kProcessBytes + options.max_request_memory_bytes + (is_durable ? kWriteBufferBytes : 0);
-  const std::uint64_t left = *limits.memory_bytes - std::min(*limits.memory_bytes, fixed);
-  const auto fitting =
-      static_cast<std::uint64_t>(static_cast<double>(left) / (is_durable ? kMemoryPerCacheByte : kMemoryPerEntryByte));
-  const std::uint64_t given = is_durable ? options.cache_bytes : options.max_memory_bytes;
-  if ((is_durable || given != 0) && given <= fitting) return {};
+  const std::uint64_t requests = capped(options.max_request_memory_bytes);
+  const base::WatchBudgets watches = base::watch_budgets(capped(options.watch_history_bytes), options.max_memory_bytes);
+  const std::uint64_t scripts = base::kScriptEntriesBytes + base::kScriptCacheBytes +
+                                base::slow_script_bytes(options.max_value_bytes) +
+                                base::quick_script_threads(options.threads) * base::kQuickScriptBytes;
+  MemoryNeed need{.parts = {{"entries", is_durable ? capped(options.cache_bytes) * 3 / 2 + kWriteBufferBytes
+                                                   : 2 * capped(options.max_memory_bytes)},
+                            {"requests in flight", requests},
+                            {"requests behind a hanging disk", is_durable ? requests : 0},
+                            {"watch history", watches.journal_bytes + watches.buffer_bytes},
+                            {"watched prefixes", watches.feed_bytes},
+                            {"scripts", options.lua ? scripts : 0},
+                            {"program", kProcessBytes}}};
+  for (const MemoryNeed::Part& part : need.parts)
+    need.total_bytes += part.bytes;
+  return need;
+}
+
+std::string warning_for_memory_limit(const dht::ServerOptions& options, const ContainerLimits& limits) {
+  const bool is_durable = !options.data_dir.empty();
+  const bool is_bounded = is_durable || options.max_memory_bytes != 0;
+  const MemoryNeed need = memory_need(options);
+  if (!limits.memory_bytes || (is_bounded && need.total_bytes <= *limits.memory_bytes)) return {};
+  std::string sum = fmt::format("{} MiB", (need.total_bytes + kMebibyte - 1) / kMebibyte);
+  for (std::string_view separator = " ("; const auto& [name, bytes] : need.parts) {
+    if (bytes != 0) sum += fmt::format("{}{} {}", std::exchange(separator, ", "), name, bytes / kMebibyte);
+  }
   const std::string_view option = is_durable ? "--cache" : "--max-memory";
-  const std::string cure = fitting < kMebibyte ? fmt::format("lower {} and --max-request-memory", option)
-                                               : fmt::format("set {} to at most {}M", option, fitting / kMebibyte);
+  const std::uint64_t fitting =
+      fitting_mib(options, is_durable ? &dht::ServerOptions::cache_bytes : &dht::ServerOptions::max_memory_bytes,
+                  *limits.memory_bytes);
+  const std::string cure = fitting == 0 ? fmt::format("lower {} and --max-request-memory", option)
+                                        : fmt::format("set {} to at most {}M", option, fitting);
   return fmt::format(
-      "the control group of this process has {} MiB of memory. The node may need more, and would then be killed. Raise "
+      "the control group of this process has {} MiB of memory. The node may need {}, and would then be killed. Raise "
       "the limit, or {}",
-      *limits.memory_bytes / kMebibyte, cure);
+      *limits.memory_bytes / kMebibyte, is_bounded ? sum + ")" : "more",
+      is_durable && fitting != 0 ? "lower --max-request-memory, or " + cure : cure);
 }
 
 }  // namespace dhtd

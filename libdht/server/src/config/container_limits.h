@@ -7,6 +7,8 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include <dht/server_options.h>
 
@@ -23,6 +25,18 @@ ContainerLimits read_container_limits(const std::filesystem::path& root = "/");
 
 /// One thread for each core that the process may run on, but no more than its quota keeps busy.
 unsigned default_threads(const ContainerLimits& limits);
+
+struct MemoryNeed {
+  struct Part {
+    std::string_view name{};  ///< as in the table of libdht/doc/capacity.md
+    std::uint64_t bytes = 0;
+  };
+  std::vector<Part> parts{};
+  std::uint64_t total_bytes = 0;
+};
+
+/// Sums all memory budgets of a node. Entries in memory without a limit count as zero. `options` must be `completed`.
+MemoryNeed memory_need(const dht::ServerOptions& options);
 
 /// Returns a warning if the node may need more memory than the limit, or an empty text. `options` must be `completed`.
 std::string warning_for_memory_limit(const dht::ServerOptions& options, const ContainerLimits& limits);

@@ -16,7 +16,6 @@ constexpr std::size_t kMostWatchers = 16384;
 constexpr std::size_t kWatchersKeptForBackups = 16;
 /// A prefix without a hash tag has a feed in each partition. So many always fit, and no more if each needs a poll.
 constexpr std::size_t kMostPolls = 65536;
-constexpr std::uint64_t kMostFeedBytesOfNode = std::uint64_t{256} << 20U;
 constexpr std::size_t kMostPrefixes = 4096;
 constexpr std::size_t kWokenTogether = 16;
 constexpr std::size_t kBytesOfPagesTogether = std::size_t{256} << 10U;
@@ -212,12 +211,6 @@ void WatchService::forget(Call& call) {
   if (call.is_polling) --polling_calls_;
   calls_.erase(OperationId{call.id});
 }
-
-WatchService::WatchService(const WatchParts& parts, std::uint64_t buffer_bytes, std::uint64_t max_memory_bytes)
-    : parts_(parts),
-      most_feed_bytes_(max_memory_bytes == 0 ? kMostFeedBytesOfNode
-                                             : std::min(kMostFeedBytesOfNode, max_memory_bytes / 4)),
-      budget_{buffer_bytes} {}
 
 Status WatchService::open(const std::string& text, Prefix& prefix, ClusterSession& session) {
   if (prefix.buffer && prefix.buffer->state() != PrefixBuffer::State::gone &&

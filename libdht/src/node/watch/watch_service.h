@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 
+#include "base/accounting/memory_budgets.h"
 #include "base/ring_queue.h"
 #include "node/watch/page_reader.h"
 #include "node/watch/prefix_buffer.h"
@@ -18,8 +19,8 @@ namespace dht::node {
 
 class WatchService {
  public:
-  /// The buffers of all prefixes share `buffer_bytes`.
-  WatchService(const WatchParts& parts, std::uint64_t buffer_bytes, std::uint64_t max_memory_bytes);
+  WatchService(const WatchParts& parts, const base::WatchBudgets& budgets)
+      : parts_(parts), most_feed_bytes_(budgets.feed_bytes), budget_{budgets.buffer_bytes} {}
 
   /// If `refusal` is set, the call only fails with it.
   OperationId read(const ChangeQuery& query, ChangePageHandler handler, Status refusal);

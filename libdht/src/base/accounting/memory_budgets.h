@@ -1,0 +1,36 @@
+// The memory budgets of watches and scripts. The parts that enforce them and the server's sum of all budgets
+// (config/container_limits.h) take the sizes from here.
+//
+// Thread rule: plain values and functions.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+namespace dht::base {
+
+struct WatchBudgets {
+  std::uint64_t journal_bytes = 0;  ///< recent changes of this node's copies
+  std::uint64_t buffer_bytes = 0;   ///< recent changes for this node's watchers
+  std::uint64_t feed_bytes = 0;     ///< the prefixes that this node watches, in all their partitions
+};
+
+/// `max_memory_bytes` is zero if there is no limit.
+constexpr WatchBudgets watch_budgets(std::uint64_t history_bytes, std::uint64_t max_memory_bytes) noexcept {
+  const std::uint64_t memory = max_memory_bytes == 0 ? UINT64_MAX : max_memory_bytes;
+  const std::uint64_t journal = std::min(history_bytes, memory / 10);
+  return {journal, journal / 4, std::min(std::uint64_t{256} << 20U, memory / 4)};
+}
+
+/// The entries that all running scripts have read.
+inline constexpr std::size_t kScriptEntriesBytes = std::size_t{128} << 20U;
+inline constexpr std::size_t kScriptCacheBytes = std::size_t{16} << 20U;
+inline constexpr std::size_t kQuickScriptBytes = std::size_t{8} << 20U;
+constexpr std::size_t slow_script_bytes(std::size_t max_value_bytes) noexcept {
+  return std::max(std::size_t{64} << 20U, 4 * max_value_bytes);
+}
+/// One more thread runs the slow scripts.
+constexpr unsigned quick_script_threads(unsigned serving_threads) noexcept { return (serving_threads + 1) / 2; }
+
+}  // namespace dht::base

@@ -1,0 +1,55 @@
+// The sum of the memory budgets, as the manual and the warning at the start give it.
+#include <array>
+#include <cstdint>
+#include <sstream>
+#include <string>
+
+#include <doctest/doctest.h>
+#include <fmt/format.h>
+
+#include "base/read_file.h"
+#include "config/container_limits.h"
+#include "config/option_checks.h"
+
+namespace dhtd::memory_need_test {
+namespace {
+
+constexpr std::uint64_t kMiB = std::uint64_t{1} << 20U;
+
+TEST_CASE("the manual's table has every memory budget with its size") {
+  std::array needs{memory_need(completed({.max_memory_bytes = 1000 * kMiB})),
+                   memory_need(completed({.data_dir = "DIR"})),
+                   memory_need(completed({.threads = 4, .max_memory_bytes = 400 * kMiB, .lua = true}))};
+  for (MemoryNeed& need : needs)
+    need.parts.push_back({"sum", need.total_bytes});
+  const std::string page = dht::base::read_file("libdht/doc/capacity.md");
+  const std::size_t head =
+      page.find("`--max-memory=1000M` | MiB with `--data-dir=DIR` | MiB with `--max-memory=400M --lua --threads=4` |");
+  REQUIRE(head != std::string::npos);
+  std::istringstream rows(page.substr(page.find("\n| ", head) + 1));
+  for (std::size_t i = 0; i < needs[0].parts.size(); ++i) {
+    std::string row;
+    std::getline(rows, row);
+    std::string sizes = "|";
+    for (const MemoryNeed& need : needs)
+      sizes += fmt::format(" {} |", need.parts[i].bytes / kMiB);
+    CHECK_MESSAGE(row.starts_with(fmt::format("| {} |", needs[0].parts[i].name)), row);
+    CHECK_MESSAGE(row.ends_with(sizes), row, " should end with ", sizes);
+  }
+}
+
+TEST_CASE("the warning begins below the sum of the budgets, and advises a size that fits") {
+  dht::ServerOptions options = completed({.threads = 4, .max_memory_bytes = 400 * kMiB, .lua = true});
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1278 * kMiB}).empty());
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1277 * kMiB}) ==
+        "the control group of this process has 1277 MiB of memory. The node may need 1278 MiB (entries 800, requests "
+        "in flight 40, watch history 50, watched prefixes 100, scripts 224, program 64), and would then be killed. "
+        "Raise the limit, or set --max-memory to at most 399M");
+  options.max_memory_bytes = 399 * kMiB;
+  CHECK(warning_for_memory_limit(options, {.memory_bytes = 1277 * kMiB}).empty());
+  options.max_memory_bytes = std::uint64_t{1} << 63U;
+  CHECK_FALSE(warning_for_memory_limit(options, {.memory_bytes = 1277 * kMiB}).empty());
+}
+
+}  // namespace
+}  // namespace dhtd::memory_need_test
