@@ -93,6 +93,30 @@ TEST_CASE("each of many prefixes gets exactly its changes, while others come and
   CHECK(all.count(Kind::put) == 20 * written.size());
 }
 
+TEST_CASE("the empty prefix of a backup has a place when all others are taken") {
+  std::uint32_t partitions = 4;
+  std::size_t places = 384;
+  std::size_t length = 896;
+  SUBCASE("in a partition") {}
+  SUBCASE("on the node") {
+    partitions = 256;
+    places = 256;
+    length = 10;
+  }
+  Cluster cluster{{.nodes = 1, .node = {.partitions = partitions, .max_memory_bytes = 16 << 20}}};
+  cluster.table(0).put("key", "value");
+  std::deque<Watcher> watchers;
+  for (std::size_t i = 0; i <= places; ++i)
+    watchers.emplace_back(cluster.table(0),
+                          dht::WatchOptions{.prefix = std::to_string(1000 + i).append(length - 4, 'p')});
+  cluster.run_for(3s);
+  CHECK(watchers.back().error == dht::Errc::overloaded);
+  const Watcher backup{cluster.table(0), {}};
+  cluster.run_for(1s);
+  CHECK(backup.count(Kind::synced) == 1);
+  CHECK((backup.contents == Contents{{"key", "value"}}));
+}
+
 TEST_CASE("a transaction is divided among the prefixes of its keys") {
   Cluster cluster;
   const Watcher left{cluster.table(0), {.prefix = "{t}/left"}};

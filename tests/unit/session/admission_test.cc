@@ -126,6 +126,103 @@ TEST_CASE_FIXTURE(TwoNodes, "Admission: waiting writes count as request memory, 
   CHECK(has_succeeded(next));
 }
 
+/// Nobody answers node 1. The primary is node 1 or 2. Node 3 is a backup of partition 0, node 4 of partition 1, and
+/// node 5 of both.
+struct SilentBackup {
+  static ClusterMap map_with(NodeId primary) {
+    ClusterMap map = copied_map(5, 3, 2);
+    for (const PartitionId partition : {0U, 1U}) {
+      map.partitions.edit(partition).primary = primary;
+      map.partitions.edit(partition).backups = {NodeId{3 + partition}, NodeId{5}};
+    }
+    return map;
+  }
+  explicit SilentBackup(std::uint64_t primary) : one(1, map_with({primary}), TwoNodes::kOptions) {
+    // A primary serves only after its backups have answered once.
+    const std::vector<SentFrame> first_pieces = one.transport.sent;
+    for (const std::uint64_t id : {3U, 4U, 5U}) {
+      SessionBench backup(id, map_with({primary}));
+      one.transport.sent = first_pieces;
+      one.deliver_to(backup);
+    }
+  }
+
+  /// Each write has a client of its own.
+  void put(PartitionId partition, int count, std::size_t bytes = kLargeBytes) {
+    for (int i = 0; i < count; ++i)
+      Client{one}.put(one.key_in(partition), std::string(bytes, 'v'));
+    one.scheduler.run_for(1ms);
+  }
+  /// Ends the operations that have begun, and returns their number.
+  std::size_t end_begun(PartitionId partition) {
+    const auto has_begun = [partition](const node::Operation& operation) {
+      return operation.partition == partition && operation.state != node::Operation::State::parked;
+    };
+    const std::size_t count = one.operations.take_if(has_begun).size();
+    one.scheduler.run_for(1ms);
+    return count;
+  }
+
+  SessionBench one;
+};
+
+TEST_CASE("Admission: a silent backup delays only its own keys, and the bytes in flight keep a bound") {
+  for (const std::uint64_t primary : {1U, 2U}) {
+    CAPTURE(primary);
+    SilentBackup bench(primary);
+    bench.put(0, 2 * kLargeInWindow);
+    bench.put(1, 3, 8000);
+    CHECK(bench.end_begun(1) == 3);
+    bench.put(1, 5, node::Admission::kSpareBytes / 2);
+    for (const std::size_t expected : {2U, 2U, 1U})
+      CHECK(bench.end_begun(1) == expected);
+    CHECK(bench.end_begun(0) == kLargeInWindow);
+    CHECK(bench.end_begun(0) == kLargeInWindow);
+    CHECK(bench.one.operations.size() == 0);
+  }
+}
+
+TEST_CASE("Admission: a pipeline of tiny writes passes those for a silent backup") {
+  SilentBackup bench(2);
+  Client stuck{bench.one};
+  Client passing{bench.one};
+  for (int i = 0; i < 4100; ++i)
+    stuck.put(bench.one.key_in(0), "v");
+  for (int i = 0; i < 1030; ++i)
+    passing.put(bench.one.key_in(1), "v");
+  CHECK(bench.end_begun(1) == 1024);
+  CHECK(bench.end_begun(1) == 6);
+  CHECK(bench.end_begun(0) == 4096);
+  CHECK(bench.end_begun(0) == 4);
+}
+
+TEST_CASE("Admission: a window that several backups share does not grow") {
+  SilentBackup bench(2);
+  for (PartitionId i = 0; i < 10; ++i)
+    bench.put(i % 2, 1);
+  CHECK(bench.one.transport.sent.size() == kLargeInWindow);
+}
+
+TEST_CASE("Admission: writes that pass a silent backup keep the pace") {
+  SilentBackup bench(2);
+  bench.put(0, kLargeInWindow + 1);
+  bench.one.admission.pace_writes(100'000);
+  bench.put(1, 5, 100'000);
+  bench.one.scheduler.run_for(1500ms);
+  CHECK(bench.end_begun(1) == 2);
+}
+
+TEST_CASE("MemberBits: members keep their bits, and a new one gets that of a removed one") {
+  node::MemberBits bits;
+  ClusterMap map = copied_map(3);
+  for (std::uint64_t id = 3; id < 100; ++id) {
+    map.nodes.edit(2).id = NodeId{id};
+    map.partitions.edit(1).backups = {NodeId{id}};
+    CHECK(bits.followers_of(0, map) == 1);
+    CHECK(bits.followers_of(1, map) == 2);
+  }
+}
+
 TEST_CASE("Admission: the rate of heavy writes falls with the pressure") {
   CHECK(node::write_bytes_per_s(0) == 0);
   CHECK(node::write_bytes_per_s(1) > 100 * kLargeBytes);

@@ -1,5 +1,6 @@
 // The way of a request: PartitionTable, RequestRouter, Forwarder and PeerServer. Node 1 is the primary of partition 0,
 // and node 2 of partition 1.
+#include <algorithm>
 #include <chrono>
 #include <set>
 
@@ -186,6 +187,78 @@ TEST_CASE("PeerServer: a request waits for the lease, but is refused before its 
     CHECK(*answer == Errc::not_applied);
     CHECK(two.entries_in(1) == 0);
   }
+}
+
+TEST_CASE("a write that meets damage waits for the hand-over, but is refused before its deadline") {
+  for (const Duration disk_time : {0ms, 1ms}) {
+    for (const bool is_forwarded : {false, true}) {
+      SessionBench one(1, durable(copied_map(2)), {.is_durable = true, .disk_times = {disk_time, disk_time}});
+      SessionBench two(2, durable(copied_map(2)), {.is_durable = true});
+      const auto run_for = [&](Duration time) {
+        for (; time > 0ms; time -= 20ms) {
+          one.tick_after(20ms);
+          two.tick_after(20ms);
+          one.deliver_to(two);
+          two.deliver_to(one);
+        }
+      };
+      const std::string key = one.key_in(0);
+      one.put(key);
+      run_for(100ms);
+      one.disk.flip_bit({one.session.table().id(), 0}, key);
+      const auto hasty = (is_forwarded ? two : one).put(key, "hasty", {.deadline = 1s});
+      const auto patient = (is_forwarded ? two : one).put(key, "patient");
+      run_for(400ms);
+      CHECK_FALSE(hasty->has_value());
+      run_for(400ms);
+      CHECK(*hasty == Errc::not_applied);
+      ClusterMap map = *one.session.map();
+      ++map.revision;
+      PartitionRecord& record = map.partitions.edit(0);
+      record.primary = two.self;
+      record.backups.clear();
+      record.primary_term = ++record.epoch;
+      one.scheduler.run_for(10ms);
+      for (SessionBench* const member : {&one, &two})
+        member->session.follower().adopt(std::make_shared<const ClusterMap>(map));
+      run_for(200ms);
+      CHECK(has_succeeded(patient));
+      CHECK(two.disk.entries().at({two.session.table().id(), 0}).at(key).value == "patient");
+    }
+  }
+}
+
+TEST_CASE("WokenReads: other work runs between the slices, and every read gets the value") {
+  constexpr std::size_t kReads = 200;
+  SessionBench one(1, even_map(1, 1));
+  std::string value = "tiny";
+  std::size_t slice = node::WokenReads::kSliceReads;
+  RequestMemory::Reservation of_others;
+  bool retires = false;
+  SUBCASE("a tiny value") {}
+  SUBCASE("a large value") {
+    slice = 8;
+    value.resize(node::WokenReads::kSliceBytes / slice);
+  }
+  SUBCASE("no memory to keep the value") {
+    of_others = one.request_memory.take(1000);
+    slice = kReads;
+  }
+  SUBCASE("the session ends") { retires = true; }
+  std::size_t answered = 0;
+  for (std::size_t i = 0; i < kReads; ++i) {
+    GetHandler count = [&](std::error_code, const std::optional<Entry>& entry) {
+      if (entry && entry->value == value) ++answered;
+    };
+    one.session.requests().submit(request::Get{"k", 0}, 1min, count, {});
+  }
+  CHECK(has_succeeded(one.put("k", value)));
+  CHECK(answered == slice);
+  if (retires) one.session.retire();
+  one.scheduler.post([&] { CHECK(answered == (retires ? kReads : std::min(2 * slice, kReads))); });
+  one.scheduler.run_until_idle();
+  CHECK(answered == kReads);
+  CHECK(one.request_memory.used_bytes() == (of_others ? 1000 : 0));
 }
 
 TEST_CASE("PeerServer: a malformed request closes its connection") {
