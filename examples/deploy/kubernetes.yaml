@@ -128,8 +128,8 @@ spec:
           ports: [{name: https, containerPort: 9876}]
           # dhtd starts a thread for each CPU of the limit. The memory fits the default --cache: see capacity.md.
           resources:
-            requests: {cpu: "1", memory: 1Gi}
-            limits: {cpu: "2", memory: 1Gi}
+            requests: {cpu: "1", memory: 1536Mi}
+            limits: {cpu: "2", memory: 1536Mi}
           # The probes need neither a token nor TLS.
           readinessProbe:
             httpGet: {path: /readyz, port: https}

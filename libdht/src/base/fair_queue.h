@@ -54,6 +54,20 @@ class FairQueue {
     return std::move(entry.item);
   }
 
+  /// Removes an item that is queued once, at no cost to its tenant. Takes linear time.
+  void erase(const Item& item) {
+    for (Share& share : shares_) {
+      if (std::erase_if(share.heavy, [&item](const Entry& entry) { return entry.item == item; }) != 0)
+        std::ranges::make_heap(share.heavy, std::greater());
+      for (std::size_t left = share.light.size(); left > 0; --left) {
+        Entry entry = std::move(share.light.front());
+        share.light.pop_front();
+        if (entry.item != item) share.light.push_back(std::move(entry));
+      }
+    }
+    if (--size_ == 0) end_debts();
+  }
+
  private:
   static constexpr std::size_t kKeptShares = 4;
 

@@ -48,6 +48,7 @@ dht_node_sources = files(
   'session/session.cc',
   'session/slot_reporter.cc',
   'session/takeover_wait.cc',
+  'session/woken_reads.cc',
   'watch/cut_finder.cc',
   'watch/page_reader.cc',
   'watch/poll_group.cc',

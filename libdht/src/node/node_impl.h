@@ -133,8 +133,6 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   void expect(ClusterId cluster, Lane lane, std::span<const Frame> frames) noexcept override;
 
   // node::SessionHost
-  Instant read_clock() const override { return strand_.now(); }
-  bool is_damaged() const override { return !parts_.storage->damage().empty(); }
   void route_in_current_session(OperationId id) override { current()->requests().route(id); }
   void run_edit_fallback(OperationId id) override { edit_fallback_.run(id); }
   void wake_housekeeping() override;
@@ -156,9 +154,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   /// Returns the session in `cluster` or, if there is none, the current session.
   SessionPtr session_in(ClusterId cluster) const;
   SessionPtr make_session(ClusterMapPtr map);
-  std::uint64_t journal_bytes() const noexcept {
-    return std::min(options_.watch_history_bytes,
-                    options_.max_memory_bytes == 0 ? UINT64_MAX : options_.max_memory_bytes / 10);
+  base::WatchBudgets watch_budgets() const noexcept {
+    return base::watch_budgets(options_.watch_history_bytes, options_.max_memory_bytes);
   }
   /// The most requests that one pass over the partitions may have in flight.
   std::size_t widest_window() const noexcept { return options_.max_requests_in_flight / 8 + 1; }
@@ -211,7 +208,7 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   std::unique_ptr<Membership> own_membership_;  ///< the default, or a wrapper around a static one, or null
   Membership* const membership_;
   const node::WatchParts watch_parts_{id_, strand_, operations_, *membership_, [this] { return current(); }};
-  node::WatchService watches_{watch_parts_, journal_bytes() / 4, options_.max_memory_bytes};
+  node::WatchService watches_{watch_parts_, watch_budgets()};
   node::EditFallback edit_fallback_{{strand_, operations_, options_.max_value_bytes,
                                      std::bind_front(&Impl::transact, this),
                                      std::bind_front(&Impl::route_in_current_session, this)}};

@@ -16,6 +16,7 @@
 #include <dht/rocksdb.h>
 #include <dht/types.h>
 
+#include "base/accounting/memory_budgets.h"
 #include "base/handler_scope.h"
 #include "base/threads.h"
 #include "http/http_protocol.h"
@@ -135,7 +136,7 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
       serving_(options.threads),
       scheduler_(std::in_place, serving_.front()),
       activity_({meter_options().now, wall_ms, log_, options.slow, options.logs_slow_keys}) {
-  if (options.lua) script_threads_.emplace((options.threads + 1) / 2);
+  if (options.lua) script_threads_.emplace(dht::base::quick_script_threads(options.threads));
   std::vector<listener::ListenerPort> ports = open_ports();
   const listener::ListeningSockets& bound = ports.front().sockets;
   transport_ = dht::make_tcp_transport(loops(), {.max_queue_bytes = dht::queue_bytes_for(options.max_value_bytes),

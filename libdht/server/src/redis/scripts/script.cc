@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/accounting/memory_budgets.h"
 #include "redis/protocol/arguments.h"
 #include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {
 
-constexpr std::size_t kGenerationBytes = std::size_t{4} << 20U;
+constexpr std::size_t kGenerationBytes = dht::base::kScriptCacheBytes / 4;  // two for each origin
 /// About the memory of a cached script beside its text.
 constexpr std::size_t kScriptOverheadBytes = 300;
 

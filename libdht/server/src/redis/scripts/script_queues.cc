@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "admin/key_locator.h"
+#include "base/accounting/memory_budgets.h"
 #include "base/accounting/request_memory.h"
 #include "redis/protocol/error_texts.h"
 
@@ -18,7 +19,7 @@ constexpr std::size_t kRoundHeldBytes = std::size_t{32} << 20U;
 /// A larger reply would delay the replication on the same connection, so its script runs on its client's node.
 constexpr std::size_t kMostForeignReplyBytes = std::size_t{128} * 1024;
 /// Beyond this many bytes in all rounds, those with large values are refused.
-constexpr std::size_t kMostHeldBytes = std::size_t{128} << 20U;
+constexpr std::size_t kMostHeldBytes = dht::base::kScriptEntriesBytes;
 
 }  // namespace
 
@@ -111,7 +112,8 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
         client->delays.add(began_, now, flow_->delays.explain(began_, now, dht::base::DelayCause::queue));
     }
     const Next next = transaction_.take(error, result, now);
-    error&& next == Next::end ? end() : commit_or_end(next, now);
+    if (error && next == Next::end) return end();
+    commit_or_end(next, now);
   }
 
   void commit_or_end(Next next, dht::Instant now) {

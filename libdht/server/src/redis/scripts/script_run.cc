@@ -7,6 +7,7 @@
 
 #include "access/account_broker.h"
 #include "admin/key_locator.h"
+#include "base/accounting/memory_budgets.h"
 #include "base/model/transaction_run.h"
 #include "pubsub/subscriber_table.h"
 #include "redis/command_table.h"
@@ -17,8 +18,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr ScriptLimits kQuickLimits{.cpu_time = milliseconds(5), .memory_bytes = std::size_t{8} << 20U};
-constexpr ScriptLimits kSlowLimits{.cpu_time = milliseconds(1000), .memory_bytes = std::size_t{64} << 20U};
+constexpr ScriptLimits kQuickLimits{.cpu_time = milliseconds(5), .memory_bytes = dht::base::kQuickScriptBytes};
+constexpr ScriptLimits kSlowLimits{.cpu_time = milliseconds(1000)};
 /// After such a run the next call of the script begins as a slow one.
 constexpr milliseconds kLongRun{200};
 /// A connection plans its memory for replies of about the size of a value.
@@ -203,7 +204,7 @@ ScriptRun::ScriptRun(ScriptRequest request) noexcept
 ScriptLimits ScriptRun::limits_of(const RedisService& service, dht::Duration time_left) const noexcept {
   const std::size_t value_bytes = service.limits.max_value_bytes;
   ScriptLimits limits = pace_ == ScriptPace::slow ? kSlowLimits : kQuickLimits;
-  if (pace_ == ScriptPace::slow) limits.memory_bytes = std::max(limits.memory_bytes, 4 * value_bytes);
+  if (pace_ == ScriptPace::slow) limits.memory_bytes = dht::base::slow_script_bytes(value_bytes);
   limits.time_left = time_left;
   limits.reply_bytes = kReplyBytesBesideValue + value_bytes;
   return limits;
