@@ -122,7 +122,7 @@ struct PlainForm {
     if constexpr (requires { list.back(); }) {
       read(r, list.emplace_back());
     } else {
-      typename List::value_type element;
+      typename List::value_type element{};
       read(r, element);
       list.insert(std::move(element));
     }

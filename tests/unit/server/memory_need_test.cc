@@ -51,5 +51,10 @@ TEST_CASE("the warning begins below the sum of the budgets, and advises a size t
   CHECK_FALSE(warning_for_memory_limit(options, {.memory_bytes = 1277 * kMiB}).empty());
 }
 
+TEST_CASE("the warning does not advise a durable node to give up its cache") {
+  CHECK(warning_for_memory_limit(completed({.data_dir = "d"}), {.memory_bytes = 1024 * kMiB})
+            .find("lower --max-request-memory, --cache or --watch-history") != std::string::npos);
+}
+
 }  // namespace
 }  // namespace dhtd::memory_need_test

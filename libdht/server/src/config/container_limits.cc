@@ -51,12 +51,11 @@ void add_limits_of_group(const std::filesystem::path& group, ContainerLimits& li
   }
 }
 
-/// The largest size of `option`, in MiB, with which the node fits into the limit; zero if there is none.
-std::uint64_t fitting_mib(dht::ServerOptions options, std::uint64_t dht::ServerOptions::*option,
-                          std::uint64_t limit_bytes) {
+/// The largest `--max-memory`, in MiB, with which the node fits into the limit; zero if there is none.
+std::uint64_t fitting_mib(dht::ServerOptions options, std::uint64_t limit_bytes) {
   std::uint64_t fitting = 0;
   for (std::uint64_t step = kLargestBudget; step >= kMebibyte; step /= 2) {
-    options.*option = fitting + step;
+    options.max_memory_bytes = fitting + step;
     if (memory_need(options).total_bytes <= limit_bytes) fitting += step;
   }
   return fitting / kMebibyte;
@@ -119,17 +118,16 @@ std::string warning_for_memory_limit(const dht::ServerOptions& options, const Co
   for (std::string_view separator = " ("; const auto& [name, bytes] : need.parts) {
     if (bytes != 0) sum += fmt::format("{}{} {}", std::exchange(separator, ", "), name, bytes / kMebibyte);
   }
-  const std::string_view option = is_durable ? "--cache" : "--max-memory";
-  const std::uint64_t fitting =
-      fitting_mib(options, is_durable ? &dht::ServerOptions::cache_bytes : &dht::ServerOptions::max_memory_bytes,
-                  *limits.memory_bytes);
-  const std::string cure = fitting == 0 ? fmt::format("lower {} and --max-request-memory", option)
-                                        : fmt::format("set {} to at most {}M", option, fitting);
+  std::string cure =
+      is_durable
+          ? "lower --max-request-memory, --cache or --watch-history. The watched prefixes count only if clients watch"
+          : "lower --max-memory and --max-request-memory";
+  if (const std::uint64_t fitting = is_durable ? 0 : fitting_mib(options, *limits.memory_bytes))
+    cure = fmt::format("set --max-memory to at most {}M", fitting);
   return fmt::format(
       "the control group of this process has {} MiB of memory. The node may need {}, and would then be killed. Raise "
       "the limit, or {}",
-      *limits.memory_bytes / kMebibyte, is_bounded ? sum + ")" : "more",
-      is_durable && fitting != 0 ? "lower --max-request-memory, or " + cure : cure);
+      *limits.memory_bytes / kMebibyte, is_bounded ? sum + ")" : "more", cure);
 }
 
 }  // namespace dhtd
