@@ -3,7 +3,9 @@
 #include <chrono>
 #include <deque>
 #include <functional>
+#include <list>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -58,6 +60,7 @@ struct Counted : ServiceOver<CountedTable> {
   void run_task() {
     REQUIRE(lua.held_tasks.size() == 1);
     std::exchange(lua.held_tasks, {}).front()();
+    table.fake.advance_time(1ms);  // a large round answers in a task of the table
     for (RedisWire& client : clients)
       client.run();
   }
@@ -145,7 +148,7 @@ TEST_CASE_FIXTURE(Counted, "scripts that have seen a loser's write run once more
   CHECK(finish(loser) == ":8\r\n");
 }
 
-TEST_CASE_FIXTURE(Counted, "EVAL and EXEC have the same timeouts, and give up at the same deadline") {
+TEST_CASE_FIXTURE(Counted, "EVAL and EXEC give up at the same deadline, but the commit of EXEC gets a full one") {
   heat_key();
   table.rival = [this, heat = table.rival] {
     heat();
@@ -153,9 +156,112 @@ TEST_CASE_FIXTURE(Counted, "EVAL and EXEC have the same timeouts, and give up at
   };
   for (const std::string& command : {add_hot_to("{t}sum"), in_multi(add_hot_to("{t}sum"))}) {
     CHECK(finish(send(command)).ends_with("other clients changed its keys again and again.\r\n"));
-    CHECK(std::exchange(table.timeouts, {}) == std::vector{4000ms, 2700ms, 1400ms, 500ms});
   }
+  CHECK(table.timeouts == std::vector{4000ms, 2700ms, 1400ms, 500ms, 4000ms, 4000ms, 1400ms, 4000ms});
   CHECK_FALSE(table.fake.get("{t}sum"));
+}
+
+TEST_CASE("a read that had hardly any time does not hide the conflict before it") {
+  for (const auto left : {1ms, 3000ms}) {
+    redis::Participant loser{.deadline = dht::Instant{left}, .error = dht::Errc::conflict};
+    redis::OptimisticTransaction attempt(100);
+    dht::TransactionResult none;
+    REQUIRE(attempt.join(loser, {}));
+    attempt.take(dht::Errc::not_applied, none, loser.deadline);
+    CHECK(loser.error == (left == 1ms ? dht::Errc::conflict : dht::Errc::not_applied));
+  }
+}
+
+TEST_CASE_FIXTURE(Counted,
+                  "conflicts on the keys of many scripts cost few commits in a task, and starve no neighbour") {
+  const auto key = [](int i) { return "{t}" + std::to_string(i); };
+  table.rival = [&] {
+    for (int i = 0; i < 40; ++i)
+      table.fake.put(key(i), "7", {}, [](std::error_code, dht::WriteResult) {});
+  };
+  for (int i = 0; i < 40; ++i)
+    send(count_on(key(i)));
+  RedisWire& neighbour = send(count_on("{t}own"));
+  for (int round = 0; round < 20; ++round) {
+    run_task();
+    CHECK(std::exchange(table.timeouts, {}).size() <= 5);
+  }
+  CHECK(neighbour.receive() == ":1\r\n");
+  table.rival = [] {};
+  for (std::size_t i = 0; i < 40; ++i)
+    CHECK(finish(clients[i]) == ":8\r\n");
+}
+
+TEST_CASE_FIXTURE(Counted, "scripts share a large value that they read, and copies that they change only end a round") {
+  wire.ask("SETRANGE {t}big 999999 x");
+  for (const std::string command : {"strlen', KEYS[1]", "append', KEYS[1], 'x'"}) {
+    for (int i = 0; i < 40; ++i)
+      send(resp_command(
+          {"EVAL", "redis.call('" + command + ") return redis.call('incr', KEYS[2])", "2", "{t}big", "{t}n"}));
+    CHECK(finish(clients.back()) == ":" + std::to_string(clients.size()) + "\r\n");
+    CHECK(std::exchange(lua.tenants, {}).size() == clients.size() / 40);
+  }
+  CHECK(table.fake.get("{t}big")->value.size() == 1'000'040);
+}
+
+TEST_CASE_FIXTURE(Counted, "a script that has lost while its commit waited does not wait again, unlike a newcomer") {
+  heat_key();
+  table.rival = [this, heat = table.rival] {
+    if (dht::base::Flow::current() == nullptr) return;
+    service.time = service.time + 100ms;
+    heat();
+  };
+  RedisWire& loser = send(add_hot_to("{t}sum"));
+  run_task();
+  RedisWire& newcomer = send(count_on("{t}own"));
+  CHECK(finish(loser) == ":7\r\n");
+  CHECK(finish(newcomer) == ":1\r\n");
+  const dht::base::Tenant own = &service.control.account_named("");
+  CHECK(table.tenants == std::vector<dht::base::Tenant>{own, own, own, nullptr, own, own});
+}
+
+TEST_CASE_FIXTURE(Counted, "a reading script tells its cost to later forwarded calls, and its delays to its client") {
+  using dht::base::DelayCause;
+  const auto script = std::make_shared<redis::Script>("", "return 1", nullptr);
+  const auto client = std::make_shared<dht::base::Flow>();
+  std::vector<std::int64_t> estimates;
+  table.rival = [&] {
+    dht::base::Delays delays;
+    delays[DelayCause::disk] = 9ms;
+    const dht::Instant began = std::exchange(service.time, service.time + 9ms);
+    dht::base::Flow::current()->delays.add(began, service.time, delays);
+    estimates.push_back(dht::base::Flow::current()->estimate_bytes.exchange(50'000));
+  };
+  const std::string_view key = "k";
+  for (const auto& flow : std::vector<std::shared_ptr<dht::base::Flow>>{nullptr, nullptr, client}) {
+    lua.router.run({.script = script, .words = redis::OwnedArguments({&key, 1}), .key_count = 1, .client = flow},
+                   [](const redis::ScriptOutcome& outcome) { CHECK(outcome.reply == ":1\r\n"); });
+    run_task();
+  }
+  CHECK(estimates == std::vector<std::int64_t>{dht::base::Flow::kUnknown, 50'000, dht::base::Flow::kUnknown});
+  CHECK(client->delays.explain({}, service.time, DelayCause::queue)[DelayCause::disk] == 9ms);
+}
+
+TEST_CASE_FIXTURE(Counted, "a round sends its commit before it answers its readers") {
+  RedisWire& reader = send(resp_command({"EVAL", "return 5", "1", "{t}a"}));
+  send(count_on("{t}b"));
+  table.rival = [&] { CHECK(reader.receive().empty()); };
+  CHECK(finish(reader) == ":5\r\n");
+}
+
+TEST_CASE_FIXTURE(Counted, "the writes of a script count as one value for the size of its MULTI") {
+  const std::string fill =
+      resp_command({"EVAL", "for i = 1, 8 do redis.call('setrange', KEYS[1] .. i, 999999, 'x') end", "1", "{t}"});
+  const std::string talk = repeated(resp_command({"EVAL", "return ('x'):rep(1e6)", "1", "{t}"}), 2);
+  CHECK(finish(send(in_multi(talk + fill + "INCR {t}n\n"))).ends_with("$-1\r\n:1\r\n"));
+  CHECK(table.fake.size() == 9);
+}
+
+TEST_CASE("found keys share the limit of a forwarded reply") {
+  const redis::ScriptOutcome outcome{.reply = std::string(redis::kMostForeignReplyBytes - 5, 'x'),
+                                     .found_keys = {"one", "two"}};
+  CHECK(redis::decode_script_outcome(redis::encode_script_outcome(outcome))->found_keys ==
+        std::list<std::string>{"one"});
 }
 
 TEST_CASE_FIXTURE(Counted, "a script without KEYS that waits beyond its deadline ends its EXEC") {

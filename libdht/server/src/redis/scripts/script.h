@@ -40,6 +40,7 @@ struct Script {
   bool is_read_only = false;  ///< by the flag no-writes
   /// How its next call on this node begins.
   mutable std::atomic<ScriptPace> pace = ScriptPace::untried;
+  mutable std::atomic<std::int64_t> estimate_bytes = -1;  ///< as in dht::base::Flow, for the calls of other members
 };
 using ScriptPtr = std::shared_ptr<const Script>;
 

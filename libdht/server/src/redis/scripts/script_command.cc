@@ -12,7 +12,7 @@ namespace {
 /// A few bytes can ask for a large reply. A small one is always sent.
 constexpr std::size_t kUncountedReplyBytes = std::size_t{64} * 1024;
 
-JobResult result_of(listener::MemoryShare& memory, ScriptOutcome outcome) {
+JobResult result_of(listener::MemoryShare& memory, ScriptOutcome&& outcome) {
   if (outcome.was_stopped && !outcome.error)
     return {.error = dht::Errc::not_applied, .stop_reply = std::move(outcome.reply)};
   const std::size_t bytes = outcome.reply.size();
@@ -28,7 +28,7 @@ JobResult result_of(listener::MemoryShare& memory, ScriptOutcome outcome) {
 
 }  // namespace
 
-void run_script(const JobContext& context, access::Account& account, ScriptRequest request, JobHandler handler) {
+void run_script(const JobContext& context, access::Account& account, ScriptRequest&& request, JobHandler handler) {
   access::Account& audited = account.in(context.database);
   request.reports_changes = !account.audit().prefixes().empty() && !request.is_read_only;
   // After an unknown outcome only the named keys can be logged.
@@ -42,23 +42,20 @@ void run_script(const JobContext& context, access::Account& account, ScriptReque
     note_key(key);
   });
   auto finish = [&host = context.host, &audited, note_key, named = std::move(named), handler = std::move(handler)](
-                    std::error_code error, ScriptOutcome outcome) mutable {
+                    std::error_code /*none*/, ScriptOutcome&& outcome) mutable {
     for (const std::string& key : outcome.found_keys)
       note_key(key);
     for (const auto& [key, is_erased] : outcome.changes)
       audited.audit_change(key, is_erased, {});
-    if (error == dht::Errc::outcome_unknown) {
+    if (outcome.error == dht::Errc::outcome_unknown) {
       for (const std::string& key : named)
-        audited.audit_change(key, false, error);
+        audited.audit_change(key, false, outcome.error);
     }
     note_refusal(host, outcome);
     handler(result_of(host.memory(), std::move(outcome)));
   };
-  context.service.lua->run(std::move(request), [finish_later = listener::on_thread_of(context.host, std::move(finish))](
-                                                   ScriptOutcome outcome) mutable {
-    const std::error_code error = outcome.error;
-    finish_later(error, std::move(outcome));
-  });
+  context.service.lua->run(std::move(request), [later = listener::on_thread_of(context.host, std::move(finish))](
+                                                   ScriptOutcome&& outcome) mutable { later({}, std::move(outcome)); });
 }
 
 void note_refusal(listener::SessionHost& host, const ScriptOutcome& outcome) {

@@ -9,7 +9,7 @@
 namespace dhtd::redis {
 
 /// The server must have Lua.
-void run_script(const JobContext& context, access::Account& account, ScriptRequest request, JobHandler handler);
+void run_script(const JobContext& context, access::Account& account, ScriptRequest&& request, JobHandler handler);
 /// Logs it if the script has left the token's prefix.
 void note_refusal(listener::SessionHost& host, const ScriptOutcome& outcome);
 

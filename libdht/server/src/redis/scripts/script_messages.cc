@@ -103,7 +103,7 @@ std::optional<ScriptQuestion> decode_script_question(std::string_view bytes) {
     if (tag == question_tag::prefix) request.prefix = in.string();
     if (tag == question_tag::is_read_only) request.is_read_only = in.boolean();
     if (tag == question_tag::reports_changes) request.reports_changes = in.boolean();
-    if (tag == question_tag::token_name) request.token_name = in.string();
+    if (tag == question_tag::token_name) request.token_name = in.bytes();
   }
   if (!in.ok() || request.key_count > words.size() || database >= access::Database::kCount) return std::nullopt;
   request.words = OwnedArguments(words);
@@ -125,8 +125,10 @@ std::string encode_script_outcome(const ScriptOutcome& outcome) {
   if (outcome.was_stopped) out.put_bool(outcome_tag::was_stopped, true);
   if (const auto time_us = std::chrono::ceil<std::chrono::microseconds>(outcome.run_time).count(); time_us > 0)
     out.put_u64(outcome_tag::run_time_us, static_cast<std::uint64_t>(std::min<std::int64_t>(time_us, UINT32_MAX)));
-  for (const std::string& key : outcome.found_keys)
-    out.put_bytes(outcome_tag::found_key, key);
+  for (std::size_t bytes = outcome.reply.size(); const std::string& key : outcome.found_keys) {
+    bytes += key.size();
+    if (bytes <= kMostForeignReplyBytes) out.put_bytes(outcome_tag::found_key, key);
+  }
   return std::move(out).take();
 }
 

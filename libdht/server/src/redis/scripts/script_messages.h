@@ -14,6 +14,9 @@
 
 namespace dhtd::redis {
 
+/// A larger reply would delay the replication on the same connection, so its script runs on its client's node.
+inline constexpr std::size_t kMostForeignReplyBytes = std::size_t{128} * 1024;
+
 struct ScriptQuestion {
   enum class Kind : std::uint8_t { run, load, flush };
 
@@ -36,7 +39,7 @@ std::string encode_flush_question();
 /// The result refers to `bytes`.
 std::optional<ScriptQuestion> decode_script_question(std::string_view bytes);
 
-/// Never empty.
+/// Never empty. Omits the found keys that exceed kMostForeignReplyBytes, because only statistics need them.
 std::string encode_script_outcome(const ScriptOutcome& outcome);
 std::optional<ScriptOutcome> decode_script_outcome(std::string_view bytes);
 

@@ -8,6 +8,7 @@
 #include "base/accounting/memory_budgets.h"
 #include "base/accounting/request_memory.h"
 #include "redis/protocol/error_texts.h"
+#include "redis/scripts/script_messages.h"
 
 namespace dhtd::redis {
 namespace {
@@ -15,11 +16,8 @@ namespace {
 constexpr std::size_t kMostJobsInRound = 256;
 constexpr std::size_t kFewJobs = 3;
 constexpr std::size_t kRoundReplyBytes = std::size_t{1} << 20U;
-constexpr std::size_t kRoundHeldBytes = std::size_t{32} << 20U;
-/// A larger reply would delay the replication on the same connection, so its script runs on its client's node.
-constexpr std::size_t kMostForeignReplyBytes = std::size_t{128} * 1024;
-/// Beyond this many bytes in all rounds, those with large values are refused.
-constexpr std::size_t kMostHeldBytes = dht::base::kScriptEntriesBytes;
+/// Beyond this many kept bytes in all rounds, those with large values begin no further script.
+constexpr std::size_t kMostKeptBytes = dht::base::kScriptEntriesBytes / 4;
 
 }  // namespace
 
@@ -27,18 +25,22 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
  public:
   Round(ScriptQueues& queues, QueueId id)
       : queues_(queues), service_(queues.service_), id_(id), jobs_(queues.take_jobs(id)) {}
-  ~Round() { queues_.held_bytes_ -= held_bytes_; }
+  ~Round() {
+    queues_.held_bytes_ -= held_bytes_;
+    queues_.kept_bytes_ -= kept_bytes_;
+  }
   Round(const Round&) = delete;
   Round& operator=(const Round&) = delete;
 
   void begin(Interpreter* interpreter) {
     const ScriptRequest& first = jobs_.front()->run.request();
     flow_->tenant = first.tenant;
-    flow_->estimate_bytes = first.client ? first.client->estimate_bytes.load() : 0;
+    flow_->estimate_bytes = (first.client ? first.client->estimate_bytes : first.script->estimate_bytes).load();
     for (const ScriptJobPtr& job : jobs_) {
       if (transaction_.join(*job, began_)) job->run.add_keys_to(transaction_);
     }
-    answer_ended_jobs();
+    for (ScriptJobPtr& job : take_ended_jobs())
+      answer(std::move(job));
     if (interpreter == nullptr || transaction_.read() == Next::compute) return compute(interpreter);
     send(began_, &Round::take_entries);
     // The primary usually answers inside the call. Then this task goes on, so that other writers have little time.
@@ -52,21 +54,19 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   void send(dht::Instant now, void (Round::*take)(std::error_code, dht::TransactionResult&)) {
     flow_->turn_bytes = 0;
     const dht::base::FlowScope scope(*flow_);
+    if (is_admitted_ && take == &Round::take_commit) dht::base::Flow::set_current(nullptr);
+    sent_at_ = now;
     table_.transact(transaction_.steps(), {transaction_.timeout(now)},
                     [self = shared_from_this(), take](std::error_code error, dht::TransactionResult result) {
                       (*self.*take)(error, result);
                     });
   }
 
-  /// Returns false if there is no room for these bytes.
-  bool hold(std::size_t bytes) {
-    held_bytes_ += bytes;
-    return queues_.held_bytes_.fetch_add(bytes) < kMostHeldBytes || held_bytes_ <= dht::kSmallRequestBytes;
-  }
-
   void take_entries(std::error_code error, dht::TransactionResult& result) {
-    if (!hold(dht::base::value_bytes_in(result))) error = dht::Errc::overloaded;
-    if (transaction_.take(error, result, began_) == Next::end) return end();
+    held_bytes_ = dht::base::value_bytes_in(result);
+    const bool has_room = queues_.held_bytes_.fetch_add(held_bytes_) < dht::base::kScriptEntriesBytes;
+    if (!has_room && held_bytes_ > dht::kSmallRequestBytes) error = dht::Errc::overloaded;
+    if (transaction_.take(error, result, began_) == Next::end) return go_on(Next::end, service_.now(), true);
     if (!is_other_side_ready_.exchange(true)) return;
     jobs_.front()->run.post(queues_.executor_,
                             [self = shared_from_this()](Interpreter* interpreter) { self->compute(interpreter); });
@@ -86,7 +86,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
         attempt(*interpreter, *job, now);
       }
     }
-    interpreter == nullptr ? end() : commit_or_end(transaction_.commit(), now);
+    go_on(transaction_.commit(), now, interpreter == nullptr);
   }
 
   void attempt(Interpreter& interpreter, ScriptJob& job, dht::Instant& now) {
@@ -97,43 +97,47 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     if (job.foreign && (outcome.reply.size() > kMostForeignReplyBytes || !job.foreign->keep()))
       return job.fail(dht::Errc::not_applied);
     reply_bytes_ += outcome.reply.size();
-    const std::size_t used_bytes = used->bytes();
-    transaction_.add_result(job, *std::move(used));
-    // Each script's values are kept, because the scripts after it may be left out of the commit.
-    const bool has_room = job.state == State::done || (hold(used_bytes) && held_bytes_ < kRoundHeldBytes);
-    is_full_ = !has_room || reply_bytes_ > kRoundReplyBytes;
+    const std::size_t changed_bytes = transaction_.add_result(job, *std::move(used));
+    kept_bytes_ += changed_bytes;
+    const bool has_room = (queues_.kept_bytes_ += changed_bytes) < kMostKeptBytes;
+    is_full_ = (!has_room && kept_bytes_ > dht::kSmallRequestBytes) || reply_bytes_ > kRoundReplyBytes;
   }
 
+  /// A commit that has waited in the node's admission and lost has paid for bytes that it never wrote. The next commits
+  /// of its scripts do not wait, because their keys could change during each wait.
   void take_commit(std::error_code error, dht::TransactionResult& result) {
     const dht::Instant now = service_.now();
-    // The clients' slow requests tell what the round has waited for.
-    for (std::size_t i = 0; now - began_ >= dht::base::kShortestDelay && i < jobs_.size(); ++i) {
-      if (const auto& client = jobs_[i]->run.request().client)
+    is_admitted_ |= now - sent_at_ >= dht::base::kShortestDelay;
+    go_on(transaction_.take(error, result, now), now, static_cast<bool>(error));
+  }
+
+  void go_on(Next next, dht::Instant now, bool has_failed) {
+    for (const ScriptJobPtr& job : jobs_) {
+      job->is_admitted |= is_admitted_ && job->error == dht::Errc::conflict;
+      // The clients' slow requests tell what the round has waited for.
+      const auto& client = job->run.request().client;
+      if (client && now - began_ >= dht::base::kShortestDelay && (next == Next::end || job->state != State::open))
         client->delays.add(began_, now, flow_->delays.explain(began_, now, dht::base::DelayCause::queue));
     }
-    const Next next = transaction_.take(error, result, now);
-    if (error && next == Next::end) return end();
-    commit_or_end(next, now);
-  }
-
-  void commit_or_end(Next next, dht::Instant now) {
-    if (next == Next::send) {
-      answer_ended_jobs();
-      return send(now, &Round::take_commit);
-    }
     // Each answer from another thread would wake the event loop by itself.
-    if (jobs_.size() <= kFewJobs || queues_.loop_ == nullptr) return end();
-    queues_.loop_->post([self = shared_from_this()] { self->end(); });
+    if (next == Next::end && (has_failed || jobs_.size() <= kFewJobs || queues_.loop_ == nullptr)) return end();
+    if (next == Next::end) return queues_.loop_->post([self = shared_from_this()] { self->end(); });
+    Jobs ended = take_ended_jobs();
+    send(now, &Round::take_commit);  // from here on, another thread may change the round
+    for (ScriptJobPtr& job : ended)
+      answer(std::move(job));
   }
 
-  void answer_ended_jobs() {
+  Jobs take_ended_jobs() {
+    Jobs ended;
     for (ScriptJobPtr& job : jobs_) {
-      if (job->state != State::open) answer(std::move(job));
+      if (job->state != State::open) ended.push_back(std::move(job));
     }
     std::erase(jobs_, nullptr);
+    return ended;
   }
 
-  void answer(ScriptJobPtr job) {
+  void answer(ScriptJobPtr job) const {
     ScriptRun& run = job->run;
     if (job->state == State::failed) {
       return job->handler({.error = job->error,
@@ -143,8 +147,9 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     }
     if (job->foreign && run.outcome().has_written && service_.admin.map()->cluster != job->foreign->cluster())
       return job->handler({.error = dht::Errc::outcome_unknown});  // it may have changed this node's own copy
-    if (run.request().client && had_slot_) run.request().client->note_cost(flow_->estimate_bytes / std::ssize(jobs_));
-    run.outcome().found_keys = run.request().found_keys;
+    if (run.request().client && had_slot_) run.request().client->note_cost(flow_->estimate_bytes / job_count_);
+    if (!run.request().client && had_slot_) run.request().script->estimate_bytes = flow_->estimate_bytes.load();
+    run.move_found_keys_to_outcome();
     if (run.messages().empty()) return job->handler(std::move(run.outcome()));
     publish_script_messages(service_, std::move(run.messages()), [job = std::move(job)](std::string failure) {
       if (!failure.empty()) job->run.outcome().reply = std::move(failure);
@@ -153,7 +158,8 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   }
 
   void end() {
-    answer_ended_jobs();
+    for (ScriptJobPtr& job : take_ended_jobs())
+      answer(std::move(job));
     if (!had_slot_ && !jobs_.empty() && jobs_.front()->run.slot())
       queues_.reroute_(std::move(std::exchange(jobs_, {}).front()));
     queues_.end_round(id_, std::move(jobs_));
@@ -163,13 +169,18 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   RedisService& service_;
   const QueueId id_;
   Jobs jobs_;
+  const std::int64_t job_count_ = std::ssize(jobs_);
+  bool is_admitted_ = jobs_.front()->is_admitted;
   const bool had_slot_ = jobs_.front()->run.slot().has_value();  ///< otherwise the round has one job
   const dht::Instant began_ = service_.now();
-  dht::Table& table_ = queues_.table_of(jobs_.front()->run.request().database);
+  const unsigned database_ = jobs_.front()->run.request().database.number();
+  dht::Table& table_ = database_ != 0 ? queues_.databases_[database_ - 1] : service_.unchecked_table;
   const std::shared_ptr<dht::base::Flow> flow_ = std::make_shared<dht::base::Flow>();
   OptimisticTransaction transaction_{service_.limits.max_value_bytes};
   std::atomic<bool> is_other_side_ready_ = false;  ///< of the task and the read's handler, the later one goes on
+  dht::Instant sent_at_{};
   std::size_t held_bytes_ = 0;
+  std::size_t kept_bytes_ = 0;
   std::size_t reply_bytes_ = 0;
   bool is_full_ = false;
 };
@@ -180,20 +191,15 @@ ScriptQueues::ScriptQueues(RedisService& service, ScriptExecutor& executor, std:
     databases_.emplace_back(service.unchecked_table, access::Database(number).prefix());
 }
 
-dht::Table& ScriptQueues::table_of(access::Database database) noexcept {
-  return database.has_prefix() ? databases_[database.number() - 1] : service_.unchecked_table;
-}
-
 void ScriptQueues::add(ScriptJobPtr job) {
-  const std::optional<std::uint32_t> slot = job->run.slot();
   const ScriptRun& run = job->run;
-  const ScriptRequest& request = job->run.request();
+  const access::Database database = run.request().database;
   // A round is one transaction, so each partition of a slot has its own queue.
-  const std::optional<std::string_view> key = request.first_key();
-  const QueueId partition = key ? KeyLocator(service_.admin, request.database).custom_partition_of(*key) : 0;
+  const std::optional<std::string_view> key = run.request().first_key();
+  const QueueId partition = key ? KeyLocator(service_.admin, database).custom_partition_of(*key) : 0;
   std::unique_lock lock(mutex_);
   const QueueId id =
-      slot ? (partition << 50U) + QueueId{request.database.number()} * dht::kHashSlots + *slot : ++last_single_id_;
+      run.slot() ? (partition << 50U) + QueueId{database.number()} * dht::kHashSlots + *run.slot() : ++last_single_id_;
   const auto [queue, is_new] = queues_.try_emplace(id);
   queue->second.push_back(std::move(job));
   lock.unlock();
@@ -209,12 +215,12 @@ ScriptQueues::Jobs ScriptQueues::take_jobs(QueueId id) {
   const std::lock_guard lock(mutex_);
   Jobs& waiting = queues_.at(id);
   std::size_t count = 0;
-  std::size_t keys = 0;
-  for (const ScriptJobPtr& job : waiting) {
-    const bool is_single = job->runs_alone || job->run.pace() == ScriptPace::slow;
-    keys += job->run.request().key_count + job->run.request().found_keys.size();
-    if (count > 0 && (is_single || keys > dht::kMaxTransactionSteps)) break;
-    if (++count == kMostJobsInRound || is_single) break;
+  for (std::size_t keys = 0, most = kMostJobsInRound; count < waiting.size(); ++count) {
+    const ScriptJob& job = *waiting[count];
+    most = job.run.pace() == ScriptPace::slow ? 1 : std::min(most, job.largest_group);
+    keys += job.run.request().key_count + job.run.request().found_keys.size();
+    const bool fits = count < most && keys <= dht::kMaxTransactionSteps && job.is_admitted == waiting[0]->is_admitted;
+    if (count > 0 && !fits) break;
   }
   if (count == waiting.size()) return std::exchange(waiting, {});
   const auto end = waiting.begin() + static_cast<std::ptrdiff_t>(count);

@@ -11,7 +11,6 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <unordered_map>
 #include <vector>
 
@@ -22,12 +21,16 @@
 
 namespace dhtd::redis {
 
-using ScriptHandler = dht::Function<void(ScriptOutcome)>;
+using ScriptHandler = dht::Function<void(ScriptOutcome&&)>;
 
 struct ScriptJob : Participant {
+  ScriptJob(dht::Instant end, ScriptRequest&& request, ScriptHandler&& done, std::shared_ptr<ForeignCall> call = {})
+      : Participant{end}, run(std::move(request)), handler(std::move(done)), foreign(std::move(call)) {}
+
   ScriptRun run;
   ScriptHandler handler;
-  std::shared_ptr<ForeignCall> foreign{};  ///< set if another member has sent the job
+  std::shared_ptr<ForeignCall> foreign;  ///< set if another member has sent the job
+  bool is_admitted = false;              ///< see `Round::take_commit`
 };
 using ScriptJobPtr = std::unique_ptr<ScriptJob>;
 
@@ -49,14 +52,14 @@ class ScriptQueues {
   Jobs take_jobs(QueueId id);
   /// Puts `unfinished` before the jobs that have come meanwhile, or after them: see `Participant::runs_last`.
   void end_round(QueueId id, Jobs unfinished);
-  dht::Table& table_of(access::Database database) noexcept;
 
   RedisService& service_;
   ScriptExecutor& executor_;
   dht::Scheduler* const loop_ = service_.unchecked_table.time_source();  ///< may be null
   const std::function<void(ScriptJobPtr)> reroute_;
   std::deque<dht::PrefixedTable> databases_;  ///< from number 1 on
-  std::atomic<std::size_t> held_bytes_ = 0;   ///< of the values that all rounds hold
+  std::atomic<std::size_t> held_bytes_ = 0;   ///< of the values that all rounds have read
+  std::atomic<std::size_t> kept_bytes_ = 0;   ///< of the values that they keep for a repeated commit
 
   std::mutex mutex_;                          // guards the members below
   std::unordered_map<QueueId, Jobs> queues_;  ///< each has a round in flight

@@ -30,9 +30,8 @@ ScriptRouter::ScriptRouter(RedisService& service, ScriptExecutor& executor, dht:
       members_(members),
       queues_(service, executor, [this](ScriptJobPtr job) { route(std::move(job)); }) {}
 
-void ScriptRouter::run(ScriptRequest request, ScriptHandler handler) {
-  route(std::make_unique<ScriptJob>(
-      ScriptJob{{service_.now() + service_.deadline()}, ScriptRun(std::move(request)), std::move(handler)}));
+void ScriptRouter::run(ScriptRequest&& request, ScriptHandler handler) {
+  route(std::make_unique<ScriptJob>(service_.now() + service_.deadline(), std::move(request), std::move(handler)));
 }
 
 void ScriptRouter::route(ScriptJobPtr job) {
@@ -45,20 +44,16 @@ void ScriptRouter::route(ScriptJobPtr job) {
   const bool fits = forwarded_bytes_ + job->run.request().words.bytes() < kMostForwardedBytes;
   if (!fits || time_left.count() <= 0) return queues_.add(std::move(job));
   std::string question = encode_run_question(job->run.request(), map->cluster, time_left);
-  forward(std::move(job), map, *primary, std::move(question));
-}
-
-void ScriptRouter::forward(ScriptJobPtr job, const dht::ClusterMapPtr& map, dht::NodeId primary, std::string question) {
   const std::size_t bytes = question.size();
   forwarded_bytes_ += bytes;
   // A member that stops is marked down while it still answers, so it gets one more interval.
   auto keeps_waiting = [this, primary, end = job->deadline + kAfterDeadline, was_down = false]() mutable {
     const dht::ClusterMapPtr present = service_.admin.map();
-    const dht::NodeRecord* const member = present->find(primary);
+    const dht::NodeRecord* const member = present->find(*primary);
     const bool is_down = member == nullptr || member->state == dht::NodeState::down;
     return service_.now() < end && !(std::exchange(was_down, is_down) && is_down);
   };
-  members_.call(map, primary, std::move(question), std::move(keeps_waiting),
+  members_.call(map, *primary, std::move(question), std::move(keeps_waiting),
                 [this, bytes, job = std::move(job)](std::error_code error, const std::string& answer) mutable {
                   forwarded_bytes_ -= bytes;
                   ScriptOutcome outcome{.error = error};
@@ -99,11 +94,11 @@ void ScriptRouter::answer(std::string_view bytes, dht::Function<void(std::string
   if (is_new || loads) service_.scripts.add(script, loads ? ScriptCache::Origin::load : ScriptCache::Origin::eval);
   if (loads) return reply(encode_script_outcome({}));
   if (is_stopping_ && script->pace != ScriptPace::quick) return reply({});
-  question->request.script = std::move(script);
-  if (service_.accounts != nullptr)
-    question->request.tenant = &service_.accounts->account_named(question->request.token_name);
-  const auto call =
-      std::make_shared<ForeignCall>(question->cluster, question->request.slot().value_or(0), std::move(reply));
+  ScriptRequest& request = question->request;
+  request.script = std::move(script);
+  if (service_.accounts) request.tenant = &service_.accounts->account_named(request.token_name);
+  request.token_name = {};  // it refers to `bytes`
+  const auto call = std::make_shared<ForeignCall>(question->cluster, request.slot().value_or(0), std::move(reply));
   if (!call->is_for(service_.admin.id(), *service_.admin.map())) return call->give_back();
   std::unique_lock lock(mutex_);
   const auto place = foreign_calls_.insert(foreign_calls_.end(), call);
@@ -113,26 +108,18 @@ void ScriptRouter::answer(std::string_view bytes, dht::Function<void(std::string
     const std::lock_guard erasing(mutex_);
     foreign_calls_.erase(place);
   };
-  queues_.add(std::make_unique<ScriptJob>(ScriptJob{
-      {service_.now() + question->time_left}, ScriptRun(std::move(question->request)), std::move(answer_call), call}));
+  queues_.add(std::make_unique<ScriptJob>(service_.now() + question->time_left, std::move(request), answer_call, call));
 }
 
-std::vector<std::shared_ptr<ForeignCall>> ScriptRouter::open_calls() {
-  const std::lock_guard lock(mutex_);
-  return {foreign_calls_.begin(), foreign_calls_.end()};
-}
-
-void ScriptRouter::give_back_calls() {
+void ScriptRouter::give_back_calls(bool begins_stop) {
+  if (begins_stop) is_stopping_ = true;
   const dht::ClusterMapPtr map = service_.admin.map();
-  for (const std::shared_ptr<ForeignCall>& call : open_calls()) {
-    if (!call->is_for(service_.admin.id(), *map)) call->give_back();
+  std::unique_lock lock(mutex_);
+  const std::vector calls(foreign_calls_.begin(), foreign_calls_.end());
+  lock.unlock();
+  for (const std::shared_ptr<ForeignCall>& call : calls) {
+    if (begins_stop || !call->is_for(service_.admin.id(), *map)) call->give_back();
   }
-}
-
-void ScriptRouter::begin_stop() {
-  is_stopping_ = true;
-  for (const std::shared_ptr<ForeignCall>& call : open_calls())
-    call->give_back();
 }
 
 }  // namespace dhtd::redis

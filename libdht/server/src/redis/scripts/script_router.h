@@ -11,7 +11,6 @@
 #include <mutex>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/member_answer.h"
 #include "redis/scripts/script_queues.h"
@@ -24,24 +23,22 @@ class ScriptRouter {
   ScriptRouter(RedisService& service, ScriptExecutor& executor, dht::base::MemberCalls& members);
 
   ScriptExecutor& executor() const noexcept { return executor_; }
-  void run(ScriptRequest request, ScriptHandler handler);
+  void run(ScriptRequest&& request, ScriptHandler handler);
   /// Sends a question of script_messages.h to all members. Those that do not answer will reply NOSCRIPT.
   void tell_members(std::string question, dht::Function<void()> done);
   /// Takes another member's question.
   void answer(std::string_view bytes, dht::Function<void(std::string)> reply);
   /// Gives back the scripts of other members for slots that this node has handed over. Call this regularly, and after a
   /// hand-over.
-  void give_back_calls();
+  void give_back_calls(bool begins_stop = false);
   /// Gives back the scripts of all other members, and then takes only quick ones. The members close their connections
   /// as soon as this node has left.
-  void begin_stop();
+  void begin_stop() { give_back_calls(true); }
   /// Call this before the node ends. No further script begins, and no member is asked.
   void stop() noexcept { is_stopped_ = true; }
 
  private:
-  std::vector<std::shared_ptr<ForeignCall>> open_calls();
   void route(ScriptJobPtr job);
-  void forward(ScriptJobPtr job, const dht::ClusterMapPtr& map, dht::NodeId primary, std::string question);
 
   RedisService& service_;
   ScriptExecutor& executor_;

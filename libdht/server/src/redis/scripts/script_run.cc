@@ -18,8 +18,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr ScriptLimits kQuickLimits{.cpu_time = milliseconds(5), .memory_bytes = dht::base::kQuickScriptBytes};
-constexpr ScriptLimits kSlowLimits{.cpu_time = milliseconds(1000)};
 /// After such a run the next call of the script begins as a slow one.
 constexpr milliseconds kLongRun{200};
 /// A connection plans its memory for replies of about the size of a value.
@@ -141,12 +139,9 @@ class ScriptRun::Attempt final : public ScriptHost {
     if (!key.starts_with(request_.prefix)) refuse(error_text(dht::Errc::access_denied));
     check_key(service_.limits, request_.database, key);
     const std::uint32_t slot = request_.database.slot_of(key);
-    if (slot != run_.slot_.value_or(slot)) {
-      abort_text = cross_slot_script_text(request_.database);
-      return;
-    }
-    if (is_in_other_partition(key)) {
-      abort_text = cross_slot_text(service_.admin);
+    const bool is_in_other_slot = slot != run_.slot_.value_or(slot);
+    if (is_in_other_slot || is_in_other_partition(key)) {
+      abort_text = is_in_other_slot ? cross_slot_script_text(request_.database) : cross_slot_text(service_.admin);
       return;
     }
     run_.slot_ = slot;
@@ -198,16 +193,13 @@ std::optional<std::uint32_t> ScriptRequest::slot() const {
   return key ? std::optional(database.slot_of(*key)) : std::nullopt;
 }
 
-ScriptRun::ScriptRun(ScriptRequest request) noexcept
-    : request_(std::move(request)), slot_(request_.slot()), pace_(request_.script->pace) {}
-
 ScriptLimits ScriptRun::limits_of(const RedisService& service, dht::Duration time_left) const noexcept {
   const std::size_t value_bytes = service.limits.max_value_bytes;
-  ScriptLimits limits = pace_ == ScriptPace::slow ? kSlowLimits : kQuickLimits;
-  if (pace_ == ScriptPace::slow) limits.memory_bytes = dht::base::slow_script_bytes(value_bytes);
-  limits.time_left = time_left;
-  limits.reply_bytes = kReplyBytesBesideValue + value_bytes;
-  return limits;
+  return {.cpu_time = milliseconds(pace_ == ScriptPace::slow ? 1000 : 5),
+          .time_left = time_left,
+          .memory_bytes =
+              pace_ == ScriptPace::slow ? dht::base::slow_script_bytes(value_bytes) : dht::base::kQuickScriptBytes,
+          .reply_bytes = kReplyBytesBesideValue + value_bytes};
 }
 
 void ScriptRun::note_pace(ScriptEnd end, bool was_long) const noexcept {
@@ -244,7 +236,8 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
     return std::move(attempt.used);
   }
   messages_.clear();
-  if (end != ScriptEnd::malformed) outcome_.reply = std::string();
+  if (outcome_.is_malformed) return EntryCopies();
+  outcome_.reply = std::string();
   if (attempt.has_found_keys()) {
     if (++restarts_ < kMostRestarts) return std::nullopt;
     outcome_.reply = error_reply(aborted_text("it has started over 100 times for keys that KEYS does not name"));
@@ -253,11 +246,11 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
     return std::nullopt;
   } else if (end == ScriptEnd::past_deadline) {
     outcome_.reply = error_reply(kLateScript);
-  } else if (end != ScriptEnd::malformed) {
+  } else {
     outcome_.reply = error_reply(end == ScriptEnd::stopped_by_host ? attempt.abort_text : aborted_text(limit_of(end)));
   }
-  outcome_.was_stopped = end != ScriptEnd::malformed;
-  return EntryCopies(service.limits.max_value_bytes);
+  outcome_.was_stopped = true;
+  return EntryCopies();
 }
 
 void publish_script_messages(RedisService& service, std::vector<dht::pubsub::Message> messages,

@@ -37,7 +37,7 @@ struct ScriptRequest {
   bool only_compiles = false;
   /// The keys that the script has used beside KEYS. Steps refer to them while further ones are added.
   std::list<std::string> found_keys{};
-  std::string token_name{};
+  std::string_view token_name{};              ///< only for the question to another member
   dht::base::Tenant tenant = nullptr;         ///< the token's account on this node
   std::shared_ptr<dht::base::Flow> client{};  ///< null if the client is on another node
 
@@ -73,7 +73,7 @@ struct ScriptOutcome {
 
 class ScriptRun {
  public:
-  explicit ScriptRun(ScriptRequest request) noexcept;
+  explicit ScriptRun(ScriptRequest&& request) noexcept : request_(std::move(request)) {}
 
   const ScriptRequest& request() const noexcept { return request_; }
   std::optional<std::uint32_t> slot() const noexcept { return slot_; }
@@ -93,6 +93,7 @@ class ScriptRun {
   // The results of the last attempt.
   ScriptOutcome& outcome() noexcept { return outcome_; }
   std::vector<dht::pubsub::Message>& messages() noexcept { return messages_; }
+  void move_found_keys_to_outcome() noexcept { outcome_.found_keys.swap(request_.found_keys); }
 
  private:
   class Attempt;
@@ -101,8 +102,8 @@ class ScriptRun {
   void note_pace(ScriptEnd end, bool was_long) const noexcept;
 
   ScriptRequest request_;
-  std::optional<std::uint32_t> slot_;
-  ScriptPace pace_;
+  std::optional<std::uint32_t> slot_ = request_.slot();
+  ScriptPace pace_ = request_.script->pace;
   unsigned restarts_ = 0;  ///< for further keys
   ScriptOutcome outcome_;
   std::vector<dht::pubsub::Message> messages_;

@@ -11,7 +11,7 @@
 namespace dhtd::redis {
 namespace {
 
-std::shared_ptr<dht::StoredEntry> to_shared(std::optional<dht::StoredEntry> entry) {
+std::shared_ptr<dht::StoredEntry> to_shared(std::optional<dht::StoredEntry>&& entry) {
   return entry ? std::make_shared<dht::StoredEntry>(*std::move(entry)) : nullptr;
 }
 
@@ -35,42 +35,40 @@ EntryCopies::Copy& EntryCopies::copy_of(std::string_view key) {
                                                        : copies_.emplace_hint(found, key, Copy())->second;
 }
 
-EntryCopies::Copy& EntryCopies::set_entry(std::string_view key, SharedEntry entry) {
-  Copy& copy = copy_of(key);
+void EntryCopies::set_entry(std::string_view key, Copy& copy, SharedEntry entry) noexcept {
   const std::size_t bytes = key.size() + (entry ? entry->value.size() : 0);
   bytes_ += bytes - std::exchange(copy.counted_bytes, bytes);
   copy.entry = std::move(entry);
-  return copy;
 }
 
 void EntryCopies::begin_with(std::string_view key, SharedEntry entry) {
-  Copy& copy = set_entry(key, std::move(entry));
-  copy.first_version = copy.entry ? copy.entry->version : 0;
-  copy.first_expiry_ms = copy.entry ? copy.entry->expires_at_ms : 0;
+  Copy& copy = copy_of(key);
+  copy.first_version = entry ? entry->version : 0;
+  copy.first_expiry_ms = entry ? entry->expires_at_ms : 0;
   copy.is_added = true;
+  set_entry(key, copy, std::move(entry));
 }
 
-void EntryCopies::add(std::string_view key, dht::StepResult read) {
+void EntryCopies::add(std::string_view key, dht::StepResult&& read) {
   begin_with(key, to_shared(dht::base::copy_of_entry(std::move(read))));
 }
 
 bool EntryCopies::add_from(const EntryCopies& other, std::string_view key) {
   const auto found = other.copies_.find(key);
-  const bool is_known = found != other.copies_.end();
-  begin_with(key, is_known ? found->second.entry : nullptr);
-  return is_known;
+  begin_with(key, found != other.copies_.end() ? found->second.entry : nullptr);
+  return found != other.copies_.end();
 }
 
 std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
   if (steps.empty()) return {};
   dht::base::TransactionRun transaction(steps);
-  // A single step that fails changes nothing, so it needs no further copy.
-  const bool is_in_place = steps.size() == 1;
-  for (std::size_t i = 0; i < transaction.keys().size(); ++i) {
-    const SharedEntry& entry = copy_of(transaction.keys()[i].key).entry;
-    if (!entry) continue;
-    is_in_place&& entry.use_count() == 1 ? transaction.set_entry(i, std::move(*entry))
-                                         : transaction.set_entry(i, *entry);
+  // A single step that fails changes nothing, so it needs a copy only to change a shared entry.
+  Copy& first = copy_of(steps.front().key);
+  const bool is_in_place = steps.size() == 1 && first.entry && (first.entry.use_count() == 1 || !steps[0].may_write());
+  if (is_in_place) transaction.set_entry(0, std::move(*first.entry));
+  for (std::size_t i = 0; !is_in_place && i < transaction.keys().size(); ++i) {
+    if (const auto& entry = (i == 0 ? first : copy_of(transaction.keys()[i].key)).entry)
+      transaction.set_entry(i, *entry);
   }
   // No command looks at versions, so any version will do.
   std::error_code error = transaction.run(dht::base::kCopyTimeMs, max_value_bytes_, [] { return dht::Version{1}; });
@@ -78,30 +76,32 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
     const auto& entry = transaction.keys()[transaction.key_of_step(transaction.result().failed_step.value_or(0))].entry;
     if (entry && dht::base::Collection::in(entry->value.view())) error = dht::Errc::wrong_type;
   }
-  if (error && !is_in_place) throw CommandError(error_text(error));
-  const bool only_expires = is_in_place && steps.front().action == Step::Action::expire;
+  if (auto& lent = transaction.keys()[0].entry; is_in_place && lent) *first.entry = *std::move(lent);
+  if (error) throw CommandError(error_text(error));
   for (auto& state : transaction.keys()) {
-    Copy& copy = set_entry(state.key, to_shared(std::move(state.entry)));
-    copy.is_changed |= state.is_changed;
-    copy.has_new_value |= state.is_changed && !only_expires;
+    if (!state.is_changed) continue;
+    Copy& copy = steps.size() == 1 ? first : copy_of(state.key);
+    set_entry(state.key, copy, is_in_place && state.entry ? std::move(copy.entry) : to_shared(std::move(state.entry)));
+    has_changes_ = copy.is_changed = true;
+    copy.has_new_value |= steps.size() > 1 || steps.front().action != Step::Action::expire;
     copy.has_new_ttl |= state.has_new_ttl;
   }
-  if (error) throw CommandError(error_text(error));
   return std::move(transaction.result().steps);
 }
 
-void EntryCopies::merge(const EntryCopies& later) {
+std::size_t EntryCopies::merge(const EntryCopies& later) {
+  std::size_t changed_bytes = 0;
   for (const auto& [key, its] : later.copies_) {
-    if (copies_.try_emplace(key, its).second) bytes_ += its.counted_bytes;
-    Copy& copy = set_entry(key, its.entry);
-    copy.is_changed |= its.is_changed;
-    copy.has_new_value |= its.has_new_value;
-    copy.has_new_ttl |= its.has_new_ttl;
+    const auto [at, is_new] = copies_.try_emplace(key, its);
+    if (is_new) bytes_ += its.counted_bytes;
+    if (!its.is_changed) continue;
+    changed_bytes += its.counted_bytes;
+    set_entry(key, at->second, its.entry);
+    has_changes_ = at->second.is_changed = true;
+    at->second.has_new_value |= its.has_new_value;
+    at->second.has_new_ttl |= its.has_new_ttl;
   }
-}
-
-bool EntryCopies::has_changes() const noexcept {
-  return std::ranges::any_of(copies_, [](const auto& item) { return item.second.is_changed; });
+  return changed_bytes;
 }
 
 bool EntryCopies::is_too_large() const noexcept {

@@ -22,11 +22,10 @@ namespace dhtd::redis {
 
 class EntryCopies {
  public:
-  /// Only for merging.
-  EntryCopies() = default;
+  EntryCopies() = default;  ///< only for merging
   explicit EntryCopies(std::size_t max_value_bytes) noexcept : max_value_bytes_(max_value_bytes) {}
 
-  void add(std::string_view key, dht::StepResult read);
+  void add(std::string_view key, dht::StepResult&& read);
   /// Begins with the present entry of `other`. Returns false, and takes the key for absent, if `other` lacks it.
   bool add_from(const EntryCopies& other, std::string_view key);
   bool has(std::string_view key) const noexcept { return copies_.contains(key); }
@@ -39,12 +38,12 @@ class EntryCopies {
 
   /// A key that was not added is absent. Throws CommandError, and changes nothing, if a step fails.
   std::vector<dht::StepResult> run(std::span<const Step> steps);
-  /// Takes the entries of `later`, which began where those of this object have ended.
-  void merge(const EntryCopies& later);
+  /// Takes the entries of `later`, which began where those of this object have ended. Returns the changed bytes.
+  std::size_t merge(const EntryCopies& later);
 
   /// The key must be known.
   bool is_changed(std::string_view key) const noexcept { return copies_.find(key)->second.is_changed; }
-  bool has_changes() const noexcept;
+  bool has_changes() const noexcept { return has_changes_; }
   /// True if one transaction cannot store the entries.
   bool is_too_large() const noexcept;
   /// One step for each changed entry. The steps refer to this object.
@@ -55,7 +54,7 @@ class EntryCopies {
   void reduce_to_guards(std::vector<Step>& steps);
 
  private:
-  /// Null if the key is absent. Objects share an entry until steps run on it.
+  /// Null if the key is absent. Objects share an entry until a step changes it.
   using SharedEntry = std::shared_ptr<dht::StoredEntry>;
 
   struct Copy {
@@ -72,11 +71,12 @@ class EntryCopies {
   };
 
   Copy& copy_of(std::string_view key);
-  Copy& set_entry(std::string_view key, SharedEntry entry);
+  void set_entry(std::string_view key, Copy& copy, SharedEntry entry) noexcept;
   void begin_with(std::string_view key, SharedEntry entry);
 
   std::size_t max_value_bytes_ = 0;
   std::size_t bytes_ = 0;
+  bool has_changes_ = false;
   std::map<std::string, Copy, std::less<>> copies_;
 };
 

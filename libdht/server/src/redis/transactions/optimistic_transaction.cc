@@ -6,9 +6,12 @@
 
 namespace dhtd::redis {
 
+using std::chrono::milliseconds;
+
 bool OptimisticTransaction::join(Participant& participant, dht::Instant now) {
   if (!participant.has_time(now)) return false;
   participant.runs_last = false;
+  began_ = now;
   waiting_.push_back({&participant});
   return true;
 }
@@ -19,30 +22,29 @@ void OptimisticTransaction::need(std::string_view key) {
   steps_.push_back(Step::read(key));
 }
 
-void OptimisticTransaction::add_result(Participant& participant, EntryCopies used) {
-  const bool writes = used.has_changes();
-  if (writes && waiting_.size() > 1) entries_.merge(used);
-  if (writes || !is_snapshot() || used.has_key_that([this](auto key) { return entries_.is_changed(key); })) {
-    results_.push_back({&participant, writes, std::move(used)});
-  } else {
+std::size_t OptimisticTransaction::add_result(Participant& participant, EntryCopies&& used) {
+  if (!used.has_changes() && !used.has_key_that([this](auto key) { return entries_.is_changed(key); })) {
     participant.state = Participant::State::done;  // it has taken effect at the time of the read
+    return 0;
   }
+  results_.push_back({&participant, used.has_changes(), std::move(used)});
+  return waiting_.size() > 1 ? entries_.merge(results_.back().used) : 0;
 }
 
 OptimisticTransaction::Next OptimisticTransaction::commit() {
-  is_committing_ = true;
+  ++commits_;
   waiting_ = std::exchange(results_, {});
-  entries_ = {};
   // A single result is never committed again, so it need not be kept.
-  for (Part& part : waiting_)
-    waiting_.size() == 1 ? std::swap(entries_, part.used) : entries_.merge(part.used);
+  entries_ = waiting_.size() == 1 ? std::move(waiting_.front().used) : EntryCopies();
+  for (std::size_t i = 0; waiting_.size() > 1 && i < waiting_.size(); ++i)
+    entries_.merge(waiting_[i].used);
   steps_ = entries_.guarded_steps();
   return steps_.empty() ? end({}) : Next::send;
 }
 
 OptimisticTransaction::Next OptimisticTransaction::commit(std::vector<Step> checks, std::span<const Step> writes) {
   if (checks.empty() && writes.empty() && is_snapshot()) return end({});
-  is_committing_ = true;
+  ++commits_;
   waiting_.front().writes = !dht::base::only_reads(writes);
   steps_ = std::move(checks);
   entries_.reduce_to_guards(steps_);
@@ -55,10 +57,8 @@ dht::Instant OptimisticTransaction::first_deadline() const noexcept {
   return deadline_of(*std::ranges::min_element(waiting_, {}, deadline_of));
 }
 
-/// A commit that is given up has an unknown outcome, so it gets some time even after the deadline.
-std::chrono::milliseconds OptimisticTransaction::timeout(dht::Instant now) const noexcept {
-  using std::chrono::milliseconds;
-  return std::max(std::chrono::ceil<milliseconds>(first_deadline() - now), milliseconds(is_committing_ ? 500 : 1));
+milliseconds OptimisticTransaction::timeout(dht::Instant now, milliseconds for_commit) const noexcept {
+  return std::max(std::chrono::ceil<milliseconds>(first_deadline() - now), commits_ > 0 ? for_commit : milliseconds(1));
 }
 
 OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, dht::TransactionResult& result,
@@ -67,7 +67,7 @@ OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, d
     const bool may_spare_others = waiting_.size() > 1 && result.failed_step;
     return may_spare_others ? commit_without(steps_.at(*result.failed_step).key, now) : end(dht::Errc::conflict);
   }
-  if (error || is_committing_) return end(error);
+  if (error || commits_ > 0) return end(error);
   for (std::size_t i = 0; i < result.steps.size(); ++i) {
     read_size_.add(value_of(result.steps[i]).size());
     entries_.add(steps_[i].key, std::move(result.steps[i]));
@@ -81,7 +81,9 @@ OptimisticTransaction::Next OptimisticTransaction::take(std::error_code error, d
 OptimisticTransaction::Next OptimisticTransaction::commit_without(std::string_view changed_key, dht::Instant now) {
   std::set<std::string_view> stale{changed_key};
   for (Part& part : waiting_) {
-    if (part.participant->has_time(now) && !part.used.has_key_that([&](auto key) { return stale.contains(key); })) {
+    if (commits_ == kMostCommits) part.participant->largest_group = 1 + waiting_.size() / kMostCommits;
+    const bool may_go_on = part.participant->has_time(now) && commits_ < kMostCommits;
+    if (may_go_on && !part.used.has_key_that([&](auto key) { return stale.contains(key); })) {
       results_.push_back(std::move(part));
       continue;
     }
@@ -103,8 +105,9 @@ OptimisticTransaction::Next OptimisticTransaction::end(std::error_code error) {
     Participant& one = *part.participant;
     const bool has_only_read = error == Errc::outcome_unknown && !part.writes;
     const bool has_more_time = error == Errc::not_applied && one.deadline > timed_out_at;
-    one.error = has_only_read ? Errc::not_applied : error;
-    one.runs_alone |= may_be_fault_of_one;
+    const bool was_short_read = error == Errc::not_applied && commits_ == 0 && timed_out_at < began_ + kLeastTime;
+    if (!was_short_read || one.error != Errc::conflict) one.error = has_only_read ? Errc::not_applied : error;
+    if (may_be_fault_of_one) one.largest_group = 1;
     one.runs_last = error == Errc::conflict;
     if (error == Errc::conflict || may_be_fault_of_one || has_only_read || has_more_time) continue;
     one.state = error ? Participant::State::failed : Participant::State::done;

@@ -3,7 +3,7 @@
 // `steps()` to the table, and passes the answer to `take`.
 //
 // Several clients may share the read and the commit. A conflict repeats only the participants that have used the
-// changed key, or a write of such a participant. No write is repeated after an unknown outcome.
+// changed key, or a write of such a participant, up to kMostCommits. No write is repeated after an unknown outcome.
 //
 // Thread rule: use an object from one thread at a time.
 #pragma once
@@ -40,13 +40,16 @@ struct Participant {
   dht::Instant deadline{};
   State state = State::open;
   std::error_code error{};
-  bool runs_alone = false;  ///< it may have caused the error of a shared attempt
-  bool runs_last = false;   ///< it may lose its next attempt, too, so others should not build on its writes
+  std::size_t largest_group = SIZE_MAX;  ///< the most participants that its next attempt should have
+  bool runs_last = false;                ///< it may lose again, so others should not build on its writes
 };
 
 class OptimisticTransaction {
  public:
   enum class Next : std::uint8_t { send, compute, end };
+  /// After so many conflicts all participants start over in smaller groups, which separates the losers from the rest.
+  static constexpr unsigned kMostCommits = 4;
+  static constexpr std::chrono::milliseconds kLeastTime{500};  ///< a shorter timeout proves no fault of the cluster
 
   explicit OptimisticTransaction(std::size_t max_value_bytes) noexcept : entries_(max_value_bytes) {}
 
@@ -60,15 +63,16 @@ class OptimisticTransaction {
   bool is_snapshot() const noexcept { return reads_ <= 1; }
 
   EntryCopies& entries() noexcept { return entries_; }
-  /// Takes the entries that a participant has used, as it has left them. Later participants see its changes.
-  void add_result(Participant& participant, EntryCopies used);
+  /// Takes the entries of a snapshot as a participant has left them. Returns the bytes that it changes for the others.
+  std::size_t add_result(Participant& participant, EntryCopies&& used);
   /// Stores the results, with one step for each key.
   Next commit();
   /// For a single participant that has computed steps. `checks` are the first steps that are sent, `writes` the last.
   Next commit(std::vector<Step> checks, std::span<const Step> writes);
 
   std::span<const Step> steps() const noexcept { return steps_; }
-  std::chrono::milliseconds timeout(dht::Instant now) const noexcept;
+  /// A commit that is given up has an unknown outcome, so it gets `for_commit` even after the deadline.
+  std::chrono::milliseconds timeout(dht::Instant now, std::chrono::milliseconds for_commit = kLeastTime) const noexcept;
   /// Moves the values out of the result of a read.
   Next take(std::error_code error, dht::TransactionResult& result, dht::Instant now);
 
@@ -89,7 +93,8 @@ class OptimisticTransaction {
   std::vector<Part> results_;  ///< for the next commit
   dht::base::TransactionSize read_size_;
   unsigned reads_ = 0;
-  bool is_committing_ = false;
+  unsigned commits_ = 0;
+  dht::Instant began_{};
 };
 
 }  // namespace dhtd::redis

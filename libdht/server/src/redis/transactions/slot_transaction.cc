@@ -93,7 +93,7 @@ std::span<const Step> SlotTransaction::steps() const noexcept {
 }
 
 std::chrono::milliseconds SlotTransaction::timeout() const {
-  return decision_ ? decision_->attempt.timeout(service_.now()) : service_.deadline();
+  return decision_ ? decision_->attempt.timeout(service_.now(), service_.deadline()) : service_.deadline();
 }
 
 SlotTransaction::Progress SlotTransaction::take(std::error_code error, dht::TransactionResult result) {
@@ -117,9 +117,10 @@ SlotTransaction::Progress SlotTransaction::follow(OptimisticTransaction::Next ne
 
 SlotTransaction::Progress SlotTransaction::decide_next() {
   Decision& decision = *decision_;
+  const bool is_script = decision.next < added_.size() && added_[decision.next].command->script;
+  if (!is_script) choose_script_writes();
   if (decision.computed.is_too_large()) return fail(dht::Errc::too_large);
-  if (decision.next < added_.size() && added_[decision.next].command->script) return Progress::needs_interpreter;
-  choose_script_writes();
+  if (is_script) return Progress::needs_interpreter;
   if (decision.next == added_.size()) return follow(decision.attempt.commit(watch_checks(), steps_));
   const std::size_t first = decision.next;
   TranslatedCommand& command = *added_[first].command;
@@ -145,8 +146,7 @@ std::string SlotTransaction::stop_reply() const {
 
 SlotTransaction::Progress SlotTransaction::run_scripts(Interpreter& interpreter) {
   const auto is_slow = [this] { return present_script().pace() == ScriptPace::slow; };
-  if (is_slow()) return run_script(interpreter);
-  const dht::Instant end = service_.now() + kScriptTaskTime;
+  const dht::Instant end = service_.now() + (is_slow() ? dht::Duration() : kScriptTaskTime);
   Progress progress = run_script(interpreter);
   while ((progress == Progress::deciding || (progress == Progress::needs_interpreter && !is_slow())) &&
          service_.now() < end)
@@ -183,8 +183,10 @@ SlotTransaction::Progress SlotTransaction::run_script(Interpreter& interpreter) 
 void SlotTransaction::choose_script_writes() {
   const EntryCopies written = std::exchange(decision_->script_writes, {});
   if (!written.has_changes()) return;
+  dht::base::TransactionSize size;
   for (const Step& step : decision_->script_steps.emplace_back(written.changing_steps()).get())
-    decision_->computed.add(steps_.emplace_back(step));
+    size.add(steps_.emplace_back(step));
+  decision_->computed.add(size.bytes());
   decision_->chosen.resize(steps_.size());
 }
 
