@@ -2,6 +2,7 @@
 //
 // Within a tenant's share, light items get one half, in the order of their arrival. Heavy items share the other half by
 // cost. So a light item never waits for a whole round of heavy ones. What one side does not use goes to the other.
+// A caller may skip whole groups of items, which keep their places. A call takes time for each tenant and group.
 // Source: Golestani, "A self-clocked fair queueing scheme for broadband applications".
 //
 // Thread rule: use an object from one thread at a time.
@@ -26,50 +27,45 @@ using Tenant = const void*;
 template <typename Item>
 class FairQueue {
  public:
+  using Group = std::uint64_t;
+
   /// An item is light up to `light_cost`.
   explicit FairQueue(std::int64_t light_cost) noexcept : light_cost_(light_cost) {}
 
   bool empty() const noexcept { return size_ == 0; }
   std::size_t size() const noexcept { return size_; }
-
-  /// With `is_guess`, the item counts as heavy whatever its cost.
-  void push(Item item, Tenant tenant, std::int64_t cost, bool is_guess = false) {
-    Share& share = share_of(tenant);
-    ++size_;
-    if (cost <= light_cost_ && !is_guess) return share.light.push_back({std::move(item), cost});
-    share.heavy.push_back({std::move(item), cost, share.heavy_clock + cost, ++pushes_});
-    std::ranges::push_heap(share.heavy, std::greater());
+  bool has(auto accepts) const {
+    return std::ranges::any_of(shares_, [&accepts](const Share& share) { return share.has(accepts); });
   }
 
-  Item pop() {
-    DHT_ASSERT(!empty());
+  /// With `is_guess`, the item counts as heavy whatever its cost.
+  void push(Item item, Tenant tenant, std::int64_t cost, bool is_guess = false, Group group = 0) {
+    Share& share = share_of(tenant);
+    Lane& lane = share.lane_of(group);
+    ++size_;
+    if (cost <= light_cost_ && !is_guess) return lane.light.push_back({std::move(item), cost, 0, ++pushes_});
+    lane.heavy.push_back({std::move(item), cost, share.heavy_clock + cost, ++pushes_});
+    std::ranges::push_heap(lane.heavy, std::greater());
+  }
+
+  Item pop() { return pop(kAnyGroup); }
+  /// Removes the next item for which `accepts(group)` is true. `has(accepts)` must be true.
+  Item pop(auto accepts) {
     Share* next = nullptr;
     for (Share& share : shares_) {
-      if (!share.empty() && (next == nullptr || share.served < next->served)) next = &share;
+      if ((next == nullptr || share.served < next->served) && share.has(accepts)) next = &share;
     }
-    Entry entry = next->pop();
-    clock_ = next->served;
-    next->served += entry.cost;
+    DHT_ASSERT(next != nullptr);
+    Entry entry = next->pop(accepts);
+    clock_ = std::max(clock_, next->served);
+    next->served = clock_ + entry.cost;
     if (--size_ == 0) end_debts();
     return std::move(entry.item);
   }
 
-  /// Removes an item that is queued once, at no cost to its tenant. Takes linear time.
-  void erase(const Item& item) {
-    for (Share& share : shares_) {
-      if (std::erase_if(share.heavy, [&item](const Entry& entry) { return entry.item == item; }) != 0)
-        std::ranges::make_heap(share.heavy, std::greater());
-      for (std::size_t left = share.light.size(); left > 0; --left) {
-        Entry entry = std::move(share.light.front());
-        share.light.pop_front();
-        if (entry.item != item) share.light.push_back(std::move(entry));
-      }
-    }
-    if (--size_ == 0) end_debts();
-  }
-
  private:
   static constexpr std::size_t kKeptShares = 4;
+  static constexpr auto kAnyGroup = [](Group) { return true; };
 
   struct Entry {
     Item item;
@@ -82,26 +78,50 @@ class FairQueue {
     }
   };
 
+  struct Lane {
+    Group group = 0;
+    RingQueue<Entry> light{};
+    std::vector<Entry> heavy{};  ///< a heap
+
+    bool empty() const noexcept { return light.empty() && heavy.empty(); }
+  };
+
   struct Share {
     Tenant tenant = nullptr;
     std::int64_t served = 0;
     std::int64_t heavy_clock = 0;
     std::int64_t light_credit = 0;  ///< how much more the heavy items have got
-    RingQueue<Entry> light{};
-    std::vector<Entry> heavy{};  ///< a heap
+    std::vector<Lane> lanes{};
 
-    bool empty() const noexcept { return light.empty() && heavy.empty(); }
-    Entry pop() {
-      if (!light.empty() && (light_credit >= 0 || heavy.empty())) {
-        Entry entry = std::move(light.front());
-        light.pop_front();
-        light_credit = heavy.empty() ? 0 : light_credit - entry.cost;
+    bool empty() const noexcept { return !has(kAnyGroup); }
+    bool has(auto accepts) const {
+      return std::ranges::any_of(lanes, [&accepts](const Lane& lane) { return !lane.empty() && accepts(lane.group); });
+    }
+    Lane& lane_of(Group group) {
+      if (const auto found = std::ranges::find(lanes, group, &Lane::group); found != lanes.end()) return *found;
+      std::erase_if(lanes, std::mem_fn(&Lane::empty));
+      return lanes.emplace_back(Lane{group});
+    }
+    Entry pop(auto accepts) {
+      RingQueue<Entry>* light = nullptr;
+      std::vector<Entry>* heavy = nullptr;
+      for (Lane& lane : lanes) {
+        if (!accepts(lane.group)) continue;
+        if (!lane.light.empty() && (light == nullptr || light->front() > lane.light.front())) light = &lane.light;
+        if (!lane.heavy.empty() && (heavy == nullptr || heavy->front() > lane.heavy.front())) heavy = &lane.heavy;
+      }
+      if (light != nullptr && (light_credit >= 0 || heavy == nullptr)) {
+        Entry entry = std::move(light->front());
+        light->pop_front();
+        const bool has_heavy = std::ranges::any_of(lanes, [](const Lane& lane) { return !lane.heavy.empty(); });
+        light_credit = heavy != nullptr ? light_credit - entry.cost : has_heavy ? -entry.cost : 0;
         return entry;
       }
-      std::ranges::pop_heap(heavy, std::greater());
-      Entry entry = std::move(heavy.back());
-      heavy.pop_back();
-      heavy_clock = entry.finish;
+      DHT_ASSERT(heavy != nullptr);
+      std::ranges::pop_heap(*heavy, std::greater());
+      Entry entry = std::move(heavy->back());
+      heavy->pop_back();
+      heavy_clock = std::max(heavy_clock, entry.finish);
       light_credit = std::min<std::int64_t>(light_credit, 0) + entry.cost;
       return entry;
     }

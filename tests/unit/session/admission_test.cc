@@ -1,6 +1,7 @@
 // Admission, as clients meet it. Node 1 is the primary of partition 0, and node 2 of partition 1.
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -210,6 +211,66 @@ TEST_CASE("Admission: writes that pass a silent backup keep the pace") {
   bench.put(1, 5, 100'000);
   bench.one.scheduler.run_for(1500ms);
   CHECK(bench.end_begun(1) == 2);
+}
+
+/// An Admission whose operations have the size of a window. Each has a client of its own.
+struct FullWindows {
+  void ask(OperationId id, node::MemberMask followers, base::Tenant tenant = nullptr) {
+    const auto flow = std::make_shared<base::Flow>();
+    flow->tenant = tenant;
+    admission.wait(*flow, {NodeId{2}, followers, true, true, node::Admission::kWindowBytes}, id);
+    scheduler.run_until_idle();
+  }
+  void end(OperationId id) {
+    REQUIRE(begun.erase(id) == 1);
+    scheduler.run_until_idle();
+  }
+
+  ManualScheduler scheduler;
+  node::Admission admission{scheduler, [this](OperationId id, node::Admission::Ticket ticket, Instant) {
+                              return begun.emplace(id, std::move(ticket)).second;
+                            }};
+  std::map<OperationId, node::Admission::Ticket> begun;
+};
+
+TEST_CASE_FIXTURE(FullWindows, "Admission: clients that pass each other do not starve one that needs both followers") {
+  ask(1, 0b01);
+  ask(2, 0b11);
+  ask(3, 0b10);
+  ask(4, 0b01);
+  CHECK(begun.contains(3));
+  end(1);
+  CHECK(begun.contains(2));
+  ask(5, 0b10);
+  CHECK(begun.size() == 3);  // a window, and one operation that passes each follower
+}
+
+TEST_CASE_FIXTURE(FullWindows, "Admission: tenants pass a silent backup in turn, and the passed keep their order") {
+  for (OperationId id = 1; id < 10; ++id)
+    ask(id, id < 4 ? 0b01 : 0b10);
+  ask(10, 0b10, this);
+  ask(11, 0b10, this);
+  end(4);
+  end(10);
+  end(5);
+  CHECK(begun.contains(11));
+  end(1);
+  end(2);
+  end(3);
+}
+
+TEST_CASE("FairQueue: skipping a group takes no time for each item") {
+  base::FairQueue<unsigned> queue(1);
+  for (unsigned item = 0; item <= 5000; ++item)
+    queue.push(item, nullptr, 1, false, item / 5000);
+  int questions = 0;
+  const auto is_second = [&questions](std::uint64_t group) {
+    ++questions;
+    return group == 1;
+  };
+  CHECK(queue.pop(is_second) == 5000);
+  CHECK(questions <= 4);
+  CHECK(queue.pop() == 0);
 }
 
 TEST_CASE("MemberBits: members keep their bits, and a new one gets that of a removed one") {

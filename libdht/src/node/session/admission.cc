@@ -6,8 +6,6 @@
 
 #include <dht/storage.h>
 
-#include "base/assert.h"
-
 namespace dht::node {
 namespace {
 
@@ -37,26 +35,22 @@ std::uint64_t write_bytes_per_s(std::uint32_t pressure) noexcept {
   return pressure == 0 ? 0 : static_cast<std::uint64_t>(kFastestBytesPerS * std::exp2(-kHalvings * level));
 }
 
-inline void Admission::Window::add(MemberMask members, std::int64_t bytes) noexcept {
+inline void Admission::Window::add(const Ticket::Place& place, std::int64_t bytes) noexcept {
   used_bytes += bytes;
-  followers |= members;
-  for_each_bit(members, [&](std::size_t bit) { used_bytes_of[bit] += bytes; });
+  if (place.has_passed) passed_bytes += bytes;
+  followers |= place.followers;
+  for_each_bit(place.followers, [&](std::size_t bit) { used_bytes_of[bit] += bytes; });
 }
 
-MemberMask Admission::Window::bottlenecks() const noexcept {
-  MemberMask found = 0;
-  for_each_bit(followers, [&](std::size_t bit) {
-    if (used_bytes - used_bytes_of[bit] < kSpareBytes) found |= MemberMask{1} << bit;
+inline auto Admission::Window::room() const noexcept {
+  MemberMask bottlenecks = 0;
+  for_each_bit(is_full() ? followers : 0, [&](std::size_t bit) {
+    if (used_bytes - used_bytes_of[bit] < kSpareBytes) bottlenecks |= MemberMask{1} << bit;
   });
-  return found;
+  return [is_open = !is_full(), bottlenecks](MemberMask needed) { return is_open || (bottlenecks & ~needed) != 0; };
 }
 
-inline bool Admission::Window::can_start() const noexcept {
-  if (queue.empty()) return false;
-  bool has_room = !is_full();
-  if (!has_room) for_each_bit(bottlenecks(), [&](std::size_t bit) { has_room |= queued_of[bit] < queue.size(); });
-  return has_room;
-}
+inline bool Admission::Window::can_start() const noexcept { return !queue.empty() && queue.has(room()); }
 
 Admission::Ticket Admission::take(base::Flow& flow, const Claim& claim) {
   const base::Lock lock(mutex_);
@@ -70,8 +64,7 @@ Admission::Ticket Admission::try_take(base::Flow& flow, const Claim& claim) {
   Window& window = window_for(claim);
   const bool is_light = bytes <= kLightBytes && flow.in_flight == 0 &&
                         (!is_paced(claim.writes) || next_light_write_at_ < strand_.now() + kLightPaceLead);
-  const bool has_room = !window.is_full() || (window.bottlenecks() & ~claim.followers) != 0;
-  if (!is_light && (!has_room || window.can_start() || is_held_by_pace(window))) return {};
+  if (!is_light && (!window.room()(claim.followers) || window.can_start() || is_held_by_pace(window))) return {};
   if (is_paced(claim.writes)) advance(is_light ? next_light_write_at_ : next_write_at_, bytes);
   return charge(window, flow, claim.followers, bytes);
 }
@@ -110,20 +103,19 @@ Admission::Window& Admission::window_for(const Claim& claim) {
 }
 
 Admission::Ticket Admission::charge(Window& window, base::Flow& flow, MemberMask followers, std::int64_t bytes) {
-  bytes = bytes_in_window(bytes);
-  window.add(followers, bytes);
-  ++flow.in_flight;
-  update(window);
   Ticket ticket;
   ticket.flow_ = flow.shared_from_this();
-  ticket.place_ = {this, &window, followers, bytes};
+  ticket.place_ = {this, &window, followers, bytes_in_window(bytes), window.is_full()};
+  window.add(ticket.place_, ticket.place_.bytes);
+  ++flow.in_flight;
+  update(window);
   return ticket;
 }
 
 void Admission::release(Ticket& ticket) {
   --ticket.flow_->in_flight;
   const base::Lock lock(mutex_);
-  ticket.place_.window->add(ticket.place_.followers, -ticket.place_.bytes);
+  ticket.place_.window->add(ticket.place_, -ticket.place_.bytes);
   update(*ticket.place_.window);
 }
 
@@ -146,26 +138,8 @@ void Admission::pace(const Claim& claim, std::int64_t bytes) {
 void Admission::enqueue(Backlog& backlog) {
   const Claim& claim = backlog.operations.front().claim;
   Window& window = window_for(claim);
-  backlog.window = &window;
-  backlog.arrival = ++arrivals_;
-  window.queue.push(&backlog, backlog.tenant, bytes_in_window(cost_of(*backlog.flow, claim)));
-  for_each_bit(claim.followers, [&window](std::size_t bit) { ++window.queued_of[bit]; });
+  window.queue.push(&backlog, backlog.tenant, bytes_in_window(cost_of(*backlog.flow, claim)), false, claim.followers);
   update(window);
-}
-
-Admission::Backlog& Admission::dequeue(Window& window) {
-  Backlog* next = window.is_full() ? nullptr : window.queue.pop();
-  if (next == nullptr) {  // the flows that are passed keep their places in the fair order
-    const MemberMask bottlenecks = window.bottlenecks();
-    for (auto& [flow, backlog] : backlogs_) {
-      if (backlog.window != &window || (bottlenecks & ~backlog.operations.front().claim.followers) == 0) continue;
-      if (next == nullptr || backlog.arrival < next->arrival) next = &backlog;
-    }
-    DHT_ASSERT(next != nullptr);
-    window.queue.erase(next);
-  }
-  for_each_bit(next->operations.front().claim.followers, [&window](std::size_t bit) { --window.queued_of[bit]; });
-  return *next;
 }
 
 void Admission::update(const Window& window) {
@@ -190,7 +164,7 @@ std::optional<Admission::Admitted> Admission::admit_next() {
       continue;
     }
     last_served_ = at->first;
-    Backlog& backlog = dequeue(window);
+    Backlog& backlog = *window.queue.pop(window.room());
     const Waiting operation = backlog.operations.front();
     backlog.operations.pop_front();
     Admitted admitted{

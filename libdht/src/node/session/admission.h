@@ -6,8 +6,8 @@
 // flow's operations begin in their order. A light one does not wait if the flow has nothing else in flight.
 //
 // The operations that wait for a silent follower would keep a window full. So an operation also begins if all but
-// kSpareBytes of the window involve one member that does not hold its key. This needs no timeout, and a window grows by
-// at most kSpareBytes and one operation for each follower that a partition has.
+// kSpareBytes of the window involve one member that does not hold its key. It passes in the fair order, and does not
+// count towards a full window, so the operations that it has passed begin no later for it.
 //
 // Thread rule: all methods may be called from any thread. The strand runs no task of a destroyed object.
 #pragma once
@@ -78,6 +78,7 @@ class Admission {
       Window* window = nullptr;
       MemberMask followers = 0;
       std::int64_t bytes = 0;
+      bool has_passed = false;  ///< the window was full when the operation began
     };
 
     std::shared_ptr<base::Flow> flow_;
@@ -121,23 +122,20 @@ class Admission {
     std::shared_ptr<base::Flow> flow{};
     base::Tenant tenant = nullptr;
     base::RingQueue<Waiting> operations{};
-    const Window* window = nullptr;
-    std::uint64_t arrival = 0;  ///< orders the flows by the time when they joined the queue
   };
   struct Window {
     bool is_here = false;
     bool writes = false;
     std::int64_t used_bytes = 0;
-    base::FairQueue<Backlog*> queue{kLightBytes};
-    MemberMask followers = 0;  ///< of all operations so far
-    /// For each follower, the parts of `used_bytes` and of `queue` that involve it.
-    std::array<std::int64_t, kMemberBits> used_bytes_of{};
-    std::array<std::size_t, kMemberBits> queued_of{};
+    std::int64_t passed_bytes = 0;                          ///< a part of `used_bytes`
+    base::FairQueue<Backlog*> queue{kLightBytes};           ///< grouped by followers
+    MemberMask followers = 0;                               ///< of all operations so far
+    std::array<std::int64_t, kMemberBits> used_bytes_of{};  ///< for each follower
 
-    bool is_full() const noexcept { return used_bytes >= kWindowBytes; }
-    void add(MemberMask members, std::int64_t bytes) noexcept;
-    /// The followers that all but kSpareBytes of the window involve.
-    MemberMask bottlenecks() const noexcept;
+    bool is_full() const noexcept { return used_bytes - passed_bytes >= kWindowBytes; }
+    void add(const Ticket::Place& place, std::int64_t bytes) noexcept;
+    /// Returns a predicate that tells whether an operation with the given followers has room.
+    auto room() const noexcept;
     /// True if a waiting operation has room.
     bool can_start() const noexcept;
   };
@@ -160,8 +158,6 @@ class Admission {
   /// Moves `next_at` by the time that these bytes take at the present rate.
   void advance(Instant& next_at, std::int64_t bytes) const DHT_REQUIRES(mutex_);
   void enqueue(Backlog& backlog) DHT_REQUIRES(mutex_);
-  /// Removes the flow whose turn it is. `can_start` must be true.
-  Backlog& dequeue(Window& window) DHT_REQUIRES(mutex_);
   /// Call this after each change of a window.
   void update(const Window& window) DHT_REQUIRES(mutex_);
 
@@ -176,7 +172,6 @@ class Admission {
   std::map<std::pair<NodeId, bool>, Window> windows_ DHT_GUARDED_BY(mutex_);
   std::pair<NodeId, bool> last_served_ DHT_GUARDED_BY(mutex_);
   std::unordered_map<const base::Flow*, Backlog> backlogs_ DHT_GUARDED_BY(mutex_);
-  std::uint64_t arrivals_ DHT_GUARDED_BY(mutex_) = 0;
   std::uint64_t write_bytes_per_s_ DHT_GUARDED_BY(mutex_) = 0;
   Instant next_write_at_ DHT_GUARDED_BY(mutex_);
   Instant next_light_write_at_ DHT_GUARDED_BY(mutex_);
