@@ -49,6 +49,7 @@ struct ReplicaActions {
     /// The value of `outcome.entry`, if one change has woken several reads. Each gets its copy only when it is
     /// answered, which the owner may defer.
     std::shared_ptr<const std::string> shared_value{};
+    OperationId operation = 0;  ///< see `ReadRequest`
 
     void answer() {
       if (shared_value && outcome.entry) outcome.entry->value = Value(*shared_value);

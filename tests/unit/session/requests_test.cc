@@ -228,23 +228,55 @@ TEST_CASE("a write that meets damage waits for the hand-over, but is refused bef
   }
 }
 
+TEST_CASE("a write that meets damage waits in a window, and is refused if no hand-over comes") {
+  SessionBench one(1, durable(copied_map(2)), {.is_durable = true, .disk_times = {0ms, 0ms}});
+  SessionBench two(2, durable(copied_map(2)), {.is_durable = true});
+  const std::string key = one.key_in(0);
+  one.put(key);
+  for (int i = 0; i < 5; ++i) {
+    one.tick_after(20ms);
+    two.tick_after(20ms);
+    one.deliver_to(two);
+  }
+  one.disk.flip_bit({one.session.table().id(), 0}, key);
+  const auto flow = std::make_shared<base::Flow>();
+  const base::FlowScope scope(*flow);
+  const auto first = one.put(key, "v", {.deadline = 1min});
+  CHECK(flow->in_flight == 1);
+  one.tick_after(2 * one.session.table().lease());
+  CHECK(*first == Errc::not_applied);
+  CHECK(*one.put(key, "v", {.deadline = 1min}) == Errc::not_applied);
+}
+
+TEST_CASE("RequestRouter: a write that waits for the disk keeps a copy only within the request memory") {
+  SessionBench one(1, even_map(1, 1), {.is_durable = true});
+  one.disk.hang(DiskCalls::all);
+  const std::string value(600, 'v');
+  one.put("k", value);
+  const auto second = one.put("k", value);
+  CHECK(one.request_memory.used_bytes() > value.size());
+  CHECK(one.operations.has([&](const node::Operation& write) { return write.request_bytes() < value.size(); }));
+  one.disk.resume();
+  one.scheduler.run_for(1s);
+  CHECK(has_succeeded(second));
+  CHECK(one.request_memory.used_bytes() == 0);
+}
+
 TEST_CASE("WokenReads: other work runs between the slices, and every read gets the value") {
   constexpr std::size_t kReads = 200;
   SessionBench one(1, even_map(1, 1));
   std::string value = "tiny";
   std::size_t slice = node::WokenReads::kSliceReads;
   RequestMemory::Reservation of_others;
-  bool retires = false;
+  void (node::ClusterSession::*end)() = nullptr;
   SUBCASE("a tiny value") {}
   SUBCASE("a large value") {
     slice = 8;
     value.resize(node::WokenReads::kSliceBytes / slice);
   }
-  SUBCASE("no memory to keep the value") {
-    of_others = one.request_memory.take(1000);
-    slice = kReads;
-  }
-  SUBCASE("the session ends") { retires = true; }
+  SUBCASE("no memory to keep the value") { of_others = one.request_memory.take(1000); }
+  SUBCASE("the session ends") { end = &node::ClusterSession::retire; }
+  SUBCASE("the node leaves") { end = &node::ClusterSession::detach; }
   std::size_t answered = 0;
   for (std::size_t i = 0; i < kReads; ++i) {
     GetHandler count = [&](std::error_code, const std::optional<Entry>& entry) {
@@ -254,11 +286,24 @@ TEST_CASE("WokenReads: other work runs between the slices, and every read gets t
   }
   CHECK(has_succeeded(one.put("k", value)));
   CHECK(answered == slice);
-  if (retires) one.session.retire();
-  one.scheduler.post([&] { CHECK(answered == (retires ? kReads : std::min(2 * slice, kReads))); });
+  CHECK(one.operations.take_expired(one.scheduler.now() + 2min).empty());
+  if (end != nullptr) (one.session.*end)();
+  one.scheduler.post([&] { CHECK(answered == (end != nullptr ? kReads : std::min(2 * slice, kReads))); });
   one.scheduler.run_until_idle();
   CHECK(answered == kReads);
   CHECK(one.request_memory.used_bytes() == (of_others ? 1000 : 0));
+}
+
+TEST_CASE("WokenReads: a read that has ended takes no bytes of a slice") {
+  SessionBench one(1, even_map(1, 1));
+  std::size_t bytes = 0;
+  for (int i = 0; i < 10; ++i) {
+    one.operations.take_all(false);
+    GetHandler count = [&](std::error_code, const std::optional<Entry>& entry) { bytes += entry.value().value.size(); };
+    one.session.requests().submit(request::Get{"k", 0}, 1min, count, {});
+  }
+  one.put("k", std::string(node::WokenReads::kSliceBytes, 'v'));
+  CHECK(bytes == node::WokenReads::kSliceBytes);
 }
 
 TEST_CASE("PeerServer: a malformed request closes its connection") {

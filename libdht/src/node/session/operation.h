@@ -101,7 +101,7 @@ struct Operation : DeadlineWheel::Link {
     Instant run_at = began;    ///< when this node's replica took it
   } timing{};
 
-  RequestMemory::Reservation memory{};  ///< empty if this node's replica took the request
+  RequestMemory::Reservation memory{};  ///< may be empty if this node's replica took the request
   Admission::Ticket ticket{};           ///< empty if the operation belongs to no base::Flow, or waits
 };
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -105,6 +104,14 @@ std::vector<OperationPtr> OperationTable::take_if(const Filter& is_wanted) {
   return taken;
 }
 
+void OperationTable::lift_deadline(OperationId id) {
+  visit(id, [&deadlines = stripe_of(id).deadlines](Operation& operation) {
+    deadlines.remove(operation);
+    operation.deadline = operation.deadline + kLongestTime;
+    deadlines.add(operation);
+  });
+}
+
 std::vector<OperationPtr> OperationTable::take_expired(Instant now) {
   std::vector<OperationPtr> taken;
   for (Stripe& stripe : stripes_) {
@@ -113,9 +120,7 @@ std::vector<OperationPtr> OperationTable::take_expired(Instant now) {
     stripe.deadlines.take_expired(
         now, [&](DeadlineWheel::Link& link) { taken.push_back(remove(stripe, static_cast<Operation&>(link))); });
   }
-  std::sort(taken.begin(), taken.end(), [](const OperationPtr& one, const OperationPtr& other) {
-    return std::tie(one->deadline, one->id) < std::tie(other->deadline, other->id);
-  });
+  std::ranges::sort(taken, {}, [](const OperationPtr& one) { return std::pair(one->deadline, one->id); });
   return taken;
 }
 

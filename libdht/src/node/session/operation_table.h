@@ -76,6 +76,8 @@ class OperationTable {
     visitor(**found);
     return true;
   }
+  /// For an operation whose result is certain to come.
+  void lift_deadline(OperationId id);
   /// Removes and returns the operations whose deadline has passed, in the order of their deadlines.
   std::vector<OperationPtr> take_expired(Instant now);
   /// Removes and returns the wanted operations, in the order of their ids.

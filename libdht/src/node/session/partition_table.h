@@ -112,7 +112,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   std::string damage() const;
   bool is_damaged() const { return !damage().empty(); }
   /// True if a request that this node's replica has refused with `error` should be tried again, because the node is
-  /// damaged and about to hand the partition over.
+  /// damaged and about to hand the partition over. After two leases without a new map, no hand-over is expected.
   bool awaits_hand_over(PartitionId partition, std::error_code error, Duration time_left) const;
   void note_hole() noexcept { has_had_hole_ = true; }
   /// True while the old storage of the partition is in use. A storage must not be open twice.
@@ -278,6 +278,7 @@ class PartitionTable final : public replica::ReplicaRunner {
   std::atomic<bool> notes_written_keys_ = false;
   std::atomic<bool> has_parked_operations_ = false;
   std::atomic<bool> has_had_hole_ = false;
+  mutable std::atomic<Instant> hand_over_due_{};  ///< zero until the first refusal under the present map
   base::StripedPointer<const ClusterMap> map_;
 };
 

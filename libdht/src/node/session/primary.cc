@@ -112,7 +112,7 @@ std::optional<replica::ReadOutcome> Primary::get(std::string_view key, std::opti
   ++slot_.operations;
   if (role_.waits_for_storage() && !reserve_for_wait(key.size(), handler))
     return replica::ReadOutcome{.error = Errc::overloaded};
-  replica::ReadRequest request{.key = key, .changed_from = changed_from};
+  replica::ReadRequest request{.key = key, .changed_from = changed_from, .operation = operation_};
   if (changed_from) {
     request.until_ms = static_cast<std::uint64_t>(now_.since_start / std::chrono::milliseconds(1)) +
                        static_cast<std::uint64_t>(std::max(wait, Duration{0}) / std::chrono::milliseconds(1));

@@ -38,6 +38,7 @@ class Primary {
   std::int64_t touched_bytes() const noexcept { return static_cast<std::int64_t>(effects_.touched_bytes); }
   MemberMask followers() const noexcept { return slot_.followers; }
   Revision revision() const noexcept { return slot_.revision; }
+  void set_operation(OperationId id) noexcept { operation_ = id; }
 
   // These three return the outcome, and leave `handler` untouched. Or they return nullopt, and call `handler` later.
   std::optional<replica::ReadOutcome> get(std::string_view key, std::optional<Version> changed_from, Duration wait,
@@ -85,6 +86,7 @@ class Primary {
   PrimaryRole& role_;
   const Instant now_;
   ReplicaActions& effects_;
+  OperationId operation_ = 0;  ///< zero for the request of a peer
 };
 
 /// If this node serves the partition, calls `serve(primary)`, carries out the effects and returns true. Otherwise calls

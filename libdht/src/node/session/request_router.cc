@@ -88,6 +88,7 @@ void RequestRouter::route(OperationId id) {
     operations_.visit(id, [&](Operation& operation) {
       operation.state = Operation::State::in_replica;
       operation.timing.run_at = primary.now();
+      primary.set_operation(id);
       operation.run(primary, retries_);
     });
   };

@@ -120,6 +120,7 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
     followers = slot.followers;
   };
   const auto serve = [&](Primary& primary) {
+    primary.set_operation(id);
     outcome = request.run(primary, time, later);
     if (flow != nullptr) {
       flow->turn_bytes += primary.touched_bytes();
@@ -127,24 +128,25 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
         admission_.learn(*flow, primary.touched_bytes());
     }
     if (outcome) return;
-    // A write that the replica has applied never runs again. Until then, it may meet damage.
-    OperationPtr operation = make(Operation::State::in_replica, !writes || primary.touched_bytes() == 0);
-    if (flow != nullptr) operation->ticket = admission_.take(*flow, claim_of(request, writes, primary.followers()));
+    // Until the replica has applied a write, the write may meet damage. It can then run again if its copy has fit.
+    const Admission::Claim claim = claim_of(request, writes, primary.followers());
+    RequestMemory::Reservation memory;
+    if (writes && primary.touched_bytes() == 0) memory = request_memory_.take(static_cast<std::uint64_t>(claim.bytes));
+    OperationPtr operation = make(Operation::State::in_replica, !writes || memory);
+    operation->memory = std::move(memory);
+    if (flow != nullptr) operation->ticket = admission_.take(*flow, claim);
     if (!add(operation)) refused = std::move(operation);
   };
-  if ((flow != nullptr && !admission_.is_open_here(*flow, writes)) ||
-      !with_primary(parts_, partition, serve, find_holders)) {
-    OperationPtr operation = make(Operation::State::parked);
-    flow != nullptr ? admit(std::move(operation), *flow, claim_of(request, writes, followers, remote))
-                    : dispatch(std::move(operation), remote);
+  const bool is_open = flow == nullptr || admission_.is_open_here(*flow, writes);
+  if (!is_open || !with_primary(parts_, partition, serve, find_holders) ||
+      (outcome && outcome->error && table_.awaits_hand_over(partition, outcome->error, time))) {
+    flow != nullptr ? admit(make(Operation::State::parked), *flow, claim_of(request, writes, followers, remote))
+                    : dispatch(make(Operation::State::parked), remote);
+    return id;
   }
   if (refused) refused->fail(refused->given_up(Errc::stopped));
   if (!outcome) return id;
   auto& [error, result] = *outcome;
-  if (error && table_.awaits_hand_over(partition, error, time)) {
-    dispatch(make(Operation::State::parked), {});
-    return id;
-  }
   handler(error, std::move(result));
   return 0;
 }

@@ -25,9 +25,9 @@ class RetryList {
   }
   /// Removes and returns an operation that ends with `error`. If it is tried again instead, adds it and returns null.
   OperationPtr take_or_add(OperationId id, std::error_code error) {
-    OperationPtr ended = operations_.take(id, [&](const Operation& one) { return !error || !is_retried(one, error); });
-    if (!ended) add(id);
-    return ended;
+    if (!error || !is_retried(id, error)) return operations_.take(id);
+    add(id);
+    return nullptr;
   }
   std::vector<OperationId> take() {
     const base::Lock lock(mutex_);
@@ -39,10 +39,17 @@ class RetryList {
   }
 
  private:
-  bool is_retried(const Operation& one, std::error_code error) const {
-    const bool has_kept_request = !one.facts.key.empty();
-    return one.is_tried_again_after(error) ||
-           (has_kept_request && table_.awaits_hand_over(one.partition, error, one.deadline - table_.now()));
+  /// Asks the PartitionTable without a lock, because it calls the program's storage.
+  bool is_retried(OperationId id, std::error_code error) const {
+    bool is_repeated = false;
+    PartitionId partition = 0;
+    Duration time_left{0};  // none if the operation has not kept its request
+    operations_.visit(id, [&, now = table_.now()](const Operation& one) {
+      is_repeated = one.is_tried_again_after(error);
+      partition = one.partition;
+      if (!one.facts.key.empty()) time_left = one.deadline - now;
+    });
+    return is_repeated || table_.awaits_hand_over(partition, error, time_left);
   }
   bool keep(OperationId id) {
     const base::Lock lock(mutex_);

@@ -230,6 +230,7 @@ void ClusterSession::drain(Function<void()> done) {
 }
 
 void ClusterSession::detach() {
+  woken_->close();
   hold_.end();
   table_.detach();
   retained_.drop_followers();

@@ -150,7 +150,8 @@ class ClusterSession final : private EffectRunner {
   MapFollower follower_{
       table_, {forwarder_, copies_, retained_, parts_.storage, parts_.drops, parts_.membership, parts_.host, log_}};
   JoinSource join_source_{table_, parts_.scheduler};
-  const std::shared_ptr<WokenReads> woken_ = std::make_shared<WokenReads>(parts_.scheduler, parts_.request_memory);
+  const std::shared_ptr<WokenReads> woken_ =
+      std::make_shared<WokenReads>(parts_.scheduler, parts_.request_memory, parts_.operations);
   Instant next_sweep_{};
   Instant next_parked_check_{};
   Instant next_expiry_run_{};

@@ -1,70 +1,56 @@
 #include "node/session/woken_reads.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace dht::node {
 
-bool WokenReads::Batch::answer_slice() {
-  const std::size_t end = std::min(reads.size(), answered + kSliceReads);
-  for (std::size_t bytes = 0; answered < end && bytes < kSliceBytes; ++answered) {
-    bytes += reads[answered].shared_value->size();
-    std::exchange(reads[answered], {}).answer();
-  }
-  return answered < reads.size();
-}
-
 void WokenReads::answer(std::vector<Read>& reads) {
-  std::vector<Read> woken;
+  base::RingQueue<Read> woken;
   std::size_t bytes = 0;
   for (Read& read : reads) {
     if (read.shared_value && (woken.empty() || woken.back().shared_value != read.shared_value))
       bytes += read.shared_value->size();
+    if (read.operation != 0 && !read.outcome.error) operations_.lift_deadline(read.operation);
     read.shared_value ? woken.push_back(std::move(read)) : read.answer();
   }
-  if (!woken.empty()) advance({.reads = std::move(woken), .memory = memory_.take(bytes)});
+  if (!woken.empty()) advance({std::move(woken), memory_.take(bytes)});
 }
 
 void WokenReads::advance(Batch batch) {
-  while (batch.answer_slice()) {
-    if (defer(batch)) return;
+  while (!batch.reads.empty()) {
+    for (std::size_t count = 0, bytes = 0; !batch.reads.empty() && count < kSliceReads && bytes < kSliceBytes;
+         ++count) {
+      Read read = std::move(batch.reads.front());
+      batch.reads.pop_front();
+      if (read.operation != 0 && !operations_.visit(read.operation, [](Operation&) {})) continue;
+      bytes += read.shared_value->size();
+      read.answer();
+    }
+    const base::Lock lock(mutex_);
+    if (is_closed_ || batch.reads.empty()) continue;
+    if (batches_.empty()) post_turn();
+    return batches_.push_back(std::move(batch));
   }
-}
-
-bool WokenReads::defer(Batch& batch) {
-  const base::Lock lock(mutex_);
-  if (is_closed_ || !batch.memory) return false;
-  if (batches_.empty()) post_turn();
-  batches_.push_back(std::move(batch));
-  return true;
 }
 
 void WokenReads::post_turn() {
   strand_.post([weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->take_turn();
+    if (const auto self = weak.lock()) self->advance(self->take_next());
   });
 }
 
-void WokenReads::take_turn() {
-  Batch batch;
-  {
-    const base::Lock lock(mutex_);
-    if (batches_.empty()) return;
-    batch = std::move(batches_.front());
-    batches_.pop_front();
-    if (!batches_.empty()) post_turn();
-  }
-  advance(std::move(batch));
+WokenReads::Batch WokenReads::take_next() {
+  const base::Lock lock(mutex_);
+  if (batches_.empty()) return {};
+  Batch batch = std::move(batches_.front());
+  batches_.pop_front();
+  if (!batches_.empty()) post_turn();
+  return batch;
 }
 
 void WokenReads::close() {
-  std::deque<Batch> left;
-  {
-    const base::Lock lock(mutex_);
-    is_closed_ = true;
-    left.swap(batches_);
-  }
-  for (Batch& batch : left)
+  is_closed_ = true;
+  for (Batch batch = take_next(); !batch.reads.empty(); batch = take_next())
     advance(std::move(batch));
 }
 

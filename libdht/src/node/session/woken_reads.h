@@ -4,13 +4,13 @@
 // Thread rule: `answer` may be called from any thread, and `close` on the strand. A shared_ptr must own the object.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <deque>
 #include <memory>
 #include <vector>
 
-#include "base/accounting/request_memory.h"
-#include "base/mutex.h"
+#include "node/session/operation_table.h"
 #include "replica/replica_actions.h"
 
 namespace dht::node {
@@ -21,34 +21,32 @@ class WokenReads : public std::enable_shared_from_this<WokenReads> {
   static constexpr std::size_t kSliceReads = 64;
   static constexpr std::size_t kSliceBytes = std::size_t{1} << 20U;
 
-  WokenReads(Scheduler& strand, RequestMemory& memory) : strand_(strand), memory_(memory) {}
+  WokenReads(Scheduler& strand, RequestMemory& memory, OperationTable& operations)
+      : strand_(strand), memory_(memory), operations_(operations) {}
 
-  /// Answers the reads without a `shared_value` and the first slice inside the call. The others are deferred only if
-  /// their values fit into the request memory.
+  /// Answers the reads without a `shared_value` and the first slice inside the call. The others no longer time out.
   void answer(std::vector<Read>& reads);
   /// Answers all reads, and defers no more. Their handlers need the session, so call this when the session ends.
   void close();
 
  private:
   struct Batch {
-    std::vector<Read> reads{};
-    std::size_t answered = 0;
-    RequestMemory::Reservation memory{};
-
-    /// Returns true if reads are left.
-    bool answer_slice();
+    base::RingQueue<Read> reads{};
+    RequestMemory::Reservation memory{};  ///< may be empty: a copy for each read at once would need even more
   };
 
+  /// Answers a slice and defers the other reads.
   void advance(Batch batch);
-  bool defer(Batch& batch);
   void post_turn();
-  void take_turn();
+  /// Returns an empty batch if none waits.
+  Batch take_next();
 
   Scheduler& strand_;
   RequestMemory& memory_;
+  OperationTable& operations_;
   base::Mutex mutex_;
   std::deque<Batch> batches_ DHT_GUARDED_BY(mutex_);  ///< they take turns; one task is posted while there are any
-  bool is_closed_ DHT_GUARDED_BY(mutex_) = false;
+  std::atomic<bool> is_closed_ = false;
 };
 
 }  // namespace dht::node

@@ -56,7 +56,8 @@ std::optional<ReadOutcome> KeyOperations::finish_get(const ReadRequest& request,
   }
   if (request.changed_from == (outcome.entry ? outcome.entry->version : 0)) {
     if (sequencer_.status().is_stopping) return ReadOutcome{Errc::not_applied, std::nullopt};
-    sequencer_.waiting_reads().add(request.key, {*request.changed_from, request.until_ms, std::move(handler)});
+    sequencer_.waiting_reads().add(request.key,
+                                   {*request.changed_from, request.until_ms, std::move(handler), request.operation});
     effects.is_due_earlier = true;
     return std::nullopt;
   }

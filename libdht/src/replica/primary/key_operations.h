@@ -19,6 +19,7 @@ struct ReadRequest {
   std::string_view key{};
   std::optional<Version> changed_from{};  ///< see ReadOptions::changed_from
   std::uint64_t until_ms = 0;             ///< the read may wait for a change until this time of the steady clock
+  OperationId operation = 0;              ///< names a woken read to the replica's owner; zero for the read of a peer
 };
 
 class KeyOperations {

@@ -143,11 +143,9 @@ void Sequencer::wake_readers(std::span<const StorageChange> changes, ReplicaActi
                               .version = change.version,
                               .ttl = base::ttl_at(now_ms_, change.expires_at_ms)};
       }
-      if (pending_.contains(copy_.history.seq())) {
-        pending_.hold(copy_.history.seq(), ReplicaActions::Read{std::move(read.handler), std::move(outcome), shared});
-      } else {
-        effects.reads.push_back({std::move(read.handler), std::move(outcome), shared});
-      }
+      ReplicaActions::Read woken{std::move(read.handler), std::move(outcome), shared, read.operation};
+      const Seq seq = copy_.history.seq();
+      pending_.contains(seq) ? pending_.hold(seq, std::move(woken)) : effects.reads.push_back(std::move(woken));
     }
   }
 }

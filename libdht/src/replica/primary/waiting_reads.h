@@ -24,6 +24,7 @@ class WaitingReads {
     Version known = 0;           ///< the version that the client has; zero if it knows that the key is absent
     std::uint64_t until_ms = 0;  ///< the steady clock's time at which the read ends without a change
     GetHandler handler{};
+    OperationId operation = 0;
   };
 
   bool empty() const noexcept { return reads_.empty(); }
