@@ -93,7 +93,7 @@ MemoryNeed memory_need(const dht::ServerOptions& options) {
   const bool is_durable = !options.data_dir.empty();
   const std::uint64_t requests = capped(options.max_request_memory_bytes);
   const base::WatchBudgets watches = base::watch_budgets(capped(options.watch_history_bytes), options.max_memory_bytes);
-  const std::uint64_t scripts = base::kScriptEntriesBytes + base::kScriptCacheBytes +
+  const std::uint64_t scripts = base::kScriptEntriesBytes + base::kScriptChangesBytes + base::kScriptCacheBytes +
                                 base::slow_script_bytes(options.max_value_bytes) +
                                 base::quick_script_threads(options.threads) * base::kQuickScriptBytes;
   MemoryNeed need{.parts = {{"entries", is_durable ? capped(options.cache_bytes) * 3 / 2 + kWriteBufferBytes

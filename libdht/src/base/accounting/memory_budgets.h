@@ -25,6 +25,8 @@ constexpr WatchBudgets watch_budgets(std::uint64_t history_bytes, std::uint64_t 
 
 /// The entries that all running scripts have read.
 inline constexpr std::size_t kScriptEntriesBytes = std::size_t{128} << 20U;
+/// Their changes, which are kept until the commit.
+inline constexpr std::size_t kScriptChangesBytes = std::size_t{32} << 20U;
 inline constexpr std::size_t kScriptCacheBytes = std::size_t{16} << 20U;
 inline constexpr std::size_t kQuickScriptBytes = std::size_t{8} << 20U;
 constexpr std::size_t slow_script_bytes(std::size_t max_value_bytes) noexcept {

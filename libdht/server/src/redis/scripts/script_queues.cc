@@ -17,7 +17,7 @@ constexpr std::size_t kMostJobsInRound = 256;
 constexpr std::size_t kFewJobs = 3;
 constexpr std::size_t kRoundReplyBytes = std::size_t{1} << 20U;
 /// Beyond this many kept bytes in all rounds, those with large values begin no further script.
-constexpr std::size_t kMostKeptBytes = dht::base::kScriptEntriesBytes / 4;
+constexpr std::size_t kMostKeptBytes = dht::base::kScriptChangesBytes;
 
 }  // namespace
 
