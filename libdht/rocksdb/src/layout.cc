@@ -1,5 +1,7 @@
 #include "layout.h"
 
+#include <array>
+
 namespace dht::rocks {
 namespace {
 
@@ -8,10 +10,33 @@ constexpr unsigned kHasCopyOf = 1;
 constexpr unsigned kExpires = 2;
 constexpr char kPartitionForm = 0;
 
-void append_number(std::string& to, std::uint64_t number, unsigned bytes = 8) {
-  while (bytes-- > 0)
-    to.push_back(static_cast<char>(number >> (8 * bytes)));
-}
+/// The fixed fields with which a key or a value begins.
+class FixedFields {
+ public:
+  FixedFields() = default;
+  explicit FixedFields(char first) noexcept : bytes_{first}, size_(1) {}
+  FixedFields(char kind, StoredPartitionId partition) noexcept : FixedFields(kind) {
+    add(partition.cluster.value).add(partition.partition, 4);
+  }
+
+  FixedFields& add(std::uint64_t number, unsigned bytes = 8) noexcept {
+    for (unsigned i = 0; i < bytes; ++i)
+      bytes_[size_ + i] = static_cast<char>(number >> (8 * (bytes - 1 - i)));
+    size_ += bytes;
+    return *this;
+  }
+  std::string bytes() const { return {bytes_.data(), size_}; }
+  std::string followed_by(std::string_view rest) const {
+    std::string made;
+    made.reserve(size_ + rest.size());
+    made.append(bytes_.data(), size_).append(rest);
+    return made;
+  }
+
+ private:
+  std::array<char, kPartitionPrefixBytes + 8 + 8> bytes_{};  ///< the key of an expiry has the most
+  std::size_t size_ = 0;
+};
 
 std::uint64_t number_at(std::string_view bytes, std::size_t at, unsigned size = 8) noexcept {
   std::uint64_t number = 0;
@@ -20,28 +45,14 @@ std::uint64_t number_at(std::string_view bytes, std::size_t at, unsigned size = 
   return number;
 }
 
-std::string partition_prefix(char kind, StoredPartitionId partition, std::size_t reserve) {
-  std::string key;
-  key.reserve(1 + 8 + 4 + reserve);
-  key.push_back(kind);
-  append_number(key, partition.cluster.value);
-  append_number(key, partition.partition, 4);
-  return key;
-}
-
 }  // namespace
 
 std::string entry_key(StoredPartitionId partition, ScanCursor position, std::string_view key) {
-  std::string made = partition_prefix(kEntryKeys, partition, 8 + key.size());
-  append_number(made, position);
-  made.append(key);
-  return made;
+  return FixedFields(kEntryKeys, partition).add(position).followed_by(key);
 }
 
 std::string entries_from(StoredPartitionId partition, ScanCursor from) {
-  std::string made = partition_prefix(kEntryKeys, partition, 8);
-  append_number(made, from);
-  return made;
+  return FixedFields(kEntryKeys, partition).add(from).bytes();
 }
 
 std::string entries_end(StoredPartitionId partition) { return entries_from(partition, kScanEnd); }
@@ -50,17 +61,11 @@ ScanCursor position_in(std::string_view entry_key) noexcept { return number_at(e
 
 std::string expiry_key(StoredPartitionId partition, std::uint64_t expires_at_ms, ScanCursor position,
                        std::string_view key) {
-  std::string made = partition_prefix(kExpiryKeys, partition, 16 + key.size());
-  append_number(made, expires_at_ms);
-  append_number(made, position);
-  made.append(key);
-  return made;
+  return FixedFields(kExpiryKeys, partition).add(expires_at_ms).add(position).followed_by(key);
 }
 
 std::string expiries_from(StoredPartitionId partition, std::uint64_t from_ms) {
-  std::string made = partition_prefix(kExpiryKeys, partition, 8);
-  append_number(made, from_ms);
-  return made;
+  return FixedFields(kExpiryKeys, partition).add(from_ms).bytes();
 }
 
 std::optional<ExpiryKeyView> parse_expiry_key(std::string_view bytes) noexcept {
@@ -69,7 +74,7 @@ std::optional<ExpiryKeyView> parse_expiry_key(std::string_view bytes) noexcept {
   return ExpiryKeyView{number_at(bytes, kPrefix), number_at(bytes, kPrefix + 8), bytes.substr(kPrefix + 16)};
 }
 
-std::string partition_key(StoredPartitionId partition) { return partition_prefix(kPartitionKeys, partition, 0); }
+std::string partition_key(StoredPartitionId partition) { return FixedFields(kPartitionKeys, partition).bytes(); }
 
 std::optional<StoredPartitionId> parse_partition_key(std::string_view bytes) {
   if (bytes.size() != 1 + 8 + 4) return std::nullopt;
@@ -78,14 +83,11 @@ std::optional<StoredPartitionId> parse_partition_key(std::string_view bytes) {
 
 std::string entry_value(const StorageChange& put) {
   const bool expires = put.expires_at_ms != 0;
-  std::string made;
-  made.reserve(1 + 8 + 8 + 8 + put.value.size());
-  made.push_back(static_cast<char>((put.copy_of ? kHasCopyOf : 0) | (expires ? kExpires : 0)));
-  append_number(made, put.version);
-  if (put.copy_of) append_number(made, put.copy_of.value);
-  if (expires) append_number(made, put.expires_at_ms);
-  made.append(put.value);
-  return made;
+  FixedFields fields(static_cast<char>((put.copy_of ? kHasCopyOf : 0) | (expires ? kExpires : 0)));
+  fields.add(put.version);
+  if (put.copy_of) fields.add(put.copy_of.value);
+  if (expires) fields.add(put.expires_at_ms);
+  return fields.followed_by(put.value);
 }
 
 std::optional<EntryValueView> parse_entry_value(std::string_view bytes) noexcept {
@@ -102,13 +104,7 @@ std::optional<EntryValueView> parse_entry_value(std::string_view bytes) noexcept
 }
 
 std::string partition_value(const StorageStatistics& statistics, std::string_view state) {
-  std::string made;
-  made.reserve(1 + 8 + 8 + state.size());
-  made.push_back(kPartitionForm);
-  append_number(made, statistics.entries);
-  append_number(made, statistics.bytes);
-  made.append(state);
-  return made;
+  return FixedFields(kPartitionForm).add(statistics.entries).add(statistics.bytes).followed_by(state);
 }
 
 std::optional<StoredPartitionState> parse_partition_value(std::string_view bytes) {
@@ -116,11 +112,7 @@ std::optional<StoredPartitionState> parse_partition_value(std::string_view bytes
   return StoredPartitionState{{number_at(bytes, 1), number_at(bytes, 9)}, std::string(bytes.substr(17))};
 }
 
-std::string number_value(std::uint64_t number) {
-  std::string made;
-  append_number(made, number);
-  return made;
-}
+std::string number_value(std::uint64_t number) { return FixedFields().add(number).bytes(); }
 
 std::optional<std::uint64_t> parse_number_value(std::string_view bytes) noexcept {
   if (bytes.size() != 8) return std::nullopt;

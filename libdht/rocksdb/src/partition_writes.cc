@@ -133,7 +133,7 @@ void DurablePartition::write(const WriteBatchBuilder& maker, std::size_t changes
                              std::unique_lock<std::mutex>* to_release) {
   // Allocate memory before the write, because nothing may fail after the write.
   std::optional<KnownEntry> known = maker.known_after();
-  std::string new_state(state);
+  record_.state.reserve(state.size());
   OpenBatch::Place place = last_write_;
   if (to_release != nullptr) to_release->unlock();
   std::size_t bytes = 0;
@@ -149,7 +149,8 @@ void DurablePartition::write(const WriteBatchBuilder& maker, std::size_t changes
     unwritten_ |= bit_of(maker.position_of(i));
   last_write_ = place;
   engine_.reclaimer.note_write(record_.statistics, maker.statistics(), maker.overwritten());
-  record_ = {maker.statistics(), std::move(new_state)};
+  record_.statistics = maker.statistics();
+  record_.state = state;
   if (known) known_ = std::move(known);
   for (const StorageChange& change : maker.changes()) {
     if (change.kind == StorageChange::Kind::put && change.expires_at_ms != 0) expiry_.note_write(change.expires_at_ms);
