@@ -39,6 +39,13 @@ class WithoutPerfCounters {
   const rocksdb::PerfLevel before_ = rocksdb::GetPerfLevel();
 };
 
+rocksdb::Status write_without_waiting(rocksdb::DB& rocks, rocksdb::WriteBatch& batch) {
+  rocksdb::WriteOptions options;
+  options.no_slowdown = true;
+  const WithoutPerfCounters uncounted;
+  return rocks.Write(options, &batch);
+}
+
 /// RocksDB's static objects join their threads at exit, which hangs or crashes in a forked child. So there the process
 /// ends before them. Call this after a database was opened, because exit handlers run in reverse order.
 void skip_rocksdb_at_exit_of_child() {
@@ -171,16 +178,25 @@ std::uint64_t Database::write_rate() const noexcept {
   return rate == 0 && reserve_.is_short() ? reserve_.bytes() / kSecondsOfReserve : rate;
 }
 
-rocksdb::Status Database::write(rocksdb::WriteBatch& batch) {
+rocksdb::Status Database::write_with_sync_number(rocksdb::WriteBatch& batch) {
+  batch.SetSavePoint();
+  batch.Put(slice_of(kSyncKey), number_value(mark_ + 1));
+  rocksdb::Status status = write_without_waiting(*rocks_, batch);
+  // A refused batch must not keep the number, because its retry could overwrite a higher one.
+  status.ok() ? batch.PopSavePoint() : batch.RollbackToSavePoint();
+  if (status.ok()) ++mark_;
+  return status;
+}
+
+rocksdb::Status Database::write(rocksdb::WriteBatch& batch, SyncNumber number) {
   const std::uint64_t rate = write_rate();
   if (rate != 0 && !throttle_.admits(WriteThrottle::Clock::now())) return rocksdb::Status::Incomplete();
-  rocksdb::WriteOptions options;
-  options.no_slowdown = true;
-  const WithoutPerfCounters uncounted;
-  rocksdb::Status status = rocks_->Write(options, &batch);
+  const bool is_marked = number == SyncNumber::append;
+  rocksdb::Status status = is_marked ? write_with_sync_number(batch) : write_without_waiting(*rocks_, batch);
   if (status.ok()) {
     if (rate != 0) throttle_.note_write(batch.GetDataSize(), rate, WriteThrottle::Clock::now());
     progress_.note_write();
+    if (is_marked) marked_write_ = written();
   } else if (!status.IsIncomplete()) {
     failure_.fail(status, "cannot write to the log");
   }
@@ -191,12 +207,13 @@ bool Database::sync() {
   using Clock = std::chrono::steady_clock;
   progress_.begin_sync();
   const Clock::time_point began = Clock::now();
-  rocksdb::WriteBatch batch;
-  batch.Put(slice_of(kSyncKey), number_value(mark_ + 1));
-  rocksdb::WriteOptions options;
-  options.no_slowdown = true;
-  const rocksdb::Status marked = rocks_->Write(options, &batch);
-  // If writes must wait for a flush or a compaction, sync without a new number. The file `synced` stays as it is.
+  // The number must follow all writes that this sync covers. Another thread may have written after the marked write.
+  rocksdb::Status marked;
+  if (std::exchange(marked_write_, std::nullopt) != written()) {
+    rocksdb::WriteBatch batch;
+    marked = write_with_sync_number(batch);
+  }
+  // If writes must wait for a flush or a compaction, sync without a new number.
   rocksdb::Status status = marked.ok() || marked.IsIncomplete() ? rocks_->FlushWAL(true) : marked;
   if (!status.ok()) {
     failure_.fail(status, "cannot sync the log");
@@ -204,7 +221,7 @@ bool Database::sync() {
   }
   // A failure in the background may have lost writes that this sync should make durable.
   if (failure_.failed()) return false;
-  if (marked.ok()) sync_file_->write(++mark_);
+  sync_file_->write(mark_);
   if (sync_durations_ != nullptr) sync_durations_->add(Clock::now() - began);
   progress_.end_sync();
   return true;

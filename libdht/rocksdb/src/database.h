@@ -1,6 +1,6 @@
 // Database: one open RocksDB database. It counts the writes, and knows how many of them are synced.
 //
-// Thread rule: may be used from any thread. Only one thread at a time may call `sync`.
+// Thread rule: may be used from any thread. Only one thread at a time may call `sync` or write a sync number.
 #pragma once
 
 #include <atomic>
@@ -42,6 +42,9 @@ enum class ReadScope : unsigned char {
   disk,
 };
 
+/// Whether a batch also carries the number of the next sync, which then needs no write of its own.
+enum class SyncNumber : unsigned char { omit, append };
+
 class Database {
  public:
   /// Throws OpenError.
@@ -75,7 +78,7 @@ class Database {
   void malformed_entry();
   /// Writes without waiting. Returns Incomplete if nothing was written, because writes must wait for a flush or a
   /// compaction. Other errors go to `failure()`. Only OpenBatch calls this, so a write has the number of its batch.
-  rocksdb::Status write(rocksdb::WriteBatch& batch);
+  rocksdb::Status write(rocksdb::WriteBatch& batch, SyncNumber number);
   /// Limits the bytes per second of `write`. Zero lifts the limit, except while the reserve is short.
   void limit_writes(std::uint64_t bytes_per_s) noexcept { write_rate_ = bytes_per_s; }
   /// Lifts every limit for good, so that the last batch is written when the storage is closed.
@@ -97,6 +100,7 @@ class Database {
   std::map<StoredPartitionId, StoredPartitionState> read_partitions();
   void note_read_error(const rocksdb::Status& status, std::string_view what);
   std::uint64_t write_rate() const noexcept;
+  rocksdb::Status write_with_sync_number(rocksdb::WriteBatch& batch);
 
   const std::string directory_;
   std::optional<ExclusiveUse> exclusive_use_;
@@ -114,7 +118,8 @@ class Database {
   std::optional<SyncNumberFile> sync_file_;
   std::optional<UnsyncedMarker> unsynced_;
   std::map<StoredPartitionId, StoredPartitionState> partitions_;
-  std::uint64_t mark_ = 0;
+  std::uint64_t mark_ = 0;                     ///< the last sync number in the log
+  std::optional<std::uint64_t> marked_write_;  ///< the write that has carried a number for the next sync
   storage::LogProgress progress_;
   std::atomic<std::uint64_t> write_rate_ = 0;
   std::atomic<bool> limits_writes_ = true;

@@ -4,10 +4,10 @@
 
 namespace dht::rocks {
 
-WriteOutcome OpenBatch::write_up_to(Number batch) noexcept {
+WriteOutcome OpenBatch::write_up_to(Number batch, SyncNumber number) noexcept {
   if (is_written(batch)) return WriteOutcome::done;
   const std::lock_guard writing(writing_mutex_);
-  return write_locked(batch);
+  return write_locked(batch, number);
 }
 
 WriteOutcome OpenBatch::write_if_quick(Number batch) noexcept {
@@ -15,7 +15,7 @@ WriteOutcome OpenBatch::write_if_quick(Number batch) noexcept {
   const std::unique_lock writing(writing_mutex_, std::try_to_lock);
   if (!writing) return WriteOutcome::must_wait;
   const std::size_t bytes = open_bytes_.load(std::memory_order_relaxed) + sealed_.changes.GetDataSize();
-  return bytes < full_bytes_ + kLongWriteBytes ? write_locked(batch) : WriteOutcome::must_wait;
+  return bytes < full_bytes_ + kLongWriteBytes ? write_locked(batch, SyncNumber::omit) : WriteOutcome::must_wait;
 }
 
 std::size_t OpenBatch::unwritten_bytes() {
@@ -23,17 +23,17 @@ std::size_t OpenBatch::unwritten_bytes() {
   return open_bytes_.load(std::memory_order_relaxed) + sealed_.changes.GetDataSize();
 }
 
-WriteOutcome OpenBatch::write_locked(Number batch) noexcept try {
+WriteOutcome OpenBatch::write_locked(Number batch, SyncNumber number) noexcept try {
   WriteOutcome outcome = WriteOutcome::done;
   while (outcome == WriteOutcome::done && !is_written(batch))
-    outcome = write_next();
+    outcome = write_next(number);
   return outcome;
 } catch (const std::bad_alloc&) {
   database_.failure().fail(rocksdb::Status::MemoryLimit(), "cannot write to the log");
   return WriteOutcome::failed;
 }
 
-WriteOutcome OpenBatch::write_next() {
+WriteOutcome OpenBatch::write_next(SyncNumber number) {
   if (database_.failure().failed()) return WriteOutcome::failed;
   if (sealed_.changes.Count() == 0) {
     const std::lock_guard lock(mutex_);
@@ -46,7 +46,7 @@ WriteOutcome OpenBatch::write_next() {
     record.empty() ? sealed_.changes.Delete(key) : sealed_.changes.Put(key, record);
   }
   sealed_.records.clear();
-  const rocksdb::Status status = database_.write(sealed_.changes);
+  const rocksdb::Status status = database_.write(sealed_.changes, number);
   if (!status.ok()) return status.IsIncomplete() ? WriteOutcome::must_wait : WriteOutcome::failed;
   // Keep the memory for the next batch, unless a large value has made it grow.
   if (sealed_.changes.GetDataSize() > 2 * full_bytes_) {

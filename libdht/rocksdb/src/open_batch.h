@@ -77,8 +77,8 @@ class OpenBatch {
   Number newest() const noexcept { return newest_.load(std::memory_order_acquire); }
   bool is_written(Number batch) const noexcept { return batch <= database_.written(); }
   /// Passes all batches up to `batch` to RocksDB.
-  WriteOutcome write_up_to(Number batch) noexcept;
-  WriteOutcome write_all() noexcept { return write_up_to(newest()); }
+  WriteOutcome write_up_to(Number batch, SyncNumber number = SyncNumber::omit) noexcept;
+  WriteOutcome write_all(SyncNumber number = SyncNumber::omit) noexcept { return write_up_to(newest(), number); }
   /// Like `write_up_to`, for an event loop. Returns `must_wait` if another thread is writing, or if the batch is long.
   WriteOutcome write_if_quick(Number batch) noexcept;
   bool is_full() const noexcept { return open_bytes_.load(std::memory_order_relaxed) >= full_bytes_; }
@@ -95,8 +95,8 @@ class OpenBatch {
     std::vector<std::pair<StoredPartitionId, std::string>> records;
   };
 
-  WriteOutcome write_locked(Number batch) noexcept;
-  WriteOutcome write_next();
+  WriteOutcome write_locked(Number batch, SyncNumber number) noexcept;
+  WriteOutcome write_next(SyncNumber number);
 
   Database& database_;
   const std::size_t full_bytes_;

@@ -75,15 +75,18 @@ class BackgroundErrorListener final : public rocksdb::EventListener {
 
 /// Lets RocksDB remember two places in memory for each partition: its record, and its last written entry. The search
 /// for the next place begins there. Each write replaces the record, so this saves a fifth of the time of a write.
+/// The sync number has such a place, too.
 class PartitionPrefixExtractor final : public rocksdb::SliceTransform {
  public:
   const char* Name() const override { return "dht.PartitionRecords"; }
-  rocksdb::Slice Transform(const rocksdb::Slice& key) const override { return {key.data(), kPartitionPrefixBytes}; }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    return {key.data(), std::min(key.size(), kPartitionPrefixBytes)};
+  }
   bool InDomain(const rocksdb::Slice& key) const override {
     // The first key of a deleted range has only `kEntryPrefixBytes`, and must be left out. RocksDB keeps ranges in
     // another list, and aborts if it begins to search there from a place among the entries.
     const bool is_entry = key.size() > kEntryPrefixBytes && key[0] == kEntryKeys;
-    return is_entry || key.starts_with(rocksdb::Slice(&kPartitionKeys, 1));
+    return is_entry || key.starts_with(rocksdb::Slice(&kPartitionKeys, 1)) || key.ToStringView() == kSyncKey;
   }
 };
 

@@ -23,6 +23,7 @@ if dht_rocksdb_dep.found()
       'waiting_test.cc',
       'power_cut_test.cc',
       'scrub_test.cc',
+      'sync_number_test.cc',
       'table_damage_test.cc',
     ),
     cpp_args: light_test_args,
