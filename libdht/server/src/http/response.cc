@@ -1,11 +1,10 @@
 #include "http/response.h"
 
-#include <algorithm>
 #include <charconv>
-#include <iterator>
-#include <system_error>
+#include <cstring>
 
 #include "base/assert.h"
+#include "http/decimal.h"
 
 namespace dhtd::http {
 namespace {
@@ -93,49 +92,47 @@ void append_number(std::string& out, std::uint64_t number, int base = 10) {
   out.append(digits, static_cast<std::size_t>(end - digits));
 }
 
-/// Collects the short lines of an answer's head, so that one call appends all of them to the output.
-class HeadWriter {
- public:
-  HeadWriter& add(std::string_view text) noexcept {
-    DHT_ASSERT(text.size() <= static_cast<std::size_t>(std::end(bytes_) - at_));
-    at_ = std::copy(text.begin(), text.end(), at_);
-    return *this;
-  }
-  HeadWriter& add(std::uint64_t number) noexcept {
-    const auto [end, error] = std::to_chars(at_, std::end(bytes_), number);
-    DHT_ASSERT(error == std::errc());
-    at_ = end;
-    return *this;
-  }
-  std::string_view text() const noexcept { return {bytes_, static_cast<std::size_t>(at_ - bytes_)}; }
-
- private:
-  char
-      bytes_[320];  // enough for the longest lines of status, date, type, caching, ETag, connection and length together
-  char* at_ = bytes_;
-};
+/// Copies `text` to `at`, and returns the end of the copy. Inlined, a literal takes a few moves.
+[[gnu::always_inline]] inline char* put_text(char* at, std::string_view text) noexcept {
+  if (!text.empty()) std::memcpy(at, text.data(), text.size());
+  return at + text.size();
+}
 
 std::string_view connection_line(RequestTag tag) noexcept {
   if (tag.close) return "Connection: close\r\n";
-  return tag.http_1_0 ? "Connection: keep-alive\r\n" : "";
+  if (tag.http_1_0) return "Connection: keep-alive\r\n";
+  return {};
 }
 
 }  // namespace
 
 void append_response(std::string& out, const Response& response, RequestTag tag, std::string_view date_line) {
-  HeadWriter head;
+  using namespace std::string_view_literals;
+  // The short lines are collected here, because each append to a string costs more than this copy.
+  char head[384];
+  constexpr std::size_t kOtherLinesBytes = 120 + 3 * kMostDecimalDigits;  // at most
   const std::string_view first_line = status_line(response.status);
-  first_line.empty() ? head.add("HTTP/1.1 ").add(response.status).add(" \r\n") : head.add(first_line);
-  head.add(date_line).add(type_lines(response.type));
-  if (response.type != ContentType::none) head.add(kNoCache);
-  if (response.etag != 0) head.add("ETag: \"").add(response.etag).add("\"\r\n");
-  head.add(connection_line(tag));
+  const std::string_view type = type_lines(response.type);
+  DHT_ASSERT(first_line.size() + date_line.size() + type.size() + kOtherLinesBytes <= sizeof head);
+  char* at = put_text(head, first_line);
+  if (first_line.empty()) at = put_text(write_decimal(put_text(at, "HTTP/1.1 "sv), response.status), " \r\n"sv);
+  at = put_text(at, date_line);
+  if (!type.empty()) at = put_text(put_text(at, type), kNoCache);
+  if (response.etag != 0) at = put_text(write_decimal(put_text(at, "ETag: \""sv), response.etag), "\"\r\n"sv);
+  at = put_text(at, connection_line(tag));
   // Answers with status 204 and 304 have no body, and no Content-Length. With status 304 it would be the length of the
   // answer with status 200 (RFC 9110, 8.6).
   const bool has_body = response.status != 204 && response.status != 304;
-  if (has_body) head.add("Content-Length: ").add(response.body.size()).add("\r\n");
-  out.append(head.text()).append(response.extra_headers).append("\r\n");
-  if (has_body && !tag.head) out.append(response.body);
+  if (has_body) at = put_text(write_decimal(put_text(at, "Content-Length: "sv), response.body.size()), "\r\n"sv);
+  if (response.extra_headers.empty()) at = put_text(at, "\r\n"sv);
+
+  const auto head_bytes = static_cast<std::size_t>(at - head);
+  const std::size_t body_bytes = has_body && !tag.head ? response.body.size() : 0;
+  const std::size_t most_bytes = head_bytes + response.extra_headers.size() + 2 + body_bytes;
+  if (out.empty() && out.capacity() < most_bytes) out.reserve(most_bytes);
+  out.append(head, head_bytes);
+  if (!response.extra_headers.empty()) out.append(response.extra_headers).append("\r\n");
+  if (body_bytes != 0) out.append(response.body.data(), body_bytes);
 }
 
 unsigned status_in(std::string_view answer) noexcept {
