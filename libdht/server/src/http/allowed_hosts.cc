@@ -12,10 +12,10 @@ bool is_letter(char c) noexcept { return (c >= 'a' && c <= 'z') || (c >= 'A' && 
 
 /// Removes the port, and the dot at the end of a fully qualified name.
 std::string_view bare_name(std::string_view host) noexcept {
-  const auto colon = host.rfind(':');
-  if (colon != std::string_view::npos && std::ranges::all_of(host.substr(colon + 1), is_digit)) {
-    host = host.substr(0, colon);
-  }
+  std::string_view before_digits = host;
+  while (!before_digits.empty() && is_digit(before_digits.back()))
+    before_digits.remove_suffix(1);
+  if (before_digits.ends_with(':')) host = {host.data(), before_digits.size() - 1};
   if (host.ends_with('.')) host.remove_suffix(1);
   return host;
 }
@@ -50,7 +50,7 @@ void AllowedHosts::add(std::string_view host) { names_.emplace_back(bare_name(ho
 
 bool AllowedHosts::contains(std::string_view host) const noexcept {
   host = bare_name(host);
-  if (is_ip_address(host)) return true;
+  if (is_ip_address(host) || std::ranges::find(names_, host) != names_.end()) return true;
   const auto is_host = [host](std::string_view name) { return equal_ignoring_case(host, name); };
   const auto ends_host = [host](std::string_view ending) {
     return host.size() > ending.size() && equal_ignoring_case(host.substr(host.size() - ending.size()), ending);

@@ -40,7 +40,9 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
   std::size_t held_bytes() const noexcept override { return session_.held_bytes(); }
   void resume() override { session_.release_handled_request(); }
   std::string_view output() const noexcept override { return session_.output(); }
-  void output_written(std::size_t bytes) override { session_.output_written(bytes, sink()); }
+  void output_written(std::size_t bytes) override {
+    session_.output_written(bytes, session_.is_streaming() ? sink() : nullptr);
+  }
 
   void end_of_input() override { session_.end_of_input(); }
   bool has_waiting_read() const noexcept override { return session_.has_waiting_request(); }

@@ -14,6 +14,10 @@
 
 #include "access/access_control.h"
 
+namespace dhtd {
+struct Route;
+}
+
 namespace dhtd::http {
 
 enum class Method : std::uint8_t { get, head, put, post, del, options, other };
@@ -47,13 +51,14 @@ struct Request {
   bool is_last = false;  ///< the client has announced that this request is its last, and the whole body was read
   access::Account* account = nullptr;            ///< set by the session; stays valid after the handler's call
   const access::ClientOrigin* origin = nullptr;  ///< set by the session
+  const Route* route = nullptr;                  ///< set by the session: see RequestKind
   std::string_view path;                         ///< still percent-encoded
   std::string_view query;                        ///< the text after the `?`, still percent-encoded
   std::optional<access::Database> database;      ///< set by the router for `?db=N`; `account` is then in it
   std::string_view body;
   std::string* body_copy = nullptr;                ///< the memory of `body` if it is a copy: see `take_body`
   std::uint16_t present = 0;                       ///< one bit per Field, set if the request has the field
-  std::array<std::string_view, kFields> fields{};  ///< values without surrounding blanks; empty if a field is absent
+  std::array<std::string_view, kFields> fields{};  ///< values without surrounding blanks; valid only if `present`
 
   /// Returns the value of a header field; nullopt if the request does not have the field. An empty field gives an empty
   /// text.

@@ -42,12 +42,12 @@ class ResponseSink {
 
 class Responder {
  public:
-  Responder(std::shared_ptr<ResponseSink> sink, RequestTag tag) noexcept : sink_(std::move(sink)), ticket_(tag) {}
+  Responder(std::shared_ptr<ResponseSink> sink, RequestTag tag) noexcept : ticket_(tag), sink_(std::move(sink)) {}
   Responder(Responder&&) noexcept = default;
   Responder& operator=(Responder&&) = delete;
   /// Answers with 503 if the request has no answer yet, so that the client does not wait forever.
   ~Responder() {
-    if (sink_) fail({503, "stopped", "The request was dropped because the node is stopping."}, kTryAgainSoon);
+    if (sink_) fail_as_dropped();
   }
 
   void send(const Response& response) { std::exchange(sink_, nullptr)->respond(ticket_, response); }
@@ -66,16 +66,22 @@ class Responder {
   bool is_last() const noexcept { return ticket_.close; }
 
  private:
-  std::shared_ptr<ResponseSink> sink_;
+  /// Not inlined, because each move of a handler also destroys a Responder.
+  [[gnu::cold, gnu::noinline]] void fail_as_dropped() noexcept {
+    fail({503, "stopped", "The request was dropped because the node is stopping."}, kTryAgainSoon);
+  }
+
   RequestTag ticket_;
+  std::shared_ptr<ResponseSink> sink_;  ///< last, so that the compiler sees that a move leaves nothing to destroy
 };
 
 /// What a session must know of a request before its body.
 struct RequestKind {
-  std::size_t operation = 0;   ///< for the RequestMeter; 0 if nothing is known
-  bool is_for_clients = true;  ///< false: the request is handled even if there are too many clients
-  bool is_denied = false;      ///< the handler will refuse the request, so the body is not needed
-  bool is_upgrade = false;     ///< the handler will take the connection over
+  std::size_t operation = 0;     ///< for the RequestMeter; 0 if nothing is known
+  bool is_for_clients = true;    ///< false: the request is handled even if there are too many clients
+  bool is_denied = false;        ///< the handler will refuse the request, so the body is not needed
+  bool is_upgrade = false;       ///< the handler will take the connection over
+  const Route* route = nullptr;  ///< returns to the handler as `Request::route`, so that a request is routed once
 };
 
 /// Handles the requests of all connections. Thread rule: called from many threads at once.

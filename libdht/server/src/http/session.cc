@@ -32,7 +32,7 @@ access::Database database_of(const Request& request) {
 }
 
 activity::ShownKey key_at(std::string_view path, access::Database database) {
-  if (!path.starts_with("/kv/") && !path.starts_with("/db/")) return {};
+  if (!is_entry_path(path)) return {};
   if (path.size() >= kKeptPathBytes) {
     path = path.substr(0, kKeptPathBytes);
     path = path.substr(0, path.find('%', kKeptPathBytes - 2));
@@ -93,6 +93,7 @@ bool HttpSession::take_head(bool is_complete, const std::shared_ptr<ResponseSink
   authorization_.authenticate(request);
   client_.use(*request.account);
   const RequestKind kind = batch.handler().classify(request);
+  request.route = kind.route;
   const auto refuse_with = [&](const HttpFailure& failure) {
     refuse(failure, kTryAgainSoon, request.method == Method::head, kind.operation);
     return false;
@@ -256,8 +257,11 @@ void HttpSession::respond(RequestTag tag, const Response& response) {
 
 void HttpSession::respond_written(RequestTag tag, std::string written) {
   if (!accept_answer(tag, status_in(written), written.size())) return;
-  keep_aside(tag, std::move(written), nullptr);
-  release_ready();
+  if (tag.number != first_unanswered_) return keep_aside(tag, std::move(written), nullptr);
+  DHT_ASSERT(source_ == nullptr);
+  output_.text().append(written);
+  expected_answer_.add_answer(written.size());
+  answered();
 }
 
 void HttpSession::stream(RequestTag tag, ContentType type, BodyPiece first, std::unique_ptr<BodySource> source,
@@ -382,7 +386,7 @@ void HttpSession::send_continue() {
 
 void HttpSession::output_written(std::size_t bytes, const std::shared_ptr<ResponseSink>& sink) {
   output_.drop_sent(bytes);
-  pump(sink);
+  if (is_streaming()) pump(sink);
 }
 
 Phase HttpSession::phase() const noexcept {

@@ -92,7 +92,9 @@ class HttpSession {
 
   // Output.
   std::string_view output() const noexcept { return output_.unsent(); }
-  /// Call this after the first `bytes` of the output were sent to the client.
+  /// True while a long answer is being written.
+  bool is_streaming() const noexcept { return source_ != nullptr; }
+  /// Call this after the first `bytes` of the output were sent to the client. `sink` is used only if `is_streaming`.
   void output_written(std::size_t bytes, const std::shared_ptr<ResponseSink>& sink);
 
   bool wants_input() const noexcept;

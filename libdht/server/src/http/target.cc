@@ -31,15 +31,12 @@ std::string_view without_authority(std::string_view target, std::string_view& ho
 RequestTarget split_target(std::string_view target) noexcept {
   std::string_view host;
   if (target.empty() || target.front() != '/') target = without_authority(target, host);
-  const auto mark = target.find('?');
-  if (mark == std::string_view::npos) return {target.empty() ? "/" : target, {}, host};
-  const auto path = target.substr(0, mark);
-  return {path.empty() ? "/" : path, target.substr(mark + 1), host};
+  const RequestTarget parts = split_origin_form(target);
+  return {parts.path.empty() ? "/" : parts.path, parts.query, host};
 }
 
-std::optional<std::string_view> percent_decode(std::string_view encoded, std::string& space) {
+std::optional<std::string_view> decode_escapes(std::string_view encoded, std::string& space) {
   auto escape = encoded.find('%');
-  if (escape == std::string_view::npos) return encoded;
   space.clear();
   space.reserve(encoded.size());
   while (escape != std::string_view::npos) {

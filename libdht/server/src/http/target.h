@@ -3,6 +3,7 @@
 // Thread rule: pure functions.
 #pragma once
 
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,9 +20,27 @@ struct RequestTarget {
 /// such as `*`, becomes the path.
 RequestTarget split_target(std::string_view target) noexcept;
 
+/// Splits a target of the form `/path?query`.
+inline RequestTarget split_origin_form(std::string_view target) noexcept {
+  const auto mark = target.find('?');
+  if (mark == std::string_view::npos) return {target, {}};
+  return {{target.data(), mark}, {target.data() + mark + 1, target.size() - mark - 1}};
+}
+
+/// True if `path` begins with `/kv/` or `/db/`.
+inline bool is_entry_path(std::string_view path) noexcept {
+  return path.size() >= 4 && (std::memcmp(path.data(), "/kv/", 4) == 0 || std::memcmp(path.data(), "/db/", 4) == 0);
+}
+
+/// Like `percent_decode`, but always returns a view of `space`.
+std::optional<std::string_view> decode_escapes(std::string_view encoded, std::string& space);
+
 /// Returns the decoded text: a view of `encoded` if nothing is escaped, otherwise a view of `space`. Returns nullopt if
 /// a `%` is not followed by two hexadecimal digits. A `+` stays a plus.
-std::optional<std::string_view> percent_decode(std::string_view encoded, std::string& space);
+inline std::optional<std::string_view> percent_decode(std::string_view encoded, std::string& space) {
+  if (encoded.find('%') == std::string_view::npos) return encoded;
+  return decode_escapes(encoded, space);
+}
 
 /// One item of a query: `name=value`. Both parts are still percent-encoded.
 struct QueryItem {

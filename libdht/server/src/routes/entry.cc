@@ -33,6 +33,10 @@ struct EntryParameters {
   std::optional<std::chrono::milliseconds> wait{};
 };
 
+bool has_conditions(const http::Request& request) noexcept {
+  return request.field(Field::if_match) || request.field(Field::if_none_match);
+}
+
 /// Sets `parameters`, or returns a failure.
 std::optional<http::HttpFailure> read_parameters(const http::Request& request, bool is_strict,
                                                  EntryParameters& parameters) {
@@ -57,7 +61,7 @@ std::optional<http::HttpFailure> read_parameters(const http::Request& request, b
 
 }  // namespace
 
-void EntryHandler::handle(const http::Request& request, Responder responder) {
+void EntryHandler::handle(const http::Request& request, Responder&& responder) {
   std::string space;
   const auto key = http::percent_decode(key_in(request.path), space);
   if (!key) return responder.fail({400, "bad_request", "A % in the key is not followed by two hexadecimal digits."});
@@ -73,11 +77,11 @@ void EntryHandler::handle(const http::Request& request, Responder responder) {
     audit_.log_refusal(access::RefusalReason::prefix, request.client_name(), request.path.substr(0, kPrefixBytes));
     return responder.fail(describe_table_error(dht::Errc::access_denied, admin_));
   }
-  if (has_empty_condition(request)) {
+  if (has_conditions(request) && has_empty_condition(request)) {
     return responder.fail({400, "bad_request", "If-Match or If-None-Match is empty. Both take * or entity tags."});
   }
   const AnswerContext context{KeyLocator(admin_, request.database.value_or(access::Database())).group_of(*key),
-                              request.path.starts_with(kStrictPrefix)};
+                              request.path[1] == kStrictPrefix[1]};
   EntryParameters parameters;
   if (!request.query.empty()) {
     if (context.is_strict && asks_for_elements(request.query))
@@ -95,22 +99,24 @@ void EntryHandler::handle(const http::Request& request, Responder responder) {
     return responder.fail({400, "bad_request",
                            "Nothing was changed: a value cannot be written in parts. Send it without Content-Range."});
   }
-  EntityConditions conditions(request);
-  if (!conditions.is_well_formed()) return responder.fail({400, "bad_request", kMalformedCondition});
   using Step = dht::TransactionStep;
   Step step = parameters.add                  ? Step::add(*key, *parameters.add, parameters.ttl)
               : request.method == Method::del ? Step::erase(*key)
                                               : Step::put(*key, request.body, {}, parameters.ttl);
-  const std::optional<dht::Precondition> precondition = conditions.as_precondition();
   dht::Table& table = request.account->table();
+  if (!has_conditions(request)) return write(table, step, context, std::move(responder));
+  EntityConditions conditions(request);
+  if (!conditions.is_well_formed()) return responder.fail({400, "bad_request", kMalformedCondition});
+  const std::optional<dht::Precondition> precondition = conditions.as_precondition();
   if (!precondition) return read_then_write(table, step, std::move(conditions), context, std::move(responder));
   step.condition = *precondition;
   write(table, step, context, std::move(responder));
 }
 
-void EntryHandler::get(std::string_view key, const http::Request& request, AnswerContext context, Responder responder) {
+void EntryHandler::get(std::string_view key, const http::Request& request, AnswerContext context,
+                       Responder&& responder) {
   dht::Table& table = request.account->table();
-  if (!request.field(Field::if_none_match) && !request.field(Field::if_match)) {
+  if (!has_conditions(request)) {
     table.get(key, {admin_.deadline()},
               [this, context, responder = std::move(responder)](std::error_code error,
                                                                 std::optional<dht::Entry> entry) mutable {
@@ -126,7 +132,7 @@ void EntryHandler::get(std::string_view key, const http::Request& request, Answe
 }
 
 void EntryHandler::wait(std::string_view key, std::chrono::milliseconds time, const http::Request& request,
-                        AnswerContext context, Responder responder) {
+                        AnswerContext context, Responder&& responder) {
   const auto known = parse_known_version(request.field(Field::if_none_match).value_or(""));
   if (!known) {
     return responder.fail({400, "bad_request",
@@ -151,7 +157,7 @@ void EntryHandler::wait(std::string_view key, std::chrono::milliseconds time, co
 }
 
 void EntryHandler::read_then_write(dht::Table& table, const dht::TransactionStep& step, EntityConditions conditions,
-                                   AnswerContext context, Responder responder) {
+                                   AnswerContext context, Responder&& responder) {
   const dht::TransactionStep read_version{.key = step.key};
   table.transact({&read_version, 1}, {admin_.deadline()},
                  [this, &table, context, kept = dht::TransactionStep(step), key = std::string(step.key),
@@ -168,7 +174,7 @@ void EntryHandler::read_then_write(dht::Table& table, const dht::TransactionStep
 }
 
 void EntryHandler::write(dht::Table& table, const dht::TransactionStep& step, AnswerContext context,
-                         Responder responder) {
+                         Responder&& responder) {
   if (step.action == dht::TransactionStep::Action::add) return add(table, step, context, std::move(responder));
   const bool is_put = step.action == dht::TransactionStep::Action::put;
   table.write(
@@ -183,7 +189,7 @@ void EntryHandler::write(dht::Table& table, const dht::TransactionStep& step, An
 }
 
 void EntryHandler::add(dht::Table& table, const dht::TransactionStep& step, AnswerContext context,
-                       Responder responder) {
+                       Responder&& responder) {
   table.transact(
       {&step, 1}, {admin_.deadline()},
       [this, context, responder = std::move(responder)](std::error_code error, dht::TransactionResult result) mutable {

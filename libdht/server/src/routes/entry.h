@@ -34,7 +34,7 @@ class EntryHandler {
   /// Returns the key in the path of an entry, still percent-encoded.
   static std::string_view key_in(std::string_view path) noexcept { return path.substr(kPrefixBytes); }
   /// Answers a request for one entry.
-  void handle(const http::Request& request, http::Responder responder);
+  void handle(const http::Request& request, http::Responder&& responder);
 
  private:
   static constexpr std::size_t kPrefixBytes = 4;  ///< the length of "/kv/" and "/db/"
@@ -46,14 +46,14 @@ class EntryHandler {
     bool is_strict;  ///< the route is `/kv`, and not `/db`
   };
 
-  void get(std::string_view key, const http::Request& request, AnswerContext context, http::Responder responder);
+  void get(std::string_view key, const http::Request& request, AnswerContext context, http::Responder&& responder);
   void wait(std::string_view key, std::chrono::milliseconds time, const http::Request& request, AnswerContext context,
-            http::Responder responder);
+            http::Responder&& responder);
   /// `step` is a put, an erase or an addition.
-  void write(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder responder);
+  void write(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder&& responder);
   void read_then_write(dht::Table& table, const dht::TransactionStep& step, EntityConditions conditions,
-                       AnswerContext context, http::Responder responder);
-  void add(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder responder);
+                       AnswerContext context, http::Responder&& responder);
+  void add(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder&& responder);
 
   void send_error(http::Responder& responder, std::error_code error, AnswerContext context) const;
   void send_entry(http::Responder& responder, std::error_code error, const std::optional<dht::Entry>& entry,

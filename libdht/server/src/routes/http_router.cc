@@ -44,11 +44,12 @@ http::RequestKind HttpRouter::classify(const http::Request& request) const {
           .is_for_clients = route.is_for_clients(),
           .is_denied = is_denied(route, request),
           .is_upgrade = route.operation == HttpOperation::peer && asks_for_upgrade(request, dht::kPeerUpgrade) &&
-                        parts_.state != ServiceState::left};
+                        parts_.state != ServiceState::left,
+          .route = &route};
 }
 
 void HttpRouter::handle(const http::Request& request, http::Responder responder) {
-  const Route& route = route_of(request);
+  const Route& route = *request.route;
   if (is_denied(route, request)) return deny(route, request, responder);
   const bool is_health_check = route.operation == HttpOperation::healthz || route.operation == HttpOperation::readyz;
   if (!is_health_check && parts_.state.load(std::memory_order_acquire) == ServiceState::left) {
@@ -114,7 +115,7 @@ void HttpRouter::deny(const Route& route, const http::Request& request, http::Re
                   message});
 }
 
-void HttpRouter::serve(HttpOperation operation, const http::Request& request, http::Responder responder) {
+void HttpRouter::serve(HttpOperation operation, const http::Request& request, http::Responder&& responder) {
   dht::Table& table = request.account->table();
   switch (operation) {
     case HttpOperation::get:
@@ -152,7 +153,7 @@ void HttpRouter::expect(std::span<const http::Request> requests) {
   std::size_t count = 0;
   for (const http::Request& request : requests.first(std::min(requests.size(), keys.size()))) {
     // The key is still percent-encoded here. If it has escapes, the hint names a wrong key, which costs little.
-    if (find_route(request.path).has_key()) keys[count++] = EntryHandler::key_in(request.path);
+    if (http::is_entry_path(request.path)) keys[count++] = EntryHandler::key_in(request.path);
   }
   if (count > 0) requests.front().account->table().expect(std::span(keys).first(count));  // a hint needs no rights
 }

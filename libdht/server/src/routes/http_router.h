@@ -51,7 +51,7 @@ class HttpRouter final : public http::RequestHandler {
   const Route& route_of(const http::Request& request) const;
   void deny(const Route& route, const http::Request& request, http::Responder& responder);
   void serve_in_database(const Route& route, http::Request request, http::Responder responder);
-  void serve(HttpOperation operation, const http::Request& request, http::Responder responder);
+  void serve(HttpOperation operation, const http::Request& request, http::Responder&& responder);
 
   const RouterParts parts_;
   EntryHandler entry_{parts_.admin, parts_.limits, parts_.audit};

@@ -2,6 +2,7 @@
 
 #include <dht/peer_protocol.h>
 
+#include "http/target.h"
 #include "wire/client.h"
 
 namespace dhtd {
@@ -103,6 +104,8 @@ std::span<const metrics::OperationLabel> http_operation_labels() noexcept { retu
 std::span<const Route> all_routes() noexcept { return kRoutes; }
 
 const Route& find_route(std::string_view path) noexcept {
+  static_assert(kRoutes[0].path == "/db/" && kRoutes[1].path == "/kv/");
+  if (http::is_entry_path(path)) return kRoutes[path[1] == 'd' ? 0 : 1];
   for (const Route& route : kRoutes) {
     if (route.matches(path)) return route;
   }
