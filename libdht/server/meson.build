@@ -73,6 +73,7 @@ server_http_sources = files(
   'src/http/authorization.cc',
   'src/http/date_line.cc',
   'src/http/failure.cc',
+  'src/http/header_cache.cc',
   'src/http/http_protocol.cc',
   'src/http/parser.cc',
   'src/http/request_batch.cc',

@@ -24,6 +24,8 @@ struct Limits : listener::ConnectionLimits {
   /// The largest size of all header fields of one request together, including fields after a chunked body.
   std::size_t max_header_bytes = 16u * 1024;
   std::size_t max_header_fields = 100;
+  /// The largest header block in a connection's HeaderCache, which holds two blocks.
+  std::uint16_t max_cached_header_bytes = 512;
   /// If this is set, it names further requests whose body may be as large as a value.
   std::function<bool(std::string_view path, Method method)> takes_value{};
   /// Returns the seconds since 1970, for the field Date. If this is null, answers have no such field.

@@ -78,9 +78,7 @@ struct Parser::Callbacks {
     llhttp_settings_t settings;
     llhttp_settings_init(&settings);
     settings.on_message_begin = [](llhttp_t* p) { return self(p).on_message_begin(); };
-    settings.on_url = [](llhttp_t* p, const char* at, std::size_t size) {
-      return self(p).fail(self(p).head_.add_url(at, size));
-    };
+    settings.on_url = [](llhttp_t* p, const char* at, std::size_t size) { return self(p).on_url(at, size); };
     settings.on_url_complete = [](llhttp_t* p) { return self(p).on_url_complete(); };
     settings.on_header_field = [](llhttp_t* p, const char* at, std::size_t size) {
       return self(p).on_field_name(at, size);
@@ -96,7 +94,7 @@ struct Parser::Callbacks {
   }
 };
 
-Parser::Parser(const Limits& limits) : limits_(limits), head_(limits) {
+Parser::Parser(const Limits& limits) : limits_(limits), head_(limits), cache_(limits) {
   static const llhttp_settings_t settings = Callbacks::settings();
   llhttp_init(&llhttp_, HTTP_REQUEST, &settings);
   llhttp_.data = this;
@@ -117,7 +115,17 @@ int Parser::on_message_begin() {
   return 0;
 }
 
+int Parser::on_url(const char* at, std::size_t size) {
+  url_end_ = at + size;
+  return fail(head_.add_url(at, size));
+}
+
+/// Pauses llhttp for `check_protocol`, unless the input already shows the first letter of "HTTP".
 int Parser::on_url_complete() {
+  if (url_end_ != nullptr && input_end_ - url_end_ >= 2 && url_end_[0] == ' ' && url_end_[1] == 'H') {
+    check_framing(url_end_);
+    return failure_ ? -1 : 0;
+  }
   awaits_protocol_ = true;
   return HPE_PAUSED;
 }
@@ -146,7 +154,7 @@ int Parser::on_field_value(const char* at, std::size_t size) {
 }
 
 /// Pauses llhttp at the end of the head, so that `execute` checks the size of the header fields before the request is
-/// used.
+/// used. A request without a body needs no pause here, because it pauses at its end.
 int Parser::on_headers_complete() {
   HeadInfo facts;
   facts.method = to_method(llhttp_.method);
@@ -160,6 +168,8 @@ int Parser::on_headers_complete() {
   if (const int failed = fail(head_.complete(facts))) return failed;
   phase_ = Phase::body;
   const bool has_body = (llhttp_.flags & F_CHUNKED) != 0 || facts.length > 0;
+  has_plain_framing_ = (llhttp_.flags & (F_CHUNKED | F_TRANSFER_ENCODING | F_UPGRADE)) == 0;
+  if (!has_body && has_plain_framing_) return 0;
   awaits_continue_ = has_body && head_.expects_continue();
   if (!head_.takes_body() && (awaits_continue_ || facts.length > head_.max_body_bytes())) finish_without_body();
   return HPE_PAUSED;
@@ -202,7 +212,7 @@ void Parser::check_framing(const char* end) {
 }
 
 void Parser::release_request() noexcept {
-  if (phase_ != Phase::between) return;
+  if (phase_ != Phase::between || is_cache_hit_) return;
   head_.clear();
   body_.clear();
 }
@@ -224,10 +234,22 @@ void Parser::finish_without_body() {
 
 Parser::ParseResult Parser::parse(std::string_view bytes) {
   DHT_ASSERT(!failure_);
-  has_head_ = false;
+  const bool is_at_start = phase_ == Phase::between && line_ends_.is_after_line_end();
+  const std::size_t size = is_at_start ? cache_.match(bytes, request_) : 0;
+  if (size != 0) release_request();
+  is_cache_hit_ = size != 0;
+  has_head_ = is_cache_hit_;
+  if (!is_cache_hit_) return parse_uncached(bytes);
+  body_progress_ += request_.body.size();
+  return {Outcome::request, size};
+}
+
+Parser::ParseResult Parser::parse_uncached(std::string_view bytes) {
   if (unknown_method_) return read_unknown_method(bytes, 0);
+  const bool begins_here = phase_ == Phase::between;
   const char* at = bytes.data();
   input_end_ = at + bytes.size();
+  url_end_ = nullptr;
   if (fields_from_ != nullptr) fields_from_ = at;
   for (;;) {
     if (awaits_protocol_) check_protocol(at);
@@ -236,7 +258,9 @@ Parser::ParseResult Parser::parse(std::string_view bytes) {
     if (error == HPE_OK) return ask_for_more(bytes);
     if (phase_ != Phase::between) continue;
     has_head_ = true;
-    return {Outcome::request, static_cast<std::size_t>(at - bytes.data())};
+    const std::string_view taken(bytes.data(), at);
+    if (begins_here && has_plain_framing_ && is_in_place()) cache_.store(taken, head_.url(), llhttp_.method, request_);
+    return {Outcome::request, taken.size()};
   }
 }
 

@@ -6,7 +6,7 @@
 //
 // llhttp is built in strict mode, which prevents request smuggling (RFC 9112, 11.2). It refuses `Name : value`, bare
 // line feeds, bytes outside ASCII in a URL, repeated Content-Lengths, and a Content-Length with a Transfer-Encoding.
-// LineEndCheck refuses the rest.
+// LineEndCheck refuses the rest. A header block that the connection repeats is parsed only once: see HeaderCache.
 //
 // Pure logic: no sockets, no clock. Thread rule: used only from the thread of its session.
 #pragma once
@@ -21,6 +21,7 @@
 #include <llhttp.h>
 
 #include "http/failure.h"
+#include "http/header_cache.h"
 #include "http/limits.h"
 #include "http/line_end_check.h"
 #include "http/request.h"
@@ -58,7 +59,11 @@ class Parser {
   bool has_head() const noexcept { return has_head_; }
   /// True if all parts of the request are views of the input. A copy of such a request stays valid after the next call
   /// of `parse`.
-  bool is_in_place() const noexcept { return !head_.is_copied() && !body_.is_copy() && !unknown_method_; }
+  bool is_in_place() const noexcept {
+    return is_cache_hit() || (!head_.is_copied() && !body_.is_copy() && !unknown_method_);
+  }
+  /// True if the header block of the last request was in the HeaderCache.
+  bool is_cache_hit() const noexcept { return is_cache_hit_; }
   const HttpFailure& failure() const noexcept { return *failure_; }
   bool failed() const noexcept { return failure_.has_value(); }
 
@@ -86,6 +91,8 @@ class Parser {
   bool in_trailer() const noexcept { return phase_ == Phase::body; }
   std::size_t announced_body_bytes() const noexcept { return std::min(head_.body_bytes(), head_.max_body_bytes()); }
   int fail(std::optional<HttpFailure> failure);
+  ParseResult parse_uncached(std::string_view bytes);
+  int on_url(const char* at, std::size_t size);
   int on_url_complete();
   void check_protocol(const char* at);
   int on_field_name(const char* at, std::size_t size);
@@ -106,13 +113,17 @@ class Parser {
   llhttp_t llhttp_;
   RequestHead head_;
   AssembledText body_;
+  HeaderCache cache_;
   Request request_;
   std::optional<HttpFailure> failure_;
   bool has_head_ = false;
+  bool is_cache_hit_ = false;
+  bool has_plain_framing_ = false;  ///< llhttp has found neither a transfer coding nor an upgrade
   Phase phase_ = Phase::between;
   bool awaits_continue_ = false;
   std::uint64_t body_progress_ = 0;
   const char* input_end_ = nullptr;
+  const char* url_end_ = nullptr;  ///< null unless the present input has a part of the URL
   LineEndCheck line_ends_;
   const char* framing_from_ = nullptr;         ///< start of the input that `check_framing` must still check
   bool is_after_head_ = false;                 ///< the present call of llhttp began after the head

@@ -1,5 +1,8 @@
 #include "http/request_head.h"
 
+#include <algorithm>
+#include <bit>
+
 #include <fmt/format.h>
 
 #include "http/target.h"
@@ -31,9 +34,22 @@ constexpr KnownHeaderField kKnownFields[] = {
     {"user-agent", Field::user_agent, true},
 };
 
+std::size_t lowest_bit(unsigned bits) noexcept { return static_cast<std::size_t>(std::countr_zero(bits)); }
+
+/// For each size of a name, one bit for each item of kKnownFields that has this size.
+constexpr auto kKnownFieldsBySize = [] {
+  std::array<std::uint16_t, 32> bits{};
+  for (std::size_t i = 0; i < std::size(kKnownFields); ++i)
+    bits[kKnownFields[i].name.size()] |= static_cast<std::uint16_t>(1U << i);
+  return bits;
+}();
+
 const KnownHeaderField* find_field(std::string_view name) noexcept {
-  for (const KnownHeaderField& known : kKnownFields) {
-    if (known.name.size() == name.size() && equal_ignoring_case(known.name, name)) return &known;
+  if (name.size() >= kKnownFieldsBySize.size()) return nullptr;
+  const auto is_same = [](char given, char lower) { return given == lower || to_lower(given) == lower; };
+  for (unsigned left = kKnownFieldsBySize[name.size()]; left != 0; left &= left - 1) {
+    const KnownHeaderField& known = kKnownFields[lowest_bit(left)];
+    if (std::equal(name.begin(), name.end(), known.name.begin(), is_same)) return &known;
   }
   return nullptr;
 }
@@ -43,9 +59,9 @@ const KnownHeaderField* find_field(std::string_view name) noexcept {
 void RequestHead::clear() noexcept {
   url_.clear();
   name_.clear();
-  for (std::size_t i = 0; present_ != 0; ++i, present_ >>= 1) {
-    if ((present_ & 1) != 0) values_[i].clear();
-  }
+  for (unsigned left = present_; left != 0; left &= left - 1)
+    values_[lowest_bit(left)].clear();
+  present_ = 0;
   current_.reset();
   field_bytes_ = 0;
   fields_ = 0;
@@ -130,7 +146,7 @@ std::optional<HttpFailure> RequestHead::complete(const HeadInfo& facts) {
     return HttpFailure{400, "bad_request", "An HTTP/1.1 request needs a Host field."};
   }
   if (auto failure = check_codings(facts)) return failure;
-  set_body_use(split_target(url_.view()).path, facts.method);
+  set_body_use(facts.method);
   if (takes_body() && facts.length > max_body_bytes()) return body_too_large();
   if (has(Field::expect) && facts.minor == 1) {
     if (!equal_ignoring_case(value(Field::expect), "100-continue")) {
@@ -142,9 +158,9 @@ std::optional<HttpFailure> RequestHead::complete(const HeadInfo& facts) {
 }
 
 /// Decides from the path what the body is used for, and how large it may be.
-void RequestHead::set_body_use(std::string_view path, Method method) noexcept {
-  if (path.starts_with("/db/") || path.starts_with("/kv/") ||
-      (limits_.takes_value && limits_.takes_value(path, method))) {
+void RequestHead::set_body_use(Method method) noexcept {
+  const std::string_view path = is_entry_path(url()) ? url() : split_target(url()).path;
+  if (is_entry_path(path) || (limits_.takes_value && limits_.takes_value(path, method))) {
     body_use_ = BodyUse::value;
     max_body_bytes_ = limits_.max_value_bytes;
   } else if (path == "/batch") {
@@ -178,9 +194,8 @@ std::string_view RequestHead::value(Field field) const noexcept {
 
 bool RequestHead::is_copied() const noexcept {
   if (url_.is_copy()) return true;
-  auto left = present_;
-  for (std::size_t i = 0; left != 0; ++i, left >>= 1) {
-    if ((left & 1) != 0 && values_[i].is_copy()) return true;
+  for (unsigned left = present_; left != 0; left &= left - 1) {
+    if (values_[lowest_bit(left)].is_copy()) return true;
   }
   return false;
 }
@@ -193,11 +208,8 @@ void RequestHead::fill(Request& request) const noexcept {
   request.path = target.path;
   request.query = target.query;
   request.present = present_;
-  request.fields = {};
-  unsigned left = present_;
-  for (std::size_t i = 0; left != 0; ++i, left >>= 1) {
-    if ((left & 1) != 0) request.fields[i] = trim(values_[i].view());
-  }
+  for (unsigned left = present_; left != 0; left &= left - 1)
+    request.fields[lowest_bit(left)] = trim(values_[lowest_bit(left)].view());
   if (target.host.empty()) return;
   // The host of an absolute target replaces the Host field (RFC 9112, 3.2.2).
   request.fields[static_cast<std::size_t>(Field::host)] = target.host;

@@ -45,6 +45,7 @@ class RequestHead {
   std::optional<HttpFailure> complete(const HeadInfo& facts);
 
   // The results of these methods are valid only after `complete`.
+  std::string_view url() const noexcept { return url_.view(); }
   /// The Content-Length; zero for a chunked body.
   std::size_t body_bytes() const noexcept { return static_cast<std::size_t>(facts_.length); }
   bool expects_continue() const noexcept { return expects_continue_; }
@@ -59,7 +60,7 @@ class RequestHead {
 
  private:
   enum class BodyUse : std::uint8_t { none, value, batch, command };
-  void set_body_use(std::string_view path, Method method) noexcept;
+  void set_body_use(Method method) noexcept;
 
   std::optional<HttpFailure> count_field();
   std::optional<HttpFailure> check_codings(const HeadInfo& facts);
