@@ -94,7 +94,10 @@ class RandomClient {
               "\r\n";
     }
     if (below(2) == 0) return {method(), version(), rest + "\r\n"};
-    if (below(8) == 0) return {method(), version(), rest + "Transfer-Encoding: chunked\r\n\r\n1\r\nv\r\n0\r\n\r\n"};
+    if (below(8) == 0)
+      return {method(), version(),
+              rest + "Transfer-Encoding: chunked\r\n\r\n1\r\nv\r\n0\r\n" +
+                  one_of({"", "Connection: close\r\n", "Connection: upgrade\r\nUpgrade: a\r\n"}) + "\r\n"};
     const std::string body = std::string("\r \nGET / HTTP/1.1\r\n\r\n").substr(0, below(20));
     return {method(), version(), rest + "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body};
   }

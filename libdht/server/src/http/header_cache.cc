@@ -56,11 +56,12 @@ void HeaderCache::store(std::string_view bytes, std::string_view url, std::uint8
   // An absolute URL has replaced the Host field.
   if (!request.keep_alive || request.method == Method::other || !url.starts_with('/')) return;
   if (request.field(Field::transfer_encoding) || request.field(Field::expect) || request.field(Field::upgrade)) return;
+  if (!request.body.empty() && !is_entry_path(url)) return;
   const std::string_view text(url.data() + url.size(), bytes.data() + bytes.size() - request.body.size());
   if (text.size() > limits_.max_cached_header_bytes || text.size() < sizeof(TwoWords) ||
       text[kVersionBytes - 1] != '\n')
     return;
-  Block& block = blocks_[index_of(bytes)];
+  Block& block = blocks_[request.method == Method::get ? 0 : 1];
   block.bytes.assign(text.begin(), text.end());
   block.body_bytes = request.body.size();
   block.llhttp_method = method;
@@ -70,15 +71,17 @@ void HeaderCache::store(std::string_view bytes, std::string_view url, std::uint8
   for (unsigned left = request.present; left != 0; left &= left - 1) {
     const auto index = static_cast<std::size_t>(std::countr_zero(left));
     const std::string_view value = request.fields[index];
-    block.fields[index] = {static_cast<std::uint16_t>(value.empty() ? 0 : value.data() - text.data()),
-                           static_cast<std::uint16_t>(value.size())};
+    const auto offset =
+        value.empty() ? 0 : std::bit_cast<std::uintptr_t>(value.data()) - std::bit_cast<std::uintptr_t>(text.data());
+    if (offset >= text.size()) return block.bytes.clear();  // the parser has joined two fields
+    block.fields[index] = {static_cast<std::uint16_t>(offset), static_cast<std::uint16_t>(value.size())};
   }
 }
 
 std::size_t HeaderCache::match(std::string_view input, Request& request) const noexcept {
   // llhttp would skip a bare CR before the method, which the Parser refuses.
   if (input.empty() || input.front() == '\r') return 0;
-  const Block& block = blocks_[index_of(input)];
+  const Block& block = blocks_[input.front() == 'G' ? 0 : 1];
   if (block.bytes.empty()) return 0;
   const std::size_t line_end = input.find('\n');
   if (line_end == std::string_view::npos || line_end < kVersionBytes) return 0;

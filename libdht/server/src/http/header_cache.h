@@ -45,10 +45,8 @@ class HeaderCache {
     std::array<FieldPosition, kFields> fields{};
   };
 
-  /// GET has a block of its own, so that a client's reads and writes do not evict each other.
-  static std::size_t index_of(std::string_view request) noexcept { return request.front() == 'G' ? 0 : 1; }
-
   const Limits& limits_;
+  /// GET has a block of its own, so that a client's reads and writes do not evict each other.
   std::array<Block, 2> blocks_;
 };
 

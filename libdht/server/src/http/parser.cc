@@ -195,6 +195,8 @@ int Parser::on_message_complete() {
   request_.body = body_.view();
   request_.body_copy = body_.copy();
   request_.is_last = !request_.keep_alive && llhttp_.method != HTTP_CONNECT;
+  // Trailers are ignored, but llhttp would obey `Connection: close` in one.
+  if (request_.keep_alive) llhttp_.flags &= static_cast<std::uint16_t>(~F_CONNECTION_CLOSE);
   phase_ = Phase::between;
   awaits_continue_ = false;
   return HPE_PAUSED;
