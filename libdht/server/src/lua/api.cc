@@ -48,6 +48,8 @@ void* open_lua_library() {
   fail_to_load(causes);
 }
 
+}  // namespace
+
 Api load_api() {
   void* const library = open_lua_library();
   Api loaded;
@@ -58,13 +60,6 @@ Api load_api() {
   DHT_LUA_FUNCTIONS(DHT_LUA_FIND)
 #undef DHT_LUA_FIND
   return loaded;
-}
-
-}  // namespace
-
-const Api& api() {
-  static const Api kApi = load_api();
-  return kApi;
 }
 
 void raise_top(lua_State* lua) {

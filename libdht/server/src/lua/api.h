@@ -34,8 +34,13 @@ struct Api {
 #undef DHT_LUA_POINTER
 };
 
-/// Loads the library at the first call. Throws std::runtime_error if that fails.
-const Api& api();
+/// Throws std::runtime_error if the library cannot be loaded.
+[[gnu::cold, gnu::noinline]] Api load_api();
+/// Loads the library at the first call.
+inline const Api& api() {
+  static const Api kApi = load_api();
+  return kApi;
+}
 
 template <auto kPointer>
 struct ApiFunction;

@@ -129,6 +129,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   }
 
   Jobs take_ended_jobs() {
+    if (jobs_.size() == 1 && jobs_.front()->state != State::open) return std::exchange(jobs_, {});
     Jobs ended;
     for (ScriptJobPtr& job : jobs_) {
       if (job->state != State::open) ended.push_back(std::move(job));

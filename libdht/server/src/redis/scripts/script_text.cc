@@ -37,9 +37,11 @@ std::string sha1_of(std::string_view text) {
   std::array<unsigned char, 20> digest{};
   if (gnutls_hash_fast(GNUTLS_DIG_SHA1, text.data(), text.size(), digest.data()) < 0)
     throw CommandError("ERR scripts cannot be used, because this system forbids SHA1");
-  std::string digits;
-  for (const unsigned char byte : digest)
-    digits += {"0123456789abcdef"[byte / 16], "0123456789abcdef"[byte % 16]};
+  std::string digits(2 * digest.size(), '0');
+  for (char* next = digits.data(); const unsigned char byte : digest) {
+    *next++ = "0123456789abcdef"[byte / 16];
+    *next++ = "0123456789abcdef"[byte % 16];
+  }
   return digits;
 }
 
