@@ -58,6 +58,27 @@ TEST_CASE_FIXTURE(ServiceOver<FakeTable>,
   CHECK(table.size() == 0);
 }
 
+TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "parsed words survive while the input grows, moves and shrinks") {
+  const std::string next = resp_command({"ECHO", "next"});
+  for (const std::size_t size : {0U, 9U, 10U, 99U, 100U, 512U, 513U, 200'000U}) {
+    const std::string text(size, 'x');
+    const std::string echo = resp_command({"ECHO", text});
+    wire.send(echo.substr(0, 14));
+    wire.send(echo.substr(14) + next.substr(0, 14));
+    wire.send(next.substr(14));
+    CHECK(wire.receive() == '$' + std::to_string(size) + "\r\n" + text + "\r\n$4\r\nnext\r\n");
+  }
+}
+
+TEST_CASE("a command is found only by its whole name") {
+  for (const redis::Command& command : redis::all_commands()) {
+    const std::string name(command.name);
+    CHECK(redis::command_named(dht::base::to_upper(name[0]) + name.substr(1)) == &command);
+    CHECK(redis::command_named('?' + name.substr(1)) == nullptr);
+    CHECK(redis::command_named('\0' + name) == nullptr);
+  }
+}
+
 TEST_CASE_FIXTURE(ServiceOver<FakeTable>, "an array that is announced and never sent ends by the time-out") {
   wire.send("*1000000\r\n$3\r\nDEL\r\n");
   CHECK(wire.receive().empty());

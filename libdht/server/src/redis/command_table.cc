@@ -1,6 +1,8 @@
 #include "redis/command_table.h"
 
+#include <algorithm>
 #include <array>
+#include <cstdint>
 #include <iterator>
 #include <string>
 #include <vector>
@@ -15,6 +17,7 @@ constexpr std::size_t kLongestName = 40;
 
 struct IndexedCommand {
   const Command* command = nullptr;
+  std::uint64_t ending = 0;  ///< see `ending_of`
   bool is_subcommand = false;
   bool has_subcommands = false;
 };
@@ -23,29 +26,39 @@ struct IndexedCommand {
 /// name in lower case.
 using CommandIndex = std::array<IndexedCommand, 512>;
 
+/// The last eight bytes in lower case. Most names are no longer, so one comparison finds them.
+std::uint64_t ending_of(std::string_view name) noexcept {
+  std::uint64_t ending = 0;
+  for (const char c : name)
+    ending = ending << 8U | static_cast<unsigned char>(to_lower(c));
+  return ending;
+}
+
 /// Returns the place of the command, or the free place where it belongs.
 std::size_t place_of(std::string_view name, const CommandIndex& index) noexcept {
-  std::size_t hash = 0;
-  for (const char c : name)
-    hash = hash * 31 + static_cast<unsigned char>(to_lower(c));
-  for (;; ++hash) {
-    const Command* command = index[hash % index.size()].command;
-    if (command == nullptr || is_word(name, command->name)) return hash % index.size();
+  const std::uint64_t ending = ending_of(name);
+  for (std::size_t place = ending * 0x9E3779B97F4A7C15U >> 55U;; ++place) {
+    const IndexedCommand& one = index[place % index.size()];
+    if (one.command == nullptr || (one.ending == ending && one.command->name.size() == name.size() &&
+                                   (name.size() <= sizeof ending || is_word(name, one.command->name))))
+      return place % index.size();
   }
 }
 
-IndexedCommand look_up(std::string_view name) {
-  static const CommandIndex index = [] {
-    CommandIndex made{};
-    DHT_ASSERT(all_commands().size() < made.size());
-    for (const Command& command : all_commands())
-      made[place_of(command.name, made)] = {&command, command.is_subcommand()};
-    for (const Command& command : all_commands()) {
-      if (command.is_subcommand()) made[place_of(command.parent_name(), made)].has_subcommands = true;
-    }
-    return made;
-  }();
-  return index[place_of(name.substr(0, kLongestName), index)];
+[[gnu::cold]] CommandIndex make_command_index() {
+  CommandIndex made{};
+  DHT_ASSERT(all_commands().size() < made.size());
+  for (const Command& command : all_commands())
+    made[place_of(command.name, made)] = {&command, ending_of(command.name), command.is_subcommand()};
+  for (const Command& command : all_commands()) {
+    if (command.is_subcommand()) made[place_of(command.parent_name(), made)].has_subcommands = true;
+  }
+  return made;
+}
+
+const IndexedCommand& look_up(std::string_view name) {
+  static const CommandIndex index = make_command_index();
+  return index[place_of({name.data(), std::min(name.size(), kLongestName)}, index)];
 }
 
 /// Clients that probe for a feature rely on the beginning of this text.
@@ -101,7 +114,7 @@ std::span<const metrics::OperationLabel> command_labels() {
 const Command* command_named(std::string_view name) { return look_up(name).command; }
 
 const Command& find_command(Arguments arguments) {
-  const IndexedCommand found = look_up(arguments[0]);
+  const IndexedCommand& found = look_up(arguments[0]);
   if (found.command == nullptr || found.is_subcommand) throw unknown_command(arguments);
   const Command& command =
       found.has_subcommands && arguments.size() > 1 ? find_subcommand(*found.command, arguments[1]) : *found.command;

@@ -13,19 +13,28 @@ constexpr std::size_t kLongestLine = 64 * 1024;
 /// An idle connection keeps at most this much memory for input.
 constexpr std::size_t kKeptInput = 64 * 1024;
 
+std::uintptr_t address_of(std::string_view text) noexcept { return reinterpret_cast<std::uintptr_t>(text.data()); }
+
 }  // namespace
+
+void CommandReader::append(std::string_view bytes) {
+  const std::uintptr_t former = address_of(input_);
+  if (address_of(input_.append(bytes)) != former) move_words(former);
+}
+
+/// Call this when the input has moved, with the former address of its first byte.
+void CommandReader::move_words(std::uintptr_t former_input) noexcept {
+  for (std::string_view& word : words_)
+    word = {input_.data() + (address_of(word) - former_input), word.size()};
+}
 
 void CommandReader::parse(std::size_t most) {
   DHT_ASSERT(!has_command());
-  drop_commands();
-  bool goes_on = failure_.empty();
-  while (goes_on && at_ < input_.size() && commands_.size() < most) {
-    if (missing_words_ > 0) {
-      goes_on = parse_bulk_string();
-    } else {
-      goes_on = input_[at_] == '*' ? parse_array_head() : parse_inline();
-    }
-    if (goes_on && missing_words_ == 0) end_command();
+  if (command_begin_ != 0) drop_commands();
+  while (at_ < input_.size() && commands_.size() < most && failure_.empty()) {
+    if (missing_words_ == 0 && !(input_[at_] == '*' ? parse_array_head() : parse_inline())) return;
+    if (!parse_bulk_strings()) return;
+    end_command();
   }
 }
 
@@ -49,19 +58,19 @@ void CommandReader::drop_commands() {
   first_word_ = 0;
   begin_ = command_begin_;
   if (begin_ <= input_.size() / 2) return;
-  input_.erase(0, begin_);
-  for (Word& word : words_)
-    word.begin -= begin_;
+  const std::uintptr_t former = address_of(input_) + begin_;
+  begin_ == input_.size() ? input_.clear() : static_cast<void>(input_.erase(0, begin_));
   at_ -= begin_;
   begin_ = command_begin_ = 0;
-  if (input_.capacity() <= kKeptInput || input_.size() > kKeptInput) return;
-  input_.shrink_to_fit();
-  words_.shrink_to_fit();
-  std::vector<std::string_view>().swap(front_);
+  if (input_.capacity() > kKeptInput && input_.size() <= kKeptInput) {
+    input_.shrink_to_fit();
+    words_.shrink_to_fit();
+  }
+  move_words(former);
 }
 
 /// An empty array and an empty line are no commands.
-void CommandReader::end_command() {
+[[gnu::always_inline]] inline void CommandReader::end_command() {
   if (words_.size() > first_word_) commands_.push_back({first_word_, words_.size() - first_word_, at_});
   first_word_ = words_.size();
   command_begin_ = at_;
@@ -69,8 +78,8 @@ void CommandReader::end_command() {
   if (commands_.empty()) begin_ = at_;
 }
 
-/// Reads a line such as "$12\r\n". Returns nullopt if the line is incomplete or too long.
-inline std::optional<CommandReader::LengthLine> CommandReader::read_length(std::string_view if_too_long) {
+/// Reads a line such as "$12\r\n".
+[[gnu::always_inline]] inline CommandReader::LengthLine CommandReader::read_length() {
   // Nearly all lines have a few digits. The zero byte after the input ends this loop.
   const char* const digits = input_.c_str() + at_ + 1;
   std::size_t count = 0;
@@ -79,47 +88,51 @@ inline std::optional<CommandReader::LengthLine> CommandReader::read_length(std::
     length = length * 10 + (digits[count] - '0');
   if (count > 0 && digits[0] != '0' && digits[count] == '\r' && digits[count + 1] == '\n')
     return LengthLine{length, count + 3};
+  return read_unusual_length();
+}
 
-  const auto line = next_line(if_too_long);
-  if (!line) return std::nullopt;
+CommandReader::LengthLine CommandReader::read_unusual_length() {
+  const auto line = next_line(input_[at_] == '*' ? "too big mbulk count string" : "too big bulk count string");
+  if (!line) return {};
   const auto number =
       line->ends_with('\r') ? dht::base::parse_integer(line->substr(1, line->size() - 2)) : std::nullopt;
   return LengthLine{number.value_or(INT64_MAX), line->size() + 1};
 }
 
-bool CommandReader::parse_array_head() {
-  const auto line = read_length("too big mbulk count string");
-  if (!line) return false;
-  if (line->length > INT32_MAX) return fail("invalid multibulk length");
-  if (line->length > static_cast<std::int64_t>(kMostArguments))
+[[gnu::always_inline]] inline bool CommandReader::parse_array_head() {
+  const LengthLine line = read_length();
+  if (line.bytes == 0) return false;
+  if (line.length > INT32_MAX) return fail("invalid multibulk length");
+  if (line.length > static_cast<std::int64_t>(kMostArguments))
     return fail("invalid multibulk length: a command has at most 1048576 words");
-  missing_words_ = line->length > 0 ? static_cast<std::size_t>(line->length) : 0;
-  at_ += line->bytes;
+  missing_words_ = line.length > 0 ? static_cast<std::size_t>(line.length) : 0;
+  at_ += line.bytes;
   return true;
 }
 
-bool CommandReader::parse_bulk_string() {
-  if (input_[at_] != '$') return fail(std::string("expected '$', got '") + input_[at_] + '\'');
-  const auto line = read_length("too big bulk count string");
-  if (!line) return false;
-  if (line->length < 0) return fail("invalid bulk length");
-  const Word word{at_ + line->bytes, static_cast<std::size_t>(line->length)};
-  const std::size_t end = word.begin + word.size + 2;
-  if (end - command_begin_ > max_command_bytes_) {
-    // Clients know the short text from Redis, which gives it above 512 MiB.
-    return fail(word.size > std::size_t{512} << 20
-                    ? "invalid bulk length"
-                    : "invalid bulk length: the command is larger than --max-batch-bytes");
+[[gnu::always_inline]] inline bool CommandReader::parse_bulk_strings() {
+  for (; missing_words_ > 0 && at_ < input_.size(); --missing_words_) {
+    if (input_[at_] != '$') return fail(std::string("expected '$', got '") + input_[at_] + '\'');
+    const LengthLine line = read_length();
+    if (line.bytes == 0) return false;
+    if (line.length < 0) return fail("invalid bulk length");
+    const auto size = static_cast<std::size_t>(line.length);
+    const std::size_t end = at_ + line.bytes + size + 2;
+    if (end - command_begin_ > max_command_bytes_) {
+      // Clients know the short text from Redis, which gives it above 512 MiB.
+      return fail(size > std::size_t{512} << 20 ? "invalid bulk length"
+                                                : "invalid bulk length: the command is larger than --max-batch-bytes");
+    }
+    if (end > input_.size()) {
+      announced_bytes_ = end - command_begin_;
+      return false;
+    }
+    if (input_[end - 2] != '\r' || input_[end - 1] != '\n') return fail("a bulk string is longer than announced");
+    const std::string_view word(input_.data() + at_ + line.bytes, size);
+    words_.push_back(word);
+    at_ = end;
   }
-  if (end > input_.size()) {
-    announced_bytes_ = end - command_begin_;
-    return false;
-  }
-  if (input_[end - 2] != '\r' || input_[end - 1] != '\n') return fail("a bulk string is longer than announced");
-  words_.push_back(word);
-  --missing_words_;
-  at_ = end;
-  return true;
+  return missing_words_ == 0;
 }
 
 bool CommandReader::parse_inline() {
@@ -130,7 +143,7 @@ bool CommandReader::parse_inline() {
   // The words replace the line. They fit, because quotes and escapes only make a line longer.
   std::size_t to = at_;
   for (const std::string& word : *words) {
-    words_.push_back({to, word.size()});
+    words_.emplace_back(input_.data() + to, word.size());
     to += word.copy(input_.data() + to, word.size());
   }
   at_ += line->size() + 1;
@@ -153,16 +166,8 @@ bool CommandReader::fail(std::string_view reason) {
 
 void CommandReader::add_likely_keys(std::vector<std::string_view>& keys) const {
   for (const ParsedCommand& command : commands_) {
-    if (command.words > 1) keys.push_back(text_of(words_[command.first_word + 1]));
+    if (command.words > 1) keys.push_back(words_[command.first_word + 1]);
   }
-}
-
-Arguments CommandReader::front() {
-  const ParsedCommand& command = commands_[next_];
-  front_.resize(command.words);
-  for (std::size_t i = 0; i < command.words; ++i)
-    front_[i] = text_of(words_[command.first_word + i]);
-  return front_;
 }
 
 }  // namespace dhtd::redis

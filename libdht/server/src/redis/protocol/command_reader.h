@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,22 +25,23 @@ class CommandReader {
  public:
   explicit CommandReader(std::size_t max_command_bytes) noexcept : max_command_bytes_(max_command_bytes) {}
 
-  void append(std::string_view bytes) { input_.append(bytes); }
+  void append(std::string_view bytes);
+  bool empty() const noexcept { return input_.empty(); }
   /// Parses up to `most` further commands. Call this only while `has_command()` is false.
   void parse(std::size_t most);
   /// Parses one small command, enough for AUTH. The command after it may get the usual limits.
   void parse_unauthenticated();
   /// Frees all input.
   void clear() {
-    CommandReader empty(max_command_bytes_);
-    std::swap(*this, empty);
+    std::string().swap(input_);
+    *this = CommandReader(max_command_bytes_);
   }
   /// Adds the first argument of each parsed command to `keys`. In most commands this argument is the key.
   void add_likely_keys(std::vector<std::string_view>& keys) const;
 
   bool has_command() const noexcept { return next_ < commands_.size(); }
-  /// Returns the oldest parsed command. The views are valid until the next call of `append`, `parse` or `front`.
-  Arguments front();
+  /// Returns the oldest parsed command. The views are valid until the next call of `append` or `parse`.
+  Arguments front() const noexcept { return {words_.data() + commands_[next_].first_word, commands_[next_].words}; }
   void pop() noexcept { ++next_; }
   /// True if no input follows the oldest parsed command.
   bool is_at_last_command() const noexcept { return commands_[next_].input_end == input_.size(); }
@@ -57,11 +59,6 @@ class CommandReader {
   const std::string& failure() const noexcept { return failure_; }
 
  private:
-  /// A part of `input_`. Not a view, because the input moves when it grows.
-  struct Word {
-    std::size_t begin = 0;
-    std::size_t size = 0;
-  };
   struct ParsedCommand {
     std::size_t first_word = 0;
     std::size_t words = 0;
@@ -69,25 +66,29 @@ class CommandReader {
   };
   struct LengthLine {
     std::int64_t length = 0;  ///< above every limit if the line has no number
-    std::size_t bytes = 0;
+    std::size_t bytes = 0;    ///< zero if the line is incomplete or too long
   };
 
+  /// Only for an empty reader, because the words refer to the input.
+  CommandReader& operator=(CommandReader&&) noexcept = default;
+
+  void move_words(std::uintptr_t former_input) noexcept;
   void drop_commands();
-  std::optional<LengthLine> read_length(std::string_view if_too_long);
+  LengthLine read_length();
+  LengthLine read_unusual_length();
   // Each of the next three functions returns false if its input is incomplete or malformed.
   bool parse_array_head();
-  bool parse_bulk_string();
+  bool parse_bulk_strings();
   bool parse_inline();
   std::optional<std::string_view> next_line(std::string_view if_too_long);
   bool fail(std::string_view reason);
   void end_command();
-  std::string_view text_of(const Word& word) const noexcept { return {input_.data() + word.begin, word.size}; }
 
   std::size_t max_command_bytes_;
   std::string input_;
-  std::size_t begin_ = 0;  ///< the input before this offset is carried out
-  std::size_t at_ = 0;     ///< the input before this offset is parsed
-  std::vector<Word> words_;
+  std::size_t begin_ = 0;                ///< the input before this offset is carried out
+  std::size_t at_ = 0;                   ///< the input before this offset is parsed
+  std::vector<std::string_view> words_;  ///< parts of `input_`
   std::vector<ParsedCommand> commands_;
   std::size_t next_ = 0;  ///< index of the oldest command in `commands_`
 
@@ -97,7 +98,6 @@ class CommandReader {
   std::size_t missing_words_ = 0;
   std::size_t announced_bytes_ = 0;
 
-  std::vector<std::string_view> front_;
   std::string failure_;
 };
 

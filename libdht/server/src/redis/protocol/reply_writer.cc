@@ -9,12 +9,13 @@ namespace dhtd::redis {
 
 ReplyWriter& ReplyWriter::bulk(std::string_view bytes) {
   // A reply may have a million short elements, and each call of `raw` costs more than copying one.
-  constexpr std::size_t kShortBytes = 99;
+  constexpr std::size_t kShortBytes = 512;
   if (bytes.size() > kShortBytes) return head('$', bytes.size()).raw(bytes).raw("\r\n");
   std::array<char, kShortBytes + 8> text;
   char* end = text.data();
   *end++ = '$';
-  if (bytes.size() >= 10) *end++ = static_cast<char>('0' + bytes.size() / 10);
+  if (bytes.size() >= 100) *end++ = static_cast<char>('0' + bytes.size() / 100);
+  if (bytes.size() >= 10) *end++ = static_cast<char>('0' + bytes.size() / 10 % 10);
   *end++ = static_cast<char>('0' + bytes.size() % 10);
   end = std::copy_n("\r\n", 2, std::copy(bytes.begin(), bytes.end(), std::copy_n("\r\n", 2, end)));
   return raw({text.data(), end});
