@@ -55,6 +55,11 @@ class SessionHost : public std::enable_shared_from_this<SessionHost> {
   virtual void enter() {}
   /// False if the connection has had its turn. Then call `resume_later`, or post the rest of the work.
   virtual bool has_time() { return true; }
+  /// Both calls together, which need only one reading of the clock.
+  virtual bool enter_and_check_time() {
+    enter();
+    return has_time();
+  }
 
   /// Counts this connection as a client until it closes. Returns false if there are too many clients.
   virtual bool admit_client() = 0;
@@ -68,8 +73,8 @@ class SessionHost : public std::enable_shared_from_this<SessionHost> {
 /// Returns a handler for the table, which passes its arguments to `handler` in a task of the host.
 template <typename Handler>
 auto on_thread_of(SessionHost& host, Handler handler) {
-  return [kept = host.shared_from_this(), handler = std::move(handler)](std::error_code error, auto result) mutable {
-    kept->post([handler = std::move(handler), error, result = std::move(result)]() mutable {
+  return [kept = host.shared_from_this(), handler = std::move(handler)](std::error_code error, auto&& result) mutable {
+    kept->post([handler = std::move(handler), error, result = std::forward<decltype(result)>(result)]() mutable {
       handler(error, std::move(result));
     });
   };

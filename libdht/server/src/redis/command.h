@@ -39,6 +39,7 @@ struct KeyPositions {
   int step = 0;
   std::size_t count_at = 0;  ///< as in EVAL: the index of the number of keys, which the keys follow
 
+  bool is_one_key() const noexcept { return first != 0 && first == last && count_at == 0; }
   std::size_t stride() const noexcept { return step > 1 ? static_cast<std::size_t>(step) : 1; }
 };
 inline constexpr KeyPositions kOneKey{1, 1, 1};

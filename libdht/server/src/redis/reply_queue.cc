@@ -19,7 +19,7 @@ metrics::RequestResult result_of(std::string_view reply, bool is_read) noexcept 
 }
 
 /// Copies `more` only if `text` is not empty.
-void move_to_end(std::string& text, std::string more) {
+void move_to_end(std::string& text, std::string&& more) {
   if (text.empty() && more.size() > text.capacity()) return text.swap(more);
   text.append(more);
 }
@@ -43,12 +43,6 @@ void ReplyQueue::attach(dht::SharedBytes bytes) {
   attached_at_ = output_.total_sent() + output_.unsent().size();
 }
 
-std::string_view ReplyQueue::unsent() const noexcept {
-  if (attached_.bytes.empty()) return output_.unsent();
-  const std::size_t before = attached_at_ - output_.total_sent();
-  return before == 0 ? attached_.bytes : output_.unsent().substr(0, before);
-}
-
 void ReplyQueue::drop_sent(std::size_t bytes) {
   if (attached_.bytes.empty() || attached_at_ != output_.total_sent()) return output_.drop_sent(bytes);
   attached_sent_ += bytes;
@@ -64,13 +58,16 @@ bool ReplyQueue::has_conflict(SlotUse slots) const noexcept {
 }
 
 ReplyQueue::CommandNumber ReplyQueue::add(const BegunCommand& command) {
+  const std::size_t weight = std::max<std::size_t>(command.keys, 1);
+  const std::size_t bytes = listener::kBytesPerRequest + command.bytes;
+  if (!pending_.empty()) later_bytes_.push_back({});
   pending_.push_back({.slots = command.slots,
                       .is_refusable = command.only_reads,
-                      .weight = std::max<std::size_t>(command.keys, 1),
-                      .command_bytes = listener::kBytesPerRequest + command.bytes,
+                      .weight = weight,
+                      .command_bytes = bytes,
                       .ticket = meter_.begin(command.operation)});
-  command_bytes_ += pending_.back().command_bytes;
-  pending_weight_ += pending_.back().weight;
+  command_bytes_ += bytes;
+  pending_weight_ += weight;
   return oldest_ + pending_.size() - 1;
 }
 
@@ -95,7 +92,7 @@ void ReplyQueue::note_complete(CommandNumber number, std::string& text, std::siz
   if (reply.is_refusable && !memory_.try_add(text.size() - begin)) {
     text.replace(begin, std::string::npos, error_reply(error_text(dht::Errc::overloaded))).shrink_to_fit();
   }
-  meter_.end(reply.ticket, result_of(std::string_view(text).substr(begin), reply.is_refusable));
+  meter_.end(reply.ticket, result_of({text.data() + begin, text.size() - begin}, reply.is_refusable));
   if (reply.key) {
     meter_.time_last(host_.client(), reply.rest,
                      [&reply] { return activity::ShownKey::in(reply.database, reply.key.view()); });
@@ -106,8 +103,9 @@ void ReplyQueue::note_complete(CommandNumber number, std::string& text, std::siz
     pending_.pop_front();
     ++oldest_;
     if (pending_.empty()) break;
-    pending_bytes_ -= pending_.front().bytes.size();
-    move_to_end(output_.text(), std::exchange(pending_.front().bytes, {}));
+    pending_bytes_ -= later_bytes_.front().size();
+    move_to_end(output_.text(), std::move(later_bytes_.front()));
+    later_bytes_.pop_front();
   }
   host_.wake();
 }
@@ -121,17 +119,17 @@ void ReplyQueue::add_part(CommandNumber number, std::string_view bytes, dht::Fun
   pending_[number - oldest_].has_parts = true;
   bytes_for(number).append(bytes);
   if (number != oldest_) pending_bytes_ += bytes.size();
-  pending_[number - oldest_].next_part = std::move(next_part);
+  pending_[number - oldest_].next_part = std::make_unique<dht::Function<void()>>(std::move(next_part));
   host_.wake();
 }
 
 void ReplyQueue::continue_long_reply() {
-  if (!pending_.empty() && pending_.front().next_part && !is_output_full())
-    std::exchange(pending_.front().next_part, nullptr)();
+  if (has_long_reply() && !is_output_full()) (*std::exchange(pending_.front().next_part, nullptr))();
 }
 
 void ReplyQueue::break_off() {
   is_broken_ = true;
+  later_bytes_.clear();
   while (!pending_.empty())
     pending_.pop_front();
 }

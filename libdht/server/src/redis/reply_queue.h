@@ -55,7 +55,11 @@ class ReplyQueue {
   /// only if `has_room_for_message`.
   void attach(dht::SharedBytes bytes);
   /// The next bytes for the client. Unlike `output()`, these three know of attached bytes.
-  std::string_view unsent() const noexcept;
+  std::string_view unsent() const noexcept {
+    if (attached_.bytes.empty()) return output_.unsent();
+    const std::size_t before = attached_at_ - output_.total_sent();
+    return before == 0 ? attached_.bytes : std::string_view(output_.unsent().data(), before);
+  }
   void drop_sent(std::size_t bytes);
   std::uint64_t total_sent() const noexcept { return output_.total_sent() + attached_sent_; }
   /// True if the output may get bytes that are no reply.
@@ -70,6 +74,8 @@ class ReplyQueue {
   bool has_conflict(SlotUse slots) const noexcept;
 
   CommandNumber add(const BegunCommand& command);
+  /// Sets the slots of the last command, which must be in flight.
+  void set_slots(SlotUse slots) noexcept { pending_.back().slots = slots; }
   /// Call this after the last command was added and run. `rest`: see `activity::Client::add_slow`.
   void watch_time(access::Database database, std::string_view key, dht::base::DelayCause rest);
   /// The size of the commands under way and of the replies that wait.
@@ -87,6 +93,7 @@ class ReplyQueue {
   /// output is not full.
   void add_part(CommandNumber number, std::string_view bytes, dht::Function<void()> next_part);
   void continue_long_reply();
+  bool has_long_reply() const noexcept { return !pending_.empty() && pending_.front().next_part; }
 
   /// Drops all commands and all later replies. The connection must end, because the client would miss replies.
   void break_off();
@@ -104,12 +111,11 @@ class ReplyQueue {
     std::size_t weight = 1;
     std::size_t command_bytes = 0;
     metrics::RequestMeter::Ticket ticket{};
-    std::string bytes{};  ///< empty for the oldest command, which writes directly into the output
-    dht::Function<void()> next_part{};
+    std::unique_ptr<dht::Function<void()>> next_part{};
   };
 
   std::string& bytes_for(CommandNumber number) noexcept {
-    return number == oldest_ ? output_.text() : pending_[number - oldest_].bytes;
+    return number == oldest_ ? output_.text() : later_bytes_[number - oldest_ - 1];
   }
   void note_complete(CommandNumber number, std::string& text, std::size_t begin);
 
@@ -123,6 +129,8 @@ class ReplyQueue {
   std::uint64_t attached_at_ = 0;  ///< a value of `output_.total_sent()`
   std::uint64_t attached_sent_ = 0;
   dht::base::RingQueue<PendingReply> pending_;  ///< pending_[i] has the number oldest_ + i
+  /// The replies of all commands but the oldest, which writes directly into the output.
+  dht::base::RingQueue<std::string> later_bytes_;
   CommandNumber oldest_ = 0;
   std::size_t pending_weight_ = 0;
   std::size_t pending_bytes_ = 0;

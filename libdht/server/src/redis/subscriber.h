@@ -45,6 +45,8 @@ class Subscriber {
 
   /// Writes messages as far as the output has room. Returns an error if the connection must end.
   std::error_code write_messages(ReplyQueue& replies, RespVersion version);
+  /// False if `write_messages` has nothing to do.
+  bool is_active() const noexcept { return inbox_ || pending_; }
   bool is_subscribed() const noexcept { return !topics_.empty(); }
   bool has_messages() const noexcept { return inbox_ && inbox_->memory_bytes() != 0; }
   std::size_t held_bytes() const noexcept {

@@ -158,14 +158,20 @@ void RedisSession::continue_refusing() {
 }
 
 void RedisSession::resume() {
-  host_.enter();
-  write_messages();
+  if (!reader_.empty() || has_input_ended_ || refusal_ || subscriber_.is_active() || replies_.has_long_reply())
+    run_commands();
+}
+
+void RedisSession::run_commands() {
+  bool has_time = host_.enter_and_check_time();
+  if (subscriber_.is_active()) write_messages();
   if (refusal_ && !is_closing_) return continue_refusing();
   std::uint64_t begun = 0;
-  while (!is_closing_ && read_commands()) {
+  while (!is_closing_ && (reader_.has_command() || read_commands())) {
     waits_for_room_ = !replies_.has_room();
     if (waits_for_room_) break;
-    if (begun == kCommandsInARow || (begun % kCommandsBetweenClockReads == 0 && !host_.has_time())) {
+    if (begun != 0 && begun % kCommandsBetweenClockReads == 0) has_time = begun != kCommandsInARow && host_.has_time();
+    if (!has_time) {
       host_.resume_later();
       break;
     }
@@ -205,9 +211,8 @@ void RedisSession::send_slot_batch() {
   slot_batch_.send();
 }
 
-/// Returns true if a complete command waits.
+/// Returns true if it has found a complete command.
 bool RedisSession::read_commands() {
-  if (reader_.has_command()) return true;
   parse();
   if (reader_.has_command()) {
     protocol_.announce_keys(reader_);
@@ -221,6 +226,11 @@ bool RedisSession::read_commands() {
   }
   if (has_input_ended_) is_closing_ = true;
   return false;
+}
+
+/// False if nothing depends on the slots of the next command before it has begun.
+bool RedisSession::needs_slots() const noexcept {
+  return !replies_.empty() || uses_slot_batches_ || client_.queued || client_.view == View::cluster;
 }
 
 /// Returns false if the command must wait: for an earlier command, or for a probe.
@@ -240,14 +250,17 @@ bool RedisSession::begin(Arguments arguments) {
     return true;
   }
   const CommandCall call{*command, arguments, client_, service_, host_, account, subscriber_};
-  const SlotUse slots = command->slots != nullptr ? command->slots(call) : slots_of(call);
+  // The key of a command that is answered at once is not hashed here.
+  const bool has_one_key = command->keys.is_one_key();
+  const bool defers_slot = has_one_key && command->slots == nullptr && !needs_slots();
+  const SlotUse slots = defers_slot ? SlotUse() : command->slots != nullptr ? command->slots(call) : slots_of(call);
   if (client_.queued && !command->is_never_queued) {
     queue(*command, arguments, slots);
     return true;
   }
   std::optional<Translation> batched;
   if (!slot_batch_.empty()) batched = slot_batch_.translate(call, slots);
-  if (!batched) {
+  if (!batched && !defers_slot) {
     send_slot_batch();
     if (replies_.has_conflict(slots)) {
       uses_slot_batches_ = true;
@@ -258,7 +271,9 @@ bool RedisSession::begin(Arguments arguments) {
   const BegunCommand begun{.operation = operation_of(command),
                            .slots = slots,
                            .only_reads = client_.queued ? !client_.queued->writes : command->access == Access::reads,
-                           .keys = client_.queued ? client_.queued->keys : key_arguments(*command, arguments).size(),
+                           .keys = client_.queued ? client_.queued->keys
+                                   : has_one_key  ? 1
+                                                  : key_arguments(*command, arguments).size(),
                            .bytes = client_.queued ? client_.queued->bytes : memory_of_command(arguments)};
   if (command->answer == nullptr) last_operation_ = begun.operation;
   std::optional<Replier> replier;
@@ -271,6 +286,7 @@ bool RedisSession::begin(Arguments arguments) {
     replier.emplace(replies_, replies_.add(begun), client_.version);
     batched ? slot_batch_.add(call, slots, *std::move(batched), *std::move(replier))
             : run_command(call, slots, *replier);
+    if (defers_slot && !replies_.empty()) replies_.set_slots(slots_of(call));
     if (!replies_.empty() || observed_.is_worth_timing()) watch_time(*command, arguments);
   } catch (const CommandError& error) {
     if (client_.queued && command->name == "exec") client_.end_transaction();

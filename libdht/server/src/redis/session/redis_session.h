@@ -97,11 +97,13 @@ class RedisSession final : public listener::ProtocolSession {
   };
 
   void parse();
+  void run_commands();
   bool read_commands();
   void continue_refusing();
   bool admit();
   std::size_t operation_of(const Command* command) const noexcept;
   bool begin(Arguments arguments);
+  bool needs_slots() const noexcept;
   void watch_time(const Command& command, Arguments arguments);
   void send_slot_batch();
   void write_messages();
