@@ -43,7 +43,9 @@ void Connection::start() {
 // Input.
 
 void Connection::join_round() {
-  if (!std::exchange(in_round_, true) && !is_in_step_) worker_.join_round(shared());
+  if (std::exchange(in_round_, true) || is_in_step_) return;
+  if (!open_) worker_.keep_for_turn(shared());
+  worker_.join_round(*this);
 }
 
 /// The place in the next round depends on the cost of this turn.
@@ -51,7 +53,7 @@ void Connection::leave_step() {
   end_turn();
   is_in_step_ = false;
   if (!open_) client_->close();  // only now the CPU time of its last turn is known
-  if (in_round_) worker_.join_round(shared());
+  if (in_round_) worker_.join_round(*this);
 }
 
 void Connection::receive() {
@@ -68,20 +70,18 @@ void Connection::receive() {
 void Connection::read() {
   DHT_ASSERT(leftover_.empty() && input_.empty());
   const ClientStream::ReadResult result = stream_.read_some(buffer_);
-  const std::error_code error = result.error;
   received(result);
-  if (error == asio::error::would_block) return;
-  if (error == asio::error::eof) {
-    input_ended_ = true;
-    session_->end_of_input();
-  } else if (error) {
-    if (error == std::errc::protocol_error && stream_.tls() != nullptr)
-      login_.log_refusal(access::RefusalReason::tls_error, stream_.tls()->failure());
-    session_->end_of_input();
-    return close();
-  }
   input_ = {buffer_.data(), result.bytes};
   reads_more_ = result.has_more;
+  if (result.error && result.error != asio::error::would_block) end_input(result.error);
+}
+
+void Connection::end_input(std::error_code error) {
+  if (error == std::errc::protocol_error && stream_.tls() != nullptr)
+    login_.log_refusal(access::RefusalReason::tls_error, stream_.tls()->failure());
+  input_ended_ = error == asio::error::eof;
+  session_->end_of_input();
+  if (!input_ended_) close();
 }
 
 void Connection::take() {
@@ -116,7 +116,7 @@ void Connection::upgrade() {
 
 void Connection::end_round(RoundPacer& pacer) {
   enter();
-  leftover_.append(std::exchange(input_, {}));
+  if (!input_.empty()) leftover_.append(std::exchange(input_, {}));
   if (has_tasks_) run_tasks();
   advancing_ = false;
   if (!open_) return;
@@ -243,16 +243,17 @@ void Connection::write_and_continue() {
   do {
     if (!flush()) return;
     has_turn = stream_.moved_bytes() < end_of_turn && (leftover_.empty() || has_time());
-  } while (open_ && has_turn && feed_leftover());
+  } while (open_ && has_turn && !leftover_.empty() && feed_leftover());
   if (!open_) return;
   if (!has_turn && !leftover_.empty()) wake();
   memory_.hold(session_->held_bytes() + leftover_.size() + stream_.held_bytes());
   // Some answers cannot be refused. If very many of them wait for their clients, do not wait for the sweeps.
-  if (!session_->output().empty() && memory_.is_exceeded() &&
+  if (memory_.is_exceeded() && !session_->output().empty() &&
       worker_.memory().used_bytes() / 3 > worker_.memory().limit_bytes() / 2)
     return close_hoarder();
   if (unauthenticated_) track_authentication();
-  switch (session_->output().empty() ? session_->end() : SessionEnd::none) {
+  const SessionEnd end = session_->end();
+  switch (end == SessionEnd::none || session_->output().empty() ? end : SessionEnd::none) {
     case SessionEnd::close:
       if (!session_->looks_complete_if_closed()) stream_.end_output();
       return close();
@@ -272,27 +273,26 @@ void Connection::write_and_continue() {
 bool Connection::flush() {
   advancing_ = true;
   session_->resume();
-  std::error_code error;
+  bool is_broken = false;
   bool yields = false;
-  while (!awaiting_writable_ && !yields && !session_->output().empty()) {
-    const auto output = session_->output();
-    std::size_t bytes = stream_.write_some(output, error);
-    if (error == asio::error::would_block) {
+  for (std::string_view output = session_->output(); !output.empty() && !awaiting_writable_ && !yields;) {
+    std::error_code error;
+    const std::size_t bytes = stream_.write_some(output, error);
+    if (error && error == asio::error::would_block) {
       await_writable();
       break;
     }
-    if (error && !session_->goes_on_without_client()) break;
-    if (std::exchange(error, {})) bytes = output.size();  // nobody reads this output
-    session_->output_written(bytes);
-    yields = bytes == output.size() && !session_->output().empty();
+    is_broken = error && !session_->goes_on_without_client();
+    if (is_broken) break;
+    const bool is_whole = error || bytes == output.size();  // after an error nobody reads this output
+    session_->output_written(is_whole ? output.size() : bytes);
+    output = session_->output();
+    yields = is_whole && !output.empty();
   }
   advancing_ = false;
   if (yields) wake();
-  if (error && !awaiting_writable_) {
-    give_up();
-    return false;
-  }
-  return true;
+  if (is_broken) give_up();
+  return !is_broken;
 }
 
 void Connection::await_writable() {
@@ -315,6 +315,7 @@ void Connection::hand_over() {
 }
 
 void Connection::leave_worker() {
+  if (has_turn_pending()) worker_.keep_for_turn(shared());
   memory_.close();
   if (!is_in_step_) client_->close();
   protocol_->meter().add_connections(-1);

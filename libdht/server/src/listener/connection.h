@@ -71,6 +71,8 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   /// True if no request is unanswered and no input is unread. Until a client's request arrives, an incomplete head does
   /// not count: otherwise slow clients could occupy the connections that are kept for operators and other members.
   bool is_idle() const noexcept;
+  /// True while the worker refers to this connection for a turn.
+  bool has_turn_pending() const noexcept { return in_round_ || is_in_step_; }
   bool is_client() const noexcept { return is_client_; }
   bool may_shake_hands() const noexcept { return stream_.may_shake_hands(); }
   /// True for a new connection, and for a subscriber without input: a thousand of these may wake at once.
@@ -115,6 +117,7 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   void join_round();
   void note_tasks();
   void read();
+  void end_input(std::error_code error);
   void read_more();
   void received(const ClientStream::ReadResult& result);
   void handle(std::string_view& bytes);

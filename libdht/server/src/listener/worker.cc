@@ -94,13 +94,13 @@ void Worker::start() {
 }
 
 /// The next step runs after the handlers that are ready now, so that their connections can join it, too.
-void Worker::join_round(std::shared_ptr<Connection> connection) {
+void Worker::join_round(Connection& connection) {
   if (!std::exchange(is_serving_, true)) schedule_step();
-  if (connection->may_shake_hands()) return handshakes_.push_back(std::move(connection));
-  const dht::base::Tenant tenant = connection->flow().tenant;
-  const std::chrono::nanoseconds cost = connection->has_had_turn() ? connection->expected() : kFirstTurnCost;
-  const bool is_guess = connection->is_unpredictable();
-  waiting_.push(std::move(connection), tenant, cost.count(), is_guess);
+  if (connection.may_shake_hands()) return handshakes_.push_back(&connection);
+  const dht::base::Tenant tenant = connection.flow().tenant;
+  const std::chrono::nanoseconds cost = connection.has_had_turn() ? connection.expected() : kFirstTurnCost;
+  const bool is_guess = connection.is_unpredictable();
+  waiting_.push(&connection, tenant, cost.count(), is_guess);
 }
 
 void Worker::schedule_step() {
@@ -122,7 +122,7 @@ void Worker::choose_step() {
   for (; turns_left_ > 0 && step_.size() < kTurnsInStep && expected < dht::base::TimeSlice::kLength; --turns_left_)
     expected += step_.emplace_back(waiting_.pop())->expected();
   for (std::size_t taken = 0; taken < kHandshakesInStep && !handshakes_.empty(); ++taken) {
-    step_.push_back(std::move(handshakes_.front()));
+    step_.push_back(handshakes_.front());
     handshakes_.pop_front();
   }
 }
@@ -132,25 +132,33 @@ void Worker::run_step() {
   if (!is_serving_) return;
   turns_.begin_step();
   choose_step();
-  for (const auto& connection : step_)
+  for (Connection* connection : step_)
     connection->receive();
-  for (const auto& connection : step_)
+  for (Connection* connection : step_)
     connection->take();
   handle_batches();
-  for (const auto& connection : step_)
+  for (Connection* connection : step_)
     connection->end_round(pacer_);
   turns_.end_step();
-  for (const auto& connection : step_)
+  for (Connection* connection : step_)
     connection->leave_step();
   for (const Protocols& of_port : protocols_) {
     for (const std::unique_ptr<Protocol>& protocol : of_port)
       protocol->meter().end_step();
   }
   step_.clear();
+  if (!closed_.empty()) release_closed();
   if (!waiting_.empty() || !handshakes_.empty()) return schedule_step_after_poll();
   is_serving_ = pacer_.is_pacing();
   // The transport defers its writes. A deferred pause runs after them, so this round's peer messages do not wait.
   if (is_serving_) asio::defer(loop_, [this] { pause_between_rounds(); });
+}
+
+/// A connection's destructor may wake other closed connections.
+void Worker::release_closed() {
+  for (std::shared_ptr<Connection>& connection : std::exchange(closed_, {})) {
+    if (connection->has_turn_pending()) closed_.push_back(std::move(connection));
+  }
 }
 
 /// Blocks the thread: a loop that waits for a timer would still wake for each request.

@@ -128,7 +128,9 @@ class Worker {
 
   // Only connections call these methods.
   /// Adds a connection that has work to the next round.
-  void join_round(std::shared_ptr<Connection> connection);
+  void join_round(Connection& connection);
+  /// Owns a closed connection while it has a turn pending. The queues do not, which saves two atomic operations a turn.
+  void keep_for_turn(std::shared_ptr<Connection> connection) { closed_.push_back(std::move(connection)); }
   /// Calls `handle_batch` of every protocol.
   void handle_batches();
   void remove(Connection& connection);
@@ -158,6 +160,7 @@ class Worker {
   void schedule_step_after_poll();
   void run_step();
   void choose_step();
+  void release_closed();
   void pause_between_rounds();
   void accept(ListeningSocket& door);
   void on_acceptable(ListeningSocket& door, std::error_code error);
@@ -186,9 +189,10 @@ class Worker {
   std::list<std::shared_ptr<Connection>>::iterator next_visited_;  ///< where `for_each_connection` continues
   std::vector<std::weak_ptr<Connection>> unswept_;                 ///< the rest of the present sweep
   /// The connections that wait for their turn. The costs are nanoseconds.
-  dht::base::FairQueue<std::shared_ptr<Connection>> waiting_{std::chrono::nanoseconds(TurnAccount::kLightTurn).count()};
-  std::deque<std::shared_ptr<Connection>> handshakes_;  ///< the same before and during a TLS handshake
-  std::vector<std::shared_ptr<Connection>> step_;       ///< the connections of the current step
+  dht::base::FairQueue<Connection*> waiting_{std::chrono::nanoseconds(TurnAccount::kLightTurn).count()};
+  std::deque<Connection*> handshakes_;               ///< the same before and during a TLS handshake
+  std::vector<std::shared_ptr<Connection>> closed_;  ///< see `keep_for_turn`
+  std::vector<Connection*> step_;                    ///< the connections of the current step
   TurnKeeper turns_{service_.stalls, service_.options.log};
   RoundPacer pacer_;
   std::size_t turns_left_ = 0;  ///< how many of `waiting_` belong to the present round
