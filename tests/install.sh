@@ -22,6 +22,7 @@ packages_to_test='doctest-dev libbenchmark-dev libhiredis-dev libsqlite3-dev bzi
 packages_for_clang='clang libclang-rt-dev lld llvm'
 packages_for_docs='curl doxygen python3 redis-tools'
 packages_to_lint='clang-format clang-tidy mypy shellcheck'
+packages_to_count='valgrind'
 packages_to_load='wrk redis-server redis-tools'
 packages_to_deploy='curl docker-compose haproxy iproute2 nginx-light openssl python3-redis python3-yaml systemd'
 packages_to_monitor='prometheus prometheus-redis-exporter'

@@ -54,6 +54,7 @@ if get_option('all_checks')
   # Debian's Python modules, such as redis and yaml, are for this interpreter.
   system_python = find_program('/usr/bin/python3', 'python3')
   subdir('sim/planted')
+  subdir('bench/counts')
   subdir('chaos')
   subdir('consumer/host')
   subdir('deploy')

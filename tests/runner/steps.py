@@ -52,6 +52,7 @@ EACH_CHANGE = (
     Step("tool", "the command dht, against real nodes"),
     Step("examples", "the examples"),
     Step("compatibility", "the recorded bytes and the frozen examples of each release"),
+    Step("counts", "the instructions and system calls of a request, compared with the recorded ones"),
     Step("lint", "clang-format on all files; clang-tidy, shellcheck, ruff, eslint and mypy on new ones"),
     Step("manual", "the quickstart, the commands of the README and the tutorial, and the API reference"),
     Step("deploy", "the recipes in examples/deploy, the metrics, and restarts behind HAProxy"),

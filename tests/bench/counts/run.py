@@ -1,0 +1,115 @@
+"""Counts the instructions and system calls of a request, in all nodes together. Needs valgrind.
+
+A row is named SETUP PROTOCOL OPERATION CONNECTIONSxPIPELINE, and then what changes from head to head.
+
+    one    one node in memory
+    three  three nodes in memory with two copies; two of three requests are forwarded
+    disk   one node that syncs each write. Its storage threads run freely, so a figure is the median of five
+"""
+import argparse
+import json
+import platform
+import re
+import shutil
+import statistics
+import sys
+from collections.abc import Iterator
+from contextlib import ExitStack
+from functools import partial
+from itertools import groupby
+from pathlib import Path
+
+from harness import require
+from harness.nodes import Servers
+from lockstep import INSTRUMENT, Lockstep
+from rounds import Rounds, fill
+from rows import ROWS, Row
+from verdict import TOLERANCE, Counts, rises, toolchain_differences
+
+RECORDED = Path(__file__).with_name("recorded.json")
+RECORD_COMMAND = "ninja -C build/release record_counts"
+SKIPPED = 77
+# The first requests of a connection cost more.
+WARM_UP_ROUNDS = 9
+ROUNDS_BY_CONNECTIONS = {1: 150, 16: 12, 64: 24}
+
+
+def toolchain(dhtd: Path) -> dict[str, str]:
+    """Leaves out Debian's revisions, so that a security update does not end the check."""
+    program = dhtd.read_bytes()
+    compilers = {b" ".join(found).decode() for pattern in (rb"(GCC): \([^)]*\) ([\d.]+)", rb"(clang) version ([\d.]+)")
+                 for found in re.findall(pattern, program)}
+    system = platform.freedesktop_os_release()
+    return {"architecture": platform.machine(), "system": f"{system['ID']} {system.get('VERSION_ID', '')}",
+            "compiler": " and ".join(sorted(compilers)) or "unknown",
+            "allocator": "jemalloc" if b"libjemalloc.so" in program else "that of the C library"}
+
+
+def count_row(cluster: Lockstep, row: Row, keep: Path | None) -> Counts:
+    count = ROUNDS_BY_CONNECTIONS[row.connections]
+    with ExitStack() as stack:
+        rounds = Rounds(stack, cluster, row)
+        rounds.run(WARM_UP_ROUNDS)
+        samples = [cluster.count(partial(rounds.run, count), keep / str(row).replace(" ", "-") if keep else None)
+                   for _ in range(5 if row.setup == "disk" else 1)]
+    instructions, system_calls = (statistics.median(column) / (count * row.connections * row.depth)
+                                  for column in zip(*samples, strict=True))
+    return {"instructions": round(instructions), "system calls": round(system_calls, 3)}
+
+
+def measure(options: argparse.Namespace, rows: list[Row]) -> Iterator[tuple[str, Counts]]:
+    print(f"{'':30} instructions  system calls")
+    for setup, of_setup in groupby(rows, lambda row: row.setup):
+        with Servers(options.dhtd.absolute(), patience=300) as servers:
+            cluster = Lockstep(servers, options.library.absolute(), 3 if setup == "three" else 1, setup == "disk")
+            fill(cluster)
+            cluster.tell_nodes(INSTRUMENT)
+            for row in of_setup:
+                counts = count_row(cluster, row, options.keep)
+                print(f"{row!s:30} {counts['instructions']:12} {counts['system calls']:13.3f}", flush=True)
+                yield str(row), counts
+
+
+def check(options: argparse.Namespace, rows: list[Row]) -> int:
+    recorded = json.loads(RECORDED.read_text(encoding="utf-8"))
+    if differences := toolchain_differences(recorded["toolchain"], toolchain(options.dhtd)):
+        print(f"SKIPPED: the recorded counts hold only for their toolchain, and here {'; '.join(differences)}. "
+              f"To judge a change here, record its parent commit first: {RECORD_COMMAND}")
+        return SKIPPED
+    measured = dict(measure(options, rows))
+    if risen := rises(recorded["rows"], measured):
+        print(*risen, f"FAILED: a count must rise by less than {TOLERANCE:.0%}. Find the cause with --keep and "
+              f"callgrind_annotate. If the cost is intended, record it: {RECORD_COMMAND}", sep="\n")
+        return 1
+    if rises(measured, recorded["rows"]):
+        print(f"Some counts have fallen. To guard the gain, record them: {RECORD_COMMAND}")
+    return 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("dhtd", type=Path, metavar="DHTD")
+    parser.add_argument("library", type=Path, metavar="LIBRARY", help="liblockstep.so, from the build directory")
+    parser.add_argument("--keep", type=Path, metavar="DIR", help="keep the profiles, for callgrind_annotate")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--rows", default="", metavar="REGEX", help="only the rows whose names match")
+    mode.add_argument("--check", action="store_true", help=f"compare the rows in memory with {RECORDED.name}")
+    mode.add_argument("--record", action="store_true", help=f"write the rows in memory to {RECORDED.name}")
+    options = parser.parse_args()
+    require(shutil.which("valgrind"), "valgrind is missing. Install it: sh tests/provide.sh counts")
+    if options.keep:
+        options.keep.mkdir(parents=True, exist_ok=True)
+    in_memory = [row for row in ROWS if row.setup != "disk"]
+    if options.check:
+        return check(options, in_memory)
+    rows = in_memory if options.record else [row for row in ROWS if re.search(options.rows, str(row))]
+    require(rows, f"no row matches. The rows are: {', '.join(map(str, ROWS))}")
+    measured = dict(measure(options, rows))
+    if options.record:
+        record = {"toolchain": toolchain(options.dhtd), "rows": measured}
+        RECORDED.write_text(json.dumps(record, indent=2) + "\n", encoding="utf-8")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
