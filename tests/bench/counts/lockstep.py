@@ -9,6 +9,7 @@ import shutil
 import socket
 import sys
 from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -17,11 +18,12 @@ from harness.nodes import Servers, join_option
 
 HOLD, INSTRUMENT, STEP, DUMP = b"h", b"i", b"s", b"d"
 SYSTEM_CALLS_OF_A_COMMAND = 2
-# glibc then picks its SSE2 functions, which every x86-64 processor has. jemalloc's arenas would follow the cores.
-SAME_ON_EACH_PROCESSOR = {
+# glibc then picks its SSE2 functions, which every x86-64 processor has. jemalloc's arenas would follow the cores,
+# and its background thread the real time.
+SAME_ON_EACH_MACHINE = {
     "GLIBC_TUNABLES": "glibc.cpu.hwcaps=-AVX,-AVX2,-AVX512F,-AVX512VL,-AVX_Fast_Unaligned_Load,-BMI2,-ERMS,-FMA,"
                       "-FMA4,-SSSE3,-SSE4_1,-SSE4_2,Fast_Unaligned_Load",
-    "MALLOC_CONF": "narenas:8"}
+    "MALLOC_CONF": "narenas:8,background_thread:false,dirty_decay_ms:-1"}
 
 
 @dataclass(frozen=True)
@@ -42,16 +44,20 @@ class Lockstep:
         self._servers = servers
         self._steps = 0
         self.ports: list[int] = sorted(free_ports(size))
-        listeners = [self._launch(number, library, on_disk) for number in range(size)]
+        # Closed after the nodes have ended, because a node exits if it loses its driver.
+        self._descriptors = servers.enter_context(ExitStack())
+        self._nodes: dict[socket.socket, list[Loop]] = {self._launch(number, library, on_disk): []
+                                                        for number in range(size)}
+        for node in servers.all:
+            servers.callback(node.kill)
         servers.wait_until_safe(servers.all, pause=0.5)
-        self._nodes = [self._accept_loops(listener) for listener in listeners]
-        self._loops = [loop for loops in self._nodes for loop in loops]
-        for loop in self._loops:
-            loop.execute(HOLD)
+        servers.wait_for("each node calls epoll_wait in the preloaded library",
+                         lambda: self._hold_loops() and all(self._nodes.values()))
 
     def _launch(self, number: int, library: Path, on_disk: bool) -> socket.socket:
         path = self._servers.directory / f"{number}.socket"
-        listener: socket.socket = self._servers.enter_context(socket.create_server(str(path), family=socket.AF_UNIX))
+        listener: socket.socket = self._descriptors.enter_context(
+            socket.create_server(str(path), family=socket.AF_UNIX))
         # The long lease keeps slow nodes in the cluster until their clocks stop.
         self._servers.add_node(
             f"node-{number}", self.ports[number], "--threads=1", "--lease=10000", "--max-batching-delay=0",
@@ -59,38 +65,37 @@ class Lockstep:
             wrapper=["valgrind", "--tool=callgrind", "--vgdb=no", "--instr-atstart=no", "--collect-systime=yes",
                      f"--callgrind-out-file={self._servers.directory}/profile-{number}"],
             variables={"LD_PRELOAD": str(library), "DHT_LOCKSTEP_SOCKET": str(path),
-                       "DHT_LOCKSTEP_SEED": str(number + 1), **SAME_ON_EACH_PROCESSOR}).start()
+                       "DHT_LOCKSTEP_SEED": str(number + 1), **SAME_ON_EACH_MACHINE}).start()
         return listener
 
-    def _accept_loops(self, listener: socket.socket) -> list[Loop]:
-        loops = []
-        while select.select([listener], [], [], 0)[0]:
-            control = self._servers.enter_context(listener.accept()[0])
+    def _hold_loops(self) -> list[Loop]:
+        """Returns all loops. A loop connects when it first sleeps, which may be after its node is ready."""
+        while listeners := select.select(list(self._nodes), [], [], 0)[0]:
+            control = self._descriptors.enter_context(listeners[0].accept()[0])
             control.settimeout(PATIENCE)
             thread, (epoll,), _, _ = socket.recv_fds(control, 4, 1)
-            self._servers.callback(os.close, epoll)
-            loops.append(Loop(int.from_bytes(thread, sys.byteorder), epoll, control))
-        require(loops, "no event loop has connected: the library was not preloaded, or dhtd does not call epoll_wait")
-        # A node ends when it loses its driver, which the harness would report as a crash.
-        for node in self._servers.all:
-            self._servers.callback(node.kill)
-        return sorted(loops, key=lambda loop: loop.thread)
+            self._descriptors.callback(os.close, epoll)
+            loop = Loop(int.from_bytes(thread, sys.byteorder), epoll, control)
+            loop.execute(HOLD)
+            self._nodes[listeners[0]].append(loop)
+        return [loop for loops in self._nodes.values() for loop in sorted(loops, key=lambda loop: loop.thread)]
 
     def run(self, clients: Sequence[socket.socket]) -> list[socket.socket]:
         """Runs the loops until all are idle and some of `clients` can read. Returns these clients."""
-        epolls = [loop.epoll for loop in self._loops]
+        loops = self._hold_loops()
+        epolls = [loop.epoll for loop in loops]
         while True:
             ready = select.select([*epolls, *clients], [], [], PATIENCE)[0]
             require(ready, f"no response within {PATIENCE} s. The clocks stand still: does a request wait for a timer?")
             if set(epolls).isdisjoint(ready):
                 return ready
-            for loop in self._loops:
+            for loop in loops:
                 while select.select([loop.epoll], [], [], 0)[0]:
                     loop.execute(STEP)
                     self._steps += 1
 
     def tell_nodes(self, command: bytes) -> None:
-        for loops in self._nodes:
+        for loops in self._nodes.values():
             loops[0].execute(command)
 
     def count(self, work: Callable[[], None], keep_as: Path | None) -> tuple[int, int]:

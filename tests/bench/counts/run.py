@@ -54,7 +54,7 @@ def count_row(cluster: Lockstep, row: Row, keep: Path | None) -> Counts:
                    for _ in range(5 if row.setup == "disk" else 1)]
     instructions, system_calls = (statistics.median(column) / (count * row.connections * row.depth)
                                   for column in zip(*samples, strict=True))
-    return {"instructions": round(instructions), "system calls": round(system_calls, 3)}
+    return {"instructions": round(instructions), "system calls": round(system_calls, 4)}
 
 
 def measure(options: argparse.Namespace, rows: list[Row]) -> Iterator[tuple[str, Counts]]:
