@@ -23,7 +23,7 @@ packages_for_clang='clang libclang-rt-dev lld llvm'
 packages_for_docs='curl doxygen python3 redis-tools'
 packages_to_lint='clang-format clang-tidy mypy shellcheck'
 packages_to_count='valgrind'
-packages_to_load='wrk redis-server redis-tools'
+packages_to_load='wrk redis-server redis-tools etcd-server'
 packages_to_deploy='curl docker-compose haproxy iproute2 nginx-light openssl python3-redis python3-yaml systemd'
 packages_to_monitor='prometheus prometheus-redis-exporter'
 packages_for_redis='redis-server redis-tools python3-redis python3-django-redis python3-flask-caching ruby ruby-redis ruby-actioncable php-cli php-redis php-illuminate-cache php-illuminate-redis php-symfony-lock gcc libc6-dev libhiredis-dev'
@@ -35,7 +35,7 @@ packages_to_consume='cmake git locales'
 packages_to_boot='iproute2 mmdebstrap systemd-container'
 packages_to_bootstrap='debian-archive-keyring iproute2 mmdebstrap'
 packages_to_emulate='qemu-user'
-packages_to_compare='libhiredis-dev wrk nginx-light redis-server redis-tools etcd-server gnuplot-nox'
+packages_to_compare='libhiredis-dev wrk nginx-light redis-server redis-tools etcd-server'
 
 # The packages of the list that are not installed.
 missing_packages() {

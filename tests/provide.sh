@@ -47,6 +47,20 @@ provide_newest_libraries() {
     asio fmt </dev/null
 }
 
+# For tests/bench/compare.sh. Debian 12 has neither server.
+provide_peers() {
+  PATH=$PATH:$root/build/peers/bin
+  if command -v valkey-server >/dev/null && command -v kvrocks >/dev/null; then return 0; fi
+  if ! command -v micromamba >/dev/null; then
+    echo "valkey-server or kvrocks is missing. Put both into the PATH, or install micromamba." >&2
+    return 1
+  fi
+  echo "Installing with micromamba into $root/build/peers: valkey-server kvrocks"
+  rm -rf "$root/build/peers"
+  micromamba create --quiet --yes --prefix "$root/build/peers" --override-channels --channel conda-forge \
+    valkey-server=9.1 kvrocks=2.14 </dev/null
+}
+
 [ "$(id -u)" -eq 0 ] || packages_to_boot='' packages_to_bootstrap=''
 # The release build uses g++, whatever CXX says (tests/gcc.ini).
 (export CXX=g++ && install_for_build $packages_to_test) || exit 1
@@ -57,6 +71,7 @@ for step in "$@"; do
     asan | asan_long | asan_processes | dev | fuzz | fuzz_long | planted) more=$packages_for_clang ;;
     benchmarks) more=$packages_to_load ;;
     chaos) more=$packages_to_break ;;
+    compare) more=$packages_to_compare ;;
     counts) more=$packages_to_count ;;
     debian13) more=$packages_to_bootstrap ;;
     deploy) more=$packages_to_deploy ;;
@@ -77,6 +92,7 @@ failed=0
 # The versions of the npm packages must run on the Node.js 18 of Debian 12.
 for step in "$@"; do
   case $step in
+    compare) provide_peers ;;
     deploy) unpack_packages "$root/build/unpacked" $packages_to_monitor ;;
     lint) provide_fast_clang_tidy && install_npm_packages tests/lint build/lint && provide_ruff ;;
     package) provide_newest_libraries ;;

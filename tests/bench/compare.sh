@@ -1,30 +1,29 @@
 #!/bin/sh
-# Compares dhtd with a minimal HTTP server (compare/ruler.cc), nginx, Redis and etcd on this machine: processor time per
-# request, memory, how long requests take at a steady rate, and what growth and moves cost.
+# Compares dhtd with other servers on this machine. libdht/doc/performance.md describes the method.
 #
-#   sh tests/bench/compare.sh [--brief] [--pairs N] [--plot FILE.svg] [--dhtd FILE] [--redis-server FILE] [PART...]
+#   sh tests/bench/compare.sh [--brief] [--turns N] [--write PAGE] [--dhtd FILE] [--redis-server FILE] [PART...]
 #
-# Parts: single forwarded copies connections threads idle start durable disk peers large cluster tail move growth
-# eviction redis redis-cluster hashes scripts pubsub ends tls client.
-# Without PART all of them run, which takes more than half an hour.
-# --dhtd names a dhtd that is built already, by an absolute path or one from the root of the repository.
-# --redis-server names another server to compare with, such as valkey-server.
+# Without PART, the parts of that page run, for at most five minutes after the build:
+#   memory cluster durable hashes scripts pubsub client watches listings heavy
+# These parts only print their figures, and take up to minutes each:
+#   single forwarded copies connections threads idle start disk peers large tail move growth eviction ends tls export
+# --write libdht/doc/performance.md rewrites the page's tables and its chart.
+# --dhtd names a dhtd that is built already. Paths are absolute, or begin at the root of the repository.
+# --redis-server names a server in place of valkey-server.
 #
-# The script installs missing packages and makes a release build. It needs two cores, one for the servers and one for
-# the load, and a machine that does little else. Runs of dhtd and of the other server alternate. Each figure is the
-# median of N pairs of runs (default 7).
+# The script installs what is missing and makes a release build. It needs two cores, one for the servers and one for
+# the load, and a machine that does little else.
 set -eu
 root=$(CDPATH='' cd -- "$(dirname -- "$0")/../.." && pwd)
 cd "$root"
-. tests/install.sh
-export PYTHONPATH="$root/tests"
-# shellcheck disable=SC2086
-install_packages $packages_to_build $packages_to_test $packages_to_compare
+export PYTHONPATH="$root/tests" PATH="$PATH:$root/build/peers/bin"
+sh tests/provide.sh compare || echo 'The parts that need a missing program will fail.' >&2
 build=build/release
 [ -f $build/build.ninja ] || meson setup $build --buildtype=release -Dtests=true >/dev/null
 case " $*" in
   *" --dhtd"*) ;;
   *) ninja -C $build apps/dhtd/dhtd >/dev/null ;;
 esac
-ninja -C $build tests/bench/bench_ruler tests/bench/bench_mixed_load tests/bench/bench_client >/dev/null
-exec python3 tests/bench/compare/compare.py $build "$@"
+ninja -C $build tests/bench/bench_ruler tests/bench/bench_mixed_load tests/bench/bench_turn_load \
+  tests/bench/bench_client >/dev/null
+exec python3 -B tests/bench/compare/compare.py $build "$@"

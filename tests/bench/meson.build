@@ -9,6 +9,8 @@ if get_option('b_sanitize') == 'none'
   test('bench_round_trips', bench_round_trips, suite: 'scenario', timeout: 300)
 endif
 
+test('compare_page', python, args: ['-B', files('compare/page_test.py')])
+
 # Three durable nodes through restarts, a kill, a join, a leave and an export. Needs no benchmark library.
 if builds_apps and dht_rocksdb_dep.found()
   benchmark('real_size', python, env: harness_env, timeout: 600,
@@ -22,8 +24,8 @@ endif
 if builds_apps
   subdir('processes')
   benchmark('isolation', python, env: harness_env, timeout: 300,
-            args: ['-B', files('isolation/run.py'), dhtd_exe, '--seconds=2', '--redis-server=', 'multi-sinter', 'hset',
-                   'expire', 'subscribers'])
+            args: ['-B', files('isolation/run.py'), dhtd_exe, '--seconds=2', 'multi-sinter', 'hset', 'expire',
+                   'subscribers'])
 endif
 
 # Microbenchmarks. As tests they only show that they run, and those named "large..." are left out. For figures build
@@ -67,12 +69,13 @@ if benchmark_dep.found()
     # The programs that compare.sh measures with. The short run here only shows that they work.
     bench_ruler = executable('bench_ruler', 'compare/ruler.cc')
     bench_mixed_load = executable('bench_mixed_load', 'compare/mixed_load/mixed_load.cc', 'compare/mixed_load/speech.cc')
+    bench_turn_load = executable('bench_turn_load', 'compare/turn_load.cc')
     bench_client = hiredis_dep.found() ? executable('bench_client', 'client_bench.cc',
                                                     dependencies: [dht_dep, fmt_dep, hiredis_dep]) : []
     brief_parts = ['single', 'forwarded', 'copies', 'connections', 'threads', 'idle', 'start', 'tail', 'move', 'growth',
-                   'redis', 'redis-cluster', 'ends']
+                   'memory', 'cluster', 'hashes', 'pubsub', 'listings', 'ends']
     if dht_rocksdb_dep.found()
-      brief_parts += 'disk'
+      brief_parts += ['disk', 'watches']
     endif
     if hiredis_dep.found()
       brief_parts += 'client'
@@ -81,7 +84,9 @@ if benchmark_dep.found()
               args: ['-B', files('export_import.py'), meson.project_build_root(), '100000'])
     benchmark('watch', python, env: harness_env, timeout: 300,
               args: ['-B', files('watch/run.py'), dhtd_exe, '--dht', dht_exe, '--quick', 'watchers', 'rate', 'export'])
-    benchmark('compare', python, env: harness_env, depends: [dhtd_exe, bench_ruler, bench_mixed_load, bench_client],
-              timeout: 300, args: [files('compare/compare.py'), meson.project_build_root(), '--brief', brief_parts])
+    benchmark('compare', python, env: harness_env, timeout: 300,
+              depends: [dhtd_exe, bench_ruler, bench_mixed_load, bench_turn_load, bench_client],
+              args: ['-B', files('compare/compare.py'), meson.project_build_root(), '--brief',
+                     '--redis-server=redis-server', brief_parts])
   endif
 endif

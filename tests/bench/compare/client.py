@@ -1,32 +1,32 @@
-"""A part of the comparison: dht::Client and hiredis on the same three nodes."""
-import statistics
+"""The page's table for dht::Client and hiredis on the same three nodes."""
+from collections.abc import Iterator
+from functools import partial
 from typing import Any
 
 import load
-from servers import LOAD_CORE
+from page import Table
+from sides import SET, Side, at_any_port, cpu_us_since, fill
 
 
-def part_client(bench: Any) -> None:
+def tables_client(bench: Any) -> Iterator[Table]:
     """GETs through dht::Client and through hiredis, 64 in flight, on one connection for each of three nodes."""
-    keys = bench.keys // 10
-    gets = bench.redis_requests * 12
+    gets = bench.turn_keys // 250 * 64
     with bench.programs.nodes(3, copies=2, redis_option="--redis-cluster-port") as nodes:
-        load.fill(nodes.port, 0, keys)
+        fill(bench, Side(nodes, at_any_port(bench.turn_keys), SET))
 
         def run(mode: str, count: int, port: int) -> float:
             program = f"{bench.programs.build}/tests/bench/bench_client"
-            return float(load.output_of(["taskset", "-c", LOAD_CORE, program, mode, str(count), str(keys), str(port)]))
+            return float(load.output_of([program, mode, str(count), str(bench.turn_keys), str(port)]))
 
         def costs_us(mode: str, port: int) -> tuple[float, float]:
             before = nodes.cpu_seconds()
             of_client = run(mode, gets, port)
-            return (nodes.cpu_seconds() - before) / gets * 1e6, of_client
+            return cpu_us_since(nodes, before) / gets, of_client
 
-        pairs = [(costs_us("client", nodes.port), costs_us("hiredis", nodes.redis_port)) for _ in range(bench.pairs)]
-        for side, name in enumerate(("the servers", "the client")):
-            what = f"CPU of {name} for a GET"
-            ours, theirs = (statistics.median(pair[client][side] for pair in pairs) for client in (0, 1))
-            bench.figure(f"{what}, dht::Client", ours, "us")
-            bench.figure(f"{what}, hiredis", theirs, "us")
-            bench.ratio(what, "hiredis", ours / theirs)
+        costs = bench.alternate({"client": partial(costs_us, "client", nodes.port),
+                                 "hiredis": partial(costs_us, "hiredis", nodes.redis_port)}, seconds=6)
+        table = Table("client")
+        for place, label in enumerate(("GET, in the servers", "GET, in the client")):
+            table.add(label, "hiredis", *([pair[place] for pair in pairs] for pairs in costs.values()))
+        yield table
         bench.figure("from construction to the first answer", run("first", 101, nodes.port) / 1000, "ms")

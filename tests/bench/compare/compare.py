@@ -1,28 +1,41 @@
 #!/usr/bin/env python3
 """Compares dhtd with other servers and prints the cost of each and the ratio. See compare.sh.
 
-   compare.py BUILD [--brief] [--pairs N] [--plot FILE.svg] [--dhtd FILE] [--redis-server FILE] [PART...]
+   compare.py BUILD [--brief] [--turns N] [--write PAGE] [--dhtd FILE] [--redis-server FILE] [PART...]
 """
 import argparse
-import re
+import contextlib
+import os
+import pathlib
 import signal
-import subprocess
 import sys
-import tempfile
+import time
+import traceback
 
 import client
 import durable
 import ends
+import heavy
+import listings
 import load
 import moves
 import one_node
+import page
 import peers
-import redis_protocol
 import security
+import strings
 import structures
+import turns
+import watches
+from harness import raise_descriptor_limit
+from machine import machine_table
 from mixed import MixedLoad, percentile
 from programs import Programs
-from servers import Failed
+from servers import LOAD_CORE, Failed
+
+# Limits for the page's parts, with the default number of turns.
+ALL_SECONDS, PART_SECONDS = 280, 100
+TURNS = 15
 
 
 class Bench:
@@ -30,7 +43,10 @@ class Bench:
         self.programs = programs
         self.mixed = MixedLoad(programs.mixed_load)
         self.keys = 2_000 if brief else 1_000_000
-        self.etcd_keys = 500 if brief else 100_000
+        self.turn_keys = 2_000 if brief else 100_000
+        self.etcd_keys = 200 if brief else 5_000
+        self.turns = 2 if brief else TURNS
+        self.turn_seconds = 0.01 if brief else 0.07
         self.moved_keys = 2_000 if brief else 300_000
         self.moves = 1 if brief else 3
         self.grown_keys = 2_000 if brief else 100_000
@@ -38,27 +54,24 @@ class Bench:
         self.seconds = 1 if brief else 2
         self.tail_seconds = 2 if brief else 10
         self.ending_seconds = 0.5 if brief else 10
-        self.redis_requests = 1_000 if brief else 80_000
         self.tls_pipelines = (1,) if brief else (1, 16)
         self.tls_seconds = 0.05 if brief else 2
         self.pairs = 1 if brief else 7
         self.quiet_seconds = 1 if brief else 10
         self.connections = 100 if brief else 10_000
-        self.rows = []
+        self.patience = 1
+
+    def alternate(self, sides, seconds=None, warm_up=True):
+        """The turns of a row of the page. A row that takes more than `seconds` gets fewer."""
+        if warm_up:
+            turns.alternate(sides, 1)
+        return turns.alternate(sides, self.turns, (seconds or 1.5 * len(sides)) * self.patience)
 
     def compare(self, what, ours, other, theirs):
         """`ours` and `theirs` are functions that each measure once."""
-        our_cost, their_cost, ratio = load.interleaved(ours, theirs, self.pairs)
-        self.rows.append((f"{what} / {other}", ratio))
-        print(f"{what:44} {our_cost:9.2f} us CPU    {other:22} {their_cost:9.2f}  ratio {ratio:5.2f}",
-              flush=True)
-        return our_cost, their_cost
-
-    def rates(self, what, ours, other, theirs):
-        """Like compare(), for functions that measure requests per second."""
-        our_rate, their_rate, ratio = load.interleaved(ours, theirs, self.pairs)
-        self.rows.append((f"{what} / {other}", 1 / ratio))
-        print(f"{what:44} {our_rate:9.0f} per second  {other:22} {their_rate:9.0f}  ratio {ratio:5.2f}", flush=True)
+        costs = turns.alternate({"ours": ours, "theirs": theirs}, self.pairs)
+        our_cost, their_cost, ratio = turns.cells(*costs.values())
+        print(f"{what:44} {our_cost:>9} us CPU    {other:22} {their_cost:>9}  ratio {ratio}", flush=True)
 
     def tail(self, what, times):
         """`times` are sorted, in milliseconds."""
@@ -79,57 +92,81 @@ class Bench:
                              lambda: load.wrk(ruler, "GET", together, self.keys, self.seconds))
 
 
-PARTS = {name[5:].replace("_", "-"): part
-         for module in (one_node, durable, peers, moves, redis_protocol, structures, ends, security, client)
-         for name, part in vars(module).items() if name.startswith("part_")}
+def parts_of(prefix, *modules):
+    return {name.removeprefix(prefix): part
+            for module in modules for name, part in vars(module).items() if name.startswith(prefix)}
 
 
-def plot(rows, path):
-    """Draws the cost beside other servers as bars. The first row is on top."""
-    rows = [row for row in rows if re.search("/ (Redis|Valkey|etcd)", row[0]) and "baseline" not in row[0]]
-    with tempfile.NamedTemporaryFile("w", suffix=".dat") as data:
-        for place, (what, ratio) in enumerate(rows):
-            data.write(f'"{what}" {-place} {ratio:.3f}\n')
-        data.flush()
-        subprocess.run(["gnuplot", "-e", f"""
-            set terminal svg size 900,{120 + 18 * len(rows)} background 'white'; set output '{path}';
-            set logscale x; set xrange [0.05:20]; set xtics (0.1, 0.2, 0.5, 1, 2, 5, 10); set grid x; unset key;
-            set xlabel 'time per request, dhtd / other server (left of 1: dhtd is faster)';
-            set yrange [{0.3 - len(rows)}:0.7]; set style fill solid 0.7 noborder;
-            plot '{data.name}' using (1):2:(1):3:($2-0.35):($2+0.35):($3 < 1 ? 0x4477aa : 0xcc6644):ytic(1)
-                     with boxxyerror linecolor rgb variable"""], check=True)
+PAGE_PARTS = parts_of("tables_", strings, structures, client, watches, listings, heavy)
+PARTS = PAGE_PARTS | parts_of("part_", one_node, durable, peers, moves, ends, security, listings)
+
+
+def run_page_part(bench, part, path, seconds):
+    """Prints each table as soon as it is complete, and writes it into the page at `path`."""
+    if seconds < 1:
+        time_is_up()
+    signal.alarm(int(seconds))
+    try:
+        with contextlib.closing(part(bench)) as tables:
+            for table in tables:
+                print(table.text, flush=True)
+                if path:
+                    text = page.with_table(path.read_text(encoding="utf-8"), table.name, table.text)
+                    path.write_text(page.with_table(text, "machine", machine_table(bench)), encoding="utf-8")
+                    path.with_suffix(".svg").write_text(page.chart(text), encoding="utf-8")
+    finally:
+        signal.alarm(0)
+
+
+def run_parts(bench, names, path):
+    """Returns the names of the parts that have failed."""
+    failed, left = [], ALL_SECONDS * bench.patience
+    for name in names:
+        print(f"== {name}: {PARTS[name].__doc__}", flush=True)
+        begun = time.monotonic()
+        try:
+            if name in PAGE_PARTS:
+                run_page_part(bench, PARTS[name], path, min(left, PART_SECONDS * bench.patience))
+            else:
+                PARTS[name](bench)
+        except (Exception, SystemExit):  # the harness fails with SystemExit
+            traceback.print_exc()
+            failed.append(name)
+        seconds = time.monotonic() - begun
+        left -= seconds if name in PAGE_PARTS else 0
+        print(f"== {name} took {seconds:.0f} s", flush=True)
+    return failed
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("build")
     parser.add_argument("--brief", action="store_true", help="only show that everything runs")
-    parser.add_argument("--pairs", type=int, metavar="N", help="of runs, ours and theirs, that a figure is the median of")
-    parser.add_argument("--plot", metavar="FILE.svg")
+    parser.add_argument("--turns", type=int, metavar="N", help="of each server; more turns raise the time limits, too")
+    parser.add_argument("--write", type=pathlib.Path, metavar="PAGE", help="rewrite its tables, and the chart beside it")
     parser.add_argument("--dhtd", metavar="FILE", help="measure this program instead of the dhtd in BUILD")
-    parser.add_argument("--redis-server", metavar="FILE", default="redis-server", help="such as valkey-server")
+    parser.add_argument("--redis-server", metavar="FILE", default="valkey-server", help="such as redis-server")
     parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
     options = parser.parse_intermixed_args()
     unknown = [part for part in options.parts if part not in PARTS]
     if unknown:
         parser.error(f"'{unknown[0]}' is no part; there are: {', '.join(PARTS)}")
     bench = Bench(Programs(options.build, options.dhtd, options.redis_server), options.brief)
-    if options.pairs:
-        bench.pairs = options.pairs
-    for name in options.parts or PARTS:
-        print(f"== {name}: {PARTS[name].__doc__}", flush=True)
-        PARTS[name](bench)
-    if options.plot:
-        plot(bench.rows, options.plot)
+    if options.turns:
+        bench.turns = bench.pairs = options.turns
+        bench.patience = max(1, options.turns / TURNS)
+    raise_descriptor_limit()
+    os.sched_setaffinity(0, [int(LOAD_CORE)])
+    if failed := run_parts(bench, options.parts or PAGE_PARTS, options.write):
+        sys.exit(f"compare.py: these parts have failed: {' '.join(failed)}. All finished tables are kept, and the "
+                 "others are unchanged. Name these parts to repeat only them.")
 
 
-def stop(*_):
-    raise Failed("told to stop")
+def time_is_up(*_):
+    raise Failed("the time limit is reached")
 
 
 if __name__ == "__main__":
-    signal.signal(signal.SIGTERM, stop)  # an exception, so that the servers are stopped, too
-    try:
-        main()
-    except Failed as failure:
-        sys.exit(f"compare.py: {failure}")
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # an exception, so that the servers are stopped, too
+    signal.signal(signal.SIGALRM, time_is_up)
+    main()

@@ -2,7 +2,6 @@
 import contextlib
 import os
 import statistics
-import tempfile
 import time
 
 import load
@@ -28,12 +27,6 @@ def forget_files(server):
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def part_durable(bench):
-    """Synced PUTs of dhtd, etcd and Redis (appendfsync always), all on the same disk."""
-    with tempfile.TemporaryDirectory(dir=bench.programs.build) as folder:
-        synced_puts(bench, folder)
-
-
 def part_disk(bench):
     """How long a killed node takes to restart; GETs from its cache, the system's page cache and the disk."""
     with bench.programs.nodes(1, copies=2, options=["--sync=none"], disk=bench.programs.build) as node:
@@ -43,30 +36,6 @@ def part_disk(bench):
         bench.figure(f"restart, {bench.keys} entries, after a fill", after_fill * 1000, "ms")
         bench.figure(f"restart, {bench.keys} entries, again", again * 1000, "ms")
         reads(bench, node)
-
-
-def synced_puts(bench, folder):
-    with contextlib.ExitStack() as stack:
-        ours = stack.enter_context(bench.programs.nodes(1, copies=2, disk=folder))
-        redis = stack.enter_context(bench.programs.redis("--dir", folder, "--appendonly", "yes", "--appendfsync", "always"))
-        others = {"etcd": (stack.enter_context(bench.programs.etcd(1, disk=folder)), "etcd"),
-                  bench.programs.redis_name: (redis, "redis")}
-        for connections in (1, 64):
-            def rate(server, speaks):
-                return bench.mixed.most(server, speaks=speaks, connections=connections, puts=100,
-                                        keys=bench.etcd_keys, seconds=bench.seconds)
-
-            for name, (server, speaks) in others.items():
-                bench.rates(f"synced PUT, {connections} connections", lambda: rate(ours, "dhtd"), name,
-                            lambda: rate(server, speaks))
-
-        def pipelined(server):
-            begun = time.monotonic()
-            load.redis_requests(server, server.port, "SET", 16, bench.redis_requests, bench.etcd_keys)
-            return bench.redis_requests / (time.monotonic() - begun)
-
-        bench.rates("synced PUT, 64 connections, 16 at a time", lambda: pipelined(ours), bench.programs.redis_name,
-                    lambda: pipelined(redis))
 
 
 def reads(bench, node):

@@ -1,7 +1,6 @@
 """Puts load on a server from another core, and measures the processor time that the server spends."""
 import os
 import re
-import statistics
 import subprocess
 
 from harness.clients import HttpClient
@@ -51,23 +50,6 @@ def output_of(command):
     return result.stdout
 
 
-def redis_benchmark(server, command, together, keys, seconds):
-    """Like wrk(), for a Redis server, with Redis' own load generator."""
-    count = seconds * (60_000 if together == 1 else 400_000)
-    return redis_requests(server, server.port, command, together, count, keys)
-
-
-def redis_requests(server, port, command, together, count, keys, cluster=False):
-    """Like redis_benchmark(), for `count` requests. In a cluster, `keys` is the number of keys of each primary."""
-    before = server.cpu_seconds()
-    result = subprocess.run(["taskset", "-c", LOAD_CORE, "redis-benchmark", "-p", str(port), "-t", command, "-c", "64",
-                             "-n", str(count), "-r", str(keys), "-d", str(VALUE_BYTES), "-P", str(together), "-q",
-                             *(["--cluster"] if cluster else [])], capture_output=True, text=True)
-    if result.returncode != 0:
-        raise Failed(f"redis-benchmark failed: {result.stderr}")
-    return (server.cpu_seconds() - before) / count * 1e6
-
-
 def fill(port, first, last, token=None):
     """Puts the keys from `first` to `last` - 1, a hundred at a time."""
     with HttpClient(port, token) as client:
@@ -76,10 +58,3 @@ def fill(port, first, last, token=None):
             client.send(b"".join(client.encode("PUT", f"/db/key:{n:012}", b"v" * VALUE_BYTES) for n in numbers))
             if (statuses := {client.read().status for _ in numbers}) != {200}:
                 raise Failed(f"puts were answered with {statuses}")
-
-
-def interleaved(ours, theirs, pairs):
-    """Runs both functions by turns. Returns the median of each, and their ratio."""
-    both = [(ours(), theirs()) for _ in range(pairs)]
-    our_median, their_median = map(statistics.median, zip(*both))
-    return our_median, their_median, our_median / their_median

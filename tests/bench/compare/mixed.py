@@ -24,10 +24,6 @@ class MixedLoad:
         return ["taskset", "-c", LOAD_CORE, self.program, "ports=" + ",".join(map(str, ports)),
                 *(f"{name}={value}" for name, value in options.items())]
 
-    def cost(self, server, **options):
-        """Microseconds of processor time that the server spent per request."""
-        return load.spent(server, self.command(server, options))
-
     def most(self, server, **options):
         """Requests per second, if each connection sends the next request as soon as it has an answer."""
         count, seconds = re.search(r"(\d+) requests in (\S+) s", load.output_of(self.command(server, options))).groups()

@@ -4,7 +4,8 @@ import json
 import subprocess
 import time
 
-from harness import free_port, free_ports, is_listening
+from harness import HOST, free_port, free_ports, is_listening
+from harness.resp import Connection
 from servers import SERVER_CORE, Failed, Server, eventually, http
 
 
@@ -43,13 +44,14 @@ class Nodes(Server):
 
 
 class Programs:
-    def __init__(self, build, dhtd=None, redis_server="redis-server"):
+    def __init__(self, build, dhtd=None, redis_server="valkey-server"):
         self.redis_server = redis_server
         self.redis_name = "Valkey" if "valkey" in redis_server else "Redis"
         self.build = build
         self.dhtd = dhtd or f"{build}/apps/dhtd/dhtd"
         self.ruler_program = f"{build}/tests/bench/bench_ruler"
         self.mixed_load = f"{build}/tests/bench/bench_mixed_load"
+        self.turn_load = f"{build}/tests/bench/bench_turn_load"
 
     @contextlib.contextmanager
     def ruler(self, *how):
@@ -69,26 +71,43 @@ class Programs:
             yield nodes
 
     @contextlib.contextmanager
-    def redis(self, *keeping):
+    def redis(self, *keeping, disk=None):
         """Stores nothing on disk unless the options `keeping` say so."""
-        with Server() as server:
+        with Server(parent=disk) as server:
             server.start_redis(*keeping, program=self.redis_server)
             yield server
 
     @contextlib.contextmanager
-    def redis_cluster(self, masters, replicas=1):
-        """`masters` masters and by default a replica of each. The first ports are those of the masters."""
+    def redis_shards(self, count):
+        """Independent primaries with a replica each. The first ports are those of the primaries."""
         with Server() as server:
-            for bus_port in free_ports((1 + replicas) * masters):
+            for _ in range(count):
+                server.start_redis("--repl-diskless-sync-delay", "0", program=self.redis_server)
+            for port in server.ports:
+                server.start_redis("--replicaof", HOST, port, "--dbfilename", f"{port}.rdb", program=self.redis_server)
+            for port in server.ports[:count]:
+                with Connection(port) as connection:
+                    connection.pipeline([("SET", "replicated", 1), ("WAIT", 1, 0)])
+            yield server
+
+    @contextlib.contextmanager
+    def redis_cluster(self, masters):
+        """A cluster without replicas."""
+        with Server() as server:
+            for bus_port in free_ports(masters):
                 server.start_redis("--cluster-enabled", "yes", "--cluster-config-file", f"{bus_port}.conf",
-                                   "--cluster-port", bus_port, "--repl-diskless-sync-delay", "0",
-                                   program=self.redis_server)
-            redis_cli("--cluster", "create", *(f"127.0.0.1:{port}" for port in server.ports),
-                      "--cluster-replicas", str(replicas), "--cluster-yes")
-            eventually(lambda: all("cluster_state:ok" in redis_cli("-p", str(port), "cluster", "info")
-                                   for port in server.ports), "the Redis Cluster")
-            eventually(lambda: all("state=online" in redis_cli("-p", str(port), "info", "replication")
-                                   for port in server.ports[:masters * replicas]), "the replicas of the Redis Cluster")
+                                   "--cluster-port", bus_port, program=self.redis_server)
+            redis_cli("--cluster", "create", *(f"127.0.0.1:{port}" for port in server.ports), "--cluster-yes")
+            server.wait_for("the Redis Cluster", lambda: all(
+                "cluster_state:ok" in redis_cli("-p", str(port), "cluster", "info") for port in server.ports))
+            yield server
+
+    @contextlib.contextmanager
+    def kvrocks(self, disk):
+        """Syncs each write. It keeps its default of several workers, because only different workers share a sync."""
+        with Server(parent=disk) as server:
+            server.run("kvrocks", "--bind", HOST, "--port", port := free_port(), "--dir", server.directory,
+                       "--log-dir", "stdout", "--rocksdb.write_options.sync", "yes", port=port)
             yield server
 
     @contextlib.contextmanager

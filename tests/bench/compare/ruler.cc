@@ -5,7 +5,6 @@
 //   ruler PORT              listens on 127.0.0.1 and answers each request with 100 bytes
 //   ruler PORT discard      reads requests with a body of any size and answers when the body is complete
 //   ruler PORT close        answers one request of each connection and closes it
-//   ruler PORT redis        answers each command of redis-benchmark with OK
 //
 // Used by compare.py.
 #include <algorithm>
@@ -62,11 +61,8 @@ class Ruler {
   Ruler(std::uint16_t port, std::string_view how)
       : discards_(how == "discard"),
         closes_(how == "close"),
-        request_mark_(how == "redis" ? "ET\r\n" : "\r\n\r\n"),
-        one_(how == "redis" ? "+OK\r\n"
-                            : std::string("HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\n") +
-                                  (closes_ ? "Connection: close\r\n" : "") + "Content-Length: 100\r\n\r\n" +
-                                  std::string(100, 'x')),
+        one_(std::string("HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\n") +
+             (closes_ ? "Connection: close\r\n" : "") + "Content-Length: 100\r\n\r\n" + std::string(100, 'x')),
         answers_(repeated(one_, kMostTogether)),
         listener_(listen_on(port)),
         loop_(checked(::epoll_create1(0), "epoll_create1")) {
@@ -125,7 +121,7 @@ class Ruler {
 
   std::size_t count_heads(std::string_view bytes) const {
     std::size_t heads = 0;
-    for (std::size_t at = 0; (at = bytes.find(request_mark_, at)) != std::string_view::npos; at += request_mark_.size())
+    for (std::size_t at = 0; (at = bytes.find(kEndOfHead, at)) != std::string_view::npos; at += kEndOfHead.size())
       ++heads;
     return heads;
   }
@@ -147,7 +143,7 @@ class Ruler {
 
   const bool discards_;
   const bool closes_;
-  const std::string_view request_mark_;  ///< occurs once in each request: the end of its head, or of GET and SET
+  static constexpr std::string_view kEndOfHead = "\r\n\r\n";
   const std::string one_;
   const std::string answers_;
   const int listener_;
@@ -159,7 +155,7 @@ class Ruler {
 }  // namespace
 
 int main(int argc, char** argv) try {
-  if (argc < 2) throw std::runtime_error("usage: ruler PORT [discard|close|redis]");
+  if (argc < 2) throw std::runtime_error("usage: ruler PORT [discard|close]");
   Ruler(static_cast<std::uint16_t>(std::stoul(argv[1])), argc > 2 ? argv[2] : "").run();
   return 0;
 } catch (const std::exception& error) {

@@ -1,16 +1,16 @@
-"""Parts of the comparison: hashes, scripts and pub/sub."""
-from __future__ import annotations
-
+"""The page's tables for hashes, scripts and pub/sub."""
 import contextlib
 import select
 import socket
-import subprocess
-from collections.abc import Sequence
-from functools import partial
+import time
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
+from harness import require
 from harness.resp import Connection, encode
-from servers import LOAD_CORE, Failed, Server
+from page import Table
+from servers import Failed, Server
+from sides import KEY, Side, at_any_port, command, cpu_us_since, key_name, labelled, measure
 
 VALUE = "v" * 16
 SUBSCRIBERS = 100
@@ -20,71 +20,64 @@ LOCK_SCRIPT = """
 if redis.call('exists', KEYS[1]) == 0 or redis.call('hexists', KEYS[1], ARGV[2]) == 1 then
   redis.call('hincrby', KEYS[1], ARGV[2], 1)
   redis.call('pexpire', KEYS[1], ARGV[1])
-  return nil
+  return 0
 end
 return redis.call('pttl', KEYS[1])"""
-# A sliding window. The values are its microseconds and the limit.
+# A sliding window of ARGV[1] ticks. Each request is one tick, so the set's size does not depend on a server's speed.
 LIMITER_SCRIPT = """
-local time = redis.call('time')
-local now = time[1] * 1000000 + time[2]
+local now = redis.call('zrange', KEYS[1], -1, -1)[1] + 1
 redis.call('zremrangebyscore', KEYS[1], 0, now - ARGV[1])
-if redis.call('zcard', KEYS[1]) >= tonumber(ARGV[2]) then return 0 end
+if redis.call('zcard', KEYS[1]) >= tonumber(ARGV[1]) then return redis.error_reply('the window is full') end
 redis.call('zadd', KEYS[1], now, now)
 redis.call('pexpire', KEYS[1], 60000)
 return 1"""
 
 
-def benchmark_cost(server: Server, port: int, count: int, options: Sequence[str], command: Sequence[str]) -> float:
-    """Microseconds of the server's CPU time for each request of redis-benchmark."""
-    before = server.cpu_seconds()
-    run = subprocess.run(["taskset", "-c", LOAD_CORE, "redis-benchmark", "-p", str(port), "-c", "64", "-n", str(count),
-                          "-q", *options, *command], capture_output=True, text=True, check=False)
-    if run.returncode != 0:
-        raise Failed(f"redis-benchmark failed: {run.stderr}")
-    return float(server.cpu_seconds() - before) / count * 1e6
+def refill(servers: Sequence[Server], keys: int, name: str, pairs: Sequence[tuple[object, object]]) -> None:
+    words = [word for pair in pairs for word in pair]
+    for server in servers:
+        with Connection(server.port) as connection:
+            connection.call("FLUSHALL")
+            replies = connection.pipeline((name, key_name(number), *words) for number in range(keys))
+            require(set(replies) == {len(pairs)}, f"{name} got {set(replies)}")
 
 
-def fill_hashes(port: int, hashes: int, fields: int) -> None:
-    items = [item for field in range(fields) for item in (f"field:{field}", VALUE)]
-    with Connection(port) as connection:
-        connection.call("FLUSHALL")
-        for number in range(hashes):
-            connection.call("HSET", f"hash:{number:012}", *items)
+def costs(bench: Any, servers: Sequence[Server], keys: int, request: str, depth: int = 1) -> list[list[float]]:
+    sides = {str(server.port): Side(server, at_any_port(keys), request) for server in servers}
+    return list(measure(bench, sides, depth=depth)[0].values())
 
 
-def part_hashes(bench: Any) -> None:
+def tables_hashes(bench: Any) -> Iterator[Table]:
     """HSET and HGET of the middle field on one node, with values of 16 bytes."""
-    with bench.programs.nodes(1, redis_option="--redis-port") as node, bench.programs.redis() as redis:
-        for fields, pipelines, fraction in ((10, (1, 16), 1), (1_000, (1,), 2), (10_000, (1,), 8)):
-            hashes = max(bench.keys // 10 // fields, 1)
-            for port in (node.redis_port, redis.port):
-                fill_hashes(port, hashes, fields)
-            words = ("hash:__rand_int__", f"field:{fields // 2}")
-            for command in (("HSET", *words, VALUE), ("HGET", *words)):
-                for together in pipelines:
-                    load = (bench.redis_requests * (1 if together == 1 else 6) // fraction,
-                            ("-r", str(hashes), "-P", str(together)), command)
-                    bench.compare(f"{command[0]}, {fields} fields, {together} at a time",
-                                  partial(benchmark_cost, node, node.redis_port, *load), bench.programs.redis_name,
-                                  partial(benchmark_cost, redis, redis.port, *load))
+    table = Table("hashes")
+    with bench.programs.nodes(1) as node, bench.programs.redis() as redis:
+        for fields, depths in ((10, (1, 16)), (1_000, (1,)), (10_000, (1,))):
+            keys = max(bench.turn_keys // fields, 1)
+            refill((node, redis), keys, "HSET", [(f"field:{field}", VALUE) for field in range(fields)])
+            field = f"field:{fields // 2}"
+            for name, request in (("HSET", command("HSET", KEY, field, VALUE)), ("HGET", command("HGET", KEY, field))):
+                for depth in depths:
+                    table.add(labelled(f"`{name}`, {fields:,} fields", depth), bench.programs.redis_name,
+                              *costs(bench, (node, redis), keys, request, depth))
+        yield table
 
 
-def part_scripts(bench: Any) -> None:
-    """Lua scripts on one node. The limiter's windows are full, and admit about every other request."""
-    loads = (("lock script, 1000 keys", LOCK_SCRIPT, 1000, ("60000", "holder")),
-             ("limiter, 1000 keys of 10 members", LIMITER_SCRIPT, 1000, ("500000", "10")),
-             ("limiter, 100 keys of 100 members", LIMITER_SCRIPT, 100, ("500000", "100")),
-             ("limiter, 1 key of 1000 members", LIMITER_SCRIPT, 1, ("50000", "1000")))
-    with (bench.programs.nodes(1, options=["--lua"], redis_option="--redis-port") as node,
-          bench.programs.redis() as redis):
-        for title, script, keys, values in loads:
-            for port in (node.redis_port, redis.port):
-                with Connection(port) as connection:
-                    connection.call("FLUSHALL")
-                    digest = connection.call("SCRIPT", "LOAD", script).decode()
-            load = (bench.redis_requests, ("-r", str(keys)), ("EVALSHA", digest, "1", "key:__rand_int__", *values))
-            bench.compare(title, partial(benchmark_cost, node, node.redis_port, *load), bench.programs.redis_name,
-                          partial(benchmark_cost, redis, redis.port, *load))
+def tables_scripts(bench: Any) -> Iterator[Table]:
+    """Lua scripts on one node. Each call of the limiter removes a member and adds one."""
+    table = Table("scripts")
+    with bench.programs.nodes(1, options=["--lua"]) as node, bench.programs.redis() as redis:
+        def add(label: str, script: str, keys: int, *values: object) -> None:
+            for server in (node, redis):
+                with Connection(server.port) as connection:
+                    digest = connection.call("SCRIPT", "LOAD", script)
+            table.add(label, bench.programs.redis_name,
+                      *costs(bench, (node, redis), keys, command("EVALSHA", digest, 1, KEY, *values)))
+
+        add("lock, 1,000 keys", LOCK_SCRIPT, 1000, 60000, "holder")
+        for keys, members, label in ((1000, 10, "1,000 keys"), (100, 100, "100 keys"), (1, 1000, "one key")):
+            refill((node, redis), keys, "ZADD", [(tick, tick) for tick in range(members)])
+            add(f"limiter, {label} of {members:,} members", LIMITER_SCRIPT, keys, members)
+        yield table
 
 
 def drain(subscribers: Sequence[socket.socket], expected_bytes: int) -> None:
@@ -100,29 +93,34 @@ def drain(subscribers: Sequence[socket.socket], expected_bytes: int) -> None:
                 del missing[subscriber]
 
 
-def message_cost(server: Server, ports: Sequence[int], together: int, rounds: int) -> float:
-    """Microseconds of the servers' CPU time for each message. Each round waits until all subscribers have it."""
-    with contextlib.ExitStack() as stack:
-        subscribers = [stack.enter_context(Connection(ports[number % len(ports)])) for number in range(SUBSCRIBERS)]
-        for subscriber in subscribers:
-            subscriber.call("SUBSCRIBE", "news")
-        publisher = stack.enter_context(Connection(ports[0]))
-        before = server.cpu_seconds()
-        for _ in range(rounds):
-            publisher.socket.sendall(encode("PUBLISH", "news", PAYLOAD) * together)
-            drain([one.socket for one in subscribers], len(encode("message", "news", PAYLOAD)) * together)
-            for _ in range(together):
+def publisher_turn(stack: contextlib.ExitStack, server: Server, depth: int, seconds: float) -> Callable[[], float]:
+    """A turn returns the servers' CPU time for a message, in us. A pipeline waits until all subscribers have it."""
+    ports = server.ports
+    subscribers = [stack.enter_context(Connection(ports[number % len(ports)])) for number in range(SUBSCRIBERS)]
+    for subscriber in subscribers:
+        subscriber.call("SUBSCRIBE", "news")
+    publisher = stack.enter_context(Connection(ports[0]))
+
+    def turn() -> float:
+        before, messages, end = server.cpu_seconds(), 0, time.monotonic() + seconds
+        while messages == 0 or time.monotonic() < end:
+            publisher.socket.sendall(encode("PUBLISH", "news", PAYLOAD) * depth)
+            drain([one.socket for one in subscribers], len(encode("message", "news", PAYLOAD)) * depth)
+            for _ in range(depth):
                 publisher.read_raw()
-        seconds = float(server.cpu_seconds() - before)
-    return seconds / (rounds * together) * 1e6
+            messages += depth
+        return cpu_us_since(server, before) / messages
+
+    return turn
 
 
-def part_pubsub(bench: Any) -> None:
+def tables_pubsub(bench: Any) -> Iterator[Table]:
     """One publisher and 100 subscribers on three nodes, and on three primaries without replicas. 100-byte messages."""
-    with bench.programs.nodes(3, copies=2) as nodes, bench.programs.redis_cluster(3, replicas=0) as redis:
-        for together in (1, 16):
-            rounds = bench.redis_requests // 100
-            bench.compare(f"PUBLISH to {SUBSCRIBERS}, {together} at a time",
-                          partial(message_cost, nodes, nodes.ports, together, rounds),
-                          f"{bench.programs.redis_name} Cluster",
-                          partial(message_cost, redis, redis.ports, together, rounds))
+    table, other = Table("pubsub"), f"{bench.programs.redis_name} Cluster"
+    with bench.programs.nodes(3, copies=2) as nodes, bench.programs.redis_cluster(3) as redis:
+        for depth in (1, 16):
+            with contextlib.ExitStack() as stack:
+                sides = {name: publisher_turn(stack, server, depth, bench.turn_seconds)
+                         for name, server in (("dhtd", nodes), (other, redis))}
+                table.add(labelled("`PUBLISH`", depth), other, *bench.alternate(sides).values())
+        yield table

@@ -5,10 +5,11 @@ import dataclasses
 import itertools
 import socket
 import time
+from collections.abc import Callable
 
+from bench.isolation.loads import Load
 from harness import HOST, require
-from harness.resp import Connection, Error, encode
-from loads import Load
+from harness.resp import Connection, Error, encode, error_code
 
 LIGHT_PAUSE_S = 0.005
 END = b"the-pipeline-ends-here"
@@ -23,12 +24,18 @@ class Waits:
         return 1000 * sorted(self.seconds)[min(len(self.seconds) - 1, int(share * len(self.seconds)))]
 
 
-def run_light(ports: list[int], seconds: float) -> Waits:
+def prepare(port: int, load: Load) -> None:
+    with Connection(port) as connection:
+        connection.socket.sendall(load.preparation + encode("PING"))
+        while (reply := connection.read()) != "PONG":
+            require(error_code(reply) is None, f"the preparation got {reply}")
+
+
+def run_light(ports: list[int], is_over: Callable[[], bool]) -> Waits:
     """Writes and reads small keys of all partitions, at each server in turn."""
     waits = Waits([], [])
     with contextlib.ExitStack() as stack:
         connections = [stack.enter_context(Connection(port)) for port in ports]
-        end = time.monotonic() + seconds
         for number, connection in enumerate(itertools.cycle(connections)):
             for command, expected in ((("SET", f"light{number}", number), "OK"),
                                       (("GET", f"light{number}"), b"%d" % number)):
@@ -37,7 +44,7 @@ def run_light(ports: list[int], seconds: float) -> Waits:
                 waits.seconds.append(time.monotonic() - begin)
                 if reply != expected:
                     waits.errors.append(reply.text if isinstance(reply, Error) else f"{command} got {reply!r}")
-            if time.monotonic() > end:
+            if is_over():
                 break
             time.sleep(LIGHT_PAUSE_S)
     return waits

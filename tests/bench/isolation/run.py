@@ -1,4 +1,4 @@
-"""Runs heavy loads on three nodes, beside a light client, and then on one Redis. Without LOAD, all loads run.
+"""Runs heavy loads on three nodes, beside a light client. Without LOAD, all loads run.
 
 Usage: PYTHONPATH=tests python3 -B tests/bench/isolation/run.py DHTD [LOAD...] [OPTION...]
 
@@ -14,18 +14,10 @@ import sys
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
-from clients import Waits, run_heavy, run_light
-from harness import raise_descriptor_limit, require
+from bench.isolation.loads import LOADS, Load
+from clients import Waits, prepare, run_heavy, run_light
+from harness import raise_descriptor_limit
 from harness.nodes import Node, Servers
-from harness.resp import Connection, encode, error_code
-from loads import LOADS, Load
-
-
-def prepare(port: int, load: Load) -> None:
-    with Connection(port) as connection:
-        connection.socket.sendall(load.preparation + encode("PING"))
-        while (reply := connection.read()) != "PONG":
-            require(error_code(reply) is None, f"the preparation got {reply}")
 
 
 def revisions(nodes: list[Node]) -> list[float]:
@@ -38,9 +30,9 @@ def steps_over(nodes: list[Node], seconds: str) -> float:
 
 
 def measure(name: str, heavy_port: int, ports: list[int], load: Load, seconds: float) -> Waits:
-    with ProcessPoolExecutor(2) as pool:
+    with ProcessPoolExecutor(1) as pool:
         heavy = pool.submit(run_heavy, heavy_port, load, seconds)
-        waits = pool.submit(run_light, ports, seconds).result()
+        waits = run_light(ports, heavy.done)
         print(f"{name:20} {waits.quantile_ms(0.99):7.1f} {waits.quantile_ms(1):9.1f} {heavy.result():10}", end="")
     return waits
 
@@ -63,15 +55,6 @@ def on_cluster(options: argparse.Namespace, name: str, load: Load) -> bool:
         return not faults
 
 
-def on_redis(options: argparse.Namespace, load: Load) -> None:
-    with Servers(options.dhtd) as servers:
-        durable = ["--appendonly", "yes", "--appendfsync", "always"] if options.disk else []
-        redis = servers.start_redis(*durable, program=options.redis_server)
-        prepare(redis.port, load)
-        measure(f"  {Path(options.redis_server).name}", redis.port, [redis.port], load, options.seconds)
-        print(f" {redis.peak_bytes() / 2**20:9.0f}")
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
                                      usage=argparse.SUPPRESS)
@@ -81,7 +64,6 @@ def main() -> int:
     parser.add_argument("--lease", type=int, default=1000, help="in milliseconds; default: 1000")
     parser.add_argument("--disk", action="store_true", help="with data directories, in TMPDIR")
     parser.add_argument("--at-leader", action="store_true", help="the heavy client talks to the leader")
-    parser.add_argument("--redis-server", default="redis-server", help="such as valkey-server; '' for none")
     options = parser.parse_intermixed_args()
     if unknown := set(options.loads) - set(LOADS):
         parser.error(f"unknown load {min(unknown)}; the loads are {', '.join(LOADS)}")
@@ -91,8 +73,6 @@ def main() -> int:
     for name in options.loads or LOADS:
         load = LOADS[name]()
         has_passed = on_cluster(options, name, load) and has_passed
-        if options.redis_server:
-            on_redis(options, load)
     return 0 if has_passed else 1
 
 

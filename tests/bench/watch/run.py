@@ -3,13 +3,11 @@
 Usage: PYTHONPATH=tests python3 -B tests/bench/watch/run.py DHTD [PART...] [--baseline DHTD] [--dht DHT] [--quick]
 
     cost      instructions per write with no watcher, beside --baseline (needs valgrind)
-    latency   from a write at one node to its event at another, beside etcd (needs Debian's etcd-server)
     watchers  what 1 and 1,000 watchers on one node cost the other nodes
     rate      whether one watcher keeps up with 50,000 changes a second
     stalled   write rate and memory with a watcher that never reads
     rest      CPU time of a cluster at rest, with and without a watch
     prefixes  what 1 and 1,000 quiet prefixes cost at rest, and a write
-    network   a listing, a watch and an export behind relays with a round trip, beside etcd
     index     CPU time of a listing and a watch in a large table, with and without --index-prefix
     export    the longest wait of a writer during dht export --consistent
 
@@ -22,14 +20,12 @@ from pathlib import Path
 from cost import cost
 from export import export
 from harness import raise_descriptor_limit
-from latency import latency
-from network import index, network
+from index import index
 from setting import Setting
 from throughput import rate, stalled
 from watchers import prefixes, rest, watchers
 
-PARTS = {part.__name__: part for part in (cost, latency, watchers, rate, stalled, rest, prefixes, network, index,
-                                          export)}
+PARTS = {part.__name__: part for part in (cost, watchers, rate, stalled, rest, prefixes, index, export)}
 
 
 def main() -> None:

@@ -1,9 +1,8 @@
-// mixed_load: a load generator for key-value servers. It mixes reads and writes and spreads them over several servers,
+// mixed_load: a load generator for dhtd over HTTP. It mixes reads and writes and spreads them over several servers,
 // at a fixed rate or as fast as the servers answer.
 //
 //   mixed_load ports=PORT,... keys=N [NAME=VALUE...]
 //
-//   speaks=dhtd       protocol of the servers: dhtd, etcd or redis
 //   connections=64    in total
 //   seconds=2         duration; each request has a random key out of N
 //   puts=0            how many of a hundred requests are puts; the others are gets
@@ -22,7 +21,6 @@
 #include <deque>
 #include <fstream>
 #include <iostream>
-#include <memory>
 #include <optional>
 #include <random>
 #include <stdexcept>
@@ -30,14 +28,13 @@
 #include <system_error>
 #include <vector>
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "options.h"
+#include "sockets.h"
 #include "speech.h"
 
 namespace mixed_load {
@@ -47,23 +44,6 @@ using Clock = std::chrono::steady_clock;
 using Time = std::chrono::nanoseconds;
 
 Time now() { return Clock::now().time_since_epoch(); }
-
-int checked(int result, const char* what) {
-  if (result < 0) throw std::system_error(errno, std::generic_category(), what);
-  return result;
-}
-
-int connect_to(std::uint16_t port) {
-  const int handle = checked(::socket(AF_INET, SOCK_STREAM, 0), "socket");
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(port);
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  checked(::connect(handle, reinterpret_cast<const sockaddr*>(&address), sizeof address), "connect");
-  const int on = 1;
-  ::setsockopt(handle, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  return handle;
-}
 
 struct Request {
   Kind kind;
@@ -124,7 +104,6 @@ class Load {
   explicit Load(const Options& options)
       : rate_(options.number("rate", 0)),
         log_(options.text("log", "")),
-        speech_(speech_of(options.text("speaks", "dhtd"), options.ports())),
         servers_(options.ports().size()),
         loop_(checked(::epoll_create1(0), "epoll_create1")) {
     const auto connections = static_cast<std::size_t>(options.number("connections", 64));
@@ -190,7 +169,7 @@ class Load {
   }
 
   void submit(const Request& request) {
-    Server& server = servers_[speech_->route(request.key)];
+    Server& server = servers_[begun_ % servers_.size()];
     if (server.idle.empty()) {
       server.waiting.push_back(request);
     } else {
@@ -203,7 +182,7 @@ class Load {
   void send(Connection& connection, const Request& request) {
     connection.request = request;
     connection.heard.clear();
-    const std::string bytes = speech_->request(request.kind, request.key);
+    const std::string bytes = request_bytes(request.kind, request.key);
     if (::send(connection.handle, bytes.data(), bytes.size(), MSG_NOSIGNAL) != static_cast<ssize_t>(bytes.size()))
       throw std::system_error(errno, std::generic_category(), "a request could not be sent");
   }
@@ -225,11 +204,9 @@ class Load {
     const ssize_t size = ::recv(connection.handle, input.data(), input.size(), 0);
     if (size <= 0) throw std::runtime_error("a server closed a connection");
     connection.heard.append(input.data(), static_cast<std::size_t>(size));
-    const Heard heard = speech_->listen(connection.heard);
-    if (heard == Heard::part) return;
+    if (!is_whole(connection.heard)) return;
     const Request request = connection.request;
     set_free(connection);
-    if (heard == Heard::elsewhere) return submit(request);
     finish(request);
   }
 
@@ -251,7 +228,6 @@ class Load {
 
   const double rate_;
   const std::string log_;
-  const std::unique_ptr<Speech> speech_;
   std::vector<Server> servers_;
   std::deque<Connection> connections_;  ///< a deque, so that pointers to elements stay valid
   const int loop_;

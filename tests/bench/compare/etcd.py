@@ -6,7 +6,7 @@ sockets, etcd and dhtd are both measured on their own protocol and by the same c
 import itertools
 import struct
 
-from clients import VALUE, Client
+from bench.watch.clients import VALUE, Client
 from harness import require
 
 DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
@@ -34,15 +34,19 @@ def key_range(prefix: str) -> bytes:
     return field(1, first) + field(2, first[:-1] + bytes([first[-1] + 1]))
 
 
-class GrpcClient(Client):
+class GrpcClient:
     def __init__(self, port: int) -> None:
-        super().__init__(port)
+        self._client = Client(port)
+        self.socket = self._client.socket
         self._streams = itertools.count(1, 2)
         self._input = b""
         window = 1 << 30  # never used up, so the client sends no further updates
         self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
                             + frame(SETTINGS, 0, 0, struct.pack(">HI", INITIAL_WINDOW_SIZE, window))
                             + frame(WINDOW_UPDATE, 0, 0, window.to_bytes(4)))
+
+    def close(self) -> None:
+        self._client.close()
 
     def call(self, method: bytes, message: bytes, flags: int) -> None:
         stream = next(self._streams)
@@ -54,7 +58,7 @@ class GrpcClient(Client):
 
     def receive(self) -> bool:
         """Reads once. Returns True if a message has arrived. A failed call has no message."""
-        self._input += self.read()
+        self._input += self._client.read()
         has_message = False
         while len(self._input) >= (end := FRAME_HEADER_BYTES + int.from_bytes(self._input[:3])):
             kind, flags, payload = self._input[3], self._input[4], self._input[FRAME_HEADER_BYTES:end]
