@@ -68,25 +68,17 @@ class WatchedSocket::Operation final : public asio::detail::reactor_op {
     is_being_queued_ = false;
   }
   void abandon() noexcept { socket_ = nullptr; }
-  /// True inside the handler for input. The operation then closes the socket once the reactor has unlocked it.
-  bool defers_close() noexcept { return must_close_ = is_in_handler_; }
 
  private:
   static status perform_now(reactor_op* base) {
-    Operation& operation = *static_cast<Operation*>(base);
-    if (operation.is_being_queued_) return not_done;
-    if (operation.kind_ == Kind::writable) return done;
-    operation.is_in_handler_ = true;
-    const std::unique_ptr<bool, void (*)(bool*)> leave(&operation.is_in_handler_, [](bool* flag) { *flag = false; });
-    operation.handler_();
-    return operation.must_close_ ? done : not_done;
+    return static_cast<Operation*>(base)->is_being_queued_ ? not_done : done;
   }
   static void completed(void* loop, asio::detail::operation* base, const std::error_code&, std::size_t) {
     auto* operation = static_cast<Operation*>(base);
     if (loop == nullptr || operation->socket_ == nullptr) return destroy(operation);
     if (operation->kind_ == Kind::readable) {
-      operation->socket_->close();
-      return destroy(operation);
+      operation->enqueue();
+      return operation->handler_();
     }
     operation->socket_->awaiting_writable_ = nullptr;
     Handler handler = std::move(operation->handler_);
@@ -97,8 +89,6 @@ class WatchedSocket::Operation final : public asio::detail::reactor_op {
 
   const Kind kind_;
   bool is_being_queued_ = false;
-  bool is_in_handler_ = false;
-  bool must_close_ = false;
   WatchedSocket* socket_;
   Handler handler_;
 };
@@ -163,7 +153,7 @@ void WatchedSocket::forget_operations() noexcept {
 }
 
 void WatchedSocket::close() noexcept {
-  if (handle_ < 0 || (watching_ != nullptr && watching_->defers_close())) return;
+  if (handle_ < 0) return;
   forget_operations();
   // A forked child may share the socket. Closing it would then end neither the registration nor the connection.
   reactor_.deregister_descriptor(handle_, registration_, false);

@@ -2,7 +2,7 @@
 //
 // This saves one of three system calls for each request. A socket of Asio reads first, and waits only if there is no
 // input. If requests and answers alternate, the first read always fails. Waiting first would cost a system call, too. A
-// WatchedSocket leaves one waiting operation in Asio's reactor, which calls the handler each time it is tried. For
+// WatchedSocket puts its waiting operation back into Asio's reactor before it reads, which costs no system call. For
 // this it uses functions in `asio::detail`, as Asio's own sockets do. These functions are the same from Asio 1.18 to
 // 1.30.
 //
@@ -41,8 +41,7 @@ class WatchedSocket {
   WatchedSocket& operator=(const WatchedSocket&) = delete;
 
   /// Makes the loop call `on_readable` each time there may be input. The handler is destroyed some time after the
-  /// socket is closed. Returns an error if the system cannot watch one more socket. The handler runs under the
-  /// reactor's lock for this socket, so it must not call `wait_writable` or `release`, or destroy the socket.
+  /// socket is closed. Returns an error if the system cannot watch one more socket.
   std::error_code watch(Handler on_readable);
   /// Calls the handler once, when a write may succeed again. Call this only after `write_some` has reported
   /// would_block, and not again before the handler was called.
