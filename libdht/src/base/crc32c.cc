@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 #include <cstring>
+#include <utility>
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
@@ -63,10 +64,31 @@ std::uint64_t shift_by_block(std::uint64_t crc) noexcept {
          kShiftTable[3][(crc >> 24) & 0xFF];
 }
 
-std::uint64_t word_at(const char* bytes) noexcept {
-  std::uint64_t word;
+template <typename Word = std::uint64_t>
+Word word_at(const char* bytes) noexcept {
+  Word word;
   std::memcpy(&word, bytes, sizeof word);
   return word;
+}
+
+/// `wide` is the inverted checksum of the earlier bytes. Returns the checksum with `bytes`.
+__attribute__((target("sse4.2"))) std::uint32_t finish_serially(std::uint64_t wide, std::string_view bytes) noexcept {
+  const char* at = bytes.data();
+  for (const char* const end = at + bytes.size() / 32 * 32; at != end; at += 32) {
+    wide = _mm_crc32_u64(_mm_crc32_u64(wide, word_at(at)), word_at(at + 8));
+    wide = _mm_crc32_u64(_mm_crc32_u64(wide, word_at(at + 16)), word_at(at + 24));
+  }
+  const auto take = [&at](std::size_t count) { return std::exchange(at, at + count); };
+  if ((bytes.size() & 16) != 0) {
+    wide = _mm_crc32_u64(wide, word_at(take(8)));
+    wide = _mm_crc32_u64(wide, word_at(take(8)));
+  }
+  if ((bytes.size() & 8) != 0) wide = _mm_crc32_u64(wide, word_at(take(8)));
+  auto narrow = static_cast<std::uint32_t>(wide);
+  if ((bytes.size() & 4) != 0) narrow = _mm_crc32_u32(narrow, word_at<std::uint32_t>(take(4)));
+  if ((bytes.size() & 2) != 0) narrow = _mm_crc32_u16(narrow, word_at<std::uint16_t>(take(2)));
+  if ((bytes.size() & 1) != 0) narrow = _mm_crc32_u8(narrow, word_at<std::uint8_t>(at));
+  return ~narrow;
 }
 
 __attribute__((target("sse4.2"))) std::uint32_t extend_by_instruction(std::uint32_t crc,
@@ -82,12 +104,14 @@ __attribute__((target("sse4.2"))) std::uint32_t extend_by_instruction(std::uint3
     }
     wide = shift_by_block(shift_by_block(wide) ^ second) ^ third;
   }
-  for (; bytes.size() >= sizeof wide; bytes.remove_prefix(sizeof wide))
-    wide = _mm_crc32_u64(wide, word_at(bytes.data()));
-  auto narrow = static_cast<std::uint32_t>(wide);
-  for (const char byte : bytes)
-    narrow = _mm_crc32_u8(narrow, static_cast<unsigned char>(byte));
-  return ~narrow;
+  return finish_serially(wide, bytes);
+}
+
+__attribute__((target("sse4.2"))) std::uint32_t prefixed_by_instruction(std::uint64_t prefix,
+                                                                        std::string_view bytes) noexcept {
+  const std::uint64_t wide = _mm_crc32_u64(~std::uint32_t{0}, prefix);
+  if (bytes.size() < 3 * kBlockBytes) return finish_serially(wide, bytes);
+  return extend_by_instruction(~static_cast<std::uint32_t>(wide), bytes);
 }
 #endif
 
@@ -114,6 +138,16 @@ std::uint32_t extend_crc32c(std::uint32_t crc, std::string_view bytes) noexcept 
   if (__builtin_cpu_supports("sse4.2")) return extend_by_instruction(crc, bytes);
 #endif
   return extend_crc32c_by_table(crc, bytes);
+}
+
+std::uint32_t prefixed_crc32c(std::uint64_t prefix, std::string_view bytes) noexcept {
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("sse4.2")) return prefixed_by_instruction(prefix, bytes);
+#endif
+  std::uint32_t crc = ~std::uint32_t{0};
+  for (std::size_t at = 0; at < sizeof prefix; ++at)
+    crc = advance_one(crc, static_cast<char>(prefix >> (8 * at)));
+  return extend_crc32c_by_table(~crc, bytes);
 }
 
 }  // namespace dht::base

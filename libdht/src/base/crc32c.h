@@ -14,6 +14,9 @@ std::uint32_t extend_crc32c(std::uint32_t crc, std::string_view bytes) noexcept;
 
 inline std::uint32_t crc32c(std::string_view bytes) noexcept { return extend_crc32c(0, bytes); }
 
+/// The checksum of the eight little-endian bytes of `prefix`, followed by `bytes`.
+std::uint32_t prefixed_crc32c(std::uint64_t prefix, std::string_view bytes) noexcept;
+
 /// Like `extend_crc32c`, but uses lookup tables and so runs on any processor.
 std::uint32_t extend_crc32c_by_table(std::uint32_t crc, std::string_view bytes) noexcept;
 

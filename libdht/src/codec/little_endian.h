@@ -3,23 +3,23 @@
 // Thread rule: pure functions.
 #pragma once
 
+#include <bit>
 #include <concepts>
-#include <cstddef>
+#include <cstring>
 
 namespace dht::wire {
 
+static_assert(std::endian::native == std::endian::little, "the codec copies integers as they lie in memory");
+
 template <std::unsigned_integral Int>
 void put_little_endian(char* to, Int value) noexcept {
-  for (std::size_t at = 0; at < sizeof(Int); ++at)
-    to[at] = static_cast<char>((value >> (8 * at)) & 0xFF);
+  std::memcpy(to, &value, sizeof value);
 }
 
 template <std::unsigned_integral Int>
 Int get_little_endian(const char* from) noexcept {
   Int value = 0;
-  for (std::size_t at = 0; at < sizeof(Int); ++at) {
-    value = static_cast<Int>(value | (static_cast<Int>(static_cast<unsigned char>(from[at])) << (8 * at)));
-  }
+  std::memcpy(&value, from, sizeof value);
   return value;
 }
 

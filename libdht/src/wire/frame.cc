@@ -15,10 +15,10 @@ constexpr std::size_t kLaneAt = 10;
 constexpr std::size_t kPartAt = 11;
 
 /// Returns the checksum of the whole frame, except the checksum field.
-std::uint32_t checksum(std::string_view header, std::string_view payload) {
-  std::uint32_t crc = base::crc32c(header.substr(kLengthAt, sizeof(std::uint32_t)));
-  crc = base::extend_crc32c(crc, header.substr(kTypeAt, kFrameHeaderBytes - kTypeAt));
-  return base::extend_crc32c(crc, payload);
+std::uint32_t checksum(const char* header, std::string_view payload) {
+  const std::uint64_t before = get_little_endian<std::uint32_t>(header + kLengthAt);
+  const std::uint64_t after = get_little_endian<std::uint32_t>(header + kTypeAt);
+  return base::prefixed_crc32c(before | after << 32U, payload);
 }
 
 }  // namespace
@@ -30,7 +30,7 @@ FrameHeader encode_frame_header(Frame frame, Lane lane, FramePart part) {
   put_little_endian(header.data() + kTypeAt, frame.type);
   header[kLaneAt] = static_cast<char>(lane);
   header[kPartAt] = static_cast<char>(part);
-  put_little_endian(header.data() + kChecksumAt, checksum({header.data(), header.size()}, frame.payload));
+  put_little_endian(header.data() + kChecksumAt, checksum(header.data(), frame.payload));
   return header;
 }
 
@@ -48,8 +48,8 @@ DecodedFrame decode_frame(std::string_view bytes, std::size_t max_payload) {
   const std::size_t size = kFrameHeaderBytes + length;
   if (bytes.size() < size) return {.state = State::incomplete, .size = size};
 
-  const std::string_view payload = bytes.substr(kFrameHeaderBytes, length);
-  if (get_little_endian<std::uint32_t>(bytes.data() + kChecksumAt) != checksum(bytes, payload)) {
+  const std::string_view payload(bytes.data() + kFrameHeaderBytes, length);
+  if (get_little_endian<std::uint32_t>(bytes.data() + kChecksumAt) != checksum(bytes.data(), payload)) {
     return {.state = State::corrupt};
   }
   const auto lane = static_cast<unsigned char>(bytes[kLaneAt]);

@@ -45,5 +45,10 @@ TEST_CASE("long inputs, which the CPU takes in several lanes, agree with the tab
   }
 }
 
+TEST_CASE("a prefix counts as its eight little-endian bytes") {
+  for (std::string bytes; bytes.size() < 3200; bytes += static_cast<char>(bytes.size() * 7))
+    CHECK(prefixed_crc32c(0x3837363534333231, bytes) == extend_crc32c_by_table(0, "12345678" + bytes));
+}
+
 }  // namespace
 }  // namespace dht::base
