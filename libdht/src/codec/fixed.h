@@ -1,6 +1,9 @@
 // FixedWriter, FixedReader: the codec of data messages: little-endian integers and byte strings in a fixed order. The
 // length of a byte string comes before it.
 //
+// The methods for one field are always inlined, because a call costs more than the field, and GCC does not inline them
+// in a large translation unit.
+//
 // Thread rule: none of their own; use one object from one thread at a time.
 #pragma once
 
@@ -44,7 +47,7 @@ class FixedWriter {
   FixedWriter(char* to, std::size_t size) noexcept : at_(to), end_(to + size) {}
 
   template <typename Number>
-  void put(Number number) noexcept {
+  [[gnu::always_inline]] void put(Number number) noexcept {
     static_assert(std::is_integral_v<Number> || std::is_enum_v<Number>);
     DHT_ASSERT(left() >= sizeof number);
     std::memcpy(at_, &number, sizeof number);
@@ -84,48 +87,53 @@ std::string encode_fixed(Fields fields) {
 /// further fields are zero or empty. The bytes of the message must outlive this object.
 class FixedReader {
  public:
-  explicit FixedReader(std::string_view bytes) noexcept : rest_(bytes) {}
+  explicit FixedReader(std::string_view bytes) noexcept : at_(bytes.data()), end_(at_ + bytes.size()) {}
 
   template <typename Number>
-  Number get() noexcept {
+  [[gnu::always_inline]] Number get() noexcept {
     static_assert(std::is_integral_v<Number>);
     Number number{};
-    const std::string_view bytes = take(sizeof number);
-    if (ok_) std::memcpy(&number, bytes.data(), sizeof number);
+    if (advance(sizeof number)) std::memcpy(&number, at_ - sizeof number, sizeof number);
     return number;
   }
   /// Reads an enumerator. If its number is above `last`, `ok()` becomes false.
   template <typename Enum>
   Enum get_enum(Enum last) noexcept {
     const auto number = get<std::underlying_type_t<Enum>>();
-    if (number > static_cast<std::underlying_type_t<Enum>>(last)) ok_ = false;
+    if (number > static_cast<std::underlying_type_t<Enum>>(last)) fail();
     return ok_ ? static_cast<Enum>(number) : Enum{};
   }
-  std::string_view get_bytes() noexcept { return take(get<std::uint32_t>()); }
-
-  void skip(std::size_t size) noexcept { take(size); }
-
-  /// Makes `ok()` false. Call this if a value is invalid.
-  void fail() noexcept { ok_ = false; }
-
-  std::size_t left() const noexcept { return rest_.size(); }
-  std::string_view rest() const noexcept { return rest_; }
-  bool ok() const noexcept { return ok_; }
-  /// True if every byte was read and nothing was missing.
-  bool complete() const noexcept { return ok_ && rest_.empty(); }
-
- private:
-  std::string_view take(std::size_t size) noexcept {
-    if (!ok_ || rest_.size() < size) {
-      ok_ = false;
-      return {};
-    }
-    const std::string_view bytes = rest_.substr(0, size);
-    rest_.remove_prefix(size);
-    return bytes;
+  [[gnu::always_inline]] std::string_view get_bytes() noexcept {
+    const std::size_t size = get<std::uint32_t>();
+    return advance(size) ? std::string_view(at_ - size, size) : std::string_view();
   }
 
-  std::string_view rest_;
+  [[gnu::always_inline]] void skip(std::size_t size) noexcept { advance(size); }
+
+  /// Makes `ok()` false, and drops the remaining bytes. Call this if a value is invalid.
+  void fail() noexcept {
+    ok_ = false;
+    at_ = end_;
+  }
+
+  std::size_t left() const noexcept { return static_cast<std::size_t>(end_ - at_); }
+  std::string_view rest() const noexcept { return {at_, left()}; }
+  bool ok() const noexcept { return ok_; }
+  /// True if every byte was read and nothing was missing.
+  bool complete() const noexcept { return ok_ && at_ == end_; }
+
+ private:
+  [[gnu::always_inline]] bool advance(std::size_t size) noexcept {
+    if (left() < size) [[unlikely]] {
+      fail();
+      return false;
+    }
+    at_ += size;
+    return true;
+  }
+
+  const char* at_;
+  const char* end_;
   bool ok_ = true;
 };
 

@@ -57,8 +57,8 @@ Changes::Changes(const Changes& other) noexcept : block_(other.block_) {
   if (block_ != nullptr) block_->owners.fetch_add(1, std::memory_order_relaxed);
 }
 
-Changes::~Changes() {
-  if (block_ == nullptr || block_->owners.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
+void Changes::release() noexcept {
+  if (block_->owners.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
   block_->~Block();
   ::operator delete(block_);
 }
@@ -81,9 +81,9 @@ std::string_view Changes::encoded() const noexcept {
   return block_ == nullptr ? std::string_view(kNone, sizeof kNone) : std::string_view(block_->bytes(), block_->size);
 }
 
-Changes::Iterator Changes::begin() const noexcept {
+[[gnu::flatten]] Changes::Iterator Changes::begin() const noexcept {
   if (block_ == nullptr) return {};
-  return {FixedReader(encoded().substr(sizeof(std::uint32_t))), block_->count};
+  return {FixedReader({block_->bytes() + sizeof(std::uint32_t), block_->size - sizeof(std::uint32_t)}), block_->count};
 }
 
 void Changes::Iterator::read() noexcept {

@@ -52,14 +52,16 @@ class Changes {
     std::swap(block_, other.block_);
     return *this;
   }
-  ~Changes();
+  ~Changes() {
+    if (block_ != nullptr) release();
+  }
 
   /// Reads the bytes of `encoded()`. If they are malformed, the reader fails and the result is empty.
   static Changes read(FixedReader& in);
 
   /// A hint: the list will soon be used or dropped. Loads its first bytes into the processor's cache.
   void fetch_ahead() const noexcept { __builtin_prefetch(block_, 1); }
-  bool empty() const noexcept { return size() == 0; }
+  bool empty() const noexcept { return block_ == nullptr; }
   std::size_t size() const noexcept;
   /// Returns the bytes that are sent: the number of changes, then each change.
   std::string_view encoded() const noexcept;
@@ -100,6 +102,7 @@ class Changes {
   struct Block;
   static Block* make_block(std::size_t count, std::size_t bytes);
   explicit Changes(Block* block) noexcept : block_(block) {}
+  void release() noexcept;
 
   Block* block_ = nullptr;  ///< null if the list is empty
 };

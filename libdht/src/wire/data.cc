@@ -38,7 +38,8 @@ std::string with_size_of(std::string_view rest, std::string_view message) {
   return bytes;
 }
 
-std::optional<PrefetchTarget> peek_subject(std::uint16_t type, std::string_view bytes) noexcept {
+/// With all calls inlined, the compiler drops the reads of the fields that are not needed.
+[[gnu::flatten]] std::optional<PrefetchTarget> peek_subject(std::uint16_t type, std::string_view bytes) noexcept {
   FixedReader in(bytes);
   PrefetchTarget subject;
   switch (static_cast<MessageType>(type)) {

@@ -18,14 +18,14 @@ constexpr std::uint8_t kHasCopy = 2;
 constexpr std::uint8_t kHasJournalPart = 0x80;
 
 template <typename Out>
-void put(Out& out, const StreamId& stream) {
+[[gnu::always_inline]] inline void put(Out& out, const StreamId& stream) {
   out.put(stream.partition);
   out.put(stream.term);
   out.put(stream.since);
   out.put(stream.attempt);
 }
 
-StreamId get_stream(FixedReader& in) {
+[[gnu::always_inline]] inline StreamId get_stream(FixedReader& in) {
   StreamId stream;
   stream.partition = in.get<std::uint32_t>();
   stream.term = in.get<std::uint64_t>();
@@ -153,7 +153,7 @@ std::string_view encode_briefly(const StreamPiece& message) {
   return encode_fixed_briefly([&message](auto& out) { put(out, message); });
 }
 
-std::string_view encode_briefly(const StreamAck& message) {
+[[gnu::flatten]] std::string_view encode_briefly(const StreamAck& message) {
   return encode_fixed_briefly([&message](auto& out) { put(out, message); });
 }
 
@@ -178,7 +178,8 @@ void peek_stream_ack(FixedReader& in, PartitionId& partition) noexcept { partiti
 
 std::optional<StreamPiece> decode_stream_piece(std::string_view bytes) {
   FixedReader in(bytes);
-  StreamPiece message;
+  std::optional<StreamPiece> decoded(std::in_place);
+  StreamPiece& message = *decoded;
   message.stream = get_stream(in);
   message.index = in.get<std::uint64_t>();
   const auto kind = in.get<std::uint8_t>();
@@ -192,12 +193,14 @@ std::optional<StreamPiece> decode_stream_piece(std::string_view bytes) {
   if ((kind & kHasJournalPart) != 0 && !decode_journal_part(in.get_bytes(), message.mark, message.journal)) in.fail();
   message.changes = Changes::read(in);
   if (has_ranges(message.start)) message.ranges = read_list(in, get_digest);
-  return checked(std::move(message), in);
+  if (!in.complete()) decoded.reset();
+  return decoded;
 }
 
 std::optional<StreamAck> decode_stream_ack(std::string_view bytes) {
   FixedReader in(bytes);
-  StreamAck message;
+  std::optional<StreamAck> decoded(std::in_place);
+  StreamAck& message = *decoded;
   message.stream = get_stream(in);
   message.index = in.get<std::uint64_t>();
   message.refused = in.get<std::uint8_t>() != 0;
@@ -210,7 +213,8 @@ std::optional<StreamAck> decode_stream_ack(std::string_view bytes) {
   if (in.ok() && in.left() > 0) {
     message.differing = read_list(in, get_range);
   }
-  return checked(std::move(message), in);
+  if (!in.complete()) decoded.reset();
+  return decoded;
 }
 
 }  // namespace dht::wire
