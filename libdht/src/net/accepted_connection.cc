@@ -65,7 +65,7 @@ bool AcceptedConnection::consume_input() {
       return false;
     case Phase::open:
       if (is_closing()) break;
-      return deliver_frames(info_.cluster, info_.lane, [this](TransportReceiver& receiver, Frame frame) {
+      return deliver_frames(info_.cluster, info_.lane, [this](TransportReceiver& receiver, const Frame& frame) {
         if (!is_closing()) receiver.on_request(info_, frame);
         paused_ = is_congested();
         return !paused_;
@@ -93,7 +93,7 @@ void AcceptedConnection::after_flush() {
               {true, hello_ + std::string(input().bytes()), std::move(tls), true});
 }
 
-std::error_code AcceptedConnection::reply(Frame frame) {
+std::error_code AcceptedConnection::reply(const Frame& frame) {
   std::error_code error;
   if (frame.size() > kMaxFramePayload) {
     error = Errc::too_large;

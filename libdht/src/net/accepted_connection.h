@@ -42,7 +42,7 @@ class AcceptedConnection final : public PeerConnection {
   /// True if the peer may connect without proving a secret. Constant.
   bool is_trusted_by_address() const noexcept;
   /// See Transport::reply. Call this only after `AcceptedConnections::admit`.
-  std::error_code reply(Frame frame);
+  std::error_code reply(const Frame& frame);
   /// Ends this connection, because the peer has opened a newer one for the same lane. Then calls `done` on this
   /// connection's strand.
   void give_way(Function<void()> done);

@@ -2,6 +2,7 @@
 dht_loop_sources = files(
   'asio_scheduler.cc',
   'name_resolver.cc',
+  'own_loop.cc',
   'own_threads.cc',
   'read_buffer.cc',
   'socket_options.cc',

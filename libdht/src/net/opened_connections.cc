@@ -15,21 +15,20 @@ OpenedConnections::OpenedConnections(std::shared_ptr<TransportContext> context, 
   DHT_ASSERT(!loops_.empty());
 }
 
-std::size_t OpenedConnections::KeyHash::operator()(const Key& key) const noexcept {
+std::size_t OpenedConnections::KeyHash::operator()(KeyView key) const noexcept {
   // The ids are already random. Hash the host only if the peer has no node id.
   std::uint64_t hash = key.peer.node.value ^ (key.peer.cluster.value * 0x9E3779B97F4A7C15u) ^ key.peer.address.port;
   if (!key.peer.node) hash ^= std::hash<std::string>{}(key.peer.address.host);
   return static_cast<std::size_t>(hash * kLanes + static_cast<std::size_t>(key.lane));
 }
 
-SendResult OpenedConnections::send(const Peer& peer, Lane lane, Frame frame) {
+SendResult OpenedConnections::send(const Peer& peer, Lane lane, const Frame& frame) {
   DHT_ASSERT(frame.type < wire::kFirstTransportType);
   if (frame.size() > kMaxFramePayload) return {.error = Errc::too_large};
-  const Key key{peer, lane};
   for (;;) {
     std::error_code error;
-    ConnectionPtr connection = find(key);
-    if (!connection) connection = find_or_open(key, error);
+    ConnectionPtr connection = find({peer, lane});
+    if (!connection) connection = find_or_open({peer, lane}, error);
     if (!connection) return {.error = error};
     switch (connection->enqueue(frame, lane)) {
       case PeerConnection::Queued::yes:
@@ -53,7 +52,7 @@ bool OpenedConnections::is_congested(const Peer& peer, Lane lane) const {
 }
 
 /// Takes only a shared lock, so that senders do not wait for each other.
-OpenedConnections::ConnectionPtr OpenedConnections::find(const Key& key) const {
+OpenedConnections::ConnectionPtr OpenedConnections::find(KeyView key) const {
   std::shared_lock lock(mutex_);
   const auto found = slots_.find(key);
   return found == slots_.end() ? nullptr : found->second.connection;
@@ -149,7 +148,7 @@ void OpenedConnections::disconnect(const Peer& peer) {
 }
 
 void OpenedConnections::stop() {
-  std::unordered_map<Key, Slot, KeyHash> severed;
+  decltype(slots_) severed;
   {
     std::lock_guard lock(mutex_);
     stopped_ = true;

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <random>
@@ -28,7 +29,7 @@ class OpenedConnections : public std::enable_shared_from_this<OpenedConnections>
  public:
   OpenedConnections(std::shared_ptr<TransportContext> context, std::vector<asio::io_context*> loops);
 
-  SendResult send(const Peer& peer, Lane lane, Frame frame);
+  SendResult send(const Peer& peer, Lane lane, const Frame& frame);
   std::uint16_t protocol_of(const Peer& peer, Lane lane) const;
   bool is_congested(const Peer& peer, Lane lane) const;
   void disconnect(const Peer& peer);
@@ -41,13 +42,21 @@ class OpenedConnections : public std::enable_shared_from_this<OpenedConnections>
   using Clock = OpenedConnection::Clock;
   using ConnectionPtr = std::shared_ptr<OpenedConnection>;
 
+  /// Finds a Key without a copy of the peer's host.
+  struct KeyView {
+    const Peer& peer;
+    Lane lane;
+  };
   struct Key {
     Peer peer;
     Lane lane = Lane::control;
     bool operator==(const Key&) const = default;
+    bool operator==(KeyView other) const noexcept { return lane == other.lane && peer == other.peer; }
   };
   struct KeyHash {
-    std::size_t operator()(const Key& key) const noexcept;
+    using is_transparent = void;
+    std::size_t operator()(KeyView key) const noexcept;
+    std::size_t operator()(const Key& key) const noexcept { return (*this)(KeyView{key.peer, key.lane}); }
   };
   struct Slot {
     ConnectionPtr connection{};
@@ -58,7 +67,7 @@ class OpenedConnections : public std::enable_shared_from_this<OpenedConnections>
     Clock::time_point not_before{};  ///< the earliest time of the next attempt
   };
 
-  ConnectionPtr find(const Key& key) const;
+  ConnectionPtr find(KeyView key) const;
   /// Returns the connection, and opens it if there is none. If it may not be opened now, sets `error` and returns null.
   ConnectionPtr find_or_open(const Key& key, std::error_code& error);
   ConnectionPtr make_connection(const Key& key, const Slot& slot);
@@ -73,7 +82,7 @@ class OpenedConnections : public std::enable_shared_from_this<OpenedConnections>
   std::size_t next_loop_ = 0;
   ConnectionId last_id_ = 0;
   std::minstd_rand jitter_{std::random_device{}()};
-  std::unordered_map<Key, Slot, KeyHash> slots_;
+  std::unordered_map<Key, Slot, KeyHash, std::equal_to<>> slots_;
 };
 
 }  // namespace dht::net

@@ -10,6 +10,8 @@
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
 
+#include "net/own_loop.h"
+
 namespace dht::net {
 
 class OwnThreads {
@@ -26,7 +28,7 @@ class OwnThreads {
 
  private:
   struct Loop {
-    asio::io_context context{1};
+    OwnLoop context;
     asio::executor_work_guard<asio::io_context::executor_type> work = asio::make_work_guard(context);
   };
   std::vector<std::unique_ptr<Loop>> loops_;

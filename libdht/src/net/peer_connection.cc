@@ -4,7 +4,6 @@
 #include <utility>
 
 #include <asio/buffer.hpp>
-#include <asio/defer.hpp>
 #include <asio/post.hpp>
 #include <asio/write.hpp>
 #include <sys/socket.h>
@@ -26,11 +25,11 @@ constexpr char kTlsAlert = 0x15;
 PeerConnection::PeerConnection(std::shared_ptr<TransportContext> context, asio::ip::tcp::socket socket)
     : context_(std::move(context)),
       socket_(std::move(socket)),
-      strand_(asio::make_strand(socket_.get_executor())),
+      strand_(socket_.get_executor()),
       deadline_(socket_.get_executor()),
       queue_(context_->options().max_queue_bytes) {}
 
-PeerConnection::Queued PeerConnection::enqueue(Frame frame, Lane lane) {
+PeerConnection::Queued PeerConnection::enqueue(const Frame& frame, Lane lane) {
   if (is_outdated()) close_after_flush();
   if (frame.rest != nullptr || frame.payload.size() > wire::kMaxWholePayload) return enqueue_long(frame, lane);
   const wire::FrameHeader header = wire::encode_frame_header(frame, lane);
@@ -38,6 +37,7 @@ PeerConnection::Queued PeerConnection::enqueue(Frame frame, Lane lane) {
   if (retired_) return Queued::retired;
   if (closing_) return Queued::yes;
   if (!queue_.add(header, frame.payload)) return Queued::overloaded;
+  queued_bytes_.store(queue_.size(), std::memory_order_relaxed);
   if (sending_) request_flush();
   return Queued::yes;
 }
@@ -48,20 +48,21 @@ PeerConnection::Queued PeerConnection::enqueue_long(Frame message, Lane lane) {
   if (retired_) return Queued::retired;
   if (closing_) return Queued::yes;
   if (!queue_.add_long(message, lane)) return Queued::overloaded;
+  queued_bytes_.store(queue_.size(), std::memory_order_relaxed);
   if (sending_) request_flush();
   return Queued::yes;
 }
 
-bool PeerConnection::has_room(std::size_t bytes) {
+bool PeerConnection::has_room(std::size_t bytes) const noexcept {
   const std::size_t limit = context_->options().max_queue_bytes;
-  std::lock_guard lock(mutex_);
-  return queue_.size() == 0 || queue_.size() + bytes <= limit - limit / kQueueParts;
+  const std::size_t queued = queued_bytes_.load(std::memory_order_relaxed);
+  return queued == 0 || queued + bytes <= limit - limit / kQueueParts;
 }
 
 void PeerConnection::close_after_flush() {
   std::lock_guard lock(mutex_);
   if (closing_.exchange(true)) return;
-  asio::post(strand_, [self = shared_from_this()] { self->limit_closing(); });
+  asio::post(strand(), [self = shared_from_this()] { self->limit_closing(); });
   request_flush();
 }
 
@@ -76,38 +77,40 @@ void PeerConnection::sever() {
     retired_ = true;
     if (severable_handle_ >= 0) ::shutdown(severable_handle_, SHUT_RDWR);
   }
-  asio::post(strand_, [self = shared_from_this()] { self->end(Errc::stopped, LogLevel::debug, {}); });
+  asio::post(strand(), [self = shared_from_this()] { self->end(Errc::stopped, LogLevel::debug, {}); });
 }
 
 void PeerConnection::connected() {
   set_peer_socket_options(socket_, context_->options().dead_peer_timeout);
+  std::error_code ignored;  // a broken socket reports its error at the first read
+  socket_.non_blocking(true, ignored);
   std::lock_guard lock(mutex_);
   severable_handle_ = socket_.native_handle();
 }
 
-void PeerConnection::take_input() {
-  if (consume_input() && !ended_) read();
+void PeerConnection::take_input(bool is_drained) {
+  if (consume_input() && !ended_) read(is_drained);
 }
 
 void PeerConnection::take_input_later() {
-  // Not on the strand at once: the strand would run this task before the loop polls its other sockets.
-  asio::post(socket_.get_executor(), [this, self = shared_from_this()] {
-    asio::post(strand_, [this, self] {
-      if (!ended_) take_input();
-    });
+  strand_.after_poll([this, self = shared_from_this()] {
+    if (!ended_) take_input();
   });
 }
 
-void PeerConnection::read() {
+void PeerConnection::read(bool is_drained) {
+  strand_.when_readable(socket_, is_drained, [self = shared_from_this()] { self->on_readable(); });
+}
+
+void PeerConnection::on_readable() {
+  if (ended_) return;
   const auto space = input_.space();
-  socket_.async_read_some(asio::buffer(space.data(), space.size()),
-                          on_strand([this, self = shared_from_this(), space](std::error_code error, std::size_t count) {
-                            if (ended_) return;
-                            if (error) return read_failed(error);
-                            if (!tls_) input_.received(count);
-                            if (tls_ && !decrypt({space.data(), count})) return;
-                            take_input();
-                          }));
+  std::error_code error;
+  const std::size_t count = socket_.read_some(asio::buffer(space.data(), space.size()), error);
+  if (error) return error == asio::error::would_block ? read(true) : read_failed(error);
+  if (!tls_) input_.received(count);
+  if (tls_ && !decrypt({space.data(), count})) return;
+  take_input(count < space.size());
 }
 
 bool PeerConnection::decrypt(std::string_view ciphertext) {
@@ -196,13 +199,13 @@ void PeerConnection::write_first(Frame frame, Lane lane) {
 void PeerConnection::start_sending() {
   std::lock_guard lock(mutex_);
   sending_ = true;
-  if (closing_) asio::post(strand_, [self = shared_from_this()] { self->limit_closing(); });
+  if (closing_) asio::post(strand(), [self = shared_from_this()] { self->limit_closing(); });
   request_flush();
 }
 
 void PeerConnection::request_flush() {
   if (std::exchange(flushing_, true)) return;
-  asio::defer(strand_, [self = shared_from_this()] { self->flush(); });
+  strand_.at_end_of_turn([self = shared_from_this()] { self->flush(); });
 }
 
 void PeerConnection::flush() {
@@ -213,6 +216,22 @@ void PeerConnection::flush() {
   }
   if (tls_) encrypt_output();
   if (tls_ && tls_->state() == TlsSession::State::failed) return PeerConnection::tls_failed(tls_->failure());
+  write_output();
+}
+
+/// Usually there is one chunk, and the socket takes all of it at once.
+void PeerConnection::write_output() {
+  if (writing_.size() > 1) return write_rest();
+  std::string& chunk = writing_.front();
+  std::error_code error;
+  const std::size_t count = socket_.write_some(asio::buffer(chunk), error);
+  if (error && error != asio::error::would_block) return write_failed(error);
+  if (count == chunk.size()) return on_written();
+  chunk.erase(0, count);
+  write_rest();
+}
+
+void PeerConnection::write_rest() {
   std::vector<asio::const_buffer> buffers;
   buffers.reserve(writing_.size());
   for (const std::string& chunk : writing_)
@@ -220,14 +239,28 @@ void PeerConnection::flush() {
   asio::async_write(socket_, std::move(buffers),
                     on_strand([this, self = shared_from_this()](std::error_code error, std::size_t) {
                       if (ended_) return;
-                      if (error) return end(Errc::outcome_unknown, LogLevel::info, error.message());
-                      {
-                        std::lock_guard lock(mutex_);
-                        queue_.written(writing_);
-                      }
-                      after_write();
-                      flush();
+                      error ? write_failed(error) : on_written();
                     }));
+}
+
+void PeerConnection::on_written() {
+  bool has_more = false;
+  {
+    std::lock_guard lock(mutex_);
+    queue_.written(writing_);
+    queued_bytes_.store(queue_.size(), std::memory_order_relaxed);
+    has_more = closing_ || !first_.empty() || (sending_ && queue_.size() != 0) || (tls_ && !tls_->output().empty());
+    flushing_ = false;
+    if (has_more) request_flush();
+  }
+  after_write();
+  if (!has_more && !ended_) after_flush();
+}
+
+/// The peer's last frames may have arrived, so a read comes before the end.
+void PeerConnection::write_failed(std::error_code error) {
+  strand_.after_poll(
+      [self = shared_from_this(), error] { self->end(Errc::outcome_unknown, LogLevel::info, error.message()); });
 }
 
 void PeerConnection::encrypt_output() {
@@ -237,9 +270,8 @@ void PeerConnection::encrypt_output() {
   }
 }
 
-bool PeerConnection::is_congested() {
-  std::lock_guard lock(mutex_);
-  return queue_.size() > context_->options().max_queue_bytes / kQueueParts;
+bool PeerConnection::is_congested() const noexcept {
+  return queued_bytes_.load(std::memory_order_relaxed) > context_->options().max_queue_bytes / kQueueParts;
 }
 
 /// Moves the bytes to send next into `writing_`. Returns true if no bytes are left and the connection must be closed.

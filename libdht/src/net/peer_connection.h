@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -23,11 +24,11 @@
 #include <asio/bind_executor.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
-#include <asio/strand.hpp>
 
 #include <dht/transport.h>
 
 #include "base/accounting/time_slice.h"
+#include "net/connection_strand.h"
 #include "net/read_buffer.h"
 #include "net/received_frames.h"
 #include "net/secret_proof.h"
@@ -56,9 +57,9 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
     overloaded,
     retired,
   };
-  Queued enqueue(Frame frame, Lane lane);
+  Queued enqueue(const Frame& frame, Lane lane);
   /// True if the queue is empty, or if a quarter of it stays free after `bytes` more.
-  bool has_room(std::size_t bytes);
+  bool has_room(std::size_t bytes) const noexcept;
   /// Sends everything that is queued, then ends the connection.
   void close_after_flush();
   /// From now on, `enqueue` refuses frames and returns `retired`.
@@ -67,7 +68,6 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void sever();
 
  protected:
-  using Strand = asio::strand<asio::any_io_executor>;
   using Milliseconds = std::chrono::milliseconds;
 
   PeerConnection(std::shared_ptr<TransportContext> context, asio::ip::tcp::socket socket);
@@ -112,9 +112,10 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void close_socket();
   /// Gives up the socket and its TLS session. Nothing may be read or written at this moment.
   std::pair<asio::ip::tcp::socket, std::unique_ptr<TlsSession>> release();
-  void read();
+  /// Reads when there is input. For `is_drained`, see LoopTurns::when_readable.
+  void read(bool is_drained = false);
   /// Parses the bytes that were already received, and then reads more.
-  void take_input();
+  void take_input(bool is_drained = false);
   /// Sends `bytes` before all queued frames.
   void write_first(std::string_view bytes);
   void write_first(Frame frame, Lane lane);
@@ -128,7 +129,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   bool ended() const noexcept { return ended_; }
   bool is_closing() const noexcept { return closing_; }
   /// True if so many bytes wait to be sent that this node should read no further requests.
-  bool is_congested();
+  bool is_congested() const noexcept;
 
   /// Calls `deliver(TransportReceiver&, Frame)` for each complete frame, until a call returns false. If there are
   /// several frames, first calls `TransportReceiver::expect`. Returns false if reading must stop. At the end of a
@@ -138,21 +139,26 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
 
   template <typename Handler>
   auto on_strand(Handler handler) {
-    return asio::bind_executor(strand_, std::move(handler));
+    return asio::bind_executor(strand(), std::move(handler));
   }
   TransportContext& context() noexcept { return *context_; }
   const TransportContext& context() const noexcept { return *context_; }
   const PeerSecurity& security() const noexcept { return context_->options().security; }
-  Strand& strand() noexcept { return strand_; }
+  const asio::any_io_executor& strand() const noexcept { return strand_.executor(); }
   asio::ip::tcp::socket& socket() noexcept { return socket_; }
   ReadBuffer& input() noexcept { return input_; }
 
  private:
   Queued enqueue_long(Frame message, Lane lane);
+  void on_readable();
   void take_input_later();
   void request_flush();  // call this under the mutex
   void flush();
   bool collect_output();
+  void write_output();
+  void write_rest();
+  void on_written();
+  void write_failed(std::error_code error);
   void encrypt_output();
   void check_secret_later(Lane lane, unsigned failed_checks);
   void limit_closing();
@@ -160,7 +166,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
 
   const std::shared_ptr<TransportContext> context_;
   asio::ip::tcp::socket socket_;
-  Strand strand_;
+  ConnectionStrand strand_;
   asio::steady_timer deadline_;
   std::uint64_t deadline_number_ = 0;  ///< number of the latest deadline; time-outs of older ones are ignored
   std::unique_ptr<TlsSession> tls_;
@@ -168,10 +174,12 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   std::optional<SecretProof> proof_;
   asio::steady_timer secret_timer_{socket_.get_executor()};
   ReadBuffer input_;
+  ReceivedFrames batch_;
   wire::Reassembly reassembly_;
   std::vector<std::string> writing_;
   bool ended_ = false;
   std::atomic<bool> closing_ = false;
+  std::atomic<std::size_t> queued_bytes_ = 0;  ///< `queue_.size()`, for readers without the mutex
   std::atomic<std::uint16_t> version_ = wire::kProtocolVersion;
 
   std::mutex mutex_;  // guards the members below
@@ -191,42 +199,43 @@ bool PeerConnection::deliver_frames(ClusterId cluster, Lane lane, Deliver delive
   std::size_t taken = 0;
   bool go_on = true;
   State state = State::complete;
-  ReceivedFrames batch;
-  base::TimeSlice slice;
+  std::optional<base::TimeSlice> slice;
   bool yields = false;
-  const auto take = [&](TransportReceiver& receiver, Frame frame) {
+  const auto take = [&](TransportReceiver& receiver, const Frame& frame) {
     if (frame.type == wire::kProofType) {
       if (proof_) proof_->set_peer_proof(frame.payload);
       return true;
     }
+    const bool is_last = taken == bytes.size();  // the task ends anyway, so no clock is read
+    if (!is_last && !slice) slice.emplace();
     if (!deliver(receiver, frame)) return false;
-    yields = slice.is_over();
+    yields = !is_last && slice->is_over();
     return !yields;
   };
   {
     const ReceiverGate::ReceiverAccess pass(context_->gate());
     do {
-      batch.decode(bytes.substr(taken), lane);
-      state = batch.state();
-      if (!batch.frames().empty()) {
+      batch_.decode(bytes.substr(taken), lane);
+      state = batch_.state();
+      if (!batch_.frames().empty()) {
         if (!pass) return false;
         if (reassembly_.is_under_way()) {
           state = State::corrupt;
           break;
         }
       }
-      if (batch.frames().size() > 1) pass.receiver().expect(cluster, lane, batch.frames());
-      for (const Frame& frame : batch.frames()) {
+      if (batch_.frames().size() > 1) pass.receiver().expect(cluster, lane, batch_.frames());
+      for (const Frame& frame : batch_.frames()) {
         if (!pass) return false;
-        go_on = take(pass.receiver(), frame);
         taken += wire::kFrameHeaderBytes + frame.payload.size();
+        go_on = take(pass.receiver(), frame);
         if (!go_on) break;
       }
       if (!go_on || state != State::fragment) continue;
-      const Part part = reassembly_.add(batch.fragment());
+      const Part part = reassembly_.add(batch_.fragment());
       if (part == Part::oversized) state = State::oversized;
       if (part == Part::corrupt) state = State::corrupt;
-      taken += batch.fragment().size;
+      taken += batch_.fragment().size;
       if (part != Part::complete) continue;
       if (!pass) return false;
       go_on = take(pass.receiver(), reassembly_.message());

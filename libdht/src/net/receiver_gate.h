@@ -53,22 +53,25 @@ class ReceiverGate {
   }
 
  private:
+  /// Counts first and checks then, while `close` does the reverse. So at least one of them sees the other.
   bool enter() {
-    std::lock_guard lock(mutex_);
     if (!open_) return false;
     ++inside_;
-    return true;
+    if (open_) return true;
+    leave();
+    return false;
   }
+  /// May use the gate after `close` has returned, so the caller must share its ownership.
   void leave() {
+    if (--inside_ != 0 || open_) return;
     std::lock_guard lock(mutex_);
-    --inside_;
-    if (inside_ == 0) empty_.notify_all();
+    empty_.notify_all();
   }
 
   std::mutex mutex_;
   std::condition_variable empty_;
   TransportReceiver* receiver_ = nullptr;
-  std::size_t inside_ = 0;
+  std::atomic<std::size_t> inside_ = 0;
   bool closed_ = false;
   std::atomic<bool> open_ = false;  ///< written under the mutex, but read without it
 };

@@ -17,7 +17,8 @@ bool SendQueue::add(const wire::FrameHeader& header, std::string_view payload) {
   if (this->size() != 0 && this->size() + size > limit_) return false;
   std::vector<std::string>& chunks = long_.empty() ? chunks_ : long_.back().behind;
   if (chunks.empty() || chunks.back().size() + size > kChunkBytes) {
-    chunks.push_back(std::exchange(spare_, {}));
+    chunks.push_back(std::move(spare_));
+    spare_.clear();
     if (size > kChunkBytes) chunks.back().reserve(size);
   }
   chunks.back().append(header.data(), header.size());
@@ -43,6 +44,7 @@ bool SendQueue::add_long(Frame message, Lane lane) {
 }
 
 void SendQueue::take(std::vector<std::string>& chunks) {
+  if (chunks.empty()) chunks.swap(chunks_);
   for (std::string& chunk : chunks_)
     chunks.push_back(std::move(chunk));
   chunks_.clear();

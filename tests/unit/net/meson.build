@@ -3,6 +3,7 @@ unit_net = executable('unit_net',
   files(
     'asio_scheduler_test.cc',
     'name_resolver_test.cc',
+    'own_loop_test.cc',
     'parts_test.cc',
     'tcp_input_test.cc',
     has_tls ? ['tcp_security_test.cc'] : [],

@@ -37,6 +37,11 @@ class RawStream : public std::enable_shared_from_this<RawStream> {
     asio::write(socket_, asio::buffer(bytes), error);
   }
   void close() { socket_.close(); }
+  void reset() {
+    socket_.set_option(asio::ip::tcp::no_delay(true));  // sends the waiting bytes first
+    socket_.set_option(asio::socket_base::linger(true, 0));
+    close();
+  }
 
   std::string received;
   bool closed = false;  ///< by the other side

@@ -104,6 +104,19 @@ TEST_CASE("garbage instead of a hello closes the connection with one log line") 
   check_serves(world, bert);
 }
 
+TEST_CASE("the end of a connection is noticed if it arrives together with the last frame") {
+  for (const bool is_reset : {false, true}) {
+    TcpWorld world;
+    Party bert(world, kBert);
+    auto raw = established(world, bert);
+    world.loop.poll();
+    raw->write(frame(5, "last"));
+    is_reset ? raw->reset() : raw->close();
+    CHECK(world.run_until([&] { return bert.heard.count(Kind::link_closed) == 1; }));
+    CHECK(bert.heard.count(Kind::request) == 2);
+  }
+}
+
 TEST_CASE("a flipped bit closes the connection") {
   std::string bytes = frame(5, "payload");
   bytes[bytes.size() - 1] = static_cast<char>(bytes[bytes.size() - 1] ^ 1);

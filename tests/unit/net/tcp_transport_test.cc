@@ -21,6 +21,7 @@
 
 #include <dht/asio.h>
 
+#include "net/own_threads.h"
 #include "raw_stream.h"
 #include "tcp_world.h"
 
@@ -301,34 +302,31 @@ class CountingReceiver final : public TransportReceiver {
   std::atomic<bool> inside_[kLanes] = {};
 };
 
-/// io_contexts, each run by one thread.
+/// Runs a test case twice: with a loop for each thread, and with one io_context that all threads share.
 class Threads {
  public:
-  explicit Threads(std::size_t count) {
-    for (std::size_t at = 0; at < count; ++at) {
-      loops_.push_back(std::make_unique<asio::io_context>());
-      guards_.emplace_back(loops_.back()->get_executor());
-      threads_.emplace_back([loop = loops_.back().get()] { loop->run(); });
+  explicit Threads(unsigned count) : own_(count) {
+    SUBCASE("own loops") {
+      own_.start();
+      loops_ = own_.loops();
+    }
+    SUBCASE("a shared io_context") {
+      while (threads_.size() < count)
+        threads_.emplace_back([this, work = asio::make_work_guard(shared_)] { shared_.run(); });
+      loops_ = {&shared_};
     }
   }
   ~Threads() {
-    for (auto& guard : guards_)
-      guard.reset();
-    for (auto& loop : loops_)
-      loop->stop();
+    shared_.stop();
     for (auto& thread : threads_)
       thread.join();
   }
-  std::vector<asio::io_context*> loops() const {
-    std::vector<asio::io_context*> all;
-    for (const auto& loop : loops_)
-      all.push_back(loop.get());
-    return all;
-  }
+  std::vector<asio::io_context*> loops() const { return loops_; }
 
  private:
-  std::vector<std::unique_ptr<asio::io_context>> loops_;
-  std::vector<asio::executor_work_guard<asio::io_context::executor_type>> guards_;
+  net::OwnThreads own_;
+  asio::io_context shared_;
+  std::vector<asio::io_context*> loops_;
   std::vector<std::thread> threads_;
 };
 
@@ -347,7 +345,7 @@ struct ThreadedParty {
 };
 
 TEST_CASE("several threads send over several loops, and every frame is answered") {
-  const Threads threads(2);
+  Threads threads(2);
   ThreadedParty anna(threads, kAnna);
   ThreadedParty bert(threads, kBert);
   constexpr std::size_t kEach = 2000;
@@ -373,7 +371,7 @@ TEST_CASE("several threads send over several loops, and every frame is answered"
 }
 
 TEST_CASE("stop, disconnect and restart in the middle of traffic") {
-  const Threads threads(2);
+  Threads threads(2);
   ThreadedParty bert(threads, kBert);
   for (int round = 0; round < 20; ++round) {
     auto anna = std::make_unique<ThreadedParty>(threads, kAnna);
@@ -399,7 +397,7 @@ TEST_CASE("stop, disconnect and restart in the middle of traffic") {
 }
 
 TEST_CASE("requests of a node that restarts again and again are never delivered at the same time") {
-  const Threads threads(2);
+  Threads threads(2);
   ThreadedParty bert(threads, kBert);
   std::vector<std::unique_ptr<ThreadedParty>> incarnations;
   for (std::size_t round = 1; round <= 30; ++round) {

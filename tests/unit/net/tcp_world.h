@@ -13,11 +13,13 @@
 
 #include <dht/asio.h>
 
+#include "net/own_loop.h"
 #include "transport_contract.h"
 
 namespace dht::testing {
 
-class TcpWorld final : public TransportWorld {
+template <typename Loop>
+class TcpWorldOn final : public TransportWorld {
  public:
   Endpoint make_transport() override {
     auto transport = make_tcp_transport({&loop}, options());
@@ -63,11 +65,13 @@ class TcpWorld final : public TransportWorld {
 
   PeerSecurity security;                  ///< of the next transports
   std::chrono::milliseconds backoff{50};  ///< the same
-  asio::io_context loop;
+  Loop loop;
   std::vector<std::string> log;  ///< warnings and errors
 
  private:
   std::vector<asio::ip::tcp::socket> reserved_;
 };
+
+using TcpWorld = TcpWorldOn<net::OwnLoop>;
 
 }  // namespace dht::testing

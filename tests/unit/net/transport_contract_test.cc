@@ -27,12 +27,13 @@ class MemoryWorld final : public TransportWorld {
   std::uint16_t last_port_ = 0;
 };
 
-TEST_CASE("TCP keeps the transport contract") {
-  TcpWorld world;
+TEST_CASE_TEMPLATE("TCP keeps the transport contract", Loop, net::OwnLoop, asio::io_context) {
+  TcpWorldOn<Loop> world;
   check_transport_contract(world);
 }
 
 /// TCP transports whose event loop has its own thread.
+template <typename Loop>
 class ThreadedTcpSubject final : public TransportSubject {
  public:
   ~ThreadedTcpSubject() override {
@@ -44,13 +45,13 @@ class ThreadedTcpSubject final : public TransportSubject {
   std::size_t max_queue_bytes() const override { return world_.max_queue_bytes(); }
 
  private:
-  TcpWorld world_;
+  TcpWorldOn<Loop> world_;
   std::thread thread_{[this, work = asio::make_work_guard(world_.loop)] { world_.loop.run(); }};
 };
 
-TEST_CASE("TCP on its own thread passes the transport checks") {
+TEST_CASE_TEMPLATE("TCP on its own thread passes the transport checks", Loop, net::OwnLoop, asio::io_context) {
   for (const TransportCheck& check : transport_checks()) {
-    ThreadedTcpSubject subject;
+    ThreadedTcpSubject<Loop> subject;
     const std::optional<std::string> wrong = check.run(subject);
     CHECK_MESSAGE(!wrong, check.name << ": " << wrong.value_or(""));
   }

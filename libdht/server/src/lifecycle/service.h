@@ -33,6 +33,7 @@
 #include "lifecycle/stop_sequence.h"
 #include "listener/listener.h"
 #include "lua/script_threads.h"
+#include "net/own_loop.h"
 #include "net/own_threads.h"
 #include "redis/scripts/script_router.h"
 #include "redis/service.h"
@@ -97,7 +98,7 @@ class Service {
   metrics::RequestMetrics native_requests_;
   dht::DurationHistogram storage_syncs_;
   asio::io_context control_;  ///< the loop of `run`
-  std::list<asio::io_context> serving_;
+  std::list<dht::net::OwnLoop> serving_;
   dht::net::OwnThreads membership_thread_{1};
   asio::steady_timer cluster_view_timer_{control_};
   asio::steady_timer members_timer_{control_};
