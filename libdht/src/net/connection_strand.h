@@ -1,9 +1,10 @@
 // ConnectionStrand: runs the handlers of one connection, one at a time. That takes a strand of Asio only on a program's
 // own io_context, which several threads may run.
 //
-// Thread rule: call `when_readable` in one of these handlers, and the other methods from any thread.
+// Thread rule: call `read_some` and `after_poll` in one of these handlers, and the other methods from any thread.
 #pragma once
 
+#include <cstddef>
 #include <system_error>
 #include <utility>
 
@@ -39,16 +40,20 @@ class ConnectionStrand {
 
   /// Runs `task` after the handlers that the next poll finds. A task that is posted only once would run before them.
   void after_poll(Function<void()> task) {
+    if (turns_ != nullptr) turns_->poll_next();
     asio::post(strand_.get_inner_executor(),
                [executor = executor_, task = std::move(task)]() mutable { asio::post(executor, std::move(task)); });
   }
 
-  /// See LoopTurns::when_readable.
+  /// Like `async_read_some`, but may report `would_block`. For `is_drained`, see LoopTurns::when_readable.
   template <typename Handler>
-  void when_readable(asio::ip::tcp::socket& socket, bool is_drained, Handler handler) {
-    if (turns_ != nullptr) return turns_->when_readable(socket, is_drained, std::move(handler));
-    socket.async_wait(asio::socket_base::wait_read,
-                      asio::bind_executor(strand_, [handler = std::move(handler)](std::error_code) { handler(); }));
+  void read_some(asio::ip::tcp::socket& socket, asio::mutable_buffer buffer, bool is_drained, Handler handler) {
+    if (turns_ == nullptr) return socket.async_read_some(buffer, asio::bind_executor(strand_, std::move(handler)));
+    turns_->when_readable(socket, is_drained, [&socket, buffer, handler = std::move(handler)] {
+      std::error_code error;
+      const std::size_t count = socket.read_some(buffer, error);
+      handler(error, count);
+    });
   }
 
  private:

@@ -4,7 +4,7 @@
 
 #include <asio/version.hpp>
 
-#if defined(ASIO_HAS_EPOLL) && !defined(ASIO_HAS_IO_URING_AS_DEFAULT) && ASIO_VERSION < 103700
+#if defined(ASIO_HAS_EPOLL) && !defined(ASIO_HAS_IO_URING_AS_DEFAULT) && ASIO_VERSION >= 102200 && ASIO_VERSION < 103700
 
 #include <cstddef>
 #include <cstdint>
@@ -75,6 +75,8 @@ class TurnReactor final : public Reactor, public LoopTurns {
     if (!loop_.get_executor().running_in_this_thread()) return asio::post(loop_, std::move(task));
     waiting_.push_back(std::move(task));
   }
+
+  void poll_next() noexcept override { is_idle_ = false; }
 
   /// Events are edge-triggered, and one event may stand for the last bytes and for the end of the connection. So a
   /// short read proves that nothing is left only if the latest event has reported no more than bytes.

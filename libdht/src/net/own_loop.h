@@ -31,6 +31,8 @@ class LoopTurns {
   /// Runs `task` before the loop polls again, or one turn later if such a task calls this. The task alone does not keep
   /// `run` from returning. On another thread, this posts the task.
   virtual void at_end_of_turn(Function<void()> task) = 0;
+  /// Makes the loop poll after this turn, even if it has just woken up. Call this on the loop's thread.
+  virtual void poll_next() noexcept = 0;
   /// Calls `handler` once, when a read may return bytes, the end of the input or an error. Pass `is_drained` only if
   /// the calling handler has just read fewer bytes than it asked for. Call this on the loop's thread.
   virtual void when_readable(asio::ip::tcp::socket& socket, bool is_drained, Function<void()> handler) = 0;

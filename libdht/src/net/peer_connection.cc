@@ -99,18 +99,18 @@ void PeerConnection::take_input_later() {
 }
 
 void PeerConnection::read(bool is_drained) {
-  strand_.when_readable(socket_, is_drained, [self = shared_from_this()] { self->on_readable(); });
+  read_space_ = input_.space();
+  strand_.read_some(
+      socket_, asio::buffer(read_space_.data(), read_space_.size()), is_drained,
+      [self = shared_from_this()](std::error_code error, std::size_t count) { self->on_read(error, count); });
 }
 
-void PeerConnection::on_readable() {
+void PeerConnection::on_read(std::error_code error, std::size_t count) {
   if (ended_) return;
-  const auto space = input_.space();
-  std::error_code error;
-  const std::size_t count = socket_.read_some(asio::buffer(space.data(), space.size()), error);
   if (error) return error == asio::error::would_block ? read(true) : read_failed(error);
   if (!tls_) input_.received(count);
-  if (tls_ && !decrypt({space.data(), count})) return;
-  take_input(count < space.size());
+  if (tls_ && !decrypt({read_space_.data(), count})) return;
+  take_input(count < read_space_.size());
 }
 
 bool PeerConnection::decrypt(std::string_view ciphertext) {
@@ -257,7 +257,7 @@ void PeerConnection::on_written() {
   if (!has_more && !ended_) after_flush();
 }
 
-/// The peer's last frames may have arrived, so a read comes before the end.
+/// The peer's last frames may have arrived, so the reader gets a last chance before the end.
 void PeerConnection::write_failed(std::error_code error) {
   strand_.after_poll(
       [self = shared_from_this(), error] { self->end(Errc::outcome_unknown, LogLevel::info, error.message()); });

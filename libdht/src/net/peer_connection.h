@@ -14,6 +14,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -150,7 +151,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
 
  private:
   Queued enqueue_long(Frame message, Lane lane);
-  void on_readable();
+  void on_read(std::error_code error, std::size_t count);
   void take_input_later();
   void request_flush();  // call this under the mutex
   void flush();
@@ -174,6 +175,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   std::optional<SecretProof> proof_;
   asio::steady_timer secret_timer_{socket_.get_executor()};
   ReadBuffer input_;
+  std::span<char> read_space_;  ///< where in `input_` the pending read puts its bytes
   ReceivedFrames batch_;
   wire::Reassembly reassembly_;
   std::vector<std::string> writing_;

@@ -62,6 +62,26 @@ TEST_CASE_FIXTURE(TurningLoop, "a loop with endless work still polls") {
   CHECK(loop.stopped());
 }
 
+TEST_CASE_FIXTURE(TurningLoop, "a task that yields to a poll does so also on a loop that has just woken up") {
+  asio::ip::tcp::acceptor acceptor(loop, {asio::ip::address_v4::loopback(), 0});
+  asio::ip::tcp::socket sender(loop);
+  sender.connect(acceptor.local_endpoint());
+  asio::ip::tcp::socket receiver = acceptor.accept();
+  std::string order;
+  receiver.async_wait(asio::socket_base::wait_read, [&](std::error_code /*error*/) { order += 'a'; });
+  asio::steady_timer expired(loop, asio::steady_timer::time_point());
+  expired.async_wait([&](std::error_code /*error*/) {
+    sender.send(asio::buffer("x"));
+    receiver.wait(asio::socket_base::wait_read);
+    strand.after_poll([&] {
+      order += 'b';
+      loop.stop();
+    });
+  });
+  loop.run();
+  CHECK(order == "ab");
+}
+
 TEST_CASE("a loop destroys the tasks of an unfinished turn") {
   const auto runs = std::make_shared<int>(0);
   {
