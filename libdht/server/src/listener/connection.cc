@@ -211,6 +211,8 @@ void Connection::enter() { worker_.turns().enter(*this); }
 
 bool Connection::has_time() { return worker_.turns().has_time(); }
 
+bool Connection::enter_and_check_time() { return worker_.turns().enter_and_check_time(*this); }
+
 std::string Connection::describe() {
   return login_.account().client_name(login_.origin().address) + ", whose last request was " +
          protocol_->meter().name_of(session_->last_operation());

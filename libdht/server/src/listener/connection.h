@@ -91,6 +91,7 @@ class Connection final : public SessionHost, public TurnAccount, private activit
   void wake() override;
   void enter() override;
   bool has_time() override;
+  bool enter_and_check_time() override;
   std::string describe() override;
   bool admit_client() override;
   access::Login& login() noexcept override { return login_; }

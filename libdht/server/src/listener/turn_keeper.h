@@ -73,6 +73,12 @@ class TurnKeeper {
   bool has_time() noexcept {
     return current_ == nullptr || (!is_step_over_ && !current_->flow().is_turn_over() && !slice_.is_over());
   }
+  /// `enter` and `has_time`. A lap that has just begun needs no further reading of the clock.
+  bool enter_and_check_time(TurnAccount& account) {
+    if (!is_in_step_ || current_ == &account) return has_time();
+    enter(account);
+    return !is_step_over_ && !account.flow().is_turn_over() && account.used_ < dht::base::TimeSlice::kLength;
+  }
   void end_step();
 
   /// The CPU times of all steps.

@@ -24,7 +24,8 @@ struct IndexedCommand {
 
 /// A hash table with linear probing. Every command needs a look-up, and std::unordered_map would need a copy of the
 /// name in lower case.
-using CommandIndex = std::array<IndexedCommand, 512>;
+constexpr unsigned kIndexBits = 9;
+using CommandIndex = std::array<IndexedCommand, 1U << kIndexBits>;
 
 /// The last eight bytes in lower case. Most names are no longer, so one comparison finds them.
 std::uint64_t ending_of(std::string_view name) noexcept {
@@ -37,7 +38,7 @@ std::uint64_t ending_of(std::string_view name) noexcept {
 /// Returns the place of the command, or the free place where it belongs.
 std::size_t place_of(std::string_view name, const CommandIndex& index) noexcept {
   const std::uint64_t ending = ending_of(name);
-  for (std::size_t place = ending * 0x9E3779B97F4A7C15U >> 55U;; ++place) {
+  for (std::size_t place = ending * 0x9E3779B97F4A7C15U >> (64U - kIndexBits);; ++place) {
     const IndexedCommand& one = index[place % index.size()];
     if (one.command == nullptr || (one.ending == ending && one.command->name.size() == name.size() &&
                                    (name.size() <= sizeof ending || is_word(name, one.command->name))))

@@ -164,7 +164,10 @@ void RedisSession::resume() {
 
 void RedisSession::run_commands() {
   bool has_time = host_.enter_and_check_time();
-  if (subscriber_.is_active()) write_messages();
+  if (subscriber_.is_active()) {
+    write_messages();
+    has_time = host_.has_time();
+  }
   if (refusal_ && !is_closing_) return continue_refusing();
   std::uint64_t begun = 0;
   while (!is_closing_ && (reader_.has_command() || read_commands())) {
