@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <utility>
 
 namespace dht::base {
 
@@ -16,9 +17,15 @@ inline void fetch(const void* memory, std::size_t size) noexcept {
     __builtin_prefetch(static_cast<const char*>(memory) + at, 1);
 }
 
+template <std::size_t... Lines>
+[[gnu::always_inline]] inline void fetch_lines(const void* memory, std::index_sequence<Lines...> /*lines*/) noexcept {
+  (__builtin_prefetch(static_cast<const char*>(memory) + Lines * kCacheLine, 1), ...);
+}
+
+/// Always inline, because g++ may remove the call of a function that only prefetches.
 template <typename Object>
-void fetch_object(const Object& object) noexcept {
-  fetch(&object, sizeof object);
+[[gnu::always_inline]] inline void fetch_object(const Object& object) noexcept {
+  fetch_lines(&object, std::make_index_sequence<(sizeof object + kCacheLine - 1) / kCacheLine>());
 }
 
 }  // namespace dht::base

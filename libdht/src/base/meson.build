@@ -15,6 +15,7 @@ dht_base_sources = files(
   'model/sorted_set.cc',
   'model/transaction_run.cc',
   'model/types.cc',
+  'mutex.cc',
   'table/collections.cc',
   'table/prefixed_table.cc',
   'table/table.cc',

@@ -1,9 +1,24 @@
 // A mutex whose use clang checks (-Wthread-safety). The standard library's own has no annotations.
 //
+// A replicated write takes dozens of locks that are nearly always free. So on Linux the mutex is one word, and a free
+// one needs no call. This is glibc's algorithm, from Drepper, "Futexes are tricky". Other systems use std::mutex, and
+// so does the thread sanitizer, which checks the order of locks.
+//
 // Thread rule: as for std::mutex.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <mutex>
+
+#if defined(__has_feature)
+#define DHT_HAS_FEATURE(feature) __has_feature(feature)
+#else
+#define DHT_HAS_FEATURE(feature) 0
+#endif
+#if defined(__linux__) && !defined(__SANITIZE_THREAD__) && !DHT_HAS_FEATURE(thread_sanitizer)
+#define DHT_USES_FUTEX
+#endif
 
 #if defined(__clang__)
 #define DHT_LOCK_RULE(rule) __attribute__((rule))
@@ -18,20 +33,51 @@
 
 namespace dht::base {
 
-class DHT_LOCK_RULE(capability("mutex")) Mutex {
+#ifdef DHT_USES_FUTEX
+class PlainMutex {
  public:
-  void lock() DHT_LOCK_RULE(acquire_capability()) { mutex_.lock(); }
-  bool try_lock() DHT_LOCK_RULE(try_acquire_capability(true)) { return mutex_.try_lock(); }
-  void unlock() DHT_LOCK_RULE(release_capability()) { mutex_.unlock(); }
+  [[gnu::always_inline]] bool try_lock() noexcept {
+    std::uint32_t expected = kFree;
+    return state_.compare_exchange_strong(expected, kLocked, std::memory_order_acquire, std::memory_order_relaxed);
+  }
+  [[gnu::always_inline]] void lock() noexcept {
+    if (!try_lock()) wait_and_lock();
+  }
+  [[gnu::always_inline]] void unlock() noexcept {
+    if (state_.exchange(kFree, std::memory_order_release) == kContended) wake_one(&state_);
+  }
 
  private:
-  std::mutex mutex_;
+  static constexpr std::uint32_t kFree = 0;
+  static constexpr std::uint32_t kLocked = 1;
+  static constexpr std::uint32_t kContended = 2;
+
+  [[gnu::cold]] void wait_and_lock() noexcept;
+  /// Does not read `address`, because the next owner may have destroyed the mutex.
+  [[gnu::cold]] static void wake_one(const void* address) noexcept;
+
+  std::atomic<std::uint32_t> state_ = kFree;
+};
+#else
+using PlainMutex = std::mutex;
+#endif
+
+class DHT_LOCK_RULE(capability("mutex")) Mutex {
+ public:
+  [[gnu::always_inline]] void lock() DHT_LOCK_RULE(acquire_capability()) { mutex_.lock(); }
+  bool try_lock() DHT_LOCK_RULE(try_acquire_capability(true)) { return mutex_.try_lock(); }
+  [[gnu::always_inline]] void unlock() DHT_LOCK_RULE(release_capability()) { mutex_.unlock(); }
+
+ private:
+  PlainMutex mutex_;
 };
 
 class DHT_LOCK_RULE(scoped_lockable) Lock {
  public:
-  explicit Lock(Mutex& mutex) DHT_LOCK_RULE(acquire_capability(mutex)) : mutex_(mutex) { mutex.lock(); }
-  ~Lock() DHT_LOCK_RULE(release_capability()) { mutex_.unlock(); }
+  [[gnu::always_inline]] explicit Lock(Mutex& mutex) DHT_LOCK_RULE(acquire_capability(mutex)) : mutex_(mutex) {
+    mutex.lock();
+  }
+  [[gnu::always_inline]] ~Lock() DHT_LOCK_RULE(release_capability()) { mutex_.unlock(); }
   Lock(const Lock&) = delete;
   Lock& operator=(const Lock&) = delete;
 

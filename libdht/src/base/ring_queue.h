@@ -43,10 +43,14 @@ class RingQueue {
   Item& back() noexcept { return *place(size_ - 1); }
   const Item& back() const noexcept { return *place(size_ - 1); }
 
-  void push_back(Item item) {
+  void push_back(Item item) { emplace_back(std::move(item)); }
+  /// The arguments must not refer to items of this queue.
+  template <typename... Arguments>
+  Item& emplace_back(Arguments&&... arguments) {
     if (size_ == capacity_) move_to(capacity_ == 0 ? kLeastCapacity : 2 * capacity_);
-    ::new (static_cast<void*>(place(size_))) Item(std::move(item));
+    Item* const item = ::new (static_cast<void*>(place(size_))) Item(std::forward<Arguments>(arguments)...);
     ++size_;
+    return *item;
   }
   void pop_front() noexcept {
     DHT_ASSERT(size_ != 0);
@@ -60,7 +64,7 @@ class RingQueue {
     place(--size_)->~Item();
   }
   /// Loads both ends of the queue into the caches.
-  void fetch_ahead() const noexcept {
+  [[gnu::always_inline]] void fetch_ahead() const noexcept {
     if (items_ == nullptr) return;
     fetch_object(*place(0));
     fetch_object(*place(size_));
@@ -78,7 +82,7 @@ class RingQueue {
 
   Item* place(std::size_t index) const noexcept { return items_ + ((begin_ + index) & (capacity_ - 1)); }
 
-  void move_to(std::size_t capacity) {
+  [[gnu::noinline]] void move_to(std::size_t capacity) {
     Item* const items = Memory().allocate(capacity);
     for (std::size_t i = 0; i < size_; ++i) {
       ::new (static_cast<void*>(items + i)) Item(std::move(*place(i)));

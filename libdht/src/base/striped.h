@@ -15,6 +15,7 @@
 #include <pthread.h>
 
 #include "base/fetch.h"
+#include "base/mutex.h"
 
 namespace dht::base {
 
@@ -43,7 +44,7 @@ class StripedMutex {
 
  private:
   struct alignas(kCacheLine) Stripe {
-    std::mutex mutex;
+    PlainMutex mutex;
   };
 
   std::array<Stripe, kStripes> stripes_;
@@ -55,11 +56,16 @@ class StripedPointer {
  public:
   explicit StripedPointer(std::shared_ptr<T> value = nullptr) noexcept : value_(std::move(value)) {}
 
-  std::shared_ptr<T> load() const {
+  [[gnu::flatten]] std::shared_ptr<T> load() const {
     Stripe& stripe = stripes_[stripe_of_this_thread()];
     const std::lock_guard lock(stripe.mutex);
-    if (!stripe.copy && value_) stripe.copy = std::shared_ptr<T>(std::make_shared<Owner>(Owner{value_}), value_.get());
+    if (!stripe.copy && value_) fill(stripe);
     return stripe.copy;
+  }
+  /// Returns `visit(*load())`, but counts no reference. `visit` must be short, and take no lock.
+  auto read(auto visit) const {
+    const std::lock_guard lock(stripes_[stripe_of_this_thread()].mutex);
+    return visit(*value_);
   }
   std::shared_ptr<T> exchange(std::shared_ptr<T> value) {
     for (Stripe& stripe : stripes_)
@@ -77,9 +83,13 @@ class StripedPointer {
     std::shared_ptr<T> value;
   };
   struct alignas(kCacheLine) Stripe {
-    std::mutex mutex;
+    PlainMutex mutex;
     std::shared_ptr<T> copy;
   };
+
+  [[gnu::noinline]] void fill(Stripe& stripe) const {
+    stripe.copy = std::shared_ptr<T>(std::make_shared<Owner>(Owner{value_}), value_.get());
+  }
 
   mutable std::array<Stripe, kStripes> stripes_;
   std::shared_ptr<T> value_;  ///< changed under the locks of all stripes
