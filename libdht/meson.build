@@ -2,6 +2,10 @@ subdir('include/dht')
 dht_include = include_directories('include')
 dht_src = include_directories('src')
 
+# g++ stops inlining when a unit has grown by 40 %. The large units on the path of a request reach that limit, and then
+# call even the move constructor of a string.
+more_inlined = cpp.get_id() == 'gcc' and get_option('optimization') == '3' ? ['--param=inline-unit-growth=100'] : []
+
 # Most folders are a convenience library; the order is the direction of the includes. They are joined to one libdht.
 subdir('src/base')
 subdir('src/codec')

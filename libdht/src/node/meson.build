@@ -60,5 +60,5 @@ foreach part : meson.project_version().split('.')
   release_number = 1000 * release_number + part.to_int()
 endforeach
 dht_node_args = ['-DDHT_RELEASE=@0@'.format(release_number)]
-dht_node_lib = static_library('dht_node', dht_node_sources, cpp_args: dht_node_args,
+dht_node_lib = static_library('dht_node', dht_node_sources, cpp_args: dht_node_args + more_inlined,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep, asio_dep])

@@ -27,5 +27,5 @@ dht_replica_sources = files(
   'storage_calls.cc',
   'stored_replica_state.cc',
 )
-dht_replica_lib = static_library('dht_replica', dht_replica_sources,
+dht_replica_lib = static_library('dht_replica', dht_replica_sources, cpp_args: more_inlined,
   include_directories: [dht_include, dht_src], dependencies: [fmt_dep])
