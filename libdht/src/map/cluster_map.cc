@@ -195,8 +195,12 @@ std::string_view to_string(NodeState state) noexcept {
 }
 
 const NodeRecord* ClusterMap::find(NodeId id) const noexcept {
-  const std::size_t index = index_of(id);
-  return index < nodes.size() && nodes[index].id == id ? &nodes[index] : nullptr;
+  constexpr std::size_t kFewNodes = 8;  // a linear search is faster for them
+  const std::size_t size = nodes.size();
+  for (std::size_t index = size <= kFewNodes ? 0 : index_of(id); index < size; ++index) {
+    if (const NodeRecord& node = nodes[index]; node.id.value >= id.value) return node.id == id ? &node : nullptr;
+  }
+  return nullptr;
 }
 
 std::size_t ClusterMap::index_of(NodeId id) const noexcept {

@@ -22,9 +22,7 @@ StoredEntry version_of(const Record& record) {
 }
 
 StoredEntry entry_of(const Record& record) {
-  StoredEntry entry = version_of(record);
-  entry.value = Value(record.value());
-  return entry;
+  return {Value(record.value()), record.version(), record.copy_of(), record.expires_at_ms()};
 }
 
 std::error_code check(const StorageChange& change) noexcept {
@@ -58,18 +56,22 @@ const Record* MemoryPartition::find(std::string_view key) const noexcept {
   return slot == nullptr ? nullptr : slot->record();
 }
 
-StorageReadResult MemoryPartition::read(const Record* record) noexcept try {
-  if (record == nullptr) return {};
-  return {{}, entry_of(*record)};
-} catch (const std::bad_alloc&) {
-  return {out_of_memory(), std::nullopt};
+std::optional<StorageReadResult> MemoryPartition::read(const Record* record) noexcept {
+  std::optional<StorageReadResult> result = StorageReadResult{};
+  try {
+    if (record != nullptr) result->entry.emplace(entry_of(*record));
+  } catch (const std::bad_alloc&) {
+    result->error = out_of_memory();
+  }
+  return result;
 }
 
-std::optional<StorageReadResult> MemoryPartition::get(std::string_view key, StorageReadHandler) {
+[[gnu::flatten]] std::optional<StorageReadResult> MemoryPartition::get(std::string_view key, StorageReadHandler) {
   return read(find(key));
 }
 
-std::optional<StorageReadResult> MemoryPartition::get_version(std::string_view key, StorageReadHandler) {
+[[gnu::flatten]] std::optional<StorageReadResult> MemoryPartition::get_version(std::string_view key,
+                                                                               StorageReadHandler) {
   const Record* record = find(key);
   if (record == nullptr) return StorageReadResult{};
   return StorageReadResult{{}, version_of(*record)};

@@ -48,7 +48,7 @@ class MemoryPartition : public PartitionStorage {
  protected:
   /// Returns the record of `key`, or null. It is valid until the next change.
   const Record* find(std::string_view key) const noexcept;
-  static StorageReadResult read(const Record* record) noexcept;
+  static std::optional<StorageReadResult> read(const Record* record) noexcept;
   /// Copies an entry into a new block, and returns the old one.
   Record::Owner move_record(const Record& record);
   const Index& index() const noexcept { return index_; }

@@ -37,7 +37,9 @@ Record::Owner Record::make(const Contents& contents, std::uint64_t position) {
   return Owner(record);
 }
 
-bool Record::can_hold(const Contents& contents) const noexcept { return block_size(contents) == block_size(); }
+[[gnu::flatten]] bool Record::can_hold(const Contents& contents) const noexcept {
+  return block_size(contents) == block_size();
+}
 
 void Record::overwrite(const Contents& contents, std::uint64_t position) noexcept {
   version_ = contents.version;
@@ -52,8 +54,9 @@ void Record::overwrite(const Contents& contents, std::uint64_t position) noexcep
   if (contents.copy_of) store_word(copy_of_offset(), contents.copy_of.value);
   if (contents.expires_at_ms != 0) store_word(expiry_offset(), contents.expires_at_ms);
   if (contents.key.size() >= kLongKeyBytes) store_word(position_offset(), position);
-  store(block() + key_offset(), contents.key);
-  store(block() + key_offset() + contents.key.size(), contents.value);
+  char* const key = block() + key_offset();
+  store(key, contents.key);
+  store(key + contents.key.size(), contents.value);
 }
 
 void Record::set_doomed(bool doomed) noexcept {

@@ -31,7 +31,7 @@ bool ClosableTable::is_in_cluster() const {
 }
 
 template <typename Result, typename Begin>
-dht::OperationId ClosableTable::forward(dht::Function<void(std::error_code, Result)> handler, dht::Errc if_own_copy,
+dht::OperationId ClosableTable::forward(dht::Function<void(std::error_code, Result)>&& handler, dht::Errc if_own_copy,
                                         Begin begin) {
   if (state() == ServiceState::serving && !has_left_) return begin(std::move(handler));
   if (state() == ServiceState::left || !is_in_cluster()) {
@@ -52,25 +52,25 @@ dht::OperationId ClosableTable::forward(dht::Function<void(std::error_code, Resu
 
 dht::OperationId ClosableTable::do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) {
   return forward(std::move(handler), kReadOwnCopy,
-                 [&](dht::GetHandler done) { return inner().get(key, options, std::move(done)); });
+                 [&](dht::GetHandler&& done) { return inner().get(key, options, std::move(done)); });
 }
 
 dht::OperationId ClosableTable::do_write(const dht::WriteRequest& request, const dht::WriteOptions& options,
                                          dht::WriteHandler handler) {
   return forward(std::move(handler), kWroteOwnCopy,
-                 [&](dht::WriteHandler done) { return inner().write(request, options, std::move(done)); });
+                 [&](dht::WriteHandler&& done) { return inner().write(request, options, std::move(done)); });
 }
 
 dht::OperationId ClosableTable::do_transact(std::span<const dht::TransactionStep> steps,
                                             const dht::TransactionOptions& options, dht::TransactionHandler handler) {
   return forward(std::move(handler), kWroteOwnCopy,
-                 [&](dht::TransactionHandler done) { return inner().transact(steps, options, std::move(done)); });
+                 [&](dht::TransactionHandler&& done) { return inner().transact(steps, options, std::move(done)); });
 }
 
 dht::OperationId ClosableTable::do_list(dht::TableCursor from, const dht::ListOptions& options,
                                         dht::TablePageHandler handler) {
   return forward(std::move(handler), kReadOwnCopy,
-                 [&](dht::TablePageHandler done) { return inner().list(from, options, std::move(done)); });
+                 [&](dht::TablePageHandler&& done) { return inner().list(from, options, std::move(done)); });
 }
 
 /// The first watch raises the protocol, which is an action on the cluster.
@@ -89,7 +89,7 @@ dht::ChangePageHandler ClosableTable::audited(dht::ChangePageHandler handler) co
 dht::OperationId ClosableTable::do_read_changes(const dht::ChangeQuery& query, dht::ChangePageHandler handler) {
   if (query.may_raise_protocol && !has_left_ && state() == ServiceState::serving) handler = audited(std::move(handler));
   return forward(std::move(handler), kReadOwnCopy,
-                 [&](dht::ChangePageHandler done) { return inner().read_changes(query, std::move(done)); });
+                 [&](dht::ChangePageHandler&& done) { return inner().read_changes(query, std::move(done)); });
 }
 
 std::shared_ptr<dht::pubsub::Broker> ClosableTable::do_broker() {

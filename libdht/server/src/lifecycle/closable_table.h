@@ -54,7 +54,7 @@ class ClosableTable final : public dht::TableDecorator {
   /// Calls `begin` with a handler, unless the operation must be refused. If the result may come from this node's own
   /// copy, `handler` gets the error `if_own_copy` instead.
   template <typename Result, typename Begin>
-  dht::OperationId forward(dht::Function<void(std::error_code, Result)> handler, dht::Errc if_own_copy, Begin begin);
+  dht::OperationId forward(dht::Function<void(std::error_code, Result)>&& handler, dht::Errc if_own_copy, Begin begin);
 
   ServiceState state() const noexcept { return state_.load(std::memory_order_acquire); }
   bool is_in_cluster() const;
