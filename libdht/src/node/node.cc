@@ -185,14 +185,14 @@ const NodeMetrics& Node::metrics() const noexcept { return impl_->metrics(); }
 
 OperationId Node::do_get(std::string_view key, const ReadOptions& options, GetHandler handler) {
   if (impl_->is_inherited()) return base::refuse(Errc::stopped, std::move(handler));
-  return impl_->get(key, options, std::move(handler));
+  return impl_->get(key, options, handler);
 }
 
 OperationId Node::do_write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
   if (impl_->is_inherited()) return base::refuse(Errc::stopped, std::move(handler));
   if (options.precondition.kind == Precondition::Kind::value)
     return base::write_as_transaction(*this, request, options, std::move(handler));
-  return impl_->write(request, options, std::move(handler));
+  return impl_->write(request, options, handler);
 }
 
 OperationId Node::do_transact(std::span<const TransactionStep> steps, const TransactionOptions& options,

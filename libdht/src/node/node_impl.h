@@ -56,8 +56,8 @@ class Node::Impl final : private MembershipCallbacks, private TransportReceiver,
   NodeId id() const noexcept { return id_; }
   const Address& address() const noexcept { return address_; }
 
-  OperationId get(std::string_view key, const ReadOptions& options, GetHandler handler);
-  OperationId write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler);
+  OperationId get(std::string_view key, const ReadOptions& options, GetHandler& handler);
+  OperationId write(const WriteRequest& request, const WriteOptions& options, WriteHandler& handler);
   OperationId transact(std::span<const TransactionStep> steps, const TransactionOptions& options,
                        TransactionHandler handler);
   OperationId list(TableCursor from, const ListOptions& options, TablePageHandler handler);

@@ -36,12 +36,12 @@ std::error_code Node::Impl::check_key(std::string_view key) const {
   return error || !partitioner || partitioner->places(key, current()->table().size()) ? error : Errc::invalid_argument;
 }
 
-OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, GetHandler handler) {
+OperationId Node::Impl::get(std::string_view key, const ReadOptions& options, GetHandler& handler) {
   return current()->requests().submit(request::Get{key, options.changed_from}, options.deadline, handler,
                                       check_node(check_key(key)));
 }
 
-OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& options, WriteHandler handler) {
+OperationId Node::Impl::write(const WriteRequest& request, const WriteOptions& options, WriteHandler& handler) {
   std::error_code error = check_node(check_key(request.key));
   if (!error && request.value.size() > options_.max_value_bytes) error = Errc::too_large;
   if (!error && !options.ttl.is_valid()) error = Errc::invalid_argument;

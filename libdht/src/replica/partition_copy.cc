@@ -82,8 +82,7 @@ void PartitionCopy::persist(SyncPurpose purpose, Function<void(ReplicaActions&)>
       });
 }
 
-void PartitionCopy::sync_then(SyncPurpose purpose, Function<void(ReplicaActions&)> then, ReplicaActions& effects) {
-  if (!is_durable) return then(effects);
+void PartitionCopy::sync_storage(SyncPurpose purpose, Function<void(ReplicaActions&)> then, ReplicaActions& effects) {
   if (const auto synced = storage.sync(purpose))
     return synced->error ? owner.on_storage_failure(effects) : then(effects);
   storage.await<StorageWriteResult>(

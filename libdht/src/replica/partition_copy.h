@@ -87,7 +87,9 @@ struct PartitionCopy {
   std::string state_after(const wire::StreamPiece& piece) const;
   /// Makes the present state durable, then calls `then`.
   void persist(SyncPurpose purpose, Function<void(ReplicaActions&)> then, ReplicaActions& effects);
-  void sync_then(SyncPurpose purpose, Function<void(ReplicaActions&)> then, ReplicaActions& effects);
+  void sync_then(SyncPurpose purpose, auto then, ReplicaActions& effects) {
+    is_durable ? sync_storage(purpose, std::move(then), effects) : then(effects);
+  }
 
   const PartitionId partition;
   const ReplicaOptions options;
@@ -119,6 +121,7 @@ struct PartitionCopy {
   const bool is_durable = storage.is_durable();
 
  private:
+  void sync_storage(SyncPurpose purpose, Function<void(ReplicaActions&)> then, ReplicaActions& effects);
   StoredReplicaState state() const;
 };
 

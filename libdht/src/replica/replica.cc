@@ -75,7 +75,7 @@ void Replica::keep_without_role(ReplicaActions& effects) {
   if (!copy_.is_complete) copy_.history.begin_copy(0, {});  // a partly updated old copy matches no history
 }
 
-void Replica::on_piece(wire::StreamPiece piece, ReplicaActions& effects) {
+void Replica::on_piece(wire::StreamPiece&& piece, ReplicaActions& effects) {
   if (copy_.role != Role::primary) return follower_->on_piece(std::move(piece), effects);
   if (!primary_->may_follow() || piece.stream.term <= copy_.stream.term) {
     effects.ack = wire::StreamAck{.stream = piece.stream, .index = 0, .refused = true};
@@ -107,15 +107,28 @@ void Replica::on_storage_failure(ReplicaActions& effects) {
   copy_.role == Role::primary ? primary_->stop_alone(effects) : follower_->stop_taking();
 }
 
-void Replica::expect(PartitionStorage::ExpectedKey& expected, unsigned step) const noexcept {
-  if (step == 0) return base::fetch_object(*this);
-  if (step <= 2 && primary_) primary_->fetch_ahead(step);
-  if (step == 1) {
-    copy_.storage.fetch_ahead();
-    return copy_.history.fetch_ahead();
+/// Each pass reads what the pass before has loaded.
+[[gnu::flatten]] void Replica::expect(std::span<Expected> batch) noexcept {
+  for (const Expected& one : batch) {
+    base::fetch_object(one.replica->copy_);
+    one.is_primary ? base::fetch_object(one.replica->primary_) : base::fetch_object(one.replica->follower_);
   }
-  if (step == 2) copy_.history.fetch_first_kept();
-  if (!expected.key.empty()) copy_.storage.expect(expected, step - 2);
+  for (const Expected& one : batch) {
+    if (!one.key.key.empty()) one.replica->copy_.storage.fetch_ahead();
+    if (!one.may_write) continue;
+    one.replica->copy_.history.fetch_ahead();
+    if (one.is_primary && one.replica->primary_) one.replica->primary_->fetch_ahead(1);
+  }
+  for (const Expected& one : batch) {
+    if (!one.may_write) continue;
+    one.replica->copy_.history.fetch_first_kept();
+    if (one.is_primary && one.replica->primary_) one.replica->primary_->fetch_ahead(2);
+  }
+  for (unsigned step = 0; step < PartitionStorage::kExpectSteps; ++step) {
+    for (Expected& one : batch) {
+      if (!one.key.key.empty()) one.replica->copy_.storage.expect(one.key, step);
+    }
+  }
 }
 
 void Replica::raise_clock(Version version) noexcept {

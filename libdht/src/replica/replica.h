@@ -15,6 +15,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 
 #include "replica/follower/follower_role.h"
 #include "replica/primary/primary_role.h"
@@ -71,13 +72,19 @@ class Replica final : public CopyOwner {
   void keep_without_role(ReplicaActions& effects);
 
   /// See FollowerRole. A primary refuses all pieces until it is drained, because it still has operations to answer.
-  void on_piece(wire::StreamPiece piece, ReplicaActions& effects);
+  void on_piece(wire::StreamPiece&& piece, ReplicaActions& effects);
   bool follows(const wire::StreamId& stream) const noexcept { return follower_ && follower_->follows(stream); }
 
-  /// Loads into the caches what the next operation on `expected.key` will use. If the key is empty, loads what the next
-  /// frame of a stream will use. This is only a hint: see PartitionStorage::expect.
-  void expect(PartitionStorage::ExpectedKey& expected, unsigned step) const noexcept;
-  static constexpr unsigned kExpectSteps = 2 + PartitionStorage::kExpectSteps;
+  /// A request or a frame of a stream that a replica will soon get.
+  struct Expected {
+    const Replica* replica = nullptr;
+    bool is_primary = false;
+    bool may_write = true;
+    PartitionStorage::ExpectedKey key{};  ///< may be empty
+  };
+  /// Loads into the caches what the replicas will use. This is only a hint: see PartitionStorage::expect. The caller
+  /// holds the locks of all these replicas.
+  static void expect(std::span<Expected> batch) noexcept;
   /// Counts from the next `serve` or `PrimaryRole::configure`.
   void set_min_copies(std::uint32_t minimum) noexcept { copy_.min_copies = minimum; }
   /// A suspect primary stays stopped; see leader/suspect_partitions.h.

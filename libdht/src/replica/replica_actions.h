@@ -16,6 +16,7 @@
 #include <dht/storage.h>
 #include <dht/table.h>
 
+#include "base/small_vector.h"
 #include "replica/merge.h"
 #include "wire/replication.h"
 
@@ -92,13 +93,13 @@ struct ReplicaActions {
   /// Not defaulted: g++ would clear the whole object with a string instruction, which is slow at this size.
   ReplicaActions() noexcept {}  // NOLINT(modernize-use-equals-default)
 
-  std::vector<Read> reads{};
-  std::vector<Write> writes{};
+  base::SmallVector<Read, 1> reads{};
+  base::SmallVector<Write, 1> writes{};
   std::vector<Transaction> transactions{};
   std::vector<Done> done{};
   std::vector<Scan> scans{};
   std::vector<WrittenKey> written_keys{};  ///< see `PartitionCopy::notes_written_keys`; take them before the unlock
-  std::vector<Piece> pieces{};             ///< send them in this order, on the replication lane
+  base::SmallVector<Piece, 2> pieces{};    ///< send them in this order, on the replication lane
   std::vector<ChunkRequest> chunk_asks{};  ///< for each item, call `ChunkReader::give_chunk` once, later
   std::optional<wire::StreamAck> ack{};    ///< send it over the connection on which the piece came
   bool report_changed = false;             ///< `Replica::report()` has changed: tell the leader at once

@@ -43,10 +43,10 @@ void ReplicationLog::begin_copy(Seq seq, std::vector<wire::TermHistoryEntry> sta
   index_.clear();
 }
 
-void ReplicationLog::keep(LoggedChange logged) {
+void ReplicationLog::keep(LoggedChange&& logged) {
   DHT_ASSERT(logged.seq == seq_);
   if (!kept_.empty() && kept_.back().seq + 1 != logged.seq) kept_.clear();
-  kept_.push_back(std::move(logged));
+  kept_.emplace_back(std::move(logged));
 }
 
 void ReplicationLog::forget(Seq committed) {

@@ -60,7 +60,7 @@ class ReplicationLog {
     index_.add(changes);
   }
   /// Keeps `logged`, the last change. If the change before it is not kept, drops all older changes.
-  void keep(LoggedChange logged);
+  void keep(LoggedChange&& logged);
   /// Drops changes up to the number `committed`, which every counted follower has.
   void forget(Seq committed);
   /// True if every change after the number `seq` is kept.

@@ -24,6 +24,31 @@ TEST_CASE("PartitionTable: a partition is served only with a lease, and not duri
   CHECK(table.serving().empty());
 }
 
+TEST_CASE("PartitionTable: a prefetch takes any number of keys, also equal ones, and releases its locks") {
+  SessionBench one(1, even_map(2, 2));
+  const std::string here = one.key_in(0);
+  const std::string there = one.key_in(1);
+  std::vector<std::string_view> keys(100, here);
+  keys[1] = keys[3] = there;
+  one.session.table().expect(keys);
+  CHECK(has_succeeded(one.put(here)));
+  CHECK_FALSE(one.entries_in(1));
+}
+
+TEST_CASE("RequestRouter: a waiting write owns its bytes, whatever their size") {
+  for (const std::size_t size : std::vector<std::size_t>{0, 127, 128, kLeastSharedBytes}) {
+    SessionBench one(1, even_map(1, 1));
+    one.session.table().pause();
+    std::string value(size, 'v');
+    one.put("k", value);
+    value.assign(size + 1, 'x');
+    one.session.resume();
+    GetHandler keep = [&value](std::error_code, const std::optional<Entry>& entry) { value = entry.value().value; };
+    one.session.requests().submit(request::Get{"k"}, 1s, keep, {});
+    CHECK(value == std::string(size, 'v'));
+  }
+}
+
 TEST_CASE("RequestRouter: the primary answers inside the call, and keeps no operation") {
   SessionBench one(1, even_map(2, 2));
   CHECK(has_succeeded(one.put(one.key_in(0))));

@@ -42,12 +42,13 @@ void Forwarder::update_peers(auto change) {
   std::erase_if(peers_, [](const auto& item) { return item.second == PeerRecord{}; });
 }
 
-std::optional<Forwarder::Destination> Forwarder::destination_of(NodeId primary) const {
+std::optional<Forwarder::Destination> Forwarder::destination_of(NodeId primary, Instant now) const {
   if (is_barred(primary, &PeerRecord::is_out_of_reach)) return std::nullopt;
-  const ClusterMapPtr map = table_.map();
-  const NodeRecord* const record = map->find(primary);
-  if (record == nullptr) return std::nullopt;
-  return Destination{{record->address, map->cluster, primary}, map->revision, table_.now(), map->least_protocol};
+  return table_.read_map([&](const ClusterMap& map) -> std::optional<Destination> {
+    const NodeRecord* const record = map.find(primary);
+    if (record == nullptr) return std::nullopt;
+    return Destination{{record->address, map.cluster, primary}, map.revision, now, map.least_protocol};
+  });
 }
 
 void Forwarder::send(const Destination& way, OperationId id) {

@@ -43,7 +43,7 @@ class Forwarder {
       : table_(table), parts_(parts), retries_(retries) {}
 
   /// Returns nullopt if the map does not list `primary`, or a send to it has failed since `forget_failed_sends`.
-  std::optional<Destination> destination_of(NodeId primary) const;
+  std::optional<Destination> destination_of(NodeId primary, Instant now) const;
   void send(const Destination& way, OperationId id);
   /// Returns false if the node's table of operations is closed; the caller then keeps the operation.
   bool add_and_send(const Destination& way, OperationPtr& operation);

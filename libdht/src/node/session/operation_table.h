@@ -104,7 +104,7 @@ class OperationTable {
   static constexpr std::size_t kMostKept = 4 * 1024;
 
   struct alignas(base::kCacheLine) Stripe {
-    mutable std::mutex mutex;
+    mutable base::PlainMutex mutex;
     base::IdMap<Operation*, kMostKept> operations;  ///< owned by this table
     std::atomic<std::size_t> size = 0;              ///< read without the lock
     std::size_t reserved = 0;                       ///< at least `size`

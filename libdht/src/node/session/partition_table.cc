@@ -1,14 +1,15 @@
 #include "node/session/partition_table.h"
 
 #include <algorithm>
-#include <array>
+#include <bitset>
 #include <cstddef>
 #include <functional>
-#include <mutex>
 
 #include "base/accounting/delays.h"
 #include "base/fetch.h"
 #include "base/handler_scope.h"
+#include "base/small_vector.h"
+#include "wire/message_type.h"
 
 namespace dht::node {
 namespace {
@@ -220,56 +221,54 @@ void PartitionTable::rerun_all_parked() {
     rerun_parked(partition);
 }
 
+struct PartitionTable::Subject {
+  wire::PrefetchTarget target{};
+  bool is_for_primary = true;
+  bool may_write = true;
+  bool has_locked = false;
+};
+
 void PartitionTable::expect(std::span<const std::string_view> keys) noexcept {
-  std::array<wire::PrefetchTarget, kMostExpected> subjects;
-  const std::size_t count = std::min(keys.size(), subjects.size());
-  for (std::size_t i = 0; i < count; ++i)
-    subjects[i] = {partition_of(keys[i]), keys[i]};
-  fetch_ahead(std::span(subjects).first(count));
+  base::SmallVector<Subject, kMostExpected> subjects;
+  for (const std::string_view key : keys.first(std::min(keys.size(), kMostExpected)))
+    subjects.push_back({{partition_of(key), key}});
+  fetch_ahead(subjects);
 }
 
 void PartitionTable::expect_frames(std::span<const Frame> frames) noexcept {
-  std::array<wire::PrefetchTarget, kMostExpected> subjects;
-  std::size_t count = 0;
+  base::SmallVector<Subject, kMostExpected> subjects;
   for (const Frame& frame : frames) {
-    const auto subject = wire::peek_subject(frame.type, frame.payload);
-    if (subject && subject->partition < size_ && count < subjects.size()) subjects[count++] = *subject;
+    if (subjects.size() == kMostExpected) break;
+    const wire::MessageType type{frame.type};
+    const auto target = wire::peek_subject(frame.type, frame.payload);
+    if (target && target->partition < size_)
+      subjects.push_back({*target, type != wire::MessageType::stream_piece, type != wire::MessageType::get});
   }
-  fetch_ahead(std::span(subjects).first(count));
+  if (!subjects.empty()) fetch_ahead(subjects);
 }
 
 /// Prefetches the memory for at most kMostExpected subjects. Holds the locks of their slots during all steps. Skips a
 /// slot that another thread has locked, because a hint is not worth a wait.
-void PartitionTable::fetch_ahead(std::span<const wire::PrefetchTarget> subjects) noexcept {
-  struct Expected {
-    PartitionId partition = 0;
-    const replica::Replica* replica = nullptr;
-    PartitionStorage::ExpectedKey key{};
-  };
-  std::array<Expected, kMostExpected> space;
-  const auto all = std::span(space).first(subjects.size());
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    all[i].partition = subjects[i].partition;
-    all[i].key.key = subjects[i].key;
-    base::fetch(&slots_[all[i].partition], base::kCacheLine);
-  }
-  std::array<std::unique_lock<base::Mutex>, kMostExpected> locks;
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    const auto before = all.first(i);
-    const auto same =
-        std::ranges::find_if(before, [&](const Expected& other) { return other.partition == all[i].partition; });
-    if (same != before.end()) {
-      all[i].replica = same->replica;
-      continue;
+void PartitionTable::fetch_ahead(std::span<Subject> subjects) noexcept {
+  for (const Subject& subject : subjects)
+    base::fetch(&slots_[subject.target.partition], base::kCacheLine);
+  base::SmallVector<Replica::Expected, kMostExpected> batch;
+  std::bitset<512> may_be_held;  // a filter that saves most searches
+  for (Subject& subject : subjects) {
+    const PartitionId partition = subject.target.partition;
+    const auto holds = [partition](const Subject& one) { return one.has_locked && one.target.partition == partition; };
+    LockedSlot& locked = slots_[partition];
+    if (!may_be_held[partition % may_be_held.size()] || std::ranges::none_of(subjects, holds)) {
+      if (!locked.mutex.try_lock()) continue;
+      may_be_held[partition % may_be_held.size()] = subject.has_locked = true;
     }
-    LockedSlot& locked = slots_[all[i].partition];
-    locks[i] = std::unique_lock(locked.mutex, std::try_to_lock);
-    if (locks[i]) all[i].replica = locked.slot.replica.get();
+    // A backup forwards requests, and reads nothing for them.
+    if (locked.slot.replica && subject.is_for_primary == (locked.slot.primary == self()))
+      batch.push_back({locked.slot.replica.get(), subject.is_for_primary, subject.may_write, {subject.target.key}});
   }
-  for (unsigned step = 0; step < Replica::kExpectSteps; ++step) {
-    for (Expected& expected : all) {
-      if (expected.replica != nullptr) expected.replica->expect(expected.key, step);
-    }
+  Replica::expect(batch);
+  for (const Subject& subject : subjects) {
+    if (subject.has_locked) slots_[subject.target.partition].mutex.unlock();
   }
 }
 

@@ -50,7 +50,7 @@ struct Parked {
   std::vector<Request> requests{};        ///< of peers
 };
 
-/// Keep this order: the lock and the fields that each operation and each new map use fit into two cache lines.
+/// Keep this order: the lock and the fields that each operation and each new map use are together.
 struct PartitionSlot {
   std::unique_ptr<Replica> replica{};
   NodeId primary{};              ///< the primary in the map of `revision`; none if it is down
@@ -123,6 +123,8 @@ class PartitionTable final : public replica::ReplicaRunner {
   /// The storage keeps the entries under this id; see ClusterMap::table.
   ClusterId id() const noexcept { return id_; }
   ClusterMapPtr map() const { return map_.load(); }
+  /// See `StripedPointer::read`.
+  auto read_map(auto visit) const { return map_.read(visit); }
   void set_map(ClusterMapPtr map);
   /// On the strand.
   MemberBits& member_bits() noexcept { return member_bits_; }
@@ -257,8 +259,10 @@ class PartitionTable final : public replica::ReplicaRunner {
     PartitionSlot slot DHT_GUARDED_BY(mutex);
   };
 
+  struct Subject;
+
   void rerun_parked(PartitionId partition);
-  void fetch_ahead(std::span<const wire::PrefetchTarget> subjects) noexcept DHT_UNCHECKED_LOCKS;
+  void fetch_ahead(std::span<Subject> subjects) noexcept DHT_UNCHECKED_LOCKS;
 
   const Parts parts_;
   EffectRunner& runner_;

@@ -97,8 +97,10 @@ bool with_primary(const Primary::Parts& parts, PartitionId partition, const Serv
   PartitionTable& table = parts.table;
   ReplicaActions effects;
   const bool is_served = table.with_slot(partition, [&](PartitionSlot& slot) {
-    const Instant now = table.now();
-    if (table.is_retired() || !(is_for_join ? table.takes_joins(slot, now) : table.serves(slot, now))) {
+    // A request that is forwarded reads neither the clock nor the replica.
+    const bool is_primary = (!slot.primary || slot.primary == table.self()) && slot.replica;
+    const Instant now = is_primary ? table.now() : Instant{};
+    if (!is_primary || table.is_retired() || !(is_for_join ? table.takes_joins(slot, now) : table.serves(slot, now))) {
       otherwise(slot);
       return false;
     }

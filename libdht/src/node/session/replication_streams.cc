@@ -15,30 +15,28 @@ namespace dht::node {
 
 void ReplicationStreams::send_pieces(PartitionSlot& slot, ReplicaActions& effects) {
   watch_followers(slot.replica->partition());
-  // If a send fails, the stream to that follower is broken. The replica may then have new pieces for other followers,
-  // so repeat. Each repetition breaks the stream to at least one more node, so the loop ends.
-  while (!effects.pieces.empty()) {
-    const std::vector<ReplicaActions::Piece> pieces = std::exchange(effects.pieces, {});
-    std::set<NodeId> lost;
-    for (const auto& [follower, piece] : pieces) {
-      if (lost.contains(follower)) continue;
-      const SendResult sent = send_piece(follower, piece);
-      if (sent.error) {
-        lost.insert(follower);
-      } else if (piece.stream.since != 0 && slot.as_primary() != nullptr) {
-        slot.as_primary()->followers().on_sent(follower, sent.connection, effects);
-      }
+  // If a send fails, the stream to that follower is broken. Neither `on_sent` nor `on_unsent` adds a piece.
+  std::vector<NodeId> lost;
+  for (const auto& [follower, piece] : effects.pieces) {
+    if (std::ranges::find(lost, follower) != lost.end()) continue;
+    const SendResult sent = send_piece(follower, piece);
+    if (sent.error) {
+      lost.push_back(follower);
+    } else if (piece.stream.since != 0 && slot.as_primary() != nullptr) {
+      slot.as_primary()->followers().on_sent(follower, sent.connection, effects);
     }
-    for (const NodeId follower : lost)
-      slot.as_primary()->followers().on_unsent(follower, effects);
   }
+  effects.pieces.clear();
+  for (const NodeId follower : lost)
+    slot.as_primary()->followers().on_unsent(follower, effects);
 }
 
 SendResult ReplicationStreams::send_piece(NodeId follower, const wire::StreamPiece& piece) {
-  const ClusterMapPtr map = table_.map();
-  const NodeRecord* record = map->find(follower);
-  if (record == nullptr) return {Errc::unreachable};
-  const Peer peer{record->address, map->cluster, follower};
+  const Peer peer = table_.read_map([follower](const ClusterMap& map) {
+    const NodeRecord* const record = map.find(follower);
+    return record == nullptr ? Peer{} : Peer{record->address, map.cluster, follower};
+  });
+  if (!peer.node) return {Errc::unreachable};
   constexpr auto kType = static_cast<std::uint16_t>(wire::MessageType::stream_piece);
   const std::string_view changes = piece.changes.encoded();
   if (changes.size() < kLeastSharedBytes || !wire::ends_with_changes(piece)) {
@@ -90,7 +88,8 @@ bool ReplicationStreams::on_piece(const LinkInfo& from, std::string_view payload
     slot.replica->on_piece(std::move(*piece), effects);
     // Change `stream_link` only for the stream that the replica follows: a late piece may come from a former primary.
     if (slot.replica->follows(stream)) slot.stream_link = from.link;
-    if (effects.ack) send_ack(from.link, *std::exchange(effects.ack, std::nullopt));
+    if (effects.ack) send_ack(from.link, *effects.ack);
+    effects.ack.reset();
   });
   return true;
 }

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <span>
 #include <string>
@@ -89,18 +90,19 @@ class RequestOperation final : public Operation {
   void own_bytes() {
     std::size_t size = 0;
     request_.for_each_view([&size](std::string_view view) { size += view.size(); });
-    if (size >= kLeastSharedBytes) shared_bytes_ = std::make_shared<std::string>();
-    std::string& bytes = shared_bytes_ ? *shared_bytes_ : bytes_;
-    bytes.reserve(size);  // the views stay valid, because the bytes never move
-    request_.for_each_view([&bytes](std::string_view& view) {
-      bytes.append(view);
-      view = std::string_view(bytes).substr(bytes.size() - view.size());
+    if (size > few_bytes_.size()) bytes_.reset(new char[size]);  // NOLINT(modernize-make-unique): it would clear them
+    char* at = bytes_ ? bytes_.get() : few_bytes_.data();
+    if (size >= kLeastSharedBytes) shared_bytes_ = std::move(bytes_);
+    request_.for_each_view([&at](std::string_view& view) {
+      view = {at, view.copy(at, view.size())};
+      at += view.size();
     });
   }
 
   Kind request_{};
-  std::string bytes_;
-  std::shared_ptr<std::string> shared_bytes_;  ///< the transport may need large values after the end of the operation
+  std::unique_ptr<char[]> bytes_;
+  std::shared_ptr<char[]> shared_bytes_;  ///< the transport may need large values after the end of the operation
+  std::array<char, 128> few_bytes_;       ///< saves a small request the second allocation
 };
 
 /// `partition` counts only for a request without a key.

@@ -26,6 +26,7 @@ void RequestRouter::assign(Operation& operation) const {
 
 void RequestRouter::begin(OperationPtr operation, NodeId primary) {
   assign(*operation);
+  operation->timing.began = table_.now();
   dispatch(std::move(operation), primary);
 }
 
@@ -33,7 +34,8 @@ void RequestRouter::dispatch(OperationPtr operation, NodeId primary) {
   const bool is_of_client = operation->traits.origin == Traits::Origin::client;
   if (is_of_client && !reserve_memory(*operation)) return operation->fail(Errc::overloaded);
   const OperationId id = operation->id;
-  const std::optional<Forwarder::Destination> way = primary ? forwarder_.destination_of(primary) : std::nullopt;
+  const std::optional<Forwarder::Destination> way =
+      primary ? forwarder_.destination_of(primary, operation->timing.began) : std::nullopt;
   if (!(way ? forwarder_.add_and_send(*way, operation) : operations_.add(operation)))
     return operation->fail(Errc::stopped);
   if (!way) route(id);
@@ -105,7 +107,8 @@ void RequestRouter::route(OperationId id) {
     operations_.visit(id, [&unused](Operation& operation) { unused = std::move(operation.ticket); });
     return;
   }
-  const std::optional<Forwarder::Destination> way = remote ? forwarder_.destination_of(remote) : std::nullopt;
+  const std::optional<Forwarder::Destination> way =
+      remote ? forwarder_.destination_of(remote, table_.now()) : std::nullopt;
   way ? forwarder_.send(*way, id) : retries_.add(id);
 }
 

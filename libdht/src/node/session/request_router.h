@@ -54,6 +54,7 @@ class RequestRouter {
     return table_.is_retired() || table_.is_paused() || slot.primary == table_.self() ? NodeId{} : slot.primary;
   }
   void assign(Operation& operation) const;
+  /// `timing.began` must be the present time.
   void dispatch(OperationPtr operation, NodeId primary);
   /// Like `dispatch`, but the operation may have to wait for the Admission.
   void admit(OperationPtr operation, base::Flow& flow, Admission::Claim claim);
@@ -87,19 +88,18 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
   const bool writes = facts.effect == request::Effect::writes;
   const PartitionId partition = refusal ? 0 : table_.partition_of(facts.key);
   base::Flow* const flow = facts.waits_for_change || must_defer ? nullptr : base::Flow::current();
-  const auto make = [&](Operation::State state, bool may_run_again = true) -> OperationPtr {
+  const auto make = [&](Operation::State state, Instant now, bool may_run_again = true) -> OperationPtr {
     auto operation = std::make_unique<RequestOperation<Kind>>(request, std::move(handler), !refusal && may_run_again);
     operation->id = id;
     operation->state = state;
-    const Instant now = table_.now();
-    if (flow != nullptr) operation->timing = {flow->shared_from_this(), &parts_.scheduler, now};
+    operation->timing = {flow != nullptr ? flow->shared_from_this() : nullptr, &parts_.scheduler, now};
     operation->deadline = now + (facts.waits_for_change ? time + kWaitMargin : time);
     operation->in_cluster = table_.cluster();
     operation->partition = partition;
     return operation;
   };
   if (must_defer) {
-    begin_later(make(Operation::State::parked), refusal);
+    begin_later(make(Operation::State::parked, table_.now()), refusal);
     return id;
   }
   if (flow != nullptr) {
@@ -132,7 +132,7 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
     const Admission::Claim claim = claim_of(request, writes, primary.followers());
     RequestMemory::Reservation memory;
     if (writes && primary.touched_bytes() == 0) memory = request_memory_.take(static_cast<std::uint64_t>(claim.bytes));
-    OperationPtr operation = make(Operation::State::in_replica, !writes || memory);
+    OperationPtr operation = make(Operation::State::in_replica, primary.now(), !writes || memory);
     operation->memory = std::move(memory);
     if (flow != nullptr) operation->ticket = admission_.take(*flow, claim);
     if (!add(operation)) refused = std::move(operation);
@@ -140,8 +140,9 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
   const bool is_open = flow == nullptr || admission_.is_open_here(*flow, writes);
   if (!is_open || !with_primary(parts_, partition, serve, find_holders) ||
       (outcome && outcome->error && table_.awaits_hand_over(partition, outcome->error, time))) {
-    flow != nullptr ? admit(make(Operation::State::parked), *flow, claim_of(request, writes, followers, remote))
-                    : dispatch(make(Operation::State::parked), remote);
+    OperationPtr operation = make(Operation::State::parked, table_.now());
+    flow != nullptr ? admit(std::move(operation), *flow, claim_of(request, writes, followers, remote))
+                    : dispatch(std::move(operation), remote);
     return id;
   }
   if (refused) refused->fail(refused->given_up(Errc::stopped));

@@ -4,7 +4,7 @@
 
 namespace dht::node {
 
-void WokenReads::answer(std::vector<Read>& reads) {
+void WokenReads::answer(std::span<Read> reads) {
   base::RingQueue<Read> woken;
   std::size_t bytes = 0;
   for (Read& read : reads) {

@@ -8,7 +8,7 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
-#include <vector>
+#include <span>
 
 #include "node/session/operation_table.h"
 #include "replica/replica_actions.h"
@@ -25,7 +25,7 @@ class WokenReads : public std::enable_shared_from_this<WokenReads> {
       : strand_(strand), memory_(memory), operations_(operations) {}
 
   /// Answers the reads without a `shared_value` and the first slice inside the call. The others no longer time out.
-  void answer(std::vector<Read>& reads);
+  void answer(std::span<Read> reads);
   /// Answers all reads, and defers no more. Their handlers need the session, so call this when the session ends.
   void close();
 

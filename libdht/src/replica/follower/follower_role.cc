@@ -18,7 +18,7 @@ bool lacks_room(const PartitionCopy& copy, const wire::StreamPiece& piece) {
 
 }  // namespace
 
-void FollowerRole::on_piece(wire::StreamPiece piece, ReplicaActions& effects) {
+void FollowerRole::on_piece(wire::StreamPiece&& piece, ReplicaActions& effects) {
   const wire::StreamId stream = piece.stream;
   if (!fits(piece)) {
     effects.ack = wire::StreamAck{.stream = stream, .index = 0, .refused = true};
@@ -206,7 +206,7 @@ void FollowerRole::acknowledge_when_durable(std::uint64_t index, bool gives_role
       effects);
 }
 
-void FollowerRole::note_applied(wire::StreamPiece piece) {
+void FollowerRole::note_applied(wire::StreamPiece&& piece) {
   copy_.clock.observe(piece.last_version);
   if (piece.start == wire::PieceKind::copied) {
     copy_.is_complete = true;

@@ -23,7 +23,7 @@ class FollowerRole {
   /// Takes the next piece of the stream. Piece 1 of a newer stream begins that stream (see wire::PieceKind), which may
   /// change the copy's role. Refuses a piece if it belongs to an older stream or if the piece before it is missing. A
   /// sealed backup refuses the pieces of its old primary.
-  void on_piece(wire::StreamPiece piece, ReplicaActions& effects);
+  void on_piece(wire::StreamPiece&& piece, ReplicaActions& effects);
   /// True if this replica follows `stream`, or will follow it after it has applied the pieces that it already has.
   bool follows(const wire::StreamId& stream) const noexcept;
   /// Refuses further changes from the primary of `primary_term`.
@@ -56,7 +56,7 @@ class FollowerRole {
   /// since the copy's former position, so the update can begin again from there.
   bool can_patch_again() const noexcept { return copy_.patched_from && patched_in_ == copy_.stream.term; }
   void tell_position(ReplicaActions& effects);
-  void note_applied(wire::StreamPiece piece);
+  void note_applied(wire::StreamPiece&& piece);
   std::optional<StorageWriteResult> begin_ranges(const wire::StreamPiece& piece);
   std::optional<StorageWriteResult> read_ranges(RangeJob& job);
   StorageWriteResult fail_ranges(const RangeJob& job, std::error_code error);

@@ -39,11 +39,11 @@ bool StreamReceiver::note_durable(const wire::StreamId& stream, std::uint64_t in
   return true;
 }
 
-StreamReceiver::Verdict StreamReceiver::take(wire::StreamPiece piece) {
+StreamReceiver::Verdict StreamReceiver::take(wire::StreamPiece&& piece) {
   if (id_ != piece.stream || failed_ || piece.index == 0 || piece.index > received_ + 1) return Verdict::refused;
   if (piece.index <= received_) return Verdict::repeated;
   ++received_;
-  waiting_.push_back(std::move(piece));
+  waiting_.emplace_back(std::move(piece));
   return Verdict::taken;
 }
 
@@ -56,14 +56,15 @@ const wire::StreamPiece* StreamReceiver::begin_piece() {
 std::optional<wire::StreamPiece> StreamReceiver::end_piece(bool applied) {
   DHT_ASSERT(applying_);
   applying_ = false;
-  if (std::exchange(abandoned_, false)) return std::nullopt;
+  std::optional<wire::StreamPiece> piece;
+  if (std::exchange(abandoned_, false)) return piece;
   if (!applied) {
     failed_ = true;
     waiting_.clear();
-    return std::nullopt;
+    return piece;
   }
   ++applied_;
-  wire::StreamPiece piece = std::move(waiting_.front());
+  piece.emplace(std::move(waiting_.front()));
   waiting_.pop_front();
   return piece;
 }

@@ -32,7 +32,7 @@ class StreamReceiver {
 
   /// Adds `piece` to the waiting pieces. A piece that came before is `repeated`. A piece is `refused` if it belongs to
   /// another stream, or if an earlier piece is missing or has failed.
-  Verdict take(wire::StreamPiece piece);
+  Verdict take(wire::StreamPiece&& piece);
 
   /// Returns the piece to apply now. Null if another piece is being applied or no piece waits.
   const wire::StreamPiece* begin_piece();

@@ -57,16 +57,15 @@ void Followers::fetch_ahead(unsigned step) const noexcept {
 }
 
 StreamSender* Followers::find_stream(NodeId follower, const wire::StreamId& id) noexcept {
-  const auto found = std::find_if(streams_.begin(), streams_.end(), [&](const StreamSender& stream) {
-    return stream.follower() == follower && stream.id() == id;
-  });
+  const auto found = std::ranges::find_if(
+      streams_, [&](const StreamSender& stream) { return stream.follower() == follower && stream.id() == id; });
   return found == streams_.end() ? nullptr : &*found;
 }
 
 // Changes.
 
 bool Followers::is_counting() const noexcept {
-  return std::any_of(streams_.begin(), streams_.end(), [](const StreamSender& stream) { return stream.is_counted(); });
+  return std::ranges::any_of(streams_, [](const StreamSender& stream) { return stream.is_counted(); });
 }
 
 Seq Followers::confirmed_up_to(Seq stored) const noexcept {

@@ -7,6 +7,19 @@
 #include "base/assert.h"
 
 namespace dht::replica {
+namespace {
+
+/// Moves the value out of `stored`.
+std::optional<ReadOutcome> outcome_of_read(std::optional<StoredEntry>& stored, const ClusterTime& time) {
+  std::optional<ReadOutcome> outcome = ReadOutcome{};
+  if (stored) {
+    Entry& entry = outcome->entry.emplace(Entry{std::move(stored->value), stored->version});
+    if (stored->expires_at_ms != 0) entry.ttl = base::ttl_at(upper_bound_ms(time), stored->expires_at_ms);
+  }
+  return outcome;
+}
+
+}  // namespace
 
 // Reading.
 
@@ -27,34 +40,29 @@ std::optional<ReadOutcome> KeyOperations::get(const ReadRequest& request, const 
 
 std::optional<ReadOutcome> KeyOperations::start_get(const ReadRequest& request, const ClusterTime& time,
                                                     GetHandler& handler, ReplicaActions& effects) {
-  if (auto read = copy_.storage.get(request.key)) return finish_get(request, time, std::move(*read), handler, effects);
+  if (auto read = copy_.storage.get(request.key)) return finish_get(request, time, *read, handler, effects);
   sequencer_.await<StorageReadResult>(
       std::string(request.key), [this, copy = ReadRequest(request), time, key = std::string(request.key),
                                  handler = std::move(handler)](StorageReadResult read, ReplicaActions& later) mutable {
         copy.key = key;
-        later.answer(handler, finish_get(copy, time, std::move(read), handler, later));
+        later.answer(handler, finish_get(copy, time, read, handler, later));
       });
   return std::nullopt;
 }
 
 std::optional<ReadOutcome> KeyOperations::finish_get(const ReadRequest& request, const ClusterTime& time,
-                                                     StorageReadResult read, GetHandler& handler,
+                                                     StorageReadResult& read, GetHandler& handler,
                                                      ReplicaActions& effects) {
   if (read.error || !sequencer_.may_answer()) return ReadOutcome{Errc::not_applied, std::nullopt};
-  ReadOutcome outcome;
   if (read.entry) {
     effects.touched_bytes += read.entry->value.size();
     copy_.options.note_value(request.key, read.entry->value.size());
-    outcome.entry = Entry{.value = std::move(read.entry->value), .version = read.entry->version};
-    if (read.entry->expires_at_ms != 0) {
-      if (expiry_.may_end(*read.entry, time)) {
-        get_after_expiry(request, time, std::move(handler), effects);
-        return std::nullopt;
-      }
-      outcome.entry->ttl = base::ttl_at(upper_bound_ms(time), read.entry->expires_at_ms);
+    if (read.entry->expires_at_ms != 0 && expiry_.may_end(*read.entry, time)) {
+      get_after_expiry(request, time, std::move(handler), effects);
+      return std::nullopt;
     }
   }
-  if (request.changed_from == (outcome.entry ? outcome.entry->version : 0)) {
+  if (request.changed_from == (read.entry ? read.entry->version : 0)) {
     if (sequencer_.status().is_stopping) return ReadOutcome{Errc::not_applied, std::nullopt};
     sequencer_.waiting_reads().add(request.key,
                                    {*request.changed_from, request.until_ms, std::move(handler), request.operation});
@@ -62,8 +70,8 @@ std::optional<ReadOutcome> KeyOperations::finish_get(const ReadRequest& request,
     return std::nullopt;
   }
   const Seq seen = sequencer_.pending().last_of(request.key);
-  if (seen == 0) return outcome;
-  sequencer_.pending().hold(seen, ReplicaActions::Read{std::move(handler), std::move(outcome)});
+  if (seen == 0) return outcome_of_read(read.entry, time);
+  sequencer_.pending().hold(seen, ReplicaActions::Read{std::move(handler), *outcome_of_read(read.entry, time)});
   return std::nullopt;
 }
 

@@ -49,7 +49,7 @@ class KeyOperations {
   // `start_...` runs when the operation may use the storage.
   std::optional<ReadOutcome> start_get(const ReadRequest& request, const ClusterTime& time, GetHandler& handler,
                                        ReplicaActions& effects);
-  std::optional<ReadOutcome> finish_get(const ReadRequest& request, const ClusterTime& time, StorageReadResult read,
+  std::optional<ReadOutcome> finish_get(const ReadRequest& request, const ClusterTime& time, StorageReadResult& read,
                                         GetHandler& handler, ReplicaActions& effects);
   void get_after_expiry(const ReadRequest& request, const ClusterTime& time, GetHandler handler,
                         ReplicaActions& effects);

@@ -12,7 +12,6 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -22,6 +21,7 @@
 #include <dht/function.h>
 
 #include "base/assert.h"
+#include "base/ring_queue.h"
 #include "replica/replica_actions.h"
 
 namespace dht::replica {
@@ -69,7 +69,7 @@ class OperationQueue {
  private:
   struct KeyState {
     bool occupied = false;
-    std::deque<Task> waiting;
+    base::RingQueue<Task> waiting;
   };
   using Keys = std::unordered_map<std::string, KeyState, StringHash, std::equal_to<>>;
   using Queue = Keys::value_type;
@@ -98,10 +98,10 @@ class OperationQueue {
   bool open_gate(ReplicaActions& effects);
   void pass_on(Queue& queue);
 
-  Keys keys_;                         ///< keys with an operation that waits for the storage, or for its turn
-  std::deque<Queue*> ready_;          ///< keys that are not occupied and have waiting tasks; empty between steps
-  std::deque<QueuedOperation> gate_;  ///< in order of arrival
-  bool occupied_ = false;             ///< an operation on the whole partition waits for the storage
+  Keys keys_;                              ///< keys with an operation that waits for the storage, or for its turn
+  base::RingQueue<Queue*> ready_;          ///< keys that are not occupied and have waiting tasks; empty between steps
+  base::RingQueue<QueuedOperation> gate_;  ///< in order of arrival
+  bool occupied_ = false;                  ///< an operation on the whole partition waits for the storage
   bool running_ = false;
 };
 

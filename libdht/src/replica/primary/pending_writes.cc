@@ -54,20 +54,9 @@ void PendingWrites::forget_key(KeyHash key, Seq seq) noexcept {
 void PendingWrites::add(Seq seq, std::span<const StorageChange> changes) {
   if (writes_.empty()) first_ = seq;
   DHT_ASSERT(seq == first_ + writes_.size());
-  Write write{.key = changes.empty() ? 0 : add_key(changes.front().key, seq)};
+  Write& write = writes_.emplace_back(changes.empty() ? 0 : add_key(changes.front().key, seq));
   for (std::size_t i = 1; i < changes.size(); ++i)
     write.more_keys.push_back(add_key(changes[i].key, seq));
-  writes_.push_back(std::move(write));
-}
-
-void PendingWrites::hold(Seq seq, Answer answer) {
-  DHT_ASSERT(contains(seq) && seq < first_ + writes_.size());
-  Write& write = writes_[seq - first_];
-  if (!write.answer) {
-    write.answer = std::move(answer);
-  } else {
-    write.more_answers.push_back(std::move(answer));
-  }
 }
 
 template <typename Visit>

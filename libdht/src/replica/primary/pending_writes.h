@@ -43,7 +43,12 @@ class PendingWrites {
   /// Adds the write `seq`, which must follow the last pending write. From now on, reads of its keys wait for it.
   void add(Seq seq, std::span<const StorageChange> changes);
   /// Keeps the answer until the pending write `seq` is committed.
-  void hold(Seq seq, Answer answer);
+  template <typename Kind>
+  void hold(Seq seq, Kind answer) {
+    DHT_ASSERT(contains(seq) && seq < first_ + writes_.size());
+    Write& write = writes_[seq - first_];
+    write.answer ? write.more_answers.emplace_back(std::move(answer)) : write.answer.emplace(std::move(answer));
+  }
   /// Moves the answers that wait for writes up to `seq` into `effects`, in the order of the writes.
   void commit(Seq seq, ReplicaActions& effects);
   /// Ends all waiting operations with an error. Call it when this node will not learn whether the writes are committed.
@@ -56,6 +61,8 @@ class PendingWrites {
   using KeyHash = std::uint64_t;
   /// Most writes have one key and one answer. These need no allocation.
   struct Write {
+    explicit Write(KeyHash first) noexcept : key(first) {}
+
     KeyHash key;
     std::vector<KeyHash> more_keys{};
     std::optional<Answer> answer{};

@@ -88,18 +88,18 @@ void StreamSender::end_copy() noexcept {
   confirm();
 }
 
-wire::StreamPiece StreamSender::next_piece(wire::StreamPiece piece) {
+wire::StreamPiece StreamSender::next_piece(wire::StreamPiece&& piece) {
   DHT_ASSERT(is_flowing());
   return number(std::move(piece));
 }
 
-wire::StreamPiece StreamSender::number(wire::StreamPiece piece) {
+wire::StreamPiece StreamSender::number(wire::StreamPiece&& piece) {
   piece.stream = id_;
   piece.index = ++sent_;
   unacknowledged_.push_back({piece.seq, weight(piece)});
   unacknowledged_bytes_ += unacknowledged_.back().bytes;
   if (!is_backup_ && is_flowing()) keep(piece);
-  return piece;
+  return {std::move(piece)};
 }
 
 /// The memory for kept pieces is limited by what a new beginning would cost.

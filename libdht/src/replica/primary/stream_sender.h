@@ -80,7 +80,7 @@ class StreamSender {
   void resume_after(Seq seq);
 
   /// Returns `piece` with its `stream` and `index` set. The caller sends the piece, unless `is_interrupted()`.
-  wire::StreamPiece next_piece(wire::StreamPiece piece);
+  wire::StreamPiece next_piece(wire::StreamPiece&& piece);
 
   /// True if the next chunk can be read: no chunk is being read, and fewer than `window_bytes` of chunks are in flight.
   bool wants_chunk(std::size_t window_bytes) const noexcept {
@@ -187,7 +187,7 @@ class StreamSender {
   StreamSender(NodeId follower, const wire::StreamId& id, bool is_backup)
       : follower_(follower), id_(id), is_backup_(is_backup), is_copying_(!is_backup) {}
   void begin_anew();
-  wire::StreamPiece number(wire::StreamPiece piece);
+  wire::StreamPiece number(wire::StreamPiece&& piece);
   void confirm() noexcept;
   void keep(const wire::StreamPiece& piece);
   void forget_kept() noexcept;
