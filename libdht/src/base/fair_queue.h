@@ -2,7 +2,8 @@
 //
 // Within a tenant's share, light items get one half, in the order of their arrival. Heavy items share the other half by
 // cost. So a light item never waits for a whole round of heavy ones. What one side does not use goes to the other.
-// A caller may skip whole groups of items, which keep their places. A call takes time for each tenant and group.
+// A caller may skip whole groups of items, which keep their places. Such passes are fair among themselves,
+// and do not change the order of the skipped items. A call takes time for each tenant and group.
 // Source: Golestani, "A self-clocked fair queueing scheme for broadband applications".
 //
 // Thread rule: use an object from one thread at a time.
@@ -48,20 +49,9 @@ class FairQueue {
     std::ranges::push_heap(lane.heavy, std::greater());
   }
 
-  Item pop() { return pop(kAnyGroup); }
+  Item pop() { return take<&Share::regular>(kAnyGroup, clock_); }
   /// Removes the next item for which `accepts(group)` is true. `has(accepts)` must be true.
-  Item pop(auto accepts) {
-    Share* next = nullptr;
-    for (Share& share : shares_) {
-      if ((next == nullptr || share.served < next->served) && share.has(accepts)) next = &share;
-    }
-    DHT_ASSERT(next != nullptr);
-    Entry entry = next->pop(accepts);
-    clock_ = std::max(clock_, next->served);
-    next->served = clock_ + entry.cost;
-    if (--size_ == 0) end_debts();
-    return std::move(entry.item);
-  }
+  Item pop(auto accepts) { return take<&Share::passes>(accepts, pass_clock_); }
 
  private:
   static constexpr std::size_t kKeptShares = 4;
@@ -86,11 +76,16 @@ class FairQueue {
     bool empty() const noexcept { return light.empty() && heavy.empty(); }
   };
 
+  struct Usage {
+    std::int64_t served = 0;
+    std::int64_t light_credit = 0;  ///< how much more the heavy items have got
+  };
+
   struct Share {
     Tenant tenant = nullptr;
-    std::int64_t served = 0;
+    Usage regular{};
+    Usage passes{};
     std::int64_t heavy_clock = 0;
-    std::int64_t light_credit = 0;  ///< how much more the heavy items have got
     std::vector<Lane> lanes{};
 
     bool empty() const noexcept { return !has(kAnyGroup); }
@@ -102,7 +97,7 @@ class FairQueue {
       std::erase_if(lanes, std::mem_fn(&Lane::empty));
       return lanes.emplace_back(Lane{group});
     }
-    Entry pop(auto accepts) {
+    Entry pop(auto accepts, std::int64_t& light_credit) {
       RingQueue<Entry>* light = nullptr;
       std::vector<Entry>* heavy = nullptr;
       for (Lane& lane : lanes) {
@@ -113,8 +108,7 @@ class FairQueue {
       if (light != nullptr && (light_credit >= 0 || heavy == nullptr)) {
         Entry entry = std::move(light->front());
         light->pop_front();
-        const bool has_heavy = std::ranges::any_of(lanes, [](const Lane& lane) { return !lane.heavy.empty(); });
-        light_credit = heavy != nullptr ? light_credit - entry.cost : has_heavy ? -entry.cost : 0;
+        light_credit = heavy != nullptr ? light_credit - entry.cost : 0;
         return entry;
       }
       DHT_ASSERT(heavy != nullptr);
@@ -127,27 +121,44 @@ class FairQueue {
     }
   };
 
+  template <Usage Share::*Used>
+  Item take(auto accepts, std::int64_t& clock) {
+    Share* next = nullptr;
+    for (Share& share : shares_) {
+      if ((next == nullptr || (share.*Used).served < (next->*Used).served) && share.has(accepts)) next = &share;
+    }
+    DHT_ASSERT(next != nullptr);
+    Usage& used = next->*Used;
+    Entry entry = next->pop(accepts, used.light_credit);
+    clock = std::max(clock, used.served);
+    used.served = clock + entry.cost;
+    if (--size_ == 0) end_debts();
+    return std::move(entry.item);
+  }
+
   /// A tenant that was idle begins at the present time. It gets no credit for the past, but keeps a debt.
   Share& share_of(Tenant tenant) {
     auto found = std::ranges::find(shares_, tenant, &Share::tenant);
     if (found == shares_.end())
-      found = std::ranges::find_if(shares_, [this](const Share& one) { return one.empty() && one.served <= clock_; });
+      found = std::ranges::find_if(shares_,
+                                   [this](const Share& one) { return one.empty() && one.regular.served <= clock_; });
     Share& share = found == shares_.end() ? shares_.emplace_back() : *found;
     share.tenant = tenant;
-    share.served = std::max(share.served, clock_);
+    share.regular.served = std::max(share.regular.served, clock_);
     return share;
   }
 
   /// Once nothing waits, all tenants begin level again.
   void end_debts() {
     for (const Share& share : shares_)
-      clock_ = std::max(clock_, share.served);
+      clock_ = std::max(clock_, share.regular.served);
     if (shares_.size() > kKeptShares) shares_.resize(kKeptShares);
   }
 
   const std::int64_t light_cost_;
   std::vector<Share> shares_;
   std::int64_t clock_ = 0;
+  std::int64_t pass_clock_ = 0;
   std::uint64_t pushes_ = 0;
   std::size_t size_ = 0;
 };

@@ -273,6 +273,28 @@ TEST_CASE("FairQueue: skipping a group takes no time for each item") {
   CHECK(queue.pop() == 0);
 }
 
+TEST_CASE("FairQueue: passes do not change the order of the skipped items") {
+  const auto order_with = [](std::int64_t pass_cost) {
+    base::FairQueue<char> queue(1);
+    for (int i = 0; i < 4; ++i) {
+      queue.push('h', nullptr, 2);
+      queue.push('l', nullptr, 1);
+      queue.push('o', &queue, 3);
+    }
+    std::string order;
+    while (!queue.empty()) {
+      if (pass_cost != 0) {
+        queue.push('p', nullptr, pass_cost, false, 1);
+        REQUIRE(queue.pop([](std::uint64_t group) { return group == 1; }) == 'p');
+      }
+      order += queue.pop();
+    }
+    return order;
+  };
+  CHECK(order_with(1) == order_with(0));
+  CHECK(order_with(100) == order_with(0));
+}
+
 TEST_CASE("MemberBits: members keep their bits, and a new one gets that of a removed one") {
   node::MemberBits bits;
   ClusterMap map = copied_map(3);

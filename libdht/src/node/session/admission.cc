@@ -164,7 +164,7 @@ std::optional<Admission::Admitted> Admission::admit_next() {
       continue;
     }
     last_served_ = at->first;
-    Backlog& backlog = *window.queue.pop(window.room());
+    Backlog& backlog = *(window.is_full() ? window.queue.pop(window.room()) : window.queue.pop());
     const Waiting operation = backlog.operations.front();
     backlog.operations.pop_front();
     Admitted admitted{

@@ -47,10 +47,10 @@ bool PartitionTable::awaits_hand_over(PartitionId partition, std::error_code err
   // An attempt that is in flight at the deadline would turn a refusal into an unknown outcome.
   constexpr Duration kLeastTimeLeft = std::chrono::milliseconds(500);
   if (error != Errc::not_applied || time_left <= kLeastTimeLeft || !is_damaged()) return false;
-  Instant due{};
-  if (!hand_over_due_.compare_exchange_strong(due, now() + 2 * lease()) && now() >= due) return false;
   const ClusterMapPtr map = this->map();
-  return !map->partitions[partition].backups.empty() || map->partitions[partition].primary != self();
+  if (map->partitions[partition].backups.empty() && map->partitions[partition].primary == self()) return false;
+  Instant due{};
+  return hand_over_due_.compare_exchange_strong(due, now() + 2 * lease()) || now() < due;
 }
 
 void PartitionTable::set_map(ClusterMapPtr map) {

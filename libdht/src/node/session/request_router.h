@@ -128,10 +128,12 @@ OperationId RequestRouter::submit(Kind request, std::chrono::milliseconds time, 
         admission_.learn(*flow, primary.touched_bytes());
     }
     if (outcome) return;
-    // Until the replica has applied a write, the write may meet damage. It can then run again if its copy has fit.
+    // Until the replica has applied a write, the write may meet damage. It can then run again from a copy, which
+    // must leave most of the memory to the requests for other members.
     const Admission::Claim claim = claim_of(request, writes, primary.followers());
     RequestMemory::Reservation memory;
-    if (writes && primary.touched_bytes() == 0) memory = request_memory_.take(static_cast<std::uint64_t>(claim.bytes));
+    if (writes && primary.touched_bytes() == 0 && request_memory_.used_bytes() < request_memory_.limit_bytes() / 4)
+      memory = request_memory_.take(static_cast<std::uint64_t>(claim.bytes));
     OperationPtr operation = make(Operation::State::in_replica, primary.now(), !writes || memory);
     operation->memory = std::move(memory);
     if (flow != nullptr) operation->ticket = admission_.take(*flow, claim);

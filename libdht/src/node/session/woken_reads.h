@@ -24,7 +24,7 @@ class WokenReads : public std::enable_shared_from_this<WokenReads> {
   WokenReads(Scheduler& strand, RequestMemory& memory, OperationTable& operations)
       : strand_(strand), memory_(memory), operations_(operations) {}
 
-  /// Answers the reads without a `shared_value` and the first slice inside the call. The others no longer time out.
+  /// Answers the reads without a `shared_value` and the first slice inside the call. Local reads lose their deadline.
   void answer(std::span<Read> reads);
   /// Answers all reads, and defers no more. Their handlers need the session, so call this when the session ends.
   void close();
