@@ -47,7 +47,8 @@ std::uint32_t Index::search(const Leaf& leaf, unsigned level, Position position,
   const std::span<const LeafSlot> slots = leaf.slots();
   for (std::uint32_t index = leaf.lower_bound(tag); index < slots.size() && slots[index].tag() == tag; ++index) {
     const Record& record = *slots[index].record();
-    if (record.stored_position().value_or(position) == position && record.key() == key) return index;
+    const bool may_match = key.size() < Record::kLongKeyBytes || record.stored_position() == position;
+    if (may_match && record.key() == key) return index;
   }
   return leaf.size();
 }
@@ -86,7 +87,7 @@ void Index::expect(PartitionStorage::ExpectedKey& expected, unsigned step) const
   if (index < leaf->size()) leaf->slots()[index].record()->prefetch();
 }
 
-void Index::insert(Position position, Record::Owner record) {
+[[gnu::noinline]] void Index::insert(Position position, Record::Owner record) {
   Path path;
   TrieNode* node = &root_;
   for (;;) {

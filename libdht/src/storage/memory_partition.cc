@@ -101,7 +101,7 @@ std::optional<StorageWriteResult> MemoryPartition::apply(std::span<const Storage
   return StorageWriteResult{out_of_memory()};
 }
 
-void MemoryPartition::put(const StorageChange& change) {
+[[gnu::flatten]] void MemoryPartition::put(const StorageChange& change) {
   const Index::Position position = index_.position_of(change.key);
   const Record::Contents contents{change.key, change.value, change.version, change.copy_of, change.expires_at_ms};
   const std::uint64_t bytes = change.key.size() + change.value.size();

@@ -37,9 +37,7 @@ Record::Owner Record::make(const Contents& contents, std::uint64_t position) {
   return Owner(record);
 }
 
-[[gnu::flatten]] bool Record::can_hold(const Contents& contents) const noexcept {
-  return block_size(contents) == block_size();
-}
+bool Record::can_hold(const Contents& contents) const noexcept { return block_size(contents) == block_size(); }
 
 void Record::overwrite(const Contents& contents, std::uint64_t position) noexcept {
   version_ = contents.version;
