@@ -45,12 +45,11 @@ def is_in(block, example):
 
 
 def wrong_ratios(text):
-    """The rows of tables with a last column "ratio" that is not the quotient of the two columns before it."""
-    for rows in re.findall(r"\| ratio \|\n.*\n((?:\|.*\n)+)", text):
-        for row in rows.splitlines():
-            ours, theirs, ratio = (float(cell.replace(",", "")) for cell in row.split("|")[-4:-1])
-            if abs(ours / theirs - ratio) > max(0.005, ratio / 100):
-                yield row
+    """The rows whose median ratio lies outside of its quartiles."""
+    for row, *numbers in re.findall(r"(?m)^(\|.* ([\d.]+) \(([\d.]+) to ([\d.]+)\) \|.*)", text):
+        ratio, lower, upper = map(float, numbers)
+        if not lower <= ratio <= upper:
+            yield row
 
 
 def faults_of(page, examples, most_lines):
@@ -58,7 +57,7 @@ def faults_of(page, examples, most_lines):
     if text.count("\n") > most_lines:
         yield f"it has more than {most_lines} lines"
     for row in wrong_ratios(text):
-        yield f"this ratio contradicts its columns: {row}"
+        yield f"this ratio contradicts its quartiles: {row}"
     for file, anchor in links_of(page):
         if not file.exists():
             yield f"it links to {file}, which does not exist"
