@@ -66,6 +66,11 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
   Copy& first = copy_of(steps.front().key);
   const bool is_in_place = steps.size() == 1 && first.entry && (first.entry.use_count() == 1 || !steps[0].may_write());
   if (is_in_place) transaction.set_entry(0, std::move(*first.entry));
+  // Other scripts may commit this entry, so it must return even if an allocation fails.
+  const auto give_back = [&transaction](dht::StoredEntry* entry) {
+    if (auto& lent = transaction.keys()[0].entry) *entry = *std::move(lent);
+  };
+  std::unique_ptr<dht::StoredEntry, decltype(give_back)> loan(is_in_place ? first.entry.get() : nullptr, give_back);
   for (std::size_t i = 0; !is_in_place && i < transaction.keys().size(); ++i) {
     if (const auto& entry = (i == 0 ? first : copy_of(transaction.keys()[i].key)).entry)
       transaction.set_entry(i, *entry);
@@ -76,7 +81,7 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
     const auto& entry = transaction.keys()[transaction.key_of_step(transaction.result().failed_step.value_or(0))].entry;
     if (entry && dht::base::Collection::in(entry->value.view())) error = dht::Errc::wrong_type;
   }
-  if (auto& lent = transaction.keys()[0].entry; is_in_place && lent) *first.entry = *std::move(lent);
+  loan.reset();
   if (error) throw CommandError(error_text(error));
   for (auto& state : transaction.keys()) {
     if (!state.is_changed) continue;
