@@ -206,18 +206,23 @@ TEST_CASE_FIXTURE(Counted, "scripts share a large value that they read, and copi
 
 TEST_CASE_FIXTURE(Counted, "a script that has lost while its commit waited does not wait again, unlike a newcomer") {
   heat_key();
+  // Only the second commit waits in the admission. The first one is slow for another reason.
   table.rival = [this, heat = table.rival] {
     if (dht::base::Flow::current() == nullptr) return;
-    service.time = service.time + 100ms;
+    dht::base::Delays delays;
+    delays[table.tenants.size() <= 2 ? dht::base::DelayCause::disk : dht::base::DelayCause::queue] = 100ms;
+    const dht::Instant began = std::exchange(service.time, service.time + 100ms);
+    dht::base::Flow::current()->delays.add(began, service.time, delays);
     heat();
   };
   RedisWire& loser = send(add_hot_to("{t}sum"));
+  run_task();
   run_task();
   RedisWire& newcomer = send(count_on("{t}own"));
   CHECK(finish(loser) == ":7\r\n");
   CHECK(finish(newcomer) == ":1\r\n");
   const dht::base::Tenant own = &service.control.account_named("");
-  CHECK(table.tenants == std::vector<dht::base::Tenant>{own, own, own, nullptr, own, own});
+  CHECK(table.tenants == std::vector<dht::base::Tenant>{own, own, own, own, own, nullptr, own, own});
 }
 
 TEST_CASE_FIXTURE(Counted, "a reading script tells its cost to later forwarded calls, and its delays to its client") {

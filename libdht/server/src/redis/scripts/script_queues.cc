@@ -107,7 +107,8 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
   /// of its scripts do not wait, because their keys could change during each wait.
   void take_commit(std::error_code error, dht::TransactionResult& result) {
     const dht::Instant now = service_.now();
-    is_admitted_ |= now - sent_at_ >= dht::base::kShortestDelay;
+    using enum dht::base::DelayCause;
+    is_admitted_ |= error && flow_->delays.explain(sent_at_, now, work)[queue] >= dht::base::kShortestDelay;
     go_on(transaction_.take(error, result, now), now, static_cast<bool>(error));
   }
 
