@@ -51,6 +51,13 @@ TEST_CASE("the warning begins below the sum of the budgets, and advises a size t
   CHECK_FALSE(warning_for_memory_limit(options, {.memory_bytes = 1309 * kMiB}).empty());
 }
 
+TEST_CASE("the advised size does not depend on the size that was given") {
+  for (const std::uint64_t given_mib : {0U, 400U, 4000U}) {
+    CHECK(warning_for_memory_limit(completed({.max_memory_bytes = given_mib * kMiB}), {.memory_bytes = 512 * kMiB})
+              .ends_with("at most 175M"));
+  }
+}
+
 TEST_CASE("the warning does not advise a durable node to give up its cache") {
   CHECK(warning_for_memory_limit(completed({.data_dir = "d"}), {.memory_bytes = 1024 * kMiB})
             .find("lower --max-request-memory, --cache or --watch-history") != std::string::npos);

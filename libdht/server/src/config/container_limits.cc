@@ -53,9 +53,11 @@ void add_limits_of_group(const std::filesystem::path& group, ContainerLimits& li
 
 /// The largest `--max-memory`, in MiB, with which the node fits into the limit; zero if there is none.
 std::uint64_t fitting_mib(dht::ServerOptions options, std::uint64_t limit_bytes) {
+  const bool has_default_requests = options.max_request_memory_bytes == default_request_memory(options);
   std::uint64_t fitting = 0;
   for (std::uint64_t step = kLargestBudget; step >= kMebibyte; step /= 2) {
     options.max_memory_bytes = fitting + step;
+    if (has_default_requests) options.max_request_memory_bytes = default_request_memory(options);
     if (memory_need(options).total_bytes <= limit_bytes) fitting += step;
   }
   return fitting / kMebibyte;
@@ -85,6 +87,13 @@ unsigned default_threads(const ContainerLimits& limits) {
   const double cores = is_known ? static_cast<unsigned>(CPU_COUNT(&allowed)) : std::thread::hardware_concurrency();
   const double busy = std::min(cores, std::ceil(limits.cpus.value_or(cores)));
   return static_cast<unsigned>(std::clamp<double>(busy, 1, dht::kMostThreads));
+}
+
+std::size_t default_request_memory(const dht::ServerOptions& options) {
+  const std::size_t usual = dht::kDefaultRequestMemoryBytes;
+  const std::size_t wanted =
+      options.max_memory_bytes == 0 ? usual : std::min<std::uint64_t>(usual, options.max_memory_bytes / 10);
+  return std::max({wanted, usual / 8, 16 * options.max_value_bytes});
 }
 
 MemoryNeed memory_need(const dht::ServerOptions& options) {
@@ -121,7 +130,7 @@ std::string warning_for_memory_limit(const dht::ServerOptions& options, const Co
   std::string cure =
       is_durable
           ? "lower --max-request-memory, --cache or --watch-history. The watched prefixes count only if clients watch"
-          : "lower --max-memory and --max-request-memory";
+          : "set a low --max-memory and --max-request-memory";
   if (const std::uint64_t fitting = is_durable ? 0 : fitting_mib(options, *limits.memory_bytes))
     cure = fmt::format("set --max-memory to at most {}M", fitting);
   return fmt::format(

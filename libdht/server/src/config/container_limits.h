@@ -26,6 +26,9 @@ ContainerLimits read_container_limits(const std::filesystem::path& root = "/");
 /// One thread for each core that the process may run on, but no more than its quota keeps busy.
 unsigned default_threads(const ContainerLimits& limits);
 
+/// Clients' puts leave a tenth of --max-memory free. Requests under way get this tenth.
+std::size_t default_request_memory(const dht::ServerOptions& options);
+
 struct MemoryNeed {
   struct Part {
     std::string_view name{};  ///< as in the table of libdht/doc/capacity.md

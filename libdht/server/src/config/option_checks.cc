@@ -16,14 +16,6 @@
 namespace dhtd {
 namespace {
 
-/// Clients' puts leave a tenth of --max-memory free. Requests under way get this tenth.
-std::size_t default_request_memory(const dht::ServerOptions& options) {
-  const std::size_t usual = dht::kDefaultRequestMemoryBytes;
-  const std::size_t wanted =
-      options.max_memory_bytes == 0 ? usual : std::min<std::uint64_t>(usual, options.max_memory_bytes / 10);
-  return std::max({wanted, usual / 8, 16 * options.max_value_bytes});
-}
-
 void check_security(const dht::ServerOptions& options, std::vector<std::string>& warnings) {
   const bool has_tokens = !options.tokens_file.empty();
   const bool has_secret = !options.cluster_secret_file.empty();
@@ -64,9 +56,10 @@ void check_min_copies(const dht::ServerOptions& options, const OptionSources& so
                                             source_of(option, sources)));
   };
   if (options.replicas && minimum >= *options.replicas)
-    refuse("one more copy for the restart of a member", "--replicas");
+    refuse(fmt::format("{} copies, so that a member can restart", minimum + 1), "--replicas");
   if (options.keep_protocol) refuse("protocol version 4", "--keep-protocol");
-  if (!options.sync_answers && !options.data_dir.empty()) refuse("every write on disk before its answer", "--sync");
+  if (!options.sync_answers && !options.data_dir.empty())
+    refuse("every write on disk before its answer (--sync always)", "--sync");
 }
 
 template <typename Number>
