@@ -72,10 +72,9 @@ for step in "$@"; do
     benchmarks) more=$packages_to_load ;;
     chaos) more=$packages_to_break ;;
     compare) more=$packages_to_compare ;;
-    counts) more=$packages_to_count ;;
     debian13) more=$packages_to_bootstrap ;;
     deploy) more=$packages_to_deploy ;;
-    lint) more="$packages_to_lint $packages_to_count" ;;  # clang-tidy reads a header of valgrind
+    lint) more=$packages_to_lint ;;
     manual) more=$packages_for_docs ;;
     package | pgo | subproject) more="$packages_for_clang $packages_to_consume $packages_to_package $packages_to_boot" ;;
     redis) more=$packages_for_redis ;;

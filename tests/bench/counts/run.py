@@ -83,6 +83,9 @@ def check(options: argparse.Namespace, rows: list[Row]) -> int:
         return 1
     if rises(measured, recorded["rows"]):
         print(f"Some counts have fallen. To guard the gain, record them: {RECORD_COMMAND}")
+    if any(count < recorded["rows"][row][name] * 0.8 for row in measured for name, count in measured[row].items()):
+        print("FAILED: a count has fallen by a fifth. Unless a change explains that, the profile is incomplete.")
+        return 1
     return 0
 
 
@@ -96,7 +99,7 @@ def main() -> int:
     mode.add_argument("--check", action="store_true", help=f"compare the rows in memory with {RECORDED.name}")
     mode.add_argument("--record", action="store_true", help=f"write the rows in memory to {RECORDED.name}")
     options = parser.parse_args()
-    require(shutil.which("valgrind"), "valgrind is missing. Install it: sh tests/provide.sh counts")
+    require(shutil.which("valgrind"), "valgrind is missing. Install it: sh tests/provide.sh")
     if options.keep:
         options.keep.mkdir(parents=True, exist_ok=True)
     in_memory = [row for row in ROWS if row.setup != "disk"]
