@@ -34,10 +34,8 @@ template <typename Result, typename Begin>
 dht::OperationId ClosableTable::forward(dht::Function<void(std::error_code, Result)>&& handler, dht::Errc if_own_copy,
                                         Begin begin) {
   if (state() == ServiceState::serving && !has_left_) return begin(std::move(handler));
-  if (state() == ServiceState::left || !is_in_cluster()) {
-    dht::base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(dht::Errc::stopped, {}); });
-    return 0;
-  }
+  if (state() == ServiceState::left || !is_in_cluster())
+    return dht::base::refuse(dht::Errc::stopped, std::move(handler));
   const auto began_there = std::make_shared<std::atomic<bool>>(false);
   const auto operation = begin(
       [this, began_there, if_own_copy, handler = std::move(handler)](std::error_code error, Result result) mutable {

@@ -23,8 +23,7 @@ dht::OperationId StableTable::forward(Handler handler, Begin begin) {
     const dht::OperationId operation = begin(*table, std::move(handler));
     return operation == 0 ? 0 : generation_ + operation;
   }
-  dht::base::HandlerScope::give([handler = std::move(handler)]() mutable { handler(dht::Errc::stopped, {}); });
-  return 0;
+  return dht::base::refuse(dht::Errc::stopped, std::move(handler));
 }
 
 dht::OperationId StableTable::do_get(std::string_view key, const dht::ReadOptions& options, dht::GetHandler handler) {

@@ -16,8 +16,6 @@ namespace {
 constexpr std::size_t kMostJobsInRound = 256;
 constexpr std::size_t kFewJobs = 3;
 constexpr std::size_t kRoundReplyBytes = std::size_t{1} << 20U;
-/// Beyond this many kept bytes in all rounds, those with large values begin no further script.
-constexpr std::size_t kMostKeptBytes = dht::base::kScriptChangesBytes;
 
 }  // namespace
 
@@ -99,7 +97,7 @@ class ScriptQueues::Round : public std::enable_shared_from_this<Round> {
     reply_bytes_ += outcome.reply.size();
     const std::size_t changed_bytes = transaction_.add_result(job, *std::move(used));
     kept_bytes_ += changed_bytes;
-    const bool has_room = (queues_.kept_bytes_ += changed_bytes) < kMostKeptBytes;
+    const bool has_room = (queues_.kept_bytes_ += changed_bytes) < dht::base::kScriptChangesBytes;
     is_full_ = (!has_room && kept_bytes_ > dht::kSmallRequestBytes) || reply_bytes_ > kRoundReplyBytes;
   }
 
