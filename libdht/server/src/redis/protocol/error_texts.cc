@@ -26,7 +26,7 @@ std::string cause_of(std::error_code error) {
   if (error == Errc::out_of_memory)
     return "a member has a full disk, or is at its limit of memory (option --max-memory).";
   if (error == Errc::invalid_argument) return "a key must not be empty.";
-  if (error == Errc::too_large) return over(kTransactionBytesLimit);
+  if (error == Errc::too_large) return over(fmt::format("{}; {}", kTransactionBytesLimit, kStepsLimit));
   return error.message() + ".";
 }
 
