@@ -53,11 +53,11 @@ void require_unreachable(Host& opener, ConnectionId connection) {
 
 void failed_connect_is_retried(TransportTester& tester, Host& opener, Host&) {
   const Peer nobody{tester.subject().unused_address(), kOwnCluster, kAcceptor};
-  const SendResult first = opener.try_send(nobody, Lane::control);
-  require(!first.error, "`send` has failed: " + first.error.message());
-  require_unreachable(opener, first.connection);
+  // The connect may fail on another thread before `send` has queued its frame.
+  const ConnectionId first = opener.send_with_retries(nobody, Lane::control);
+  require_unreachable(opener, first);
   const ConnectionId second = opener.send_with_retries(nobody, Lane::control);
-  require(second != first.connection, "a ConnectionId is reused");
+  require(second != first, "a ConnectionId is reused");
   require_unreachable(opener, second);
 }
 
