@@ -70,8 +70,8 @@ foreach release, programs : frozen_programs
     if has_libraries and not is_tested
       frozen_exe = executable(name + '_' + release.underscorify(), source, dependencies: libraries,
                               override_options: frozen_options)
-      # The present example may run at the same time, and uses the same relative path.
-      test(name + '_' + release, frozen_exe, workdir: meson.current_build_dir(), suite: 'compatibility', timeout: 60)
+      # The examples of all releases use the same relative path, so each runs in the folder of its object files.
+      test(name + '_' + release, frozen_exe, workdir: frozen_exe.full_path() + '.p', suite: 'compatibility', timeout: 60)
     endif
   endforeach
 endforeach
