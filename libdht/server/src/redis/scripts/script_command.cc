@@ -12,7 +12,9 @@ namespace {
 /// A few bytes can ask for a large reply. A small one is always sent.
 constexpr std::size_t kUncountedReplyBytes = std::size_t{64} * 1024;
 
-JobResult result_of(listener::MemoryShare& memory, ScriptOutcome&& outcome) {
+}  // namespace
+
+JobResult script_result(listener::MemoryShare& memory, ScriptOutcome&& outcome) {
   if (outcome.was_stopped && !outcome.error)
     return {.error = dht::Errc::not_applied, .stop_reply = std::move(outcome.reply)};
   const std::size_t bytes = outcome.reply.size();
@@ -25,8 +27,6 @@ JobResult result_of(listener::MemoryShare& memory, ScriptOutcome&& outcome) {
           .is_only_reply_dropped = outcome.has_written,
           .replies = std::move(outcome.reply)};
 }
-
-}  // namespace
 
 void run_script(const JobContext& context, access::Account& account, ScriptRequest&& request, JobHandler handler) {
   access::Account& audited = account.in(context.database);
@@ -52,7 +52,7 @@ void run_script(const JobContext& context, access::Account& account, ScriptReque
         audited.audit_change(key, false, outcome.error);
     }
     note_refusal(host, outcome);
-    handler(result_of(host.memory(), std::move(outcome)));
+    handler(script_result(host.memory(), std::move(outcome)));
   };
   context.service.lua->run(std::move(request), [later = listener::on_thread_of(context.host, std::move(finish))](
                                                    ScriptOutcome&& outcome) mutable { later({}, std::move(outcome)); });

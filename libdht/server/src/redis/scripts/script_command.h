@@ -10,6 +10,8 @@ namespace dhtd::redis {
 
 /// The server must have Lua.
 void run_script(const JobContext& context, access::Account& account, ScriptRequest&& request, JobHandler handler);
+/// Drops a reply for which the connection has no memory.
+JobResult script_result(listener::MemoryShare& memory, ScriptOutcome&& outcome);
 /// Logs it if the script has left the token's prefix.
 void note_refusal(listener::SessionHost& host, const ScriptOutcome& outcome);
 

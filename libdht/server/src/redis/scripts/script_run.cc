@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
+#include <set>
 
 #include "access/account_broker.h"
 #include "admin/key_locator.h"
@@ -71,6 +72,9 @@ class ScriptRun::Attempt final : public ScriptHost {
     try {
       run_command({find_script_command(service_, words), words, service_, request_.database, ++seed}, out);
     } catch (const CommandError& error) {
+      // In a renewal, a command such as RENAME can have keys of two slots. `pcall` must not hide that.
+      if (std::string_view(error.what()).starts_with(kCrossSlot))
+        abort_text = cross_slot_script_text(request_.database);
       out.error(error.what());
     }
     return may_go_on();
@@ -135,16 +139,26 @@ class ScriptRun::Attempt final : public ScriptHost {
     return locator.custom_partition_of(key) != locator.custom_partition_of(request_.first_key().value_or(key));
   }
 
+  /// Only the KEYS of a renewal (renewal.h) are in several slots.
+  bool is_in_declared_slot(std::string_view key) {
+    const KeyLocator locator(service_.admin, request_.database);
+    if (declared_groups_.empty()) {
+      for (const std::string_view declared : request_.words.get().first(request_.key_count))
+        declared_groups_.insert(locator.group_of(declared));
+    }
+    return declared_groups_.contains(locator.group_of(key));
+  }
+
   void use_key(std::string_view key) {
     if (!key.starts_with(request_.prefix)) refuse(error_text(dht::Errc::access_denied));
     check_key(service_.limits, request_.database, key);
     const std::uint32_t slot = request_.database.slot_of(key);
     const bool is_in_other_slot = slot != run_.slot_.value_or(slot);
-    if (is_in_other_slot || is_in_other_partition(key)) {
+    if ((is_in_other_slot || is_in_other_partition(key)) && !is_in_declared_slot(key)) {
       abort_text = is_in_other_slot ? cross_slot_script_text(request_.database) : cross_slot_text(service_.admin);
       return;
     }
-    run_.slot_ = slot;
+    if (!run_.slot_) run_.slot_ = slot;
     // Another script of the same round may have had the key read.
     if (used.add_from(entries_, key)) return;
     if (request_.key_count + request_.found_keys.size() >= dht::kMaxTransactionSteps) {
@@ -181,6 +195,7 @@ class ScriptRun::Attempt final : public ScriptHost {
   const std::size_t found_before_ = request_.found_keys.size();
   const bool had_slot_ = run_.slot_.has_value();
   std::size_t message_bytes_ = 0;
+  std::set<KeyGroup> declared_groups_;  ///< filled at the first use
 };
 
 std::optional<std::string_view> ScriptRequest::first_key() const {

@@ -1,0 +1,21 @@
+// run_renewal: runs a script whose KEYS are in several hash slots, provided that it only lengthens expiries. Lock
+// libraries renew all locks of a process in this way. Each slot commits on its own, because a renewal that is applied
+// in part, or twice, takes nothing from another client.
+//
+// After a conflict only that slot is read again, and the script runs again on the earlier copies of the others. So each
+// slot must win one race, and the slots need not win at the same time.
+//
+// Thread rule: called on the connection's thread. The handler is called there, too, in a later task.
+#pragma once
+
+#include <string>
+
+#include "redis/scripts/script_run.h"
+#include "redis/transactions/key_job.h"
+
+namespace dhtd::redis {
+
+/// The server must have Lua. `refusal` is the text of the error for a script that turns out to be no renewal.
+void run_renewal(const JobContext& context, ScriptRequest&& request, std::string refusal, JobHandler handler);
+
+}  // namespace dhtd::redis
