@@ -7,6 +7,7 @@
 //   linearizable        the transfers of a slot have one order, and a request sees all that was answered before it
 //   ordered pipelines   the Redis commands of one connection and slot take effect in their order
 //   safe renames        a rename loses no value, write or expiry, and only one rename of a value succeeds
+//   safe renewals       a script over several slots renews the locks that it reports, and none of another owner
 //   answered once       no reply lacks a request, and only a node that stops closes a connection
 //   answered in order   each reply fits its request
 //   answered in time    a request with none before it is answered within its deadline

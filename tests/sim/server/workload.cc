@@ -72,6 +72,8 @@ std::span<const Workload::Kind> Workload::kinds() {
       {"multi_script_stopped", Protocol::redis, &Workload::multi, Script::is_stopped},
       {"rename_in_slot", Protocol::redis, &Workload::rename_in_slot},
       {"rename_across_slots", Protocol::redis, &Workload::rename_across_slots},
+      {"renewal", Protocol::redis, &Workload::renewal, Script::goes_on},
+      {"renewal_refused", Protocol::redis, &Workload::renewal, Script::is_stopped},
   };
   return kKinds;
 }
@@ -83,6 +85,7 @@ Workload::Workload(Fleet& fleet, Observations& seen, std::uint64_t seed)
       dice_(seed),
       banks_(seen, 2 + dice_.below(4), ~seed),
       renames_(seen, dice_.roll()),
+      renewals_(seen, dice_.roll()),
       planned_(fleet.cluster().timeline()) {
   const unsigned share = dice_.percent(50) ? 100 : 25;
   for (const Kind& kind : kinds()) {
@@ -128,7 +131,7 @@ bool Workload::is_idle() const {
 }
 
 void Workload::check_end() {
-  const Words keys = joined(banks_.all_keys(), renames_.all_keys());
+  const Words keys = joined(joined(banks_.all_keys(), renames_.all_keys()), renewals_.all_keys());
   dht::Table& table = fleet_.cluster().table(fleet_.running().front());
   Entries entries;
   std::size_t missing = keys.size();
@@ -143,6 +146,7 @@ void Workload::check_end() {
   if (!seen_.findings.empty()) return;
   banks_.check_end(entries);
   renames_.check_end(entries);
+  renewals_.check_end(entries);
 }
 
 /// The script applies the additions, and returns their results.
@@ -340,6 +344,11 @@ void Workload::script(const Call& call) {
 void Workload::rename(const Call& call, bool is_in_one_slot) {
   renames_.begin_race(call.kind.name, is_in_one_slot,
                       {&call.client, dice_.pick(redis_clients_), dice_.pick(redis_clients_)});
+}
+
+void Workload::renewal(const Call& call) {
+  renewals_.begin_race(call.kind.name, call.kind.script == Script::is_stopped, call.client,
+                       *dice_.pick(redis_clients_));
 }
 
 }  // namespace sim::server

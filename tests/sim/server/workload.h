@@ -8,6 +8,7 @@
 
 #include "banks.h"
 #include "renames.h"
+#include "renewals.h"
 
 namespace sim::server {
 
@@ -57,6 +58,7 @@ class Workload {
   void rename_in_slot(const Call& call) { rename(call, true); }
   void rename_across_slots(const Call& call) { rename(call, false); }
   void rename(const Call& call, bool is_in_one_slot);
+  void renewal(const Call& call);
 
   Fleet& fleet_;
   Observations& seen_;
@@ -64,6 +66,7 @@ class Workload {
   const unsigned disconnect_percent_ = dice_.percent(40) ? 3 : 0;
   Banks banks_;
   Renames renames_;
+  Renewals renewals_;
   std::deque<Client> clients_;
   std::vector<Client*> redis_clients_;
   std::vector<const Kind*> drawn_kinds_;
