@@ -135,6 +135,8 @@ server_redis_sources = files(
   'src/redis/protocol/reply_writer.cc',
   'src/redis/reply_queue.cc',
   'src/redis/scripts/known_scripts.cc',
+  'src/redis/scripts/renewal.cc',
+  'src/redis/scripts/renewal_slot.cc',
   'src/redis/scripts/script.cc',
   'src/redis/scripts/script_command.cc',
   'src/redis/scripts/script_messages.cc',

@@ -283,7 +283,7 @@ TEST_CASE_FIXTURE(WithLua, "a script keeps an expiry that it does not set, and t
   CHECK(eval("redis.call('incr', KEYS[1]) return redis.call('pttl', KEYS[1])") == ":600\r\n");
   CHECK(table.get("k")->ttl == 600ms);
   wire.ask("SELECT 1");
-  CHECK(has(ask({"EVAL", "return 1", "2", "a", "x:{a}"}), "Outside of database 0"));
+  CHECK(has(ask({"EVAL", "redis.call('incr', KEYS[1])", "2", "a", "x:{a}"}), "Outside of database 0"));
   CHECK(eval("return redis.call('incr', KEYS[1])") == ":1\r\n");
 }
 

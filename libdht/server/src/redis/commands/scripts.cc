@@ -9,6 +9,7 @@
 #include "redis/command_table.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/scripts/known_scripts.h"
+#include "redis/scripts/renewal.h"
 #include "redis/scripts/script_messages.h"
 #include "redis/scripts/script_router.h"
 #include "redis/scripts/script_text.h"
@@ -86,7 +87,14 @@ Translation translate_known(const KeyCall& call) {
   return script->translate({call, keys, values});
 }
 
-std::optional<ScriptRequest> lua_request(const CommandCall& call) {
+/// Empty if the keys can share a transaction.
+std::string cross_slot_refusal(const CommandCall& call) {
+  if (key_arguments(call.command, call.arguments).size() < 2) return {};
+  if (spans_custom_partitions(call)) return cross_slot_text(call.service.admin);
+  return slots_of(call).is_several() ? cross_slot_script_text(call.database) : std::string();
+}
+
+std::optional<ScriptRequest> request_in_any_slots(const CommandCall& call) {
   if (call.service.lua == nullptr) return std::nullopt;
   auto [script, known] = find_called(call);
   if (known != nullptr) return std::nullopt;
@@ -95,8 +103,6 @@ std::optional<ScriptRequest> lua_request(const CommandCall& call) {
     throw CommandError("ERR Can not execute a script with write flag using *_ro command.");
   const Arguments keys = key_arguments(call.command, call.arguments);
   if (keys.size() > dht::kMaxTransactionSteps) throw RefusedScript(limit_text("a script uses at most 1024 keys"));
-  if (spans_custom_partitions(call)) throw RefusedScript(cross_slot_text(call.service.admin));
-  if (slots_of(call).is_several()) throw RefusedScript(cross_slot_script_text(call.database));
   for (const std::string_view key : keys) {
     if (!key.empty()) check_key(call.service.limits, call.database, key);
   }
@@ -110,6 +116,24 @@ std::optional<ScriptRequest> lua_request(const CommandCall& call) {
                        .token_name = call.account.token().name,
                        .tenant = &call.account,
                        .client = call.host.client().shared_from_this()};
+}
+
+std::optional<ScriptRequest> lua_request(const CommandCall& call) {
+  std::optional<ScriptRequest> request = request_in_any_slots(call);
+  if (const std::string refusal = request ? cross_slot_refusal(call) : ""; !refusal.empty())
+    throw RefusedScript(refusal);
+  return request;
+}
+
+/// A client that knows about slots, or relies on atomic commands, gets CROSSSLOT.
+bool renew_across_slots(const CommandCall& call, Replier& replier) {
+  if (call.client.view == View::cluster || call.service.exec_needs_one_slot) return false;
+  std::string refusal = cross_slot_refusal(call);
+  if (refusal.empty()) return false;
+  std::optional<ScriptRequest> request = request_in_any_slots(call);
+  if (!request) return false;
+  run_renewal(call.context(), *std::move(request), std::move(refusal), reply_with_result(replier));
+  return true;
 }
 
 /// A Lua script without KEYS may use any slot.
@@ -181,6 +205,7 @@ constexpr Command eval_command(std::string_view name, Access access) {
           .keys = {.count_at = 2},
           .translate = translate_known,
           .script = lua_request,
+          .run = renew_across_slots,
           .slots = slots_of_eval};
 }
 
