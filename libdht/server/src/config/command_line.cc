@@ -268,6 +268,13 @@ void CommandLineParser::add_redis() {
       "Address at which clients reach --redis-cluster-port. Needed behind port\n"
       "maps (default: the host of --advertise, and --redis-cluster-port)")
       ->check(check_advertised);
+  add("--sentinel-port", options_.sentinel_port, "PORT",
+      "A port for Sentinel clients, such as 26379. Give every node one\n(default: none)")
+      ->check(in_range(0, 65535));
+  add("--advertise-sentinel", options_.advertise_sentinel, "HOST:PORT",
+      "Address at which clients reach --sentinel-port. Needed behind port maps\n"
+      "(default: the host of --advertise-redis, and --sentinel-port)")
+      ->check(check_advertised);
   add("--advertise-redis", options_.advertise_redis, "HOST:PORT",
       "Address of this node that Sentinel clients are given (default: --advertise)")
       ->check(check_advertised);

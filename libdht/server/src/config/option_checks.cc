@@ -86,6 +86,18 @@ void check_ranges(const dht::ServerOptions& options) {
     throw std::invalid_argument("--advertise-redis-cluster must be of the form HOST:PORT");
   if (!options.advertise_redis.empty() && !dht::parse_address(options.advertise_redis))
     throw std::invalid_argument("--advertise-redis must be of the form HOST:PORT");
+  if (!options.advertise_sentinel.empty() && !dht::parse_address(options.advertise_sentinel))
+    throw std::invalid_argument("--advertise-sentinel must be of the form HOST:PORT");
+  // The addresses share the node's metadata with their labels.
+  constexpr std::size_t kMostAdvertisedBytes = 200;
+  if (options.sentinel_port &&
+      options.advertise_sentinel.size() + options.advertise_redis.size() + options.advertise_redis_cluster.size() >
+          kMostAdvertisedBytes) {
+    throw std::invalid_argument(
+        fmt::format("--advertise-sentinel, --advertise-redis and --advertise-redis-cluster may have {} bytes together; "
+                    "use shorter host names",
+                    kMostAdvertisedBytes));
+  }
   for (const std::string& name : options.sentinel_names) {
     if (name.empty() || name.find_first_of(" \t") != std::string::npos)
       throw std::invalid_argument("--sentinel-names must have names without blanks, separated by commas");
@@ -134,7 +146,8 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
   }
   std::map<std::uint16_t, std::string> ports{{options.port, "--port"}};
   for (const auto& [port, option] :
-       {std::pair(options.redis_port, "--redis-port"), std::pair(options.redis_cluster_port, "--redis-cluster-port")}) {
+       {std::pair(options.redis_port, "--redis-port"), std::pair(options.redis_cluster_port, "--redis-cluster-port"),
+        std::pair(options.sentinel_port, "--sentinel-port")}) {
     if (port.value_or(0) == 0 || ports.emplace(*port, option).second) continue;
     throw std::invalid_argument(
         fmt::format("{} and {} are both {}; give each a port of its own", called(ports[*port]), called(option), *port));
@@ -159,12 +172,20 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
   if (!options.advertise_redis_cluster.empty() && !options.redis_cluster_port)
     throw std::invalid_argument(called("--advertise-redis-cluster") + " needs the option --redis-cluster-port");
   const std::optional<dht::Address> advertised = dht::parse_address(options.advertise);
-  if (advertised && options.port != 0 && advertised->port != options.port && options.redis_cluster_port &&
-      options.advertise_redis_cluster.empty()) {
+  const bool is_mapped = advertised && options.port != 0 && advertised->port != options.port;
+  if (is_mapped && options.redis_cluster_port && options.advertise_redis_cluster.empty()) {
     warnings.push_back(
         fmt::format("--advertise names another port than --port, but Redis Cluster clients are sent to port {}. If "
                     "that port is mapped, too, set --advertise-redis-cluster",
                     *options.redis_cluster_port));
+  }
+  if (!options.advertise_sentinel.empty() && !options.sentinel_port)
+    throw std::invalid_argument(called("--advertise-sentinel") + " needs the option --sentinel-port");
+  if (is_mapped && options.sentinel_port && options.advertise_sentinel.empty()) {
+    warnings.push_back(
+        fmt::format("--advertise names another port than --port, but clients are told of a Sentinel on port {}. If "
+                    "that port is mapped, too, set --advertise-sentinel",
+                    *options.sentinel_port));
   }
   check_security(options, warnings);
   return warnings;

@@ -62,7 +62,8 @@ DescriptorBudget descriptor_budget(const dht::ServerOptions& options, bool is_du
   const DescriptorNeeds needs{.threads = options.threads,
                               .is_durable = is_durable,
                               .max_connections = options.max_connections,
-                              .ports = 1U + options.redis_port.has_value() + options.redis_cluster_port.has_value()};
+                              .ports = 1U + options.redis_port.has_value() + options.redis_cluster_port.has_value() +
+                                       options.sentinel_port.has_value()};
   const auto budget = divide_descriptors(limit.rlim_cur, needs);
   if (!budget) {
     throw std::runtime_error(
@@ -103,6 +104,12 @@ http::AllowedHosts allowed_hosts(const dht::ServerOptions& options) {
 dht::Address cluster_address(const dht::ServerOptions& options) {
   return dht::parse_address(options.advertise_redis_cluster)
       .value_or(dht::Address{.port = options.redis_cluster_port.value_or(0)});
+}
+
+/// See redis::metadata_for.
+std::string sentinel_address(const dht::ServerOptions& options) {
+  if (!options.sentinel_port) return {};
+  return options.advertise_sentinel.empty() ? std::to_string(*options.sentinel_port) : options.advertise_sentinel;
 }
 
 dht::Instant steady_now() { return {std::chrono::steady_clock::now().time_since_epoch()}; }
@@ -192,6 +199,10 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
   redis_.emplace(redis_parts());
   redis_->accounts = &*access_;
   if (script_threads_) redis_->lua = &script_router_.emplace(*redis_, *script_threads_, node_->inspection().queries);
+  if (options.sentinel_port) {
+    redis_->sentinel_port = &sentinel_port_.emplace(*admin_, node_->inspection().queries,
+                                                    redis_->sentinel.listed_names(), steady_now, log_);
+  }
   log_start(options_, parts, bound);
   log_(dht::LogLevel::info, fmt::format("listening on {} as \"{}\"",
                                         to_string(dht::Address{bare_host(options_.host), bound.port}), node_->name()));
@@ -270,6 +281,7 @@ std::vector<listener::ListenerPort> Service::open_ports() {
     log_(dht::LogLevel::info, fmt::format("port {} is open for {}", port, clients));
   };
   if (options_.redis_port) add(*options_.redis_port, redis::View::one_redis, "Redis clients");
+  if (options_.sentinel_port) add(*options_.sentinel_port, redis::View::sentinel, "Sentinel clients");
   if (options_.redis_cluster_port) add(*options_.redis_cluster_port, redis::View::cluster, "clients of Redis Cluster");
   return ports;
 }
@@ -325,6 +337,7 @@ void Service::give_back_scripts() {
 }
 
 void Service::answer_member(const std::string& question, dht::Function<void(std::string)> reply) {
+  if (redis::is_sentinel_gossip(question)) return reply(sentinel_port_ ? sentinel_port_->answer(question) : "");
   if (!redis::is_script_question(question)) return reporter_->answer(question, std::move(reply));
   script_router_ ? script_router_->answer(question, std::move(reply)) : reply({});
 }
@@ -377,6 +390,7 @@ void Service::keep_ports_in(dht::ServerOptions& options) const {
   options.port = options_.port;
   options.redis_port = options_.redis_port;
   options.redis_cluster_port = options_.redis_cluster_port;
+  options.sentinel_port = options_.sentinel_port;
 }
 
 dht::NodeStorage Service::open_storage(const dht::ServerParts& parts) {
@@ -398,7 +412,7 @@ dht::NodeOptions Service::node_options() {
   node.listen = to_string(dht::Address{bare_host(options_.host), options_.port});
   node.advertise = options_.advertise.empty() ? node.listen : options_.advertise;
   node.name = options_.name.empty() ? node.advertise : options_.name;
-  node.metadata = redis::metadata_for(cluster_address(options_), options_.advertise_redis);
+  node.metadata = redis::metadata_for(cluster_address(options_), options_.advertise_redis, sentinel_address(options_));
   node.join = options_.join;
   node.discover_seeds = options_.discover_seeds;
   node.expect = options_.expect;
@@ -453,6 +467,7 @@ std::optional<dht::Status> Service::run() {
     repeat(cluster_view_timer_, kClusterViewInterval, [this] { redis_->cluster.current(); });
   repeat(members_timer_, kMembersInterval, [this] {
     redis_->sentinel.watch_members();
+    if (sentinel_port_) sentinel_port_->tick();
     give_back_scripts();
   });
   if (!credentials_.empty())
@@ -468,6 +483,7 @@ void Service::begin_stop() {
     if (state_ != ServiceState::serving) return;
     table_->note_cluster();
     redis_->sentinel.announce_stop();
+    if (sentinel_port_) sentinel_port_->begin_stop();
     if (script_router_) script_router_->begin_stop();
     stop_sequence_->begin();
   });

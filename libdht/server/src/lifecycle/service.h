@@ -37,6 +37,7 @@
 #include "net/own_threads.h"
 #include "redis/scripts/script_router.h"
 #include "redis/service.h"
+#include "redis/topology/sentinel_port.h"
 #include "routes/http_router.h"
 
 namespace dhtd {
@@ -117,6 +118,7 @@ class Service {
   std::optional<ProgramRoutes> program_routes_;
   std::unique_ptr<HttpRouter> router_;
   std::optional<redis::RedisService> redis_;
+  std::optional<redis::SentinelPort> sentinel_port_;
   std::unique_ptr<ClosableTable> table_;
   std::optional<redis::ScriptRouter> script_router_;
   std::unique_ptr<ClosableTable> program_table_;

@@ -55,6 +55,7 @@ void log_start(const dht::ServerOptions& options, const dht::ServerParts& parts,
   warn_of_https(options, "--advertise", options.advertise);
   warn_of_https(options, "--advertise-redis-cluster", options.advertise_redis_cluster);
   warn_of_https(options, "--advertise-redis", options.advertise_redis);
+  warn_of_https(options, "--advertise-sentinel", options.advertise_sentinel);
   if (!options.advertise_redis.empty())
     options.log(dht::LogLevel::info, "Sentinel clients are sent to " + options.advertise_redis);
   if (options.lua) options.log(dht::LogLevel::info, "clients may run Lua scripts");

@@ -77,13 +77,14 @@ void hello(const CommandCall& call, ReplyWriter& out) {
     throw CommandError("NOAUTH Authentication required. Send HELLO 3 AUTH NAME TOKEN, or AUTH first.");
   client.version = static_cast<RespVersion>(version);
   out.set_version(client.version);
-  out.map(7);
+  const bool has_role = client.view != View::sentinel;
+  out.map(has_role ? 7 : 6);
   out.bulk("server").bulk("redis");
   out.bulk("version").bulk(kRedisVersion);
   out.bulk("proto").integer(version);
   out.bulk("id").integer(client.id);
   out.bulk("mode").bulk(mode_of(client.view));
-  out.bulk("role").bulk("master");
+  if (has_role) out.bulk("role").bulk("master");
   out.bulk("modules").array(0);
 }
 

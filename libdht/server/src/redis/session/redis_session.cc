@@ -1,11 +1,13 @@
 #include "redis/session/redis_session.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "redis/command_table.h"
 #include "redis/protocol/error_texts.h"
+#include "redis/topology/sentinel_port.h"
 
 namespace dhtd::redis {
 namespace {
@@ -37,6 +39,16 @@ void check_use_by_subscriber(const Command& command, RespVersion version) {
   if (command.is_for_subscribers || version == RespVersion::three) return;
   throw CommandError("ERR Can't execute '" + std::string(command.name) +
                      "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
+}
+
+void check_use_on_sentinel_port(const Command& command) {
+  constexpr std::string_view kOthers[] = {"auth",  "client|getname", "client|id", "client|setinfo", "client|setname",
+                                          "hello", "info",           "ping",      "psubscribe",     "punsubscribe",
+                                          "quit",  "reset",          "role",      "subscribe",      "unsubscribe"};
+  if (command.parent_name() == "sentinel" || std::ranges::count(kOthers, command.name) != 0) return;
+  throw CommandError("ERR unknown command '" + std::string(command.name) +
+                     "': this port is only a Sentinel, so nothing was changed. Use the Sentinel mode of your client, "
+                     "or connect to --port.");
 }
 
 }  // namespace
@@ -236,13 +248,33 @@ bool RedisSession::needs_slots() const noexcept {
   return !replies_.empty() || uses_slot_batches_ || client_.queued || client_.view == View::cluster;
 }
 
-/// Returns false if the command must wait: for an earlier command, or for a probe.
+/// For a node with a Sentinel port. Returns false if the command must wait, or if the connection ends. The client gets
+/// no error then, because only a closed connection makes all libraries ask another Sentinel.
+bool RedisSession::passes_sentinel(const Command& command) {
+  SentinelPort& sentinel = *service_.sentinel_port;
+  if (client_.view != View::sentinel) {
+    if (client_.view == View::cluster || !sentinel.has_left()) return true;
+    host_.log_refusal("closed, because this node has left its cluster, and Sentinel clients must go to a member");
+    is_closing_ = true;
+    return false;
+  }
+  check_use_on_sentinel_port(command);
+  if (subscriber_.is_subscribed() && command.is_for_subscribers) return true;
+  const SentinelPort::Admission admission = sentinel.admit([weak = host_.weak_from_this()] {
+    if (const auto host = weak.lock()) host->resume_later();
+  });
+  if (admission == SentinelPort::Admission::close) is_closing_ = true;
+  return admission == SentinelPort::Admission::serve;
+}
+
+/// Returns false if the command must wait: for an earlier command, for a probe, or for the election of a master.
 bool RedisSession::begin(Arguments arguments) {
   const Command* command = nullptr;
   access::Account& account = login_.account();
   observed_.use(account);
   try {
     command = &find_command(arguments);
+    if (service_.sentinel_port != nullptr && !passes_sentinel(*command)) return false;
     check_access({*command, arguments, client_, service_, host_, account, subscriber_});
   } catch (const UnknownCommand& error) {
     if (account.is_authenticated()) service_.unsupported.note_command(error.name());

@@ -103,6 +103,7 @@ class RedisSession final : public listener::ProtocolSession {
   bool admit();
   std::size_t operation_of(const Command* command) const noexcept;
   bool begin(Arguments arguments);
+  bool passes_sentinel(const Command& command);
   bool needs_slots() const noexcept;
   void watch_time(const Command& command, Arguments arguments);
   void send_slot_batch();

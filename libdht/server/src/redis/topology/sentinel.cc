@@ -22,6 +22,16 @@ bool is_in_state(const dht::NodeRecord* node, dht::NodeState state) noexcept {
 
 }  // namespace
 
+void add_announced_name(AnnouncedNames& names, std::string_view name, std::size_t listed) {
+  // Blanks separate the parts of an announcement.
+  if (name.size() > kLongestAnnouncedName || name.find(' ') != std::string_view::npos) return;
+  if (names.size() < listed + kMostAnnouncedNames) names.emplace(name);
+}
+
+std::string switch_announcement(std::string_view name, const dht::Address& from, const dht::Address& to) {
+  return fmt::format("{} {} {} {} {}", name, from.host, from.port, to.host, to.port);
+}
+
 Sentinel::Sentinel(const ClusterAdmin& admin, dht::Table& table, std::vector<std::string> names)
     : admin_(admin),
       table_(table),
@@ -52,10 +62,8 @@ std::vector<dht::NodeRecord> Sentinel::other_members() const {
 }
 
 void Sentinel::note_name(std::string_view name) {
-  // Blanks separate the parts of an announcement.
-  if (name.size() > kLongestAnnouncedName || name.find(' ') != std::string_view::npos) return;
   const std::lock_guard lock(mutex_);
-  if (announced_names_.size() < listed_names_.size() + kMostAnnouncedNames) announced_names_.emplace(name);
+  add_announced_name(announced_names_, name, listed_names_.size());
 }
 
 void Sentinel::announce_stop() {
@@ -92,7 +100,7 @@ void Sentinel::announce(const dht::NodeRecord& from, const dht::NodeRecord& to) 
   const dht::Address after = redis_address_of(to);
   std::vector<std::string> texts;
   for (const std::lock_guard lock(mutex_); const std::string& name : announced_names_)
-    texts.push_back(fmt::format("{} {} {} {} {}", name, before.host, before.port, after.host, after.port));
+    texts.push_back(switch_announcement(name, before, after));
   const std::string channel(access::kSentinelChannel);
   const auto broker = dht::pubsub::broker_of(table_);
   const std::chrono::milliseconds deadline = admin_.deadline();

@@ -1,5 +1,5 @@
-// Sentinel: tells the clients of Redis Sentinel which node to use. Any member serves all keys, so a ready node names
-// itself, and the nodes need not agree.
+// Sentinel: answers the clients of Redis Sentinel on the ports that also serve data. There a ready node names itself.
+// For the port on which all nodes agree, see SentinelPort.
 //
 // Thread rule: `watch_members` from one thread at a time; the other methods from any thread.
 #pragma once
@@ -17,6 +17,12 @@
 #include "admin/cluster_admin.h"
 
 namespace dhtd::redis {
+
+using AnnouncedNames = std::set<std::string, std::less<>>;
+/// Adds a name that a client has used, within limits. `listed` of the names are from --sentinel-names.
+void add_announced_name(AnnouncedNames& names, std::string_view name, std::size_t listed);
+/// The text of a message on +switch-master.
+std::string switch_announcement(std::string_view name, const dht::Address& from, const dht::Address& to);
 
 class Sentinel {
  public:
@@ -48,7 +54,7 @@ class Sentinel {
   dht::ClusterMapPtr watched_map_;
   std::atomic<bool> has_announced_own_end_ = false;
   std::mutex mutex_;  // guards the member below
-  std::set<std::string, std::less<>> announced_names_;
+  AnnouncedNames announced_names_;
 };
 
 }  // namespace dhtd::redis

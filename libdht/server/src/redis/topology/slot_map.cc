@@ -18,6 +18,15 @@ constexpr std::string_view kPortLabel = "redis-cluster-port=";
 constexpr std::string_view kHostLabel = " host=";
 /// Stands before the host, because release 0.3.0 takes the whole rest for that.
 constexpr std::string_view kRedisLabel = " redis=";
+constexpr std::string_view kSentinelLabel = " sentinel=";
+
+/// Empty if the metadata lacks the label.
+std::string_view word_after(std::string_view label, std::string_view metadata) {
+  const std::size_t start = metadata.find(label);
+  if (start == std::string_view::npos) return {};
+  const std::string_view rest = metadata.substr(start + label.size());
+  return rest.substr(0, rest.find(' '));
+}
 
 std::string cluster_host_of(const dht::NodeRecord& node) {
   const std::size_t label = node.metadata.find(kHostLabel);
@@ -42,18 +51,25 @@ bool has_other_owner(const dht::ClusterMap& map, dht::NodeId self) {
 
 }  // namespace
 
-std::string metadata_for(const dht::Address& cluster_address, std::string_view redis_address) {
+std::string metadata_for(const dht::Address& cluster_address, std::string_view redis_address,
+                         std::string_view sentinel_address) {
   const auto& [host, port] = cluster_address;
   std::string text = port == 0 ? "" : fmt::format("{}{}", kPortLabel, port);
   if (!redis_address.empty()) text.append(kRedisLabel).append(redis_address);
+  if (!sentinel_address.empty()) text.append(kSentinelLabel).append(sentinel_address);
   return host.empty() ? text : text.append(kHostLabel).append(host);
 }
 
 dht::Address redis_address_of(const dht::NodeRecord& node) {
-  const std::size_t label = node.metadata.find(kRedisLabel);
-  if (label == std::string::npos) return node.address;
-  const std::string_view rest = std::string_view(node.metadata).substr(label + kRedisLabel.size());
-  return dht::parse_address(rest.substr(0, rest.find(' '))).value_or(node.address);
+  return dht::parse_address(word_after(kRedisLabel, node.metadata)).value_or(node.address);
+}
+
+std::optional<dht::Address> sentinel_address_of(const dht::NodeRecord& node) {
+  const std::string_view text = word_after(kSentinelLabel, node.metadata);
+  if (text.find(':') != std::string_view::npos) return dht::parse_address(text);
+  std::uint16_t port = 0;
+  std::from_chars(text.data(), text.data() + text.size(), port);
+  return port == 0 ? std::nullopt : std::optional(dht::Address{redis_address_of(node).host, port});
 }
 
 std::string redis_id_of(dht::NodeId id) { return fmt::format("{:016x}{:024}", id.value, 0); }

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -27,7 +28,11 @@ namespace dhtd::redis {
 
 /// Returns the `NodeOptions::metadata` that tells other members this node's cluster port, unless that is zero, and the
 /// address that Sentinel names, unless that is empty. An empty host stands for the node's own address.
-std::string metadata_for(const dht::Address& cluster_address, std::string_view redis_address = {});
+/// `sentinel_address` is HOST:PORT, only a port, or empty.
+std::string metadata_for(const dht::Address& cluster_address, std::string_view redis_address = {},
+                         std::string_view sentinel_address = {});
+/// Where clients reach a node's Sentinel port, if it has one.
+std::optional<dht::Address> sentinel_address_of(const dht::NodeRecord& node);
 /// Where plain clients reach a node.
 dht::Address redis_address_of(const dht::NodeRecord& node);
 /// Returns a node's id in Redis' form: 40 hexadecimal digits.
