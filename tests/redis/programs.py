@@ -47,7 +47,7 @@ class Program:
         return subprocess.Popen(["nice", "-n5", *command, str(getattr(node, self.port)), *arguments], text=True,
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                 env={**os.environ, "NODE_PATH": str(BUILD / "redis/node_modules"),
-                                     "OTHER_PORT": str(other_node.port)})
+                                     "OTHER_PORT": str(getattr(other_node, self.port))})
 
 
 PROGRAMS = [
@@ -93,11 +93,19 @@ PROGRAMS = [
 
 # For sentinel_clients.py. Both nodes are their Sentinels.
 SENTINEL_WORKLOADS = (Values, Batches, Counters, OwnNode)
-SENTINEL_PROGRAMS = [
+MAIN_PORT_SENTINEL_PROGRAMS = [
     Program("redis-py", "use_redis_py_sentinel.py", SENTINEL_WORKLOADS, reads_may_fail=True,
             unknown_outcome="OUTCOMEUNKNOWN|ConnectionError|MasterNotFoundError"),
     # After it has connected again, ioredis sends the commands that got no reply once more.
     Program("ioredis", "use_ioredis_sentinel.js", SENTINEL_WORKLOADS, repeats_writes=True),
     Program("php-redis", "use_php_redis_sentinel.php", SENTINEL_WORKLOADS, reads_may_fail=True,
             unknown_outcome="OUTCOMEUNKNOWN|read error|went away|Connection (lost|refused|reset)|No master found"),
+]
+SENTINEL_PROGRAMS = [
+    *MAIN_PORT_SENTINEL_PROGRAMS,
+    Program("node-redis", "use_node_redis_sentinel.js", SENTINEL_WORKLOADS, repeats_writes=True),
+    Program("ruby-redis", "use_ruby_redis_sentinel.rb", SENTINEL_WORKLOADS, repeats_writes=True, reads_may_fail=True,
+            unknown_outcome="OUTCOMEUNKNOWN|ConnectionError|CannotConnectError"),
+    Program("predis", "use_predis_sentinel.php", SENTINEL_WORKLOADS, repeats_writes=True, reads_may_fail=True,
+            unknown_outcome="OUTCOMEUNKNOWN|No sentinel server available"),
 ]

@@ -1,9 +1,8 @@
 // ioredis through Sentinel, on database 1. Its failover detector subscribes to +switch-master.
 const { equal } = require('node:assert/strict');
 const Redis = require('ioredis');
-const { serve } = require('./serve');
+const { sentinels, serve } = require('./serve');
 
-const sentinels = [process.argv[2], process.env.OTHER_PORT].map((port) => ({ host: '127.0.0.1', port: Number(port) }));
 // dhtd does not list this name.
 const client = new Redis({ sentinels, name: 'sessions', db: 1, failoverDetector: true });
 // The library connects again by itself. Without a listener it prints each failed attempt.
@@ -16,5 +15,5 @@ serve({
   get_many: (...keys) => client.mget(keys),
   set_many: (value, ...keys) => client.mset(keys.flatMap((key) => [key, value])),
   incr: (key) => client.incr(key),
-  node: () => client.call('SENTINEL', 'MYID'),
+  node: async () => [await client.call('SENTINEL', 'MYID'), await client.client('ID')],
 });

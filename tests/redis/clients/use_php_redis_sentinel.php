@@ -20,9 +20,11 @@ function connect_to_master() {
   throw new RedisException('No master found');
 }
 
+// If a Sentinel closes the connection, phpredis may connect again and wait for a reply without repeating its command.
 function sentinel($port) {
-  return version_compare(phpversion('redis'), '6', '<') ? new RedisSentinel('127.0.0.1', $port)
-                                                        : new RedisSentinel(['host' => '127.0.0.1', 'port' => $port]);
+  return version_compare(phpversion('redis'), '6', '<')
+      ? new RedisSentinel('127.0.0.1', $port, 0, null, 0, 3)
+      : new RedisSentinel(['host' => '127.0.0.1', 'port' => $port, 'readTimeout' => 3]);
 }
 
 // phpredis throws only some errors. For the others it returns false.
@@ -42,7 +44,7 @@ function call($method, ...$arguments) {
 function check() {
   global $argv;
   $sentinel = sentinel((int)$argv[1]);
-  expect($sentinel->master('mymaster')['port'], $argv[1]);
+  expect($sentinel->master('mymaster')['port'], $sentinel->getMasterAddrByName('mymaster')[1]);
   expect(array_column($sentinel->masters(), 'name'), ['mymaster']);
   expect(in_array(getenv('OTHER_PORT'), array_column($sentinel->sentinels('mymaster'), 'port')), true);
   expect($sentinel->slaves('mymaster'), []);
@@ -56,5 +58,5 @@ serve([
   'get_many' => fn(...$keys) => call('mget', $keys),
   'set_many' => fn($value, ...$keys) => expect(call('mset', array_fill_keys($keys, $value)), true),
   'incr' => fn($key) => call('incr', $key),
-  'node' => fn() => call('rawCommand', 'SENTINEL', 'MYID'),
+  'node' => fn() => [call('rawCommand', 'SENTINEL', 'MYID'), call('rawCommand', 'CLIENT', 'ID')],
 ]);

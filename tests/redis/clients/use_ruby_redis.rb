@@ -1,12 +1,9 @@
 # redis-rb with pipelines and transactions.
 require 'redis'
+require_relative 'serve'
 
 # After its default time-out of 5 s the client sends a write again.
 CLIENT = Redis.new(host: '127.0.0.1', port: ARGV[0].to_i, timeout: 60)
-
-def expect(actual, expected)
-  raise "#{actual.inspect} is not #{expected.inspect}" unless actual == expected
-end
 
 def check
   expect(Array.new(2) { CLIENT.set('ruby:count', 1, nx: true, px: 3_600_000) }, [true, false])
@@ -30,10 +27,4 @@ REQUESTS = {
   'incr' => ->(key) { CLIENT.incr(key) }
 }.freeze
 
-$stdout.sync = true
-$stdin.each_line do |line|
-  name, *arguments = line.split
-  puts "ok #{[REQUESTS[name].call(*arguments)].flatten.map { |value| value || '-' }.join(' ')}"
-rescue StandardError => e
-  puts "error #{e.inspect}"
-end
+serve(REQUESTS)
