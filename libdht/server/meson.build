@@ -203,6 +203,10 @@ server_operations_sources = files(
   'src/routes/readiness.cc',
   'src/routes/status_json.cc',
   'src/routes/ui.cc',
+  'src/redis/topology/master_election.cc',
+  'src/redis/topology/sentinel_channels.cc',
+  'src/redis/topology/sentinel_gossip.cc',
+  'src/redis/topology/sentinel_port.cc',
 )
 
 server_uses = [asio_dep, cli11_dep, crypto_dep, fmt_dep, json_dep, llhttp_dep]

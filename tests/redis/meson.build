@@ -6,7 +6,7 @@ endforeach
 test('redis_tenant_answers', system_python, args: ['-B', files('compare_answers.py'), tenant_server_exe, '--cases=20'],
      kwargs: redis_test)
 
-# Its clients must stay with their first node, which must therefore keep its lease.
+# Its clients must stay with their master, which must therefore keep its lease.
 test('redis_sentinel_clients', system_python, args: ['-B', files('sentinel_clients.py'), dhtd_exe], is_parallel: false,
      kwargs: redis_test)
 

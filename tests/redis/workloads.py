@@ -108,13 +108,13 @@ class Semaphores(Locks):
 
 
 class OwnNode:
-    """Request: `node`, with the answer to SENTINEL MYID on the connection that carries the data."""
+    """Request: `node`, with the answers to SENTINEL MYID and CLIENT ID on the connection that carries the data."""
 
     def __init__(self, client):
         self.client = client
 
     def step(self, _):
-        self.client.node_id = self.client.read("node")
+        self.client.connection = self.client.read("node")
 
 
 class Messages:

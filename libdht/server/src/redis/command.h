@@ -29,8 +29,10 @@ struct KeyCall;
 class TableWalk;
 
 /// How the cluster looks to a client. The port decides.
-enum class View : std::uint8_t { one_redis, cluster };
-constexpr std::string_view mode_of(View view) noexcept { return view == View::cluster ? "cluster" : "standalone"; }
+enum class View : std::uint8_t { one_redis, cluster, sentinel };
+constexpr std::string_view mode_of(View view) noexcept {
+  return view == View::cluster ? "cluster" : view == View::sentinel ? "sentinel" : "standalone";
+}
 
 /// The indexes of the keys among the arguments, as COMMAND tells them. A `last` of -1 is the last argument.
 struct KeyPositions {

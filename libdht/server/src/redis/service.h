@@ -32,6 +32,7 @@ inline constexpr std::string_view kRedisVersion = "7.0.15";
 inline constexpr int kRedisVersionNumber = 0x07000F;
 
 class ScriptRouter;
+class SentinelPort;
 
 /// The facts about the process that INFO and CONFIG GET tell.
 struct ProcessFacts {
@@ -87,6 +88,8 @@ struct RedisService : RedisParts {
   std::atomic<std::uint64_t> connections = 0;
   std::atomic<std::uint64_t> random_keys = 0;
   std::atomic<std::uint64_t> scripts_begun = 0;
+
+  SentinelPort* sentinel_port = nullptr;  ///< null without --sentinel-port; set before clients are served
 };
 
 }  // namespace dhtd::redis

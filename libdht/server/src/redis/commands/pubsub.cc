@@ -7,6 +7,7 @@
 
 #include "redis/command_table.h"
 #include "redis/protocol/error_texts.h"
+#include "redis/topology/sentinel_port.h"
 
 namespace dhtd::redis {
 namespace {
@@ -27,13 +28,16 @@ template <TopicKind kKind>
 bool subscribe(const CommandCall& call, Replier& replier) {
   refuse_inside_multi(call);
   const Arguments names = call.arguments.subspan(1);
+  const bool is_sentinel = call.client.view == View::sentinel;
   std::size_t bytes = call.subscriber.held_bytes();
   for (const std::string_view name : names) {
     bytes += Topic{kKind, std::string(name)}.memory_bytes();
-    call.service.unsupported.note_subscription(name);
+    if (!is_sentinel) call.service.unsupported.note_subscription(name);
   }
   if (!call.host.memory().try_keep(bytes)) throw CommandError(error_text(dht::Errc::overloaded));
-  call.subscriber.subscribe(call.command.name, kKind, names, call.account.broker(), call.service.deadline(),
+  auto broker =
+      is_sentinel ? call.service.sentinel_port->channels().broker(call.account.revocation()) : call.account.broker();
+  call.subscriber.subscribe(call.command.name, kKind, names, std::move(broker), call.service.deadline(),
                             std::move(replier));
   return true;
 }

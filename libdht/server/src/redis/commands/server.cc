@@ -12,6 +12,7 @@
 
 #include "redis/command_table.h"
 #include "redis/commands/support/key_census.h"
+#include "redis/topology/sentinel_port.h"
 
 namespace dhtd::redis {
 namespace {
@@ -92,6 +93,17 @@ void add_keyspace(InfoText& info, const KeyCensus::Counts& counts) {
   }
 }
 
+void add_masters(InfoText& info, const SentinelPort& sentinel, const std::vector<std::string>& names) {
+  const std::string address = to_string(redis_address_of(sentinel.master()));
+  const std::size_t sentinels = sentinel.other_sentinels().size() + 1;
+  info.section("Sentinel");
+  info.field("sentinel_masters", names.size());
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    info.field(fmt::format("master{}", i),
+               fmt::format("name={},status=ok,address={},slaves=0,sentinels={}", names[i], address, sentinels));
+  }
+}
+
 void info(const CommandCall& call, ReplyWriter& out) {
   const RedisService& service = call.service;
   const ProcessFacts process = service.process_facts();
@@ -113,6 +125,11 @@ void info(const CommandCall& call, ReplyWriter& out) {
   info.field("connected_clients", process.clients);
   info.field("maxclients", process.max_clients);
   info.field("blocked_clients", 0);
+  if (call.client.view == View::sentinel) {
+    add_masters(info, *service.sentinel_port, service.sentinel.listed_names());
+    out.verbatim(info.text());
+    return;
+  }
   info.section("Memory");
   info.field("used_memory", process.memory_bytes);
   info.field("used_memory_human", fmt::format("{:.2f}M", static_cast<double>(process.memory_bytes) / (1 << 20)));
@@ -168,7 +185,9 @@ class KeyspaceWalk final : public KeyCensus {
   const View view_;
 };
 
-bool asks_only_for_keyspace(const CommandCall& call) { return call.size() == 2 && is_word(call[1], "keyspace"); }
+bool asks_only_for_keyspace(const CommandCall& call) {
+  return call.size() == 2 && is_word(call[1], "keyspace") && call.client.view != View::sentinel;
+}
 
 SlotUse slots_of_info(const CommandCall& call) {
   return asks_only_for_keyspace(call) && !call.client.queued ? SlotUse::several() : SlotUse();
@@ -212,7 +231,16 @@ void config_get(const CommandCall& call, ReplyWriter& out) {
 void time_of_day(const CommandCall& call, ReplyWriter& out) { write_time(call.service, out); }
 
 /// Clients of Sentinel check the node that it has named.
-void role(const CommandCall&, ReplyWriter& out) { out.array(3).bulk("master").integer(0).array(0); }
+void role(const CommandCall& call, ReplyWriter& out) {
+  if (call.client.view != View::sentinel) {
+    out.array(3).bulk("master").integer(0).array(0);
+    return;
+  }
+  const std::vector<std::string>& names = call.service.sentinel.listed_names();
+  out.array(2).bulk("sentinel").array(names.size());
+  for (const std::string& name : names)
+    out.bulk(name);
+}
 
 /// Every answered write is on all backups already. So WAIT only tells the least number of backups of a partition.
 void wait_for_backups(const CommandCall& call, ReplyWriter& out) {
