@@ -1,4 +1,5 @@
-// The samples of what only servers send: the bodies of queries, and the edits of sorted sets.
+// The samples of what only servers send: the bodies of queries, the edits of sorted sets, and the queries of
+// collections.
 #include <chrono>
 #include <memory>
 #include <string>
@@ -7,6 +8,7 @@
 #include <doctest/doctest.h>
 
 #include "activity/question.h"
+#include "base/model/collection_query.h"
 #include "base/model/sorted_set.h"
 #include "redis/scripts/script_messages.h"
 #include "samples.h"
@@ -76,6 +78,20 @@ void add_sorted_set(WireSamples& all) {
                               }};
 }
 
+void add_collection_queries(WireSamples& all) {
+  using enum base::CollectionQuery::Kind;
+  const std::string query = base::encode_query({by_score, true, 2, -3, 4, {-1.5, 1e300}, "text"});
+  all["collection.query"] = {
+      query, [](std::string_view bytes) { CHECK(base::encode_query(base::decode_query(bytes).value()) == bytes); }};
+  all["collection.query.amount"] = {std::to_string(base::kReadHasQuery)};
+  for (const auto kind : {summary, names, matching, sample, rank, count_scores, by_rank, by_score})
+    all["enum.CollectionQueryKind"].bytes += static_cast<char>(kind);
+  const base::Excerpt excerpt{ValueType::sorted_set, 300, 7, all.at("sorted_set.stored").bytes};
+  all["collection.excerpt"] = {base::encode_excerpt(excerpt), [excerpt](std::string_view bytes) {
+                                 CHECK((base::excerpt_in({.value = Value(bytes)}, {}) == excerpt));
+                               }};
+}
+
 }  // namespace
 
 void add_server_samples(WireSamples& all) {
@@ -89,6 +105,7 @@ void add_server_samples(WireSamples& all) {
       script_outcome({Errc::conflict, ":1\r\n", true, true, true, {{"written"}, {"erased", true}}});
   all["query_reply.script.stopped"] = script_outcome({.reply = "-ERR\r\n", .was_stopped = true});
   add_sorted_set(all);
+  add_collection_queries(all);
 }
 
 }  // namespace dht::wire

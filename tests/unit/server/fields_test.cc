@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include <dht/collections.h>
+#include <dht/table_decorator.h>
 
 #include "support/server_double.h"
 
@@ -33,6 +34,33 @@ TEST_CASE_FIXTURE(ServerWithFields, "a field is written, read, counted, listed a
   CHECK(status("DELETE /kv/user?field=name") == "204");
   CHECK(contains(body("GET /kv/user?field=name"), "no_such_element"));
   CHECK(contains(body("GET /kv/other?fields"), "no_such_key"));
+}
+
+class ResultMeasuringTable final : public dht::TableDecorator {
+ public:
+  using TableDecorator::TableDecorator;
+
+  std::size_t value_bytes = 0;  ///< in the first step of the last transaction
+
+ private:
+  dht::OperationId do_transact(std::span<const dht::TransactionStep> steps, const dht::TransactionOptions& options,
+                               dht::TransactionHandler handler) override {
+    auto measure = [this, handler = std::move(handler)](std::error_code error, dht::TransactionResult result) mutable {
+      value_bytes = result.steps.at(0).value.value().size();
+      handler(error, std::move(result));
+    };
+    return TableDecorator::do_transact(steps, options, std::move(measure));
+  }
+};
+
+TEST_CASE_FIXTURE(ServerWithFields, "a read of one field fetches only that field") {
+  dht::Hash(table, "user").put("photo", std::string(10'000, 'x'));
+  dht::Hash(table, "user").put("name", "Anna");
+  ResultMeasuringTable measured(table);
+  SharedParts parts(measured, {});
+  Wire client(router, parts, limits);
+  CHECK(body_of(client.exchange(http_request("GET /kv/user?field=name"))) == "Anna");
+  CHECK((measured.value_bytes > 0 && measured.value_bytes < 100));
 }
 
 TEST_CASE_FIXTURE(ServerWithFields, "a member is added, found, listed and deleted") {

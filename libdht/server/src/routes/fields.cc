@@ -55,9 +55,10 @@ std::string json_lines_of(const dht::base::Collection& collection) {
 }
 
 /// Returns an error for which no answer was sent.
-std::error_code send_elements(const ElementRequest& wanted, const EntityConditions& conditions, const dht::Entry& entry,
-                              http::Responder& responder) {
-  const auto collection = dht::base::Collection::in(entry.value.view(), wanted.type);
+std::error_code send_elements(const ElementRequest& wanted, const EntityConditions& conditions,
+                              const dht::StepResult& entry, http::Responder& responder) {
+  const auto collection =
+      dht::base::Collection::in(entry.value ? std::optional(entry.value->view()) : std::nullopt, wanted.type);
   if (!collection) return dht::Errc::wrong_type;
   const std::optional<std::string_view> value = wanted.name ? collection->find(*wanted.name) : std::nullopt;
   if (wanted.name && !value) {
@@ -79,6 +80,7 @@ dht::Edit edit_for(const ElementRequest& wanted, const http::Request& request) {
   using enum dht::Edit::Kind;
   const std::string name = wanted.name.value_or("");
   const bool is_hash = wanted.type == dht::ValueType::hash;
+  if (http::is_read(request.method)) return {is_hash ? find_fields : find_members, {name}};
   if (request.method == http::Method::del) return {is_hash ? erase_fields : erase_members, {name}};
   if (wanted.add) return {add_to_field, {name, std::to_string(*wanted.add)}};
   return is_hash ? dht::Edit(put_fields, {name, request.body}) : dht::Edit(add_members, {name});
@@ -101,8 +103,8 @@ bool asks_for_elements(std::string_view query) noexcept {
   return false;
 }
 
-void serve_elements(std::string_view key, const ClusterAdmin& admin, const http::Request& request,
-                    http::Responder responder) {
+void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t max_value_bytes,
+                    const http::Request& request, http::Responder responder) {
   ParameterReader reader(request.query);
   ElementRequest wanted = read_element_request(request.method, reader);
   EntityConditions conditions(request);
@@ -114,18 +116,21 @@ void serve_elements(std::string_view key, const ClusterAdmin& admin, const http:
     reader.refuse("a member has no value. Send no body, or use ?field=NAME.");
   if (const auto& failure = reader.failure()) return responder.fail(*failure);
   dht::Table& table = request.account->table();
+  const dht::Edit edit = edit_for(wanted, request);
   if (is_read) {
-    table.get(
-        key, {admin.deadline()},
+    // The table would refuse to search for a longer name.
+    const bool searches = wanted.name && wanted.name->size() <= max_value_bytes;
+    const dht::TransactionStep read = searches ? edit.on(key) : dht::TransactionStep::read(key);
+    table.transact(
+        {&read, 1}, {admin.deadline()},
         [&admin, wanted = std::move(wanted), conditions = std::move(conditions), responder = std::move(responder)](
-            std::error_code error, const std::optional<dht::Entry>& entry) mutable {
-          if (!error && !entry) return responder.fail(no_such_key());
-          if (!error) error = send_elements(wanted, conditions, *entry, responder);
+            std::error_code error, const dht::TransactionResult& result) mutable {
+          if (!error && !result.steps.front().existed) return responder.fail(no_such_key());
+          if (!error) error = send_elements(wanted, conditions, result.steps.front(), responder);
           if (error) send_failure(responder, describe_table_error(error, admin));
         });
     return;
   }
-  const dht::Edit edit = edit_for(wanted, request);
   dht::TransactionStep step = edit.on(key, wanted.ttl);
   step.condition = conditions.as_precondition().value_or(dht::Precondition());
   table.transact({&step, 1}, {admin.deadline()},

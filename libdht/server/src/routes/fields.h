@@ -3,6 +3,7 @@
 // Thread rule: may be called from many threads at once.
 #pragma once
 
+#include <cstddef>
 #include <string_view>
 
 #include "admin/cluster_admin.h"
@@ -14,7 +15,7 @@ namespace dhtd {
 /// True if the query has one of the four parameters.
 bool asks_for_elements(std::string_view query) noexcept;
 /// The client may use `key`. `admin` must outlive the request.
-void serve_elements(std::string_view key, const ClusterAdmin& admin, const http::Request& request,
-                    http::Responder responder);
+void serve_elements(std::string_view key, const ClusterAdmin& admin, std::size_t max_value_bytes,
+                    const http::Request& request, http::Responder responder);
 
 }  // namespace dhtd

@@ -6,6 +6,8 @@
 
 #include <dht/error.h>
 
+#include "base/model/collection_query.h"
+
 namespace dht::testing::simulation {
 namespace {
 
@@ -14,6 +16,22 @@ constexpr std::size_t kMostEditsAtOnce = 3;
 constexpr std::size_t kMostUnknownEdits = 3;
 constexpr unsigned kRemoteEditPercent = 25;
 constexpr unsigned kOtherTypePercent = 4;
+
+/// Asks for the elements with the two names of `read`, and for the size. The answer has the form of the model.
+void send_query(Table& table, std::string_view key, const ModelEdit& read, const TransactionOptions& options,
+                auto answer) {
+  const base::CollectionQuery query{.kind = base::CollectionQuery::Kind::matching,
+                                    .text = fmt::format("[{}{}]", read.words.at(0), read.words.at(1))};
+  const std::string encoded = base::encode_query(query);
+  const TransactionStep step = base::query_step(key, encoded);
+  table.transact({&step, 1}, options, [answer, query](std::error_code error, const TransactionResult& result) {
+    if (error) return answer(error, nullptr);
+    const base::Excerpt found = base::excerpt_in(result.steps.at(0), query);
+    const std::string elements = found.elements.empty() ? text_of(ModelValue{}) : answer_text({}, found.elements);
+    const Value text(fmt::format("{} of {}", elements, found.size));
+    answer(error, &text);
+  });
+}
 
 }  // namespace
 
@@ -48,7 +66,7 @@ ModelEdit EditClient::draw_edit() {
   using enum Edit::Kind;
   const auto name = [this] { return std::string(1, "abcd"[dice_.below(4)]); };
   const auto value = [this] { return dice_.percent(20) ? "text" : std::to_string(dice_.below(1000)); };
-  if (dice_.percent(15)) return {};
+  if (dice_.percent(15)) return dice_.percent(50) ? ModelEdit{} : ModelEdit{.words = {name(), name()}};
   if (dice_.percent(kOtherTypePercent)) prefers_hash_ = !prefers_hash_;
   const std::size_t drawn = dice_.below(10);
   if (!prefers_hash_) {
@@ -68,6 +86,8 @@ void EditClient::send(const Request& request) {
   const auto answer = [this, request, alive = std::weak_ptr(lifetime_)](std::error_code error, const Value* value) {
     if (!alive.expired()) on_answer(request, error, value != nullptr ? std::optional(value->view()) : std::nullopt);
   };
+  if (!request.edit.kind && !request.edit.words.empty())
+    return send_query(table, key_, request.edit, {deadline_}, answer);
   if (!request.edit.kind) {
     table.get(key_, {.deadline = deadline_}, [answer](std::error_code error, std::optional<Entry> entry) {
       answer(error, entry ? &entry->value : nullptr);

@@ -3,6 +3,7 @@
 #include <cmath>
 #include <string>
 
+#include "admin/key_locator.h"
 #include "redis/command_table.h"
 #include "redis/commands/support/collections.h"
 #include "redis/protocol/error_texts.h"
@@ -20,7 +21,17 @@ Translation hget(const KeyCall& call) {
   });
 }
 
+bool has_remote_primary(const KeyCall& call) {
+  const ClusterAdmin& admin = call.service.admin;
+  const dht::ClusterMapPtr map = admin.map();
+  if (!map) return false;
+  const dht::PartitionId partition = partition_of(KeyLocator(admin, call.database).group_of(call.key()), admin, *map);
+  return partition < map->partitions.size() && map->partitions[partition].primary != admin.id();
+}
+
+/// A get is cheaper than a transaction, unless the whole hash would come from another node.
 bool run_hget(const CommandCall& call, Replier& replier) {
+  if (has_remote_primary(call)) return false;
   check_entry(call.service.limits, call.key());
   call.table().get(call.key(), {call.service.deadline()},
                    [name = std::string(call[2]), replier = std::move(replier)](
@@ -60,12 +71,20 @@ Translation hgetall(const KeyCall& call) {
 }
 
 template <std::string_view Element::*kPart>
-Translation list_parts(const KeyCall& call) {
-  return read_collection(call.key(), ValueType::hash, [](ReplyWriter& out, const Collection& hash) {
-    out.array(hash.size());
-    for (const Element& field : hash)
-      out.bulk(field.*kPart);
-  });
+void write_parts(ReplyWriter& out, const Collection& fields) {
+  out.array(fields.size());
+  for (const Element& field : fields)
+    out.bulk(field.*kPart);
+}
+
+Translation hkeys(const KeyCall& call) {
+  return read_excerpt(
+      call, ValueType::hash, {.kind = CollectionQuery::Kind::names},
+      [](ReplyWriter& out, const Excerpt& names) { write_parts<&Element::name>(out, names.collection()); });
+}
+
+Translation hvals(const KeyCall& call) {
+  return read_collection(call.key(), ValueType::hash, write_parts<&Element::value>);
 }
 
 Translation hstrlen(const KeyCall& call) {
@@ -122,7 +141,7 @@ constexpr Command kHashCommands[] = {
     {"hgetall", 2, Access::reads, kOneKey, hgetall},
     {"hincrby", 4, Access::writes, kOneKey, hincrby},
     {"hincrbyfloat", 4, Access::writes, kOneKey, hincrbyfloat},
-    {"hkeys", 2, Access::reads, kOneKey, list_parts<&Element::name>},
+    {"hkeys", 2, Access::reads, kOneKey, hkeys},
     {"hlen", 2, Access::reads, kOneKey, hlen},
     {"hmget", -3, Access::reads, kOneKey, hmget},
     {"hmset", -4, Access::writes, kOneKey, hmset},
@@ -131,7 +150,7 @@ constexpr Command kHashCommands[] = {
     {"hset", -4, Access::writes, kOneKey, hset},
     {"hsetnx", 4, Access::writes, kOneKey, hsetnx},
     {"hstrlen", 3, Access::reads, kOneKey, hstrlen},
-    {"hvals", 2, Access::reads, kOneKey, list_parts<&Element::value>},
+    {"hvals", 2, Access::reads, kOneKey, hvals},
 };
 
 }  // namespace

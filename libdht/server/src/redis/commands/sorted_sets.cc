@@ -18,7 +18,6 @@ namespace {
 
 using dht::base::decode_score;
 using dht::base::encode_score;
-using dht::base::RankRange;
 using dht::base::ScoreOptions;
 using dht::base::ScoreRange;
 using dht::base::SortedSetEdit;
@@ -65,13 +64,8 @@ struct RangeReply {
   bool with_scores = false;
   bool has_pairs = true;  ///< in RESP3 each member and its score are an array
 
-  void write(ReplyWriter& out, const Collection& set, RankRange ranks) const {
-    std::vector<Element> members;
-    members.reserve(ranks.size());
-    std::size_t rank = 0;
-    for (auto member = set.begin(); rank < ranks.end; ++member) {
-      if (rank++ >= ranks.begin) members.push_back(*member);
-    }
+  void operator()(ReplyWriter& out, const Collection& set) const {
+    std::vector<Element> members = elements_of(set);
     if (is_reversed) std::ranges::reverse(members);
     const bool is_nested = with_scores && has_pairs && out.is_resp3();
     out.array(members.size() * (with_scores && !is_nested ? 2 : 1));
@@ -87,22 +81,6 @@ struct RangeQuery {
   bool is_by_score = false;
   std::int64_t offset = 0;
   std::int64_t limit = -1;  ///< negative: none
-  std::int64_t first = 0;
-  std::int64_t last = 0;
-  ScoreRange scores{};
-
-  void operator()(ReplyWriter& out, const Collection& set) const {
-    // Both are counted in the order of the reply.
-    const auto mirrored = [&](RankRange ranks) {
-      return reply.is_reversed ? RankRange{set.size() - ranks.end, set.size() - ranks.begin} : ranks;
-    };
-    if (!is_by_score) return reply.write(out, set, mirrored(dht::base::ranks_between(set, first, last)));
-    // As an unsigned number, a negative offset skips all members, and a negative limit takes all.
-    RankRange ranks = mirrored(dht::base::ranks_within(set, scores));
-    ranks.begin += std::min(static_cast<std::size_t>(offset), ranks.size());
-    ranks.end = ranks.begin + std::min(static_cast<std::size_t>(limit), ranks.size());
-    reply.write(out, set, mirrored(ranks));
-  }
 };
 
 /// Only ZRANGE has options for the direction and the kind of the range.
@@ -124,15 +102,23 @@ Translation read_range(const KeyCall& call, RangeQuery query) {
       throw CommandError(kSyntaxError);
     }
   }
+  CollectionQuery range{.is_reversed = query.reply.is_reversed};
   if (query.is_by_score) {
-    query.scores = query.reply.is_reversed ? to_score_range(call[3], call[2]) : to_score_range(call[2], call[3]);
+    range.kind = CollectionQuery::Kind::by_score;
+    range.first = query.offset;
+    range.limit = static_cast<std::uint64_t>(query.limit);
+    range.scores = range.is_reversed ? to_score_range(call[3], call[2]) : to_score_range(call[2], call[3]);
   } else {
     if (query.limit != -1)
       throw CommandError("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
-    query.first = to_integer(call[2]);
-    query.last = to_integer(call[3]);
+    range.kind = CollectionQuery::Kind::by_rank;
+    range.first = to_integer(call[2]);
+    range.last = to_integer(call[3]);
+    if (range.first == 0 && range.last == -1) return read_collection(call.key(), ValueType::sorted_set, query.reply);
   }
-  return read_collection(call.key(), ValueType::sorted_set, query);
+  return read_excerpt(
+      call, ValueType::sorted_set, range,
+      [reply = query.reply](ReplyWriter& out, const Excerpt& found) { reply(out, found.collection()); });
 }
 
 template <bool kIsReversed, bool kIsByScore>
@@ -144,21 +130,18 @@ Translation zcard(const KeyCall& call) { return count_elements(call, ValueType::
 Translation zscan(const KeyCall& call) { return scan_elements(call, ValueType::sorted_set); }
 
 Translation zcount(const KeyCall& call) {
-  return read_collection(call.key(), ValueType::sorted_set,
-                         [scores = to_score_range(call[2], call[3])](ReplyWriter& out, const Collection& set) {
-                           out.integer(dht::base::ranks_within(set, scores).size());
-                         });
+  const CollectionQuery query{.kind = CollectionQuery::Kind::count_scores, .scores = to_score_range(call[2], call[3])};
+  return read_excerpt(call, ValueType::sorted_set, query,
+                      [](ReplyWriter& out, const Excerpt& count) { out.integer(count.number); });
 }
 
 template <bool kIsReversed>
 Translation zrank(const KeyCall& call) {
-  return read_collection(call.key(), ValueType::sorted_set,
-                         [name = std::string(call[2])](ReplyWriter& out, const Collection& set) {
-                           std::size_t rank = 0;
-                           for (auto member = set.begin(); rank < set.size() && (*member).name != name; ++member)
-                             ++rank;
-                           rank == set.size() ? out.null() : out.integer(kIsReversed ? set.size() - 1 - rank : rank);
-                         });
+  const CollectionQuery query{
+      .kind = CollectionQuery::Kind::rank, .is_reversed = kIsReversed, .text = std::string(call[2])};
+  return read_excerpt(call, ValueType::sorted_set, query, [](ReplyWriter& out, const Excerpt& rank) {
+    rank.number == rank.size ? out.null() : out.integer(rank.number);
+  });
 }
 
 Translation zscore(const KeyCall& call) {
@@ -252,9 +235,7 @@ Translation zpop(const KeyCall& call) {
   const RangeReply reply{.is_reversed = kIsHighest, .with_scores = true, .has_pairs = call.size() == 3};
   return edit_scores(call, SortedSetEdit::pop_ranks,
                      std::array<std::string_view, 2>{std::to_string(first), std::to_string(last)},
-                     reply_with_collection(ValueType::sorted_set, [reply](ReplyWriter& out, const Collection& popped) {
-                       reply.write(out, popped, {0, popped.size()});
-                     }));
+                     reply_with_collection(ValueType::sorted_set, reply));
 }
 
 constexpr Command kSortedSetCommands[] = {

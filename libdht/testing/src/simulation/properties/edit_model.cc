@@ -107,7 +107,8 @@ std::optional<ModelValue> parse_stored_form(std::string_view bytes) {
 
 std::vector<ModelOutcome> outcomes_of(const ModelEdit& edit, const ModelValue& before) {
   using enum Edit::Kind;
-  if (!edit.kind) return {{before, text_of(before)}};
+  if (!edit.kind && edit.words.empty()) return {{before, text_of(before)}};
+  if (!edit.kind) return {{before, fmt::format("{} of {}", model_find(edit, before).answer, before.elements.size())}};
   const bool is_for_set =
       edit.kind == add_members || edit.kind == erase_members || edit.kind == pop_members || edit.kind == find_members;
   if (!before.elements.empty() && before.is_hash == is_for_set) return {refusal_of(Errc::wrong_type, before)};
@@ -143,7 +144,7 @@ std::string text_of(const ModelEdit& edit) {
   constexpr std::array kNames{"put_fields",  "put_absent_fields", "erase_fields", "add_to_field", "add_float_to_field",
                               "add_members", "erase_members",     "pop_members",  "append",       "overwrite",
                               "find_fields", "find_members"};
-  if (!edit.kind) return "get";
+  if (!edit.kind) return edit.words.empty() ? "get" : fmt::format("query({})", fmt::join(edit.words, " "));
   return fmt::format("{}({})", kNames.at(static_cast<std::size_t>(*edit.kind)), fmt::join(edit.words, " "));
 }
 

@@ -26,7 +26,7 @@ struct ModelValue {
 
 /// The words fit the kind, and the values of fields are short: numbers in halves, or letters.
 struct ModelEdit {
-  std::optional<Edit::Kind> kind{};  ///< nullopt for a get of the whole value; never an edit of a string
+  std::optional<Edit::Kind> kind{};  ///< nullopt for a get, or with names for a query; never an edit of a string
   std::vector<std::string> words{};
 };
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <iterator>
+#include <memory>
 #include <random>
 
 #include "base/integer_text.h"
@@ -21,9 +21,8 @@ constexpr std::size_t kFewNames = 2;
 /// Added to the size of each random element. Larger than its framing, so that it also limits the number of draws.
 constexpr std::size_t kPickOverheadBytes = 48;
 
-void write_scan_reply(ReplyWriter& out, const Collection& collection, const GlobPattern& pattern) {
-  std::vector<Element> elements = elements_of(collection);
-  std::erase_if(elements, [&pattern](const Element& element) { return !pattern.matches(element.name); });
+void write_scan_reply(ReplyWriter& out, const Collection& collection) {
+  const std::vector<Element> elements = elements_of(collection);
   out.array(2).bulk("0").array(elements.size() * (collection.type() == ValueType::set ? 1 : 2));
   for (const Element& element : elements) {
     out.bulk(element.name);
@@ -32,40 +31,60 @@ void write_scan_reply(ReplyWriter& out, const Collection& collection, const Glob
   }
 }
 
+/// Draws from a shuffled sample, with the same chance of a repeat as in the whole collection.
+struct DrawsWithRepeats {
+  std::uint64_t state = 0;
+  std::uint64_t collection_size = 0;
+  std::size_t sample_size = 0;
+  std::size_t drawn = 0;  ///< the number of different elements so far
+
+  /// Returns an index into the sample.
+  std::size_t next() noexcept {
+    // Knuth's generator of MMIX, and a multiplication instead of a remainder: a reply may have a million draws.
+    state = state * 6364136223846793005U + 1442695040888963407U;
+    const std::size_t index = (state >> 32U) * collection_size >> 32U;
+    return sample_size == collection_size || index < drawn ? index : next_new();
+  }
+  std::size_t next_new() noexcept { return drawn < sample_size ? drawn++ : 0; }
+};
+
 struct RandomPick {
   std::optional<std::int64_t> count{};  ///< negative: elements may repeat
   bool with_values = false;
   std::string seed{};
   std::size_t max_reply_bytes = 0;
 
-  void operator()(ReplyWriter& out, const Collection& collection) const {
-    std::seed_seq seeds(seed.begin(), seed.end());
-    std::minstd_rand random(seeds);
-    const std::vector<Element> all = elements_of(collection);
+  /// Asks for as many different elements as the reply can have.
+  CollectionQuery query() const {
+    const std::int64_t wanted = count.value_or(1);
+    const auto bits = static_cast<std::uint64_t>(wanted);
+    return {.kind = CollectionQuery::Kind::sample, .limit = wanted < 0 ? 0 - bits : bits, .text = seed};
+  }
+
+  void operator()(ReplyWriter& out, const Excerpt& sample) const {
+    std::vector<Element> picked = elements_of(sample.collection());
     if (!count) {
-      all.empty() ? out.null() : out.bulk(all[random() % all.size()].name);
+      picked.empty() ? out.null() : out.bulk(picked.front().name);
       return;
     }
-    if (*count < 0 && !all.empty()) return write_with_repeats(out, all, random());
-    std::vector<Element> picked;
-    if (*count > 0) std::ranges::sample(all, std::back_inserter(picked), *count, random);
+    if (*count < 0 && !picked.empty()) {
+      std::seed_seq seeds(seed.rbegin(), seed.rend());  // independent of the draws that selected the sample
+      std::minstd_rand random(seeds);
+      if (picked.size() < sample.size) std::ranges::shuffle(picked, random);
+      return write_with_repeats(out, picked, {random(), sample.size, picked.size()});
+    }
     write_head(out, picked.size());
     for (const Element& element : picked)
       write(out, element);
   }
 
   /// Draws the same elements twice, because the reply must be measured without memory for each draw.
-  void write_with_repeats(ReplyWriter& out, const std::vector<Element>& all, std::uint64_t state) const {
-    // Knuth's generator of MMIX, and a multiplication instead of a remainder: a reply may have a million draws.
-    const auto draw = [count = all.size()](std::uint64_t& from) {
-      from = from * 6364136223846793005U + 1442695040888963407U;
-      return (from >> 32U) * count >> 32U;
-    };
-    std::uint64_t trial = state;
+  void write_with_repeats(ReplyWriter& out, const std::vector<Element>& all, DrawsWithRepeats draws) const {
+    DrawsWithRepeats trial = draws;
     const bool may_fit = *count >= -static_cast<std::int64_t>(max_reply_bytes / kPickOverheadBytes);
     std::size_t bytes = may_fit ? 0 : SIZE_MAX;
     for (std::int64_t left = *count; left < 0 && bytes <= max_reply_bytes; ++left) {
-      const Element& element = all[draw(trial)];
+      const Element& element = all[trial.next()];
       bytes += kPickOverheadBytes + element.name.size() + (with_values ? element.value.size() : 0);
     }
     if (bytes > max_reply_bytes) {
@@ -82,7 +101,7 @@ struct RandomPick {
     }
     write_head(out, static_cast<std::size_t>(-*count));
     for (std::int64_t left = *count; left < 0; ++left) {
-      const std::size_t i = draw(state);
+      const std::size_t i = draws.next();
       repeats_often ? void(out.raw({&text[starts[i]], starts[i + 1] - starts[i]})) : write(out, all[i]);
     }
   }
@@ -99,9 +118,9 @@ struct RandomPick {
 
 }  // namespace
 
-std::string_view type_name_of(std::string_view value) noexcept {
+std::string_view type_name_of(ValueType type) noexcept {
   constexpr std::array<std::string_view, 4> kNames{"string", "hash", "set", "zset"};
-  return kNames[static_cast<std::size_t>(dht::type_of(value))];
+  return kNames[static_cast<std::size_t>(type)];
 }
 
 bool is_integer_set(const Collection& set) noexcept {
@@ -168,8 +187,16 @@ void reply_edit_number(ReplyWriter& out, StepResults results) {
   if (!reply_if_failed(out, results[0])) out.decimal(value_of(results[0]));
 }
 
+Translation read_with_query(const KeyCall& call, std::string_view key, const CollectionQuery& query,
+                            ReplyFunction reply) {
+  auto encoded = std::make_unique<const std::string>(dht::base::encode_query(query));
+  const bool fits = encoded->size() <= call.service.limits.max_value_bytes;
+  const Step step = fits ? dht::base::query_step(key, *encoded) : Step::read(key);
+  return {.steps = {step}, .reply = std::move(reply), .value = std::move(encoded)};
+}
+
 Translation count_elements(const KeyCall& call, ValueType type) {
-  return read_collection(call.key(), type, [](ReplyWriter& out, const Collection& all) { out.integer(all.size()); });
+  return read_excerpt(call, type, {}, [](ReplyWriter& out, const Excerpt& summary) { out.integer(summary.size); });
 }
 
 Translation has_element(const KeyCall& call, ValueType type) {
@@ -181,16 +208,16 @@ Translation has_element(const KeyCall& call, ValueType type) {
 Translation scan_elements(const KeyCall& call, ValueType type) {
   parse_scan_options(call.arguments.subspan(2, 1), /*takes_type=*/false);
   try {
-    GlobPattern pattern = to_pattern(parse_scan_options(call.arguments.subspan(2), /*takes_type=*/false).pattern);
-    return read_collection(call.key(), type, [pattern = std::move(pattern)](ReplyWriter& out, const Collection& all) {
-      write_scan_reply(out, all, pattern);
-    });
+    const std::string_view pattern = parse_scan_options(call.arguments.subspan(2), /*takes_type=*/false).pattern;
+    if (pattern == "*") return read_collection(call.key(), type, write_scan_reply);
+    to_pattern(pattern);
+    return read_excerpt(call, type, {.kind = CollectionQuery::Kind::matching, .text = std::string(pattern)},
+                        [](ReplyWriter& out, const Excerpt& found) { write_scan_reply(out, found.collection()); });
   } catch (const CommandError& error) {
     // Redis looks at the options only if the key exists.
-    return read_collection(call.key(), type,
-                           [text = std::string(error.what())](ReplyWriter& out, const Collection& all) {
-                             all.size() == 0 ? out.array(2).bulk("0").array(0) : out.error(text);
-                           });
+    return read_excerpt(call, type, {}, [text = std::string(error.what())](ReplyWriter& out, const Excerpt& summary) {
+      summary.size == 0 ? out.array(2).bulk("0").array(0) : out.error(text);
+    });
   }
 }
 
@@ -200,7 +227,7 @@ Translation pick_elements(const KeyCall& call, ValueType type) {
   if (call.size() > 2) pick.count = to_integer(call[2]);
   pick.with_values = call.size() == 4 && is_word(call[3], "withvalues");
   if (call.size() > 3 && !pick.with_values) throw CommandError(kSyntaxError);
-  return read_collection(call.key(), type, std::move(pick));
+  return read_excerpt(call, type, pick.query(), pick);
 }
 
 }  // namespace dhtd::redis

@@ -1,5 +1,5 @@
 // What the commands on hashes, sets and sorted sets have in common. A change, and a read of named elements, is an edit.
-// Other reads fetch the whole entry.
+// A read of another part is a CollectionQuery. Only a command that needs all elements fetches the whole entry.
 //
 // Thread rule: the functions keep no state.
 #pragma once
@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/model/collection.h"
+#include "base/model/collection_query.h"
 #include "base/model/sorted_set.h"
 #include "redis/command.h"
 
@@ -19,11 +20,14 @@ namespace dhtd::redis {
 
 using dht::ValueType;
 using dht::base::Collection;
+using dht::base::CollectionQuery;
 using dht::base::Element;
+using dht::base::Excerpt;
 using EditKind = dht::Edit::Kind;
 
 /// As TYPE tells it.
-std::string_view type_name_of(std::string_view value) noexcept;
+std::string_view type_name_of(ValueType type) noexcept;
+inline std::string_view type_name_of(std::string_view value) noexcept { return type_name_of(dht::type_of(value)); }
 // True if Redis, with its default settings, has the compact encoding. A sorted set has the limits of a hash.
 bool is_integer_set(const Collection& set) noexcept;
 bool is_small_hash(const Collection& hash) noexcept;
@@ -52,6 +56,24 @@ ReplyFunction reply_with_collection(ValueType type, Reply reply) {
 template <typename Reply>
 Translation read_collection(std::string_view key, ValueType type, Reply reply) {
   return {{Step::read(key)}, reply_with_collection(type, std::move(reply))};
+}
+
+/// A read of `key` with the query. `reply` gets the result from `dht::base::excerpt_in`.
+Translation read_with_query(const KeyCall& call, std::string_view key, const CollectionQuery& query,
+                            ReplyFunction reply);
+
+/// Calls `reply` with the ReplyWriter and the Excerpt, unless the value has another type.
+template <typename Reply>
+Translation read_excerpt(const KeyCall& call, ValueType type, const CollectionQuery& query, Reply reply) {
+  return read_with_query(call, call.key(), query,
+                         [type, query, reply = std::move(reply)](ReplyWriter& out, StepResults results) {
+                           const Excerpt excerpt = dht::base::excerpt_in(results[0], query);
+                           if (results[0].value && excerpt.type != type) {
+                             out.error(kWrongType);
+                           } else {
+                             reply(out, excerpt);
+                           }
+                         });
 }
 
 /// Like `read_collection`, but the Collection may have only the elements that the words after the key name.

@@ -1,0 +1,82 @@
+// CollectionQuery: asks for a number or for some elements of a hash, set or sorted set, so that the primary need not
+// send the whole value.
+//
+// A query is a hint on a read step. A table that answers the query skips the read (`is_done` is false), and returns the
+// encoded Excerpt as the step's value. Any table may ignore the hint and return the whole value, as older primaries and
+// the tables of programs do. `excerpt_in` gives the same result in both cases.
+//
+// Thread rule: plain values and pure functions.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <dht/transaction.h>
+
+#include "base/model/collection.h"
+#include "base/model/sorted_set.h"
+
+namespace dht::base {
+
+struct CollectionQuery {
+  /// Each comment names the `number` or the `elements` of the Excerpt. The numbers of the kinds travel between nodes.
+  enum class Kind : std::uint8_t {
+    summary,   ///< the bytes of the value, and all elements if the value has at most `limit` bytes
+    names,     ///< the names of all elements, as a set
+    matching,  ///< the elements whose names match the GlobPattern `text`
+    sample,    ///< up to `limit` different elements, which the seed `text` selects
+    // The following kinds find nothing in a hash or set.
+    rank,          ///< the rank of the member `text`, or the number of members if it is absent
+    count_scores,  ///< the number of members within `scores`
+    by_rank,       ///< the members from rank `first` to rank `last`, as for `ranks_between`
+    by_score,      ///< up to `limit` members within `scores`, after skipping `first`. A negative `first` skips all
+  };
+
+  Kind kind = Kind::summary;
+  bool is_reversed = false;  ///< ranks count from the highest member. The elements keep their stored order
+  std::int64_t first = 0;
+  std::int64_t last = 0;
+  std::uint64_t limit = 0;
+  ScoreRange scores{};
+  std::string text{};
+};
+
+/// The result of a query. For a string or an absent key, all members have their defaults.
+struct Excerpt {
+  ValueType type = ValueType::string;
+  std::uint64_t size = 0;  ///< the number of elements in the whole collection
+  std::uint64_t number = 0;
+  std::string elements{};  ///< in the stored form of a collection, or empty
+
+  /// Borrows `elements`.
+  Collection collection() const noexcept { return Collection::in(elements).value_or(Collection(type)); }
+  bool operator==(const Excerpt&) const = default;
+};
+
+/// As the `amount` of a read: the step's `value` is an encoded query.
+inline constexpr std::int64_t kReadHasQuery = INT64_MIN + 2;
+
+std::string encode_query(const CollectionQuery& query);
+/// Returns nullopt if the bytes are malformed, or if the kind is unknown.
+std::optional<CollectionQuery> decode_query(std::string_view bytes);
+std::string encode_excerpt(const Excerpt& excerpt);
+
+/// The step borrows both arguments.
+inline TransactionStep query_step(std::string_view key, std::string_view encoded_query) noexcept {
+  return {
+      .key = key, .value = encoded_query, .amount = kReadHasQuery, .returns = TransactionStep::Returns::value_after};
+}
+inline bool has_query(const TransactionStep& step) noexcept {
+  return step.amount == kReadHasQuery && step.action == TransactionStep::Action::read;
+}
+
+/// Replaces the value in `read` by the answer to the query, unless the value is a string or the query is malformed.
+/// Returns the cost, as the bytes of values that an edit could walk in the same time.
+std::size_t answer_query(std::string_view encoded_query, StepResult& read);
+/// `read` is the result of a `query_step` with this query, or of a plain read.
+Excerpt excerpt_in(const StepResult& read, const CollectionQuery& query);
+
+}  // namespace dht::base
