@@ -21,6 +21,7 @@ dht_base_sources = files(
   'table/table.cc',
   'table/table_user.cc',
   'table/update.cc',
+  'model/collection_query.cc',
 )
 dht_base_lib = static_library('dht_base', dht_base_sources, cpp_args: fuzzed,
   # Otherwise <cassert> would find the assert.h of this folder.

@@ -85,7 +85,7 @@ void EntryHandler::handle(const http::Request& request, Responder&& responder) {
   EntryParameters parameters;
   if (!request.query.empty()) {
     if (context.is_strict && asks_for_elements(request.query))
-      return serve_elements(*key, admin_, request, std::move(responder));
+      return serve_elements(*key, admin_, limits_.max_value_bytes, request, std::move(responder));
     const auto failure = read_parameters(request, context.is_strict, parameters);
     if (failure) return responder.fail(*failure);
   }

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/integer_text.h"
 #include "base/model/collection.h"
+#include "base/model/collection_query.h"
 #include "base/model/edit.h"
 
 bool dht::TransactionStep::may_write() const noexcept {
@@ -145,9 +146,12 @@ std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_
   result_.steps.resize(steps_.size());
   // The result travels in one message, and so do the changes.
   TransactionSize returned;
+  std::size_t queried_bytes = 0;
   for (std::size_t i = 0; i < steps_.size(); ++i) {
     std::error_code error = run_step(steps_[i], state_of_step(i), result_.steps[i], now_ms, next_version);
     if (KeyState& state = state_of_step(i); state.editor && state.last_edit == i) close_editor(state);
+    if (has_query(steps_[i]) && queried_bytes <= kMaxEditedBytes)
+      queried_bytes += answer_query(steps_[i].value, result_.steps[i]);
     if (result_.steps[i].value) returned.add(result_.steps[i].value->size());
     if (returned.is_too_large()) error = Errc::too_large;
     if (!error) continue;

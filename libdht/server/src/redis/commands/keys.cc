@@ -12,6 +12,8 @@ namespace {
 constexpr std::size_t kEntryOverheadBytes = 40;
 /// Redis calls a value up to this size "embstr".
 constexpr std::size_t kLongestEmbeddedString = 44;
+/// No larger collection has a compact encoding: 128 fields with names and values of 64 bytes take a little less.
+constexpr std::size_t kMostCompactBytes = 17'000;
 
 /// Carries out `step` for each key, and answers how many keys existed.
 Translation for_each_key(const KeyCall& call, Step step) {
@@ -33,9 +35,9 @@ Translation touch(const KeyCall& call) {
 }
 
 Translation type(const KeyCall& call) {
-  return {{Step::read(call.key())}, [](ReplyWriter& out, StepResults results) {
-            out.status(results[0].existed ? type_name_of(value_of(results[0])) : "none");
-          }};
+  return read_with_query(call, call.key(), {}, [](ReplyWriter& out, StepResults results) {
+    out.status(results[0].existed ? type_name_of(dht::base::excerpt_in(results[0], {}).type) : "none");
+  });
 }
 
 Translation memory_usage(const KeyCall& call) {
@@ -43,28 +45,30 @@ Translation memory_usage(const KeyCall& call) {
     if (!is_word(call[i], "samples") || i + 1 == call.size() || to_integer(call[i + 1]) < 0)
       throw CommandError(kSyntaxError);
   }
-  return {{Step::read(call[2])}, [key_bytes = call[2].size()](ReplyWriter& out, StepResults results) {
-            results[0].existed ? out.integer(key_bytes + value_of(results[0]).size() + kEntryOverheadBytes)
-                               : out.null();
-          }};
+  return read_with_query(call, call[2], {}, [key_bytes = call[2].size()](ReplyWriter& out, StepResults results) {
+    const Excerpt summary = dht::base::excerpt_in(results[0], {});
+    const std::size_t value_bytes = summary.type == ValueType::string ? value_of(results[0]).size() : summary.number;
+    results[0].existed ? out.integer(key_bytes + value_bytes + kEntryOverheadBytes) : out.null();
+  });
 }
 
 /// Returns the encoding that Redis has if one command stores this value.
-std::string_view encoding_of(std::string_view value) noexcept {
-  if (const auto collection = dht::base::Collection::in(value)) {
+std::string_view encoding_of(const dht::StepResult& read) {
+  const Excerpt summary = dht::base::excerpt_in(read, {.limit = kMostCompactBytes});
+  if (const auto collection = Collection::in(summary.elements)) {
     if (is_integer_set(*collection)) return "intset";
-    return is_small_hash(*collection)                    ? "listpack"
-           : collection->type() == ValueType::sorted_set ? "skiplist"
-                                                         : "hashtable";
+    if (is_small_hash(*collection)) return "listpack";
   }
+  if (summary.type != ValueType::string) return summary.type == ValueType::sorted_set ? "skiplist" : "hashtable";
+  const std::string_view value = value_of(read);
   if (dht::base::parse_integer(value)) return "int";
   return value.size() <= kLongestEmbeddedString ? "embstr" : "raw";
 }
 
 Translation object_encoding(const KeyCall& call) {
-  return {{Step::read(call[2])}, [](ReplyWriter& out, StepResults results) {
-            results[0].existed ? out.bulk(encoding_of(value_of(results[0]))) : out.null();
-          }};
+  return read_with_query(call, call[2], {.limit = kMostCompactBytes}, [](ReplyWriter& out, StepResults results) {
+    results[0].existed ? out.bulk(encoding_of(results[0])) : out.null();
+  });
 }
 
 Translation object_refcount(const KeyCall& call) {
