@@ -57,6 +57,14 @@ class NameIndex {
 
   const std::vector<std::string_view>& names() const noexcept { return names_; }
 
+  static const SeededHash& process_hash() {
+    static const SeededHash kHash = [] {
+      std::random_device random;
+      return SeededHash(std::uniform_int_distribution<std::uint64_t>()(random));
+    }();
+    return kHash;
+  }
+
  private:
   static constexpr unsigned kFilterBitsLog2 = 12;
 
@@ -65,13 +73,6 @@ class NameIndex {
     std::uint32_t count = 0;  ///< the number of the name plus one; zero if the cell is free
   };
 
-  static const SeededHash& process_hash() {
-    static const SeededHash kHash = [] {
-      std::random_device random;
-      return SeededHash(std::uniform_int_distribution<std::uint64_t>()(random));
-    }();
-    return kHash;
-  }
   /// Takes the ends of the name, where the names of a collection usually differ.
   [[gnu::always_inline]] static std::size_t filter_bit_of(std::string_view name) noexcept {
     std::uint32_t first = name.empty() ? 0 : static_cast<std::uint8_t>(name.front());

@@ -13,11 +13,6 @@ namespace {
 
 using ElementEdit = Edit::Kind;
 
-bool takes_pairs(ElementEdit kind) noexcept {
-  return kind == ElementEdit::put_fields || kind == ElementEdit::put_absent_fields ||
-         kind == ElementEdit::add_to_field || kind == ElementEdit::add_float_to_field;
-}
-
 /// Calls `visit` with each element that the edit names. Returns false if its words are malformed.
 bool for_each_named(std::string_view edit, auto visit) {
   const bool has_values = takes_pairs(kind_of_edit(edit));
@@ -62,6 +57,11 @@ EditResult sum_of_floats(std::string_view before_text, std::string_view amount_t
 }
 
 }  // namespace
+
+bool takes_pairs(Edit::Kind kind) noexcept {
+  return kind == ElementEdit::put_fields || kind == ElementEdit::put_absent_fields ||
+         kind == ElementEdit::add_to_field || kind == ElementEdit::add_float_to_field;
+}
 
 std::optional<ValueType> CollectionEditor::type_for(std::string_view edit) noexcept {
   const ElementEdit kind = kind_of_edit(edit);

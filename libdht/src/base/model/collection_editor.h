@@ -18,6 +18,9 @@
 
 namespace dht::base {
 
+/// True if a value follows each name in the words of this kind.
+bool takes_pairs(Edit::Kind kind) noexcept;
+
 class CollectionEditor {
  public:
   /// The type that the edit works on, or nullopt if an editor does not take it.

@@ -147,27 +147,18 @@ EditResult take_named(const Collection& set, SortedSetEdit kind, EditWords names
                       [&index](const Element& member) { return index.find(member.name).has_value(); });
 }
 
-EditResult take_range(const Collection& set, SortedSetEdit kind, EditWords ends) {
-  if (ends.size() != 2) return {Errc::invalid_argument};
-  RankRange ranks;
-  if (kind == SortedSetEdit::erase_scores) {
-    const std::optional<double> lowest = score_in(ends[0]);
-    const std::optional<double> highest = score_in(ends[1]);
-    if (!lowest || !highest) return {Errc::invalid_argument};
-    ranks = ranks_within(set, {*lowest, *highest});
-  } else {
-    const std::optional<std::int64_t> first = parse_integer(ends[0]);
-    const std::optional<std::int64_t> last = parse_integer(ends[1]);
-    if (!first || !last) return {Errc::invalid_argument};
-    ranks = ranks_between(set, *first, *last);
-  }
+EditResult take_range(const Collection& set, SortedSetEdit kind, std::string_view words) {
+  const std::optional<MemberRange> range = range_of_edit(kind, words, set.size());
+  if (!range) return {Errc::invalid_argument};
+  const auto* const scores = std::get_if<ScoreRange>(&*range);
+  const RankRange ranks = scores != nullptr ? ranks_within(set, *scores) : std::get<RankRange>(*range);
   return take_members(set, kind, ranks, [](const Element&) { return true; });
 }
 
 }  // namespace
 
-RankRange ranks_between(const Collection& set, std::int64_t first, std::int64_t last) noexcept {
-  const auto size = static_cast<std::int64_t>(set.size());
+RankRange ranks_between(std::size_t members, std::int64_t first, std::int64_t last) noexcept {
+  const auto size = static_cast<std::int64_t>(members);
   first = std::max<std::int64_t>(first < 0 ? first + size : first, 0);
   last = std::min(last < 0 ? last + size : last, size - 1);
   return first > last ? RankRange{} : RankRange{static_cast<std::size_t>(first), static_cast<std::size_t>(last) + 1};
@@ -184,6 +175,22 @@ RankRange ranks_within(const Collection& set, ScoreRange scores) noexcept {
   return ranks;
 }
 
+std::optional<MemberRange> range_of_edit(SortedSetEdit kind, std::string_view words, std::size_t members) noexcept {
+  const std::optional<std::string_view> from = take_item(words);
+  const std::optional<std::string_view> to = take_item(words);
+  if (!from || !to || !words.empty()) return std::nullopt;
+  if (kind == SortedSetEdit::erase_scores) {
+    const std::optional<double> lowest = score_in(*from);
+    const std::optional<double> highest = score_in(*to);
+    if (!lowest || !highest) return std::nullopt;
+    return ScoreRange{*lowest, *highest};
+  }
+  const std::optional<std::int64_t> first = parse_integer(*from);
+  const std::optional<std::int64_t> last = parse_integer(*to);
+  if (!first || !last) return std::nullopt;
+  return ranks_between(members, *first, *last);
+}
+
 EditResult edit_sorted_set(SortedSetEdit kind, std::string_view words, std::optional<std::string_view> value,
                            std::size_t max_value_bytes) {
   const std::optional<Collection> set = Collection::in(value, ValueType::sorted_set);
@@ -193,7 +200,7 @@ EditResult edit_sorted_set(SortedSetEdit kind, std::string_view words, std::opti
   if (!walk_items(words, ValueType::set, [&items](const Element& word) { items.push_back(word.name); }))
     return {Errc::invalid_argument};
   if (kind == SortedSetEdit::erase || kind == SortedSetEdit::find) return take_named(*set, kind, items);
-  if (kind != SortedSetEdit::put) return take_range(*set, kind, items);
+  if (kind != SortedSetEdit::put) return take_range(*set, kind, words);
   EditResult result = put_scores(*set, items);
   if (result.value && result.value->size() > std::max(max_value_bytes, value.value_or("").size()))
     return {Errc::too_large};

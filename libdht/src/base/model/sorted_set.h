@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <variant>
 
 #include "base/model/collection.h"
 #include "base/model/edit.h"
@@ -57,13 +58,20 @@ struct RankRange {
 };
 
 /// Includes both ends. A negative rank counts from the highest member.
-RankRange ranks_between(const Collection& set, std::int64_t first, std::int64_t last) noexcept;
+RankRange ranks_between(std::size_t members, std::int64_t first, std::int64_t last) noexcept;
+inline RankRange ranks_between(const Collection& set, std::int64_t first, std::int64_t last) noexcept {
+  return ranks_between(set.size(), first, last);
+}
 RankRange ranks_within(const Collection& set, ScoreRange scores) noexcept;
 
 inline std::optional<SortedSetEdit> sorted_set_kind_of(std::string_view edit) noexcept {
   const auto kind = static_cast<SortedSetEdit>(kind_of_edit(edit));
   return kind >= SortedSetEdit::put && kind <= SortedSetEdit::pop_ranks ? std::optional(kind) : std::nullopt;
 }
+
+using MemberRange = std::variant<RankRange, ScoreRange>;
+/// The range that an edit erases or pops in a set of this size. Returns nullopt if `words` are malformed.
+std::optional<MemberRange> range_of_edit(SortedSetEdit kind, std::string_view words, std::size_t members) noexcept;
 
 /// See `apply_edit`. `words` may be malformed.
 EditResult edit_sorted_set(SortedSetEdit kind, std::string_view words, std::optional<std::string_view> value,

@@ -12,6 +12,7 @@
 #include "base/model/collection.h"
 #include "base/model/collection_query.h"
 #include "base/model/edit.h"
+#include "base/model/entry_index.h"
 
 bool dht::TransactionStep::may_write() const noexcept {
   return action != Action::read && (action != Action::edit || !base::is_search(value));
@@ -47,6 +48,8 @@ bool allows(OnlyIf only_if, std::uint64_t now_at_ms, std::uint64_t next_ms) noex
   }
   return false;
 }
+
+bool is_indexed(const TransactionRun::KeyState& state) noexcept { return state.index && state.index->is_open(); }
 
 std::size_t size_of_change(const TransactionRun::KeyState& state) noexcept {
   return state.is_changed ? state.key.size() + (state.entry ? state.entry->value.size() : 0) : 0;
@@ -159,8 +162,10 @@ std::error_code TransactionRun::run(std::uint64_t now_ms, std::size_t max_value_
     return error;
   }
   TransactionSize changed;
-  for (const KeyState& state : keys())
+  for (KeyState& state : keys()) {
+    if (state.index && state.entry && steps_.size() > 1) state.index->close(state.entry->value);
     changed.add(size_of_change(state));
+  }
   if (!changed.is_too_large()) return {};
   result_ = {};
   return Errc::too_large;
@@ -170,10 +175,12 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
                                          std::uint64_t now_ms, Function<Version()>& next_version) {
   std::optional<StoredEntry>& entry = state.entry;
   result.existed = entry.has_value();
+  if (state.index && entry && EntryIndex::needs_stored_form(step)) state.index->close(entry->value);
   if (needs_protocol_3(step)) {
     if (edited_bytes_ > kMaxEditedBytes) return Errc::too_large;
     const std::string_view value = entry ? entry->value.view() : "";
     edited_bytes_ += state.editor ? state.editor->value_bytes() : value.size();
+    if (state.index) edited_bytes_ += state.index->value_bytes();
     if (step.returns == Returns::string_before && Collection::in(value)) result.error = Errc::wrong_type;
   }
   const Returns returns = result.error || step.action == Action::edit ? Returns::nothing : step.returns;
@@ -264,20 +271,32 @@ void TransactionRun::close_editor(KeyState& state) {
   if (editor->is_changed() && state.entry) state.entry->value = Value(editor->value().value_or(""));
 }
 
+/// An editor or index that stays open keeps the new value, so the result lacks it.
+EditResult TransactionRun::edit_value(const TransactionStep& step, KeyState& state) {
+  if (!state.entry) return apply_edit(step.value, std::nullopt, max_value_bytes_);
+  Value& value = state.entry->value;
+  const auto number = static_cast<std::size_t>(&step - steps_.data());
+  // After an editor that was closed early, its edits run one by one.
+  if (!state.editor && !is_indexed(state) && number + 1 < steps_.size() && number >= state.last_edit)
+    open_editor(number);
+  if (state.editor) return state.editor->apply(step.value, max_value_bytes_);
+  if (steps_.size() > keys().size() && value.size() >= EntryIndex::kLeastValueBytes) {
+    if (!state.index) state.index = std::make_shared<EntryIndex>();
+    state.index->prepare(step, value);
+  }
+  return state.index ? state.index->apply(step.value, value, max_value_bytes_)
+                     : apply_edit(step.value, value.view(), max_value_bytes_);
+}
+
 /// Returns true if the entry has changed.
 bool TransactionRun::edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms) {
   std::optional<StoredEntry>& entry = state.entry;
-  const auto number = static_cast<std::size_t>(&step - steps_.data());
-  // After an editor that was closed early, its edits run one by one.
-  if (!state.editor && number + 1 < steps_.size() && number >= state.last_edit) open_editor(number);
-  EditResult edited = state.editor ? state.editor->apply(step.value, max_value_bytes_)
-                                   : apply_edit(step.value, entry ? std::optional(entry->value.view()) : std::nullopt,
-                                                max_value_bytes_);
+  EditResult edited = edit_value(step, state);
   result.error = edited.error;
   result.is_done = !edited.error;
   if (edited.answer) result.value = Value(*std::move(edited.answer));
   if (!edited.is_change) return false;
-  if (state.editor && state.editor->value_bytes() != 0) return true;
+  if (is_indexed(state) || (state.editor && state.editor->value_bytes() != 0)) return true;
   state.editor.reset();
   if (!edited.value) {
     entry.reset();

@@ -107,6 +107,8 @@ class TransactionSize {
   std::size_t others_ = 0;
 };
 
+class EntryIndex;
+
 class TransactionRun {
  public:
   /// The entry of one key.
@@ -120,6 +122,9 @@ class TransactionRun {
     /// While this is set, it has the entry's value. It covers the edits of this key up to step `last_edit`.
     std::unique_ptr<CollectionEditor> editor{};
     std::size_t last_edit = 0;
+    /// While this is open, it has the entry's value. A run of several steps makes and closes its own. For a single
+    /// step, the caller may pass an index that it has prepared for the step.
+    std::shared_ptr<EntryIndex> index{};
   };
 
   /// The steps and their bytes must outlive this object, or stay valid until `own_bytes` is called.
@@ -158,6 +163,7 @@ class TransactionRun {
                            Function<Version()>& next_version);
   std::uint64_t expiry_of_put(const TransactionStep& step, std::uint64_t by_ttl_ms) noexcept;
   bool edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms);
+  EditResult edit_value(const TransactionStep& step, KeyState& state);
   void open_editor(std::size_t first_step);
   static void close_editor(KeyState& state);
   static std::error_code add(const TransactionStep& step, std::optional<StoredEntry>& entry, std::uint64_t now_ms);

@@ -5,28 +5,39 @@
 #include <optional>
 #include <utility>
 
+#include "base/model/entry_index.h"
 #include "base/model/transaction_run.h"
 #include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
-namespace {
 
-std::shared_ptr<dht::StoredEntry> to_shared(std::optional<dht::StoredEntry>&& entry) {
-  return entry ? std::make_shared<dht::StoredEntry>(*std::move(entry)) : nullptr;
-}
+/// Opening or closing the index keeps the contents, so any object that shares the entry may do it.
+struct EntryCopies::Entry {
+  dht::StoredEntry stored;
+  dht::base::EntryIndex index{};
 
-}  // namespace
+  explicit Entry(dht::StoredEntry&& entry) noexcept : stored(std::move(entry)) {}
+  static SharedEntry share(std::optional<dht::StoredEntry>&& entry) {
+    return entry ? std::make_shared<Entry>(*std::move(entry)) : nullptr;
+  }
+
+  std::size_t value_bytes() const noexcept { return stored.value.size() + index.value_bytes(); }
+  const dht::StoredEntry& encoded() {
+    index.close(stored.value);
+    return stored;
+  }
+};
 
 /// An expiry that no command has set is kept, because the TTL that was read would lengthen it.
-Step EntryCopies::Copy::storing_step(std::string_view key) const noexcept {
+Step EntryCopies::Copy::storing_step(std::string_view key) const {
   if (!is_changed) return read_without_value(key);
   if (!entry) return Step::erase(key);
   dht::Ttl ttl;
-  if (const auto left = dht::base::ttl_at(dht::base::kCopyTimeMs, entry->expires_at_ms)) {
-    const bool is_kept = !has_new_ttl && entry->expires_at_ms == first_expiry_ms;
+  if (const auto left = dht::base::ttl_at(dht::base::kCopyTimeMs, entry->stored.expires_at_ms)) {
+    const bool is_kept = !has_new_ttl && entry->stored.expires_at_ms == first_expiry_ms;
     ttl = is_kept ? dht::Ttl::keep() : std::clamp(*left, std::chrono::milliseconds(1), dht::Ttl::kLongest);
   }
-  return has_new_value ? Step::put(key, entry->value.view(), {}, ttl) : Step::expire(key, ttl);
+  return has_new_value ? Step::put(key, entry->encoded().value.view(), {}, ttl) : Step::expire(key, ttl);
 }
 
 EntryCopies::Copy& EntryCopies::copy_of(std::string_view key) {
@@ -36,21 +47,21 @@ EntryCopies::Copy& EntryCopies::copy_of(std::string_view key) {
 }
 
 void EntryCopies::set_entry(std::string_view key, Copy& copy, SharedEntry entry) noexcept {
-  const std::size_t bytes = key.size() + (entry ? entry->value.size() : 0);
+  const std::size_t bytes = key.size() + (entry ? entry->value_bytes() : 0);
   bytes_ += bytes - std::exchange(copy.counted_bytes, bytes);
   copy.entry = std::move(entry);
 }
 
 void EntryCopies::begin_with(std::string_view key, SharedEntry entry) {
   Copy& copy = copy_of(key);
-  copy.first_version = entry ? entry->version : 0;
-  copy.first_expiry_ms = entry ? entry->expires_at_ms : 0;
+  copy.first_version = entry ? entry->stored.version : 0;
+  copy.first_expiry_ms = entry ? entry->stored.expires_at_ms : 0;
   copy.is_added = true;
   set_entry(key, copy, std::move(entry));
 }
 
 void EntryCopies::add(std::string_view key, dht::StepResult&& read) {
-  begin_with(key, to_shared(dht::base::copy_of_entry(std::move(read))));
+  begin_with(key, Entry::share(dht::base::copy_of_entry(std::move(read))));
 }
 
 bool EntryCopies::add_from(const EntryCopies& other, std::string_view key) {
@@ -64,16 +75,23 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
   dht::base::TransactionRun transaction(steps);
   // A single step that fails changes nothing, so it needs a copy only to change a shared entry.
   Copy& first = copy_of(steps.front().key);
-  const bool is_in_place = steps.size() == 1 && first.entry && (first.entry.use_count() == 1 || !steps[0].may_write());
-  if (is_in_place) transaction.set_entry(0, std::move(*first.entry));
+  const bool is_in_place = steps.size() == 1 && first.entry;
+  SharedEntry unshared;
+  if (is_in_place) {
+    first.entry->index.prepare(steps.front(), first.entry->stored.value);
+    if (first.entry.use_count() > 1 && steps.front().may_write()) unshared = std::make_shared<Entry>(*first.entry);
+  }
+  SharedEntry& target = unshared ? unshared : first.entry;
+  if (is_in_place) transaction.set_entry(0, std::move(target->stored));
+  if (is_in_place && target->index.is_open()) transaction.keys()[0].index = {target, &target->index};
   // Other scripts may commit this entry, so it must return even if an allocation fails.
   const auto give_back = [&transaction](dht::StoredEntry* entry) {
     if (auto& lent = transaction.keys()[0].entry) *entry = *std::move(lent);
   };
-  std::unique_ptr<dht::StoredEntry, decltype(give_back)> loan(is_in_place ? first.entry.get() : nullptr, give_back);
+  std::unique_ptr<dht::StoredEntry, decltype(give_back)> loan(is_in_place ? &target->stored : nullptr, give_back);
   for (std::size_t i = 0; !is_in_place && i < transaction.keys().size(); ++i) {
     if (const auto& entry = (i == 0 ? first : copy_of(transaction.keys()[i].key)).entry)
-      transaction.set_entry(i, *entry);
+      transaction.set_entry(i, entry->encoded());
   }
   // No command looks at versions, so any version will do.
   std::error_code error = transaction.run(dht::base::kCopyTimeMs, max_value_bytes_, [] { return dht::Version{1}; });
@@ -86,7 +104,7 @@ std::vector<dht::StepResult> EntryCopies::run(std::span<const Step> steps) {
   for (auto& state : transaction.keys()) {
     if (!state.is_changed) continue;
     Copy& copy = steps.size() == 1 ? first : copy_of(state.key);
-    set_entry(state.key, copy, is_in_place && state.entry ? std::move(copy.entry) : to_shared(std::move(state.entry)));
+    set_entry(state.key, copy, is_in_place && state.entry ? std::move(target) : Entry::share(std::move(state.entry)));
     has_changes_ = copy.is_changed = true;
     copy.has_new_value |= steps.size() > 1 || steps.front().action != Step::Action::expire;
     copy.has_new_ttl |= state.has_new_ttl;
@@ -100,7 +118,7 @@ std::size_t EntryCopies::merge(const EntryCopies& later) {
     const auto [at, is_new] = copies_.try_emplace(key, its);
     if (is_new) bytes_ += its.counted_bytes;
     if (!its.is_changed) continue;
-    changed_bytes += its.counted_bytes;
+    changed_bytes += its.counted_bytes + (its.entry ? its.entry->index.overhead_bytes() : 0);
     set_entry(key, at->second, its.entry);
     has_changes_ = at->second.is_changed = true;
     at->second.has_new_value |= its.has_new_value;

@@ -1,6 +1,6 @@
 // EntryCopies: copies of entries, on which steps do the same as at the primary. Their time stands still.
 //
-// Thread rule: use an object from one thread at a time.
+// Thread rule: use an object from one thread at a time. Objects that share entries count as one, even for const calls.
 #pragma once
 
 #include <algorithm>
@@ -38,7 +38,8 @@ class EntryCopies {
 
   /// A key that was not added is absent. Throws CommandError, and changes nothing, if a step fails.
   std::vector<dht::StepResult> run(std::span<const Step> steps);
-  /// Takes the entries of `later`, which began where those of this object have ended. Returns the changed bytes.
+  /// Takes the entries of `later`, which began where those of this object have ended. Returns the memory of the
+  /// changed entries, in bytes.
   std::size_t merge(const EntryCopies& later);
 
   /// The key must be known.
@@ -46,7 +47,7 @@ class EntryCopies {
   bool has_changes() const noexcept { return has_changes_; }
   /// True if one transaction cannot store the entries.
   bool is_too_large() const noexcept;
-  /// One step for each changed entry. The steps refer to this object.
+  /// One step for each changed entry. The steps refer to the entries, until the next `run` on one of them.
   std::vector<Step> changing_steps() const;
   /// Also has a step for each entry that was only read. All steps require the version that was read.
   std::vector<Step> guarded_steps() const;
@@ -54,8 +55,9 @@ class EntryCopies {
   void reduce_to_guards(std::vector<Step>& steps);
 
  private:
+  struct Entry;
   /// Null if the key is absent. Objects share an entry until a step changes it.
-  using SharedEntry = std::shared_ptr<dht::StoredEntry>;
+  using SharedEntry = std::shared_ptr<Entry>;
 
   struct Copy {
     SharedEntry entry{};
@@ -67,7 +69,7 @@ class EntryCopies {
     bool has_new_value = false;
     bool has_new_ttl = false;
 
-    Step storing_step(std::string_view key) const noexcept;
+    Step storing_step(std::string_view key) const;
   };
 
   Copy& copy_of(std::string_view key);
