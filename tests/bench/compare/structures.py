@@ -4,6 +4,7 @@ import select
 import socket
 import time
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from typing import Any
 
 from harness import require
@@ -31,6 +32,11 @@ if redis.call('zcard', KEYS[1]) >= tonumber(ARGV[1]) then return redis.error_rep
 redis.call('zadd', KEYS[1], now, now)
 redis.call('pexpire', KEYS[1], 60000)
 return 1"""
+# Removes its arguments one by one, as the flush of a cache tag does.
+REMOVAL_SCRIPT = """
+local removed = 0
+for _, member in ipairs(ARGV) do removed = removed + redis.call('zrem', KEYS[1], member) end
+return removed"""
 
 
 def refill(servers: Sequence[Server], keys: int, name: str, pairs: Sequence[tuple[object, object]]) -> None:
@@ -62,6 +68,19 @@ def tables_hashes(bench: Any) -> Iterator[Table]:
         yield table
 
 
+def removal_turn(server: Server) -> float:
+    """Returns the CPU time of one script, in us. With names of 55 bytes, the sorted set nearly fills a value."""
+    members = [f"{number:055}" for number in range(16_000)]
+    removed = members[::16]
+    refill([server], 1, "ZADD", list(enumerate(members)))
+    with Connection(server.port) as connection:
+        time.sleep(0.01)  # the kernel adds the CPU time of the refill
+        before = server.cpu_seconds()
+        reply = connection.call("EVAL", REMOVAL_SCRIPT, 1, key_name(0), *removed)
+        require(reply == len(removed), f"the script got {reply}")
+        return cpu_us_since(server, before)
+
+
 def tables_scripts(bench: Any) -> Iterator[Table]:
     """Lua scripts on one node. Each call of the limiter removes a member and adds one."""
     table = Table("scripts")
@@ -77,6 +96,8 @@ def tables_scripts(bench: Any) -> Iterator[Table]:
         for keys, members, label in ((1000, 10, "1,000 keys"), (100, 100, "100 keys"), (1, 1000, "one key")):
             refill((node, redis), keys, "ZADD", [(tick, tick) for tick in range(members)])
             add(f"limiter, {label} of {members:,} members", LIMITER_SCRIPT, keys, members)
+        turns = {str(server.port): partial(removal_turn, server) for server in (node, redis)}
+        table.add("1,000 `ZREM`s, 16,000 members", bench.programs.redis_name, *bench.alternate(turns).values())
         yield table
 
 
