@@ -1,7 +1,9 @@
 // Scripts and transactions keep a collection decoded. They must give the bytes that each step alone gives.
 #include "redis/transactions/entry_copies.h"
 
+#include <array>
 #include <chrono>
+#include <cstdint>
 #include <deque>
 #include <limits>
 #include <optional>
@@ -12,6 +14,7 @@
 
 #include <doctest/doctest.h>
 
+#include "base/model/collection_query.h"
 #include "base/model/entry_index.h"
 #include "base/model/transaction_run.h"
 
@@ -43,6 +46,7 @@ class RandomSteps {
 
   /// The step refers to this object.
   Step next() {
+    if (below(4) == 0) return dht::base::query_step("k", bytes_.emplace_back(query()));
     if (below(40) == 0) return Step::read("k");
     if (below(40) == 0) return Step::expire("k", std::chrono::seconds(1 + below(9)));
     if (below(40) == 0) return read_without_value("k");
@@ -68,6 +72,18 @@ class RandomSteps {
     constexpr double kInfinite = std::numeric_limits<double>::infinity();
     constexpr double kSpecial[] = {-kInfinite, kInfinite, -0.0, std::numeric_limits<double>::quiet_NaN()};
     return below(20) == 0 ? kSpecial[below(4)] : static_cast<double>(below(100));
+  }
+
+  std::string query() {
+    using enum dht::base::CollectionQuery::Kind;
+    constexpr std::array kIndexed{summary, rank, count_scores, by_rank, by_score};
+    return dht::base::encode_query({.kind = below(20) == 0 ? sample : kIndexed[below(kIndexed.size())],
+                                    .is_reversed = below(2) == 0,
+                                    .first = static_cast<int>(below(8)) - 2,
+                                    .last = static_cast<int>(below(8)) - 2,
+                                    .limit = below(4) == 0 ? SIZE_MAX : below(5),
+                                    .scores = {score(), score()},
+                                    .text = name()});
   }
 
   std::string sorted_edit() {

@@ -3,17 +3,21 @@
 #include <utility>
 
 #include "base/model/indexed_edit.h"
+#include "base/model/indexed_query.h"
 
 namespace dht::base {
 namespace {
 
-/// A plain edit of a sorted set costs more than others, because it checks the order.
-unsigned plain_edits_before_index(ValueType type) noexcept { return type == ValueType::sorted_set ? 1 : 4; }
+/// A step on the stored form of a sorted set costs more than others, because it checks the order.
+unsigned plain_steps_before_index(const Value& value) noexcept {
+  return value.view().starts_with(kSortedSetMark) ? 1 : 4;
+}
 
 }  // namespace
 
-bool EntryIndex::needs_stored_form(const TransactionStep& step) noexcept {
+bool EntryIndex::needs_stored_form(const TransactionStep& step) {
   using Action = TransactionStep::Action;
+  if (has_indexed_query(step)) return false;
   return step.returns != TransactionStep::Returns::nothing || step.condition.kind == Precondition::Kind::value ||
          (step.action != Action::edit && step.action != Action::expire && step.action != Action::read);
 }
@@ -21,11 +25,10 @@ bool EntryIndex::needs_stored_form(const TransactionStep& step) noexcept {
 void EntryIndex::prepare(const TransactionStep& step, Value& value) {
   if (!is_open() && value.size() < kLeastValueBytes) return;
   if (needs_stored_form(step)) return close(value);
-  if (step.action != TransactionStep::Action::edit) return;
-  const std::optional<ValueType> type = indexed_type_for(step.value);
-  if (!type) return close(value);
-  if (!is_open() && ++plain_edits_ > plain_edits_before_index(*type))
-    collection_ = IndexedCollection::take(value, *type);
+  const bool is_edit = step.action == TransactionStep::Action::edit;
+  if (is_edit && !indexed_type_for(step.value)) return close(value);
+  if (is_open() || (!is_edit && !has_indexed_query(step))) return;
+  if (++plain_steps_ > plain_steps_before_index(value)) collection_ = IndexedCollection::take(value);
 }
 
 EditResult EntryIndex::apply(std::string_view edit, Value& value, std::size_t max_value_bytes) {
@@ -40,9 +43,9 @@ EditResult EntryIndex::apply(std::string_view edit, Value& value, std::size_t ma
 }
 
 void EntryIndex::close(Value& value) {
-  if (collection_) value = Value(collection_->encode({0, collection_->size()}).value_or(""));
+  if (collection_) value = Value(collection_->encode());
   collection_.reset();
-  plain_edits_ = 0;
+  plain_steps_ = 0;
 }
 
 }  // namespace dht::base

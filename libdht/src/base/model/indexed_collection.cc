@@ -1,6 +1,7 @@
 #include "base/model/indexed_collection.h"
 
 #include <algorithm>
+#include <new>
 #include <utility>
 
 #include "base/name_index.h"
@@ -17,17 +18,17 @@ char name_fingerprint(std::string_view name) { return static_cast<char>(NameInde
 
 }  // namespace
 
-std::optional<IndexedCollection> IndexedCollection::take(Value& value, ValueType type) {
-  const std::optional<Collection> collection = Collection::in(value.view(), type);
+std::optional<IndexedCollection> IndexedCollection::take(Value& value) {
+  const std::optional<Collection> collection = Collection::in(value.view());
   if (!collection) return std::nullopt;
-  IndexedCollection indexed(type);
+  IndexedCollection indexed(collection->type());
   indexed.item_bytes_ = collection->items().size();
   indexed.offsets_.resize(collection->size());
   indexed.fingerprints_.resize(collection->size());
   const char* const start = value.view().data();
   auto offset = indexed.offsets_.begin();
   auto fingerprint = indexed.fingerprints_.begin();
-  walk_items(collection->items(), type, [&](const Element& element) {
+  walk_items(collection->items(), collection->type(), [&](const Element& element) {
     *offset++ = static_cast<std::uint32_t>(element.bytes.data() - start);
     *fingerprint++ = name_fingerprint(element.name);
   });
@@ -80,6 +81,16 @@ std::optional<std::string> IndexedCollection::encode(RankRange ranks) const {
   return std::move(out).finish();
 }
 
+void IndexedCollection::reserve_for(const Collection& added) {
+  const auto reserve = [](auto& container, std::size_t more) {
+    const std::size_t needed = container.size() + more;
+    if (needed > container.capacity()) container.reserve(needed + needed / 8);
+  };
+  reserve(appended_, added.items().size());
+  reserve(offsets_, added.size());
+  reserve(fingerprints_, added.size());
+}
+
 std::uint32_t IndexedCollection::append(std::string_view items) {
   const auto offset = static_cast<std::uint32_t>(original_->size() + appended_.size());
   appended_.append(items);
@@ -109,11 +120,13 @@ void IndexedCollection::erase(RankRange ranks) noexcept {
   fingerprints_.erase(ranks.begin, ranks.size());
 }
 
-void IndexedCollection::compact() {
+void IndexedCollection::compact() noexcept try {
   // Appended bytes count twice, because a string doubles its capacity.
   if (original_->size() + 2 * appended_.size() <= item_bytes_ + item_bytes_ / 4 + kToleratedGarbageBytes) return;
-  Value value(encode({0, size()}).value_or(""));
-  if (auto compacted = take(value, type_)) std::swap(*this, *compacted);  // an assignment may keep a string's capacity
+  Value value(encode());
+  if (auto compacted = take(value)) std::swap(*this, *compacted);  // an assignment may keep a string's capacity
+} catch (const std::bad_alloc&) {
+  return;  // the next change tries again
 }
 
 }  // namespace dht::base

@@ -20,8 +20,8 @@ namespace dht::base {
 
 class IndexedCollection {
  public:
-  /// Moves the bytes out of `value` if it is a collection of this type. Otherwise, or if it throws, `value` is kept.
-  static std::optional<IndexedCollection> take(Value& value, ValueType type);
+  /// Moves the bytes out of `value` if it is a collection. Otherwise, or if it throws, `value` is kept.
+  static std::optional<IndexedCollection> take(Value& value);
 
   ValueType type() const noexcept { return type_; }
   std::size_t size() const noexcept { return offsets_.size(); }
@@ -38,6 +38,10 @@ class IndexedCollection {
   RankRange ranks_within(ScoreRange scores) const noexcept;
   /// The stored form of these elements, or nullopt if the range is empty.
   std::optional<std::string> encode(RankRange ranks) const;
+  std::string encode() const { return encode({0, size()}).value_or(""); }
+
+  /// After this call, `insert` and `replace` cannot throw for the elements of `added`.
+  void reserve_for(const Collection& added);
 
   // The bytes of `element` must not belong to this object.
 
@@ -47,7 +51,7 @@ class IndexedCollection {
   void replace(std::size_t rank, const Element& element);
   void erase(RankRange ranks) noexcept;
   /// Frees the bytes of erased and replaced elements once they exceed about a quarter of the value.
-  void compact();
+  void compact() noexcept;
 
  private:
   explicit IndexedCollection(ValueType type) noexcept : type_(type) {}

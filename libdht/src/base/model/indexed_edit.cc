@@ -49,6 +49,7 @@ std::optional<std::vector<std::size_t>> named_ranks(std::string_view edit, const
 /// Replaces the elements at `ranks` with `edited`. In a hash or set, an edit keeps the order of the elements that
 /// stay, and adds new ones at the end.
 void write_back(const Collection& edited, const std::vector<std::size_t>& ranks, IndexedCollection& collection) {
+  collection.reserve_for(edited);
   auto next = edited.begin();
   std::size_t erased = 0;
   for (const std::size_t old_rank : ranks) {

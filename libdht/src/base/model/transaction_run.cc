@@ -13,6 +13,7 @@
 #include "base/model/collection_query.h"
 #include "base/model/edit.h"
 #include "base/model/entry_index.h"
+#include "base/model/indexed_query.h"
 
 bool dht::TransactionStep::may_write() const noexcept {
   return action != Action::read && (action != Action::edit || !base::is_search(value));
@@ -50,6 +51,13 @@ bool allows(OnlyIf only_if, std::uint64_t now_at_ms, std::uint64_t next_ms) noex
 }
 
 bool is_indexed(const TransactionRun::KeyState& state) noexcept { return state.index && state.index->is_open(); }
+
+/// The entry must exist, and no editor may borrow its value.
+void prepare_index(const TransactionStep& step, TransactionRun::KeyState& state) {
+  if (state.entry->value.size() < EntryIndex::kLeastValueBytes) return;
+  if (!state.index) state.index = std::make_shared<EntryIndex>();
+  state.index->prepare(step, state.entry->value);
+}
 
 std::size_t size_of_change(const TransactionRun::KeyState& state) noexcept {
   return state.is_changed ? state.key.size() + (state.entry ? state.entry->value.size() : 0) : 0;
@@ -175,7 +183,11 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
                                          std::uint64_t now_ms, Function<Version()>& next_version) {
   std::optional<StoredEntry>& entry = state.entry;
   result.existed = entry.has_value();
-  if (state.index && entry && EntryIndex::needs_stored_form(step)) state.index->close(entry->value);
+  // An index pays only if a key has several steps. An edit prepares it later, unless an editor takes the edit.
+  if (entry && steps_.size() > keys().size()) {
+    if (state.index && EntryIndex::needs_stored_form(step)) state.index->close(entry->value);
+    if (has_query(step) && !state.editor) prepare_index(step, state);
+  }
   if (needs_protocol_3(step)) {
     if (edited_bytes_ > kMaxEditedBytes) return Errc::too_large;
     const std::string_view value = entry ? entry->value.view() : "";
@@ -227,7 +239,12 @@ std::error_code TransactionRun::run_step(const TransactionStep& step, KeyState& 
   if (!entry) return {};
   result.version = entry->version;
   result.ttl = ttl_at(now_ms, entry->expires_at_ms);
-  if (returns == Returns::value_after) result.value = entry->value;
+  if (returns != Returns::value_after) return {};
+  if (is_indexed(state)) {
+    answer_indexed_query(step, state.index->collection(), result);  // any other read has closed the index
+  } else {
+    result.value = entry->value;
+  }
   return {};
 }
 
@@ -280,10 +297,7 @@ EditResult TransactionRun::edit_value(const TransactionStep& step, KeyState& sta
   if (!state.editor && !is_indexed(state) && number + 1 < steps_.size() && number >= state.last_edit)
     open_editor(number);
   if (state.editor) return state.editor->apply(step.value, max_value_bytes_);
-  if (steps_.size() > keys().size() && value.size() >= EntryIndex::kLeastValueBytes) {
-    if (!state.index) state.index = std::make_shared<EntryIndex>();
-    state.index->prepare(step, value);
-  }
+  if (steps_.size() > keys().size()) prepare_index(step, state);
   return state.index ? state.index->apply(step.value, value, max_value_bytes_)
                      : apply_edit(step.value, value.view(), max_value_bytes_);
 }
