@@ -22,6 +22,10 @@ dht_base_sources = files(
   'table/table_user.cc',
   'table/update.cc',
   'model/collection_query.cc',
+  'model/entry_index.cc',
+  'model/indexed_collection.cc',
+  'model/indexed_edit.cc',
+  'model/indexed_query.cc',
 )
 dht_base_lib = static_library('dht_base', dht_base_sources, cpp_args: fuzzed,
   # Otherwise <cassert> would find the assert.h of this folder.

@@ -100,17 +100,6 @@ std::size_t queried_rank(const Collection& set, const CollectionQuery& query) no
   return rank;
 }
 
-RankRange queried_range(const Collection& set, const CollectionQuery& query) noexcept {
-  const auto mirrored = [&](RankRange ranks) {
-    return query.is_reversed ? RankRange{set.size() - ranks.end, set.size() - ranks.begin} : ranks;
-  };
-  if (query.kind == QueryKind::by_rank) return mirrored(ranks_between(set, query.first, query.last));
-  RankRange ranks = mirrored(ranks_within(set, query.scores));
-  ranks.begin += std::min(static_cast<std::size_t>(query.first), ranks.size());
-  ranks.end = ranks.begin + std::min<std::size_t>(query.limit, ranks.size());
-  return mirrored(ranks);
-}
-
 Excerpt run_query(const CollectionQuery& query, std::string_view value) {
   const std::optional<Collection> all = Collection::in(value);
   if (!all) return {};
@@ -137,14 +126,27 @@ Excerpt run_query(const CollectionQuery& query, std::string_view value) {
       excerpt.number = ranks_within(*all, query.scores).size();
       break;
     case QueryKind::by_rank:
+      excerpt.elements = select_ranks(*all, queried_range(query, all->size(), {}));
+      break;
     case QueryKind::by_score:
-      excerpt.elements = select_ranks(*all, queried_range(*all, query));
+      excerpt.elements = select_ranks(*all, queried_range(query, all->size(), ranks_within(*all, query.scores)));
       break;
   }
   return excerpt;
 }
 
 }  // namespace
+
+RankRange queried_range(const CollectionQuery& query, std::size_t members, RankRange within_scores) noexcept {
+  const auto mirrored = [&](RankRange ranks) {
+    return query.is_reversed ? RankRange{members - ranks.end, members - ranks.begin} : ranks;
+  };
+  if (query.kind == QueryKind::by_rank) return mirrored(ranks_between(members, query.first, query.last));
+  RankRange ranks = mirrored(within_scores);
+  ranks.begin += std::min(static_cast<std::size_t>(query.first), ranks.size());
+  ranks.end = ranks.begin + std::min<std::size_t>(query.limit, ranks.size());
+  return mirrored(ranks);
+}
 
 std::string encode_query(const CollectionQuery& query) {
   return numbers_and_text(

@@ -73,6 +73,8 @@ inline bool has_query(const TransactionStep& step) noexcept {
   return step.amount == kReadHasQuery && step.action == TransactionStep::Action::read;
 }
 
+/// The ranks that a query by rank or by score selects in a set of this size. Only the latter needs `within_scores`.
+RankRange queried_range(const CollectionQuery& query, std::size_t members, RankRange within_scores) noexcept;
 /// Replaces the value in `read` by the answer to the query, unless the value is a string or the query is malformed.
 /// Returns the cost, as the bytes of values that an edit could walk in the same time.
 std::size_t answer_query(std::string_view encoded_query, StepResult& read);
