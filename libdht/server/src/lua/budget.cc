@@ -17,7 +17,10 @@ constexpr std::chrono::milliseconds kBetweenCpuReadings{1};
 
 }  // namespace
 
-lua_State* Budget::new_state() { return lua_ = lua_newstate(allocate, this); }
+lua_State* Budget::new_state() {
+  has_refused_allocation_ = false;
+  return lua_ = lua_newstate(allocate, this);
+}
 
 Budget& Budget::of(lua_State* lua) {
   void* self = nullptr;
@@ -84,11 +87,14 @@ bool Budget::may_grow(std::size_t bytes) noexcept {
 
 void* Budget::allocate(void* self, void* block, std::size_t old_bytes, std::size_t new_bytes) noexcept {
   Budget& budget = *static_cast<Budget*>(self);
-  if (new_bytes > old_bytes && !budget.may_grow(new_bytes - old_bytes)) return nullptr;
   void* moved = nullptr;
   if (new_bytes == 0) {
     std::free(block);
-  } else if (moved = std::realloc(block, new_bytes); moved == nullptr) {
+  } else if (new_bytes <= old_bytes || budget.may_grow(new_bytes - old_bytes)) {
+    moved = std::realloc(block, new_bytes);
+  }
+  if (new_bytes != 0 && moved == nullptr) {
+    budget.has_refused_allocation_ = true;
     return nullptr;
   }
   budget.used_bytes_ += new_bytes - old_bytes;

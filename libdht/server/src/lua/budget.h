@@ -32,6 +32,8 @@ class Budget {
   void begin(const redis::ScriptLimits& limits);
   /// Returns why the script was stopped, if it was.
   std::optional<ScriptEnd> end() noexcept;
+  /// Lua may leave its state inconsistent after a failed allocation, also if the cause was the time limit.
+  bool has_refused_allocation() const noexcept { return has_refused_allocation_; }
   std::size_t used_bytes() const noexcept { return used_bytes_; }
   std::size_t free_bytes() const noexcept {
     return limits_ ? limits_->memory_bytes - std::min(used_bytes_, limits_->memory_bytes) : SIZE_MAX;
@@ -64,6 +66,7 @@ class Budget {
   lua_State* lua_ = nullptr;
   std::optional<redis::ScriptLimits> limits_;  ///< set while a script runs
   std::optional<ScriptEnd> stop_;
+  bool has_refused_allocation_ = false;  ///< since `new_state`
   std::size_t used_bytes_ = 0;
   std::size_t hooked_bytes_ = 0;  ///< the hook's interval is right up to this use of memory
   std::size_t steps_ = 0;

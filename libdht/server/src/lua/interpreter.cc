@@ -82,7 +82,8 @@ class LuaInterpreter final : public redis::Interpreter {
     const int status = protect([&](lua_State* lua) { end = execute(lua, input, reply); });
     end = budget_.end().value_or(status == 0 ? end : ScriptEnd::out_of_memory);
     state_ = {};
-    if (end == ScriptEnd::out_of_memory || budget_.used_bytes() > kMostKeptBytes) lua_.reset();
+    if (end == ScriptEnd::out_of_memory || budget_.has_refused_allocation() || budget_.used_bytes() > kMostKeptBytes)
+      lua_.reset();
     return end;
   }
 

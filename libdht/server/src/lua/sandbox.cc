@@ -47,9 +47,15 @@ void check_writable(lua_State* lua) {
   lua_settop(lua, top);
 }
 
+/// The scripts of Redis have these globals.
+constexpr std::string_view kMissingGlobals[] = {"cmsgpack", "collectgarbage", "coroutine",
+                                                "gcinfo",   "load",           "loadstring"};
+
 int refuse_unknown_global(lua_State* lua) {
-  raise_error(lua, fmt::format("Script attempted to access nonexistent global variable '{}'",
-                               redis::excerpt_of(text_at(lua, 2))));
+  const std::string_view name = text_at(lua, 2);
+  const bool is_missing = std::ranges::count(kMissingGlobals, name) != 0;
+  raise_error(lua, fmt::format("Script attempted to access nonexistent global variable '{}'{}", redis::excerpt_of(name),
+                               is_missing ? ". Redis has it, but dhtd does not; see its scripts.md." : ""));
 }
 
 // Guards. They run before a function of Lua.
