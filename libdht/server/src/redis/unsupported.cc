@@ -5,7 +5,10 @@
 
 #include <fmt/core.h>
 
+#include "access/shown_text.h"
+#include "listener/protocol.h"
 #include "redis/protocol/arguments.h"
+#include "redis/protocol/error_texts.h"
 
 namespace dhtd::redis {
 namespace {
@@ -46,19 +49,32 @@ bool looks_like_name(std::string_view word) noexcept {
          });
 }
 
-}  // namespace
-
-std::string advice_without(std::string_view command) {
+/// Empty if the name is none of Redis' data commands.
+std::string_view missing_feature_of(std::string_view command) {
   const std::string name = to_lower(excerpt_of(command));
   if (!looks_like_name(name)) return {};
   for (const CommandFamily& family : kMissingFamilies) {
-    if (family.commands.find(' ' + name + ' ') == std::string_view::npos) continue;
-    return fmt::format(
-        "dhtd has no {}, so nothing was changed. Turn off the library feature that sends this command, "
-        "or point it at a Redis. See redis.md of dhtd.",
-        family.feature);
+    if (family.commands.find(' ' + name + ' ') != std::string_view::npos) return family.feature;
   }
   return {};
+}
+
+}  // namespace
+
+std::string advice_without(std::string_view command) {
+  const std::string_view feature = missing_feature_of(command);
+  if (feature.empty()) return {};
+  return fmt::format(
+      "dhtd has no {}, so nothing was changed. Turn off the library feature that sends this command, "
+      "or point it at a Redis. See redis.md of dhtd.",
+      feature);
+}
+
+/// Does not say that nothing was changed, because the script's earlier writes stay.
+std::string unknown_script_command_text(std::string_view command) {
+  const std::string_view feature = missing_feature_of(command);
+  return fmt::format("ERR Unknown Redis command called from script: '{}'. dhtd has no {}; see its redis.md.",
+                     excerpt_of(command), feature.empty() ? "such command" : feature);
 }
 
 void UnsupportedLog::note_command(std::string_view name) {
@@ -87,6 +103,15 @@ void UnsupportedLog::note_subscription(std::string_view topic) {
   // The rest of the name may be a key.
   log_once(logged_commands_, fmt::format("a subscription to {}...", topic.substr(0, topic[5] == '*' ? 6 : 10)),
            "dhtd sends no keyspace notifications, so it gets no message. Use a watch: see watches.md.");
+}
+
+void UnsupportedLog::note_error(std::string_view reply, const activity::Client& client) {
+  if (!reply.starts_with("-CROSSSLOT ")) return;
+  const auto [account, host, name] = client.facts().identity;
+  const std::string who = name.empty() ? account->client_name(host)
+                                       : account->client_name({}) + " with the name " + access::quoted_for_log(name);
+  log_once(logged_clients_, fmt::format("keys of several hash slots (CROSSSLOT for {})", who),
+           fmt::format("The command has failed, and some libraries hide this. {} {}", kHashTagAdvice, kDatabaseAdvice));
 }
 
 void UnsupportedLog::log_once(std::set<std::string>& logged, const std::string& subject, std::string_view advice) {

@@ -14,10 +14,17 @@
 
 #include <dht/log.h>
 
+namespace dhtd::activity {
+class Client;
+}
+
 namespace dhtd::redis {
 
 /// Says what a user can do without this command of Redis. Empty if the name is none of Redis' data commands.
 std::string advice_without(std::string_view command);
+
+/// The error of a script that calls a command which dhtd lacks.
+std::string unknown_script_command_text(std::string_view command);
 
 /// Counts the refusals, and logs each name once.
 class UnsupportedLog {
@@ -29,6 +36,8 @@ class UnsupportedLog {
   void note_script(std::string_view sha1);
   /// Logs only a channel or pattern of keyspace notifications.
   void note_subscription(std::string_view topic);
+  /// Logs advice if the reply is CROSSSLOT, once for each client name. Call this on the client's thread.
+  void note_error(std::string_view reply, const activity::Client& client);
   std::uint64_t commands() const noexcept { return commands_; }
   std::uint64_t scripts() const noexcept { return scripts_; }
 
@@ -43,6 +52,7 @@ class UnsupportedLog {
   std::set<std::string> logged_commands_;
   std::set<std::string> logged_others_;  ///< apart, so that invented names crowd out no command of Redis
   std::set<std::string> logged_scripts_;
+  std::set<std::string> logged_clients_;
 };
 
 }  // namespace dhtd::redis

@@ -9,19 +9,24 @@
 
 #include "base/model/transaction_run.h"
 #include "redis/command_table.h"
+#include "redis/protocol/error_texts.h"
 #include "redis/transactions/cross_slot_copy.h"
 
 namespace dhtd::redis {
 namespace {
 
 constexpr const char* kNoSuchKey = "ERR no such key";
+constexpr const char* kBusyKeyAdvice =
+    " Choose a target in the hash slot of the source, which takes fewer steps: give both keys the same {tag}, or, in "
+    "database 0, name the target {SOURCE}:new.";
 
 /// `decide` gets the results for the source and for the destination.
 Translation read_both(const KeyCall& call, std::function<Translation(StepResults)> decide) {
   if (slots_of(call).is_several()) {
     throw CommandError(std::string(kCrossSlot) +
-                       ". This command has changed nothing. Give both keys the same {tag}, or send it outside of "
-                       "MULTI, to the plain port of a node without --redis-exec=one-slot.");
+                       ". This command has changed nothing. It takes keys of two slots only outside of MULTI, on the "
+                       "plain port of a node without --redis-exec=one-slot. " +
+                       std::string(kHashTagAdvice));
   }
   return {.steps = {Step::read(call[1]), read_without_value(call[2])}, .decide = std::move(decide)};
 }
@@ -101,6 +106,8 @@ class CrossSlotRun : public std::enable_shared_from_this<CrossSlotRun> {
  private:
   void reply(CrossSlotCopy::Outcome outcome) {
     using Outcome = CrossSlotCopy::Outcome;
+    if (outcome == Outcome::failed && copy_.error() == dht::Errc::conflict)
+      return replier_.send_raw(error_reply(error_text(dht::Errc::conflict) + kBusyKeyAdvice));
     if (outcome == Outcome::failed) return replier_.send_error(copy_.error());
     replier_.send([&](ReplyWriter& out) {
       if (outcome == Outcome::not_restored) {

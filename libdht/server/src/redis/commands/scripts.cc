@@ -83,7 +83,7 @@ Translation translate_known(const KeyCall& call) {
                        " further arguments");
   }
   if (spans_custom_partitions(call)) throw RefusedScript(cross_slot_text(call.service.admin));
-  if (slots_of(call).is_several()) throw RefusedScript(kCrossSlot);
+  if (slots_of(call).is_several()) throw RefusedScript(cross_slot_script_text(call.database));
   return script->translate({call, keys, values});
 }
 
@@ -172,6 +172,7 @@ void flush_own_scripts(const CommandCall& call) {
   if (call.size() > 3 || (call.size() == 3 && !is_word(call[2], "sync") && !is_word(call[2], "async")))
     throw CommandError("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   call.service.scripts.clear();
+  call.account.audit().log_result(access::AuditLog::subject_of("SCRIPT FLUSH", call.client_name()));
 }
 
 void script_flush(const CommandCall& call, ReplyWriter& out) {

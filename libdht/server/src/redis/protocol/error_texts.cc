@@ -38,7 +38,7 @@ std::string error_text(std::error_code error) {
   if (error == Errc::out_of_range) return "ERR increment or decrement would overflow";
   if (error == Errc::access_denied)
     return "NOPERM the command was not carried out: a key is outside the token's prefix.";
-  if (error == Errc::different_slots) return kCrossSlot;
+  if (error == Errc::different_slots) return fmt::format("{}. Nothing was changed. {}", kCrossSlot, kHashTagAdvice);
   if (error == Errc::out_of_memory) return "OOM command not allowed when used memory > 'maxmemory'.";
   if (error == Errc::outcome_unknown) {
     return "OUTCOMEUNKNOWN the write was done or was not: no answer came from the primary. Read the keys to find out.";
@@ -86,7 +86,7 @@ std::string message_error_text(std::error_code error) {
 
 std::string cross_slot_text(const ClusterAdmin& admin) {
   const dht::Partitioner* const custom = admin.custom_partitioner();
-  if (custom == nullptr) return kCrossSlot;
+  if (custom == nullptr) return error_text(Errc::different_slots);
   return fmt::format(
       "{} and partition. Nothing was changed: use keys with the same {{tag}} that the partitioner \"{}\" keeps in one "
       "partition.",
@@ -94,11 +94,9 @@ std::string cross_slot_text(const ClusterAdmin& admin) {
 }
 
 std::string cross_slot_script_text(dht::RedisDatabase database) {
-  return fmt::format(
-      "{}. Nothing was changed: give all keys of the script the same {{tag}}.{}", kCrossSlot,
-      database.has_prefix()
-          ? " Outside of database 0, a key without a tag shares no slot with one that has its name as the tag."
-          : "");
+  std::string text = error_text(Errc::different_slots);
+  if (database.has_prefix()) text.append(" ").append(kDatabaseAdvice);
+  return text;
 }
 
 std::string size_limit(std::string_view what, std::size_t limit_bytes) {

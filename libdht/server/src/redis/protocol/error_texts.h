@@ -24,6 +24,13 @@ std::string stop_text_after_changes(std::string_view stop_reply);
 /// Like `error_text`, for pub/sub.
 std::string message_error_text(std::error_code error);
 
+// What to do about CROSSSLOT, for the error and for the log.
+inline constexpr std::string_view kHashTagAdvice =
+    "Give the keys the same {tag}: in a library, put one into its key prefix, such as \"{app}:\". All keys of a tag "
+    "live in one partition, so one node serves them all.";
+inline constexpr std::string_view kDatabaseAdvice =
+    "Outside of database 0, the keys k and {k}x are in different slots, so use Redisson only in database 0.";
+
 /// The error of an atomic command whose keys cannot share a transaction.
 std::string cross_slot_text(const ClusterAdmin& admin);
 /// The error of a script whose keys are in several hash slots.
