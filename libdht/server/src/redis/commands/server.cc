@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <fmt/core.h>
+#include <sys/utsname.h>
 
 #include "redis/command_table.h"
 #include "redis/commands/support/key_census.h"
@@ -21,6 +22,13 @@ constexpr std::size_t kMostSettingPatterns = 256;
 
 std::string_view eviction_policy(const dht::ClusterMap& map) noexcept {
   return map.settings.when_full == dht::WhenFull::evict ? "allkeys-lru" : "noeviction";
+}
+
+/// Redisson takes a server without this field for Windows, and then decodes the events of its caches wrongly.
+std::string operating_system() {
+  utsname names{};
+  if (::uname(&names) != 0) return "unknown";
+  return fmt::format("{} {} {}", std::data(names.sysname), std::data(names.release), std::data(names.machine));
 }
 
 /// Writes the sections of INFO that the client has named.
@@ -115,6 +123,7 @@ void info(const CommandCall& call, ReplyWriter& out) {
   info.field("dhtd_version", process.version);
   info.field("dht_ready", int{process.is_ready});
   info.field("redis_mode", mode_of(call.client.view));
+  info.field("os", operating_system());
   info.field("arch_bits", sizeof(void*) * 8);
   info.field("process_id", process.process_id);
   info.field("run_id", redis_id_of(status.id));
