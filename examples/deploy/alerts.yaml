@@ -116,6 +116,13 @@ groups:
         annotations:
           summary: "A member of {{ $labels.job }} is full, and refuses puts. 'dht status' names it."
 
+      # The metric covers only collections in use, so the rule remembers it for an hour.
+      - alert: DhtdCollectionNearlyFull
+        expr: max by (job) (max_over_time(dhtd_collection_fill_ratio[1h])) >= 0.8
+        labels: {severity: warning}
+        annotations:
+          summary: "A collection of {{ $labels.job }} is {{ $value | humanizePercentage }} full. See 'dht top'."
+
       - alert: DhtdNoRoomForCopies
         expr: max by (job) (dhtd_partitions_waiting_for_room) > 0
         for: 5m

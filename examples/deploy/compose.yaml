@@ -29,6 +29,7 @@ x-node: &node
   command: >-
     --host 0.0.0.0 --join dhtd:9876 --expect 3 --data-dir /data
     --replicas 3 --min-copies 2 --refuse-after-leave
+    --full-collection-error oom
     --tokens /etc/dhtd/tokens
     --cluster-secret-file /etc/dhtd/secret
     --tls-certificate /etc/dhtd/certificate.pem

@@ -120,6 +120,8 @@ spec:
             - --replicas=3
             - --min-copies=2
             - --refuse-after-leave
+            # phpredis would otherwise hide the error of a full hash, set or sorted set from its caller.
+            - --full-collection-error=oom
             - --tokens=/etc/dhtd/tokens
             - --cluster-secret-file=/etc/dhtd/secret
             - --tls-certificate=/etc/dhtd/certificate.pem

@@ -261,6 +261,17 @@ tests:
           - {labels: '{alertname="DhtdScrubOverdue", job="overdue"}', value: 1}
           - {labels: '{alertname="DhtdClockWrong", job="clock"}', value: 1}
 
+  - name: DhtdCollectionNearlyFull
+    interval: 1m
+    input_series:
+      - {series: 'dhtd_collection_fill_ratio{job="below"}', values: 0.79+0x20}
+      - {series: 'dhtd_collection_fill_ratio{job="used-once"}', values: 0 0.8 0+0x18}
+    promql_expr_test:
+      - expr: group by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DhtdCollectionNearlyFull", job="used-once"}', value: 1}
+
   - name: DhtdCredentialsAtRisk
     interval: 1m
     input_series:

@@ -199,6 +199,9 @@ void write_room(PageWriter& page, const MetricsSources& sources) {
       .value(sources.request_memory_bytes);
   page.gauge("dhtd_request_memory_limit_bytes", "The option --max-request-memory.")
       .value(sources.request_memory_limit_bytes);
+  page.gauge("dhtd_collection_fill_ratio",
+             "The largest hash, set or sorted set in recent use at this primary, divided by --max-value-bytes.")
+      .value(sources.collection_fill_ratio);
   page.counter("dhtd_expired_total", "Entries that expired while this node was their primary.")
       .value(sources.node.expired.load());
   page.counter("dhtd_evicted_total", "Entries that this node has evicted as their primary.")

@@ -40,6 +40,7 @@ struct MetricsSources {
   ProcessUsage process;
   std::uint64_t open_descriptors;
   std::chrono::system_clock::time_point started;
+  double collection_fill_ratio = 0;
 };
 
 std::string metrics_page(const MetricsSources& sources);
