@@ -135,6 +135,7 @@ server_redis_sources = files(
   'src/redis/protocol/reply_writer.cc',
   'src/redis/reply_queue.cc',
   'src/redis/scripts/known_scripts.cc',
+  'src/redis/scripts/receiver_counts.cc',
   'src/redis/scripts/renewal.cc',
   'src/redis/scripts/renewal_slot.cc',
   'src/redis/scripts/script.cc',
@@ -151,6 +152,7 @@ server_redis_sources = files(
   'src/redis/topology/slot_map.cc',
   'src/redis/transactions/cross_slot_copy.cc',
   'src/redis/transactions/entry_copies.cc',
+  'src/redis/transactions/full_collection.cc',
   'src/redis/transactions/key_job.cc',
   'src/redis/transactions/optimistic_transaction.cc',
   'src/redis/transactions/slot_transaction.cc',
@@ -195,7 +197,11 @@ server_operations_sources = files(
   'src/redis/commands/introspection.cc',
   'src/redis/commands/sentinel.cc',
   'src/redis/commands/server.cc',
+  'src/redis/topology/master_election.cc',
   'src/redis/topology/sentinel.cc',
+  'src/redis/topology/sentinel_channels.cc',
+  'src/redis/topology/sentinel_gossip.cc',
+  'src/redis/topology/sentinel_port.cc',
   'src/routes/activity.cc',
   'src/routes/cluster.cc',
   'src/routes/health.cc',
@@ -203,10 +209,6 @@ server_operations_sources = files(
   'src/routes/readiness.cc',
   'src/routes/status_json.cc',
   'src/routes/ui.cc',
-  'src/redis/topology/master_election.cc',
-  'src/redis/topology/sentinel_channels.cc',
-  'src/redis/topology/sentinel_gossip.cc',
-  'src/redis/topology/sentinel_port.cc',
 )
 
 server_uses = [asio_dep, cli11_dep, crypto_dep, fmt_dep, json_dep, llhttp_dep]

@@ -1,6 +1,6 @@
 # dhtd's Redis protocol: against the answers of redis-server, and with real clients.
 redis_test = {'env': harness_env, 'workdir': meson.project_source_root(), 'suite': 'redis', 'timeout': 300}
-foreach name : ['compare_answers', 'copy_recipe', 'cut_connection', 'hot_field']
+foreach name : ['compare_answers', 'copy_recipe', 'cut_connection', 'hidden_errors', 'hot_field']
   test('redis_' + name, system_python, args: ['-B', files(name + '.py'), dhtd_exe], kwargs: redis_test)
 endforeach
 test('redis_tenant_answers', system_python, args: ['-B', files('compare_answers.py'), tenant_server_exe, '--cases=20'],

@@ -3,7 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/model/collection.h"
+
 namespace dht::replica {
+
+void ReplicaOptions::note_large_value(std::string_view key, std::string_view value) const {
+  large_values->note(key, value.size());
+  // The mark is enough for a metric. The checksum would cost a pass over the value.
+  if (value.starts_with(base::kHashMark) || value.starts_with(base::kSetMark) ||
+      value.starts_with(base::kSortedSetMark))
+    large_values->note_collection(value.size());
+}
 
 PartitionCopy::PartitionCopy(PartitionId id, std::unique_ptr<PartitionStorage> entries, ReplicaRunner& runner,
                              CopyOwner& replica, const ReplicaOptions& settings)

@@ -48,9 +48,12 @@ struct ReplicaOptions {
   base::LargeValues* large_values = nullptr;
 
   /// Call this for each value that a client reads or writes.
-  void note_value(std::string_view key, std::size_t bytes) const {
-    if (bytes >= base::LargeValues::kLeastBytes && large_values != nullptr) large_values->note(key, bytes);
+  void note_value(std::string_view key, std::string_view value) const {
+    if (value.size() >= base::LargeValues::kLeastBytes && large_values != nullptr) note_large_value(key, value);
   }
+
+ private:
+  void note_large_value(std::string_view key, std::string_view value) const;
 };
 
 /// The upper bound of the cluster time. Expiries and remaining times count from it, so that no entry expires early.

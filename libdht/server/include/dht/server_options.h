@@ -99,7 +99,8 @@ struct ServerOptions {
   std::uint64_t scrub_bytes_per_s = kDefaultScrubBytesPerS;          ///< --scrub-rate
   SeedDiscovery discover_seeds{};                                    ///< for the names of `join`; it has no flag
   std::optional<std::uint16_t> sentinel_port{};
-  std::string advertise_sentinel{};  ///< empty: the host that Sentinel names for this node, and `sentinel_port`
+  std::string advertise_sentinel{};     ///< empty: the host that Sentinel names for this node, and `sentinel_port`
+  bool full_collection_is_oom = false;  ///< --full-collection-error oom
 };
 
 /// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.

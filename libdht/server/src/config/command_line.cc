@@ -118,6 +118,7 @@ class CommandLineParser {
   std::string tls_;
   std::string slow_;
   std::string redis_exec_;
+  std::string full_collection_error_;
   std::string sync_;
   std::string index_prefixes_;
   std::string audit_prefixes_;
@@ -286,6 +287,10 @@ void CommandLineParser::add_redis() {
       "What EXEC does with keys of several hash slots. by-slot: one transaction\nfor each slot. one-slot: refuse "
       "(default: by-slot)")
       ->check(CLI::IsMember({"by-slot", "one-slot"}).description(""));
+  add("--full-collection-error", full_collection_error_, "WORD",
+      "First word of the Redis error for a full hash, set or sorted set: err or\noom. phpredis throws only for oom. "
+      "Give it to all nodes (default: err)")
+      ->check(CLI::IsMember({"err", "oom"}).description(""));
 }
 
 void CommandLineParser::add_storage() {
@@ -409,6 +414,7 @@ dht::ServerOptions CommandLineParser::collect() const {
   };
   dht::ServerOptions options = options_;
   options.exec_needs_one_slot = redis_exec_ == "one-slot";
+  options.full_collection_is_oom = full_collection_error_ == "oom";
   if (!index_prefixes_.empty()) options.index_prefixes = CLI::detail::split(index_prefixes_, ',');
   if (!audit_prefixes_.empty()) options.audit_prefixes = CLI::detail::split(audit_prefixes_, ',');
   if (!sentinel_names_.empty()) options.sentinel_names = CLI::detail::split(sentinel_names_, ',');

@@ -52,6 +52,8 @@ constexpr std::chrono::milliseconds kMembersInterval{250};
 
 constexpr std::chrono::seconds kLargeValuesPeriod{30};
 
+constexpr std::chrono::seconds kCollectionFillInterval{1};
+
 /// Throws std::runtime_error if the limit of open files is too low.
 DescriptorBudget descriptor_budget(const dht::ServerOptions& options, bool is_durable) {
   rlimit limit{RLIM_INFINITY, RLIM_INFINITY};
@@ -292,6 +294,7 @@ redis::RedisParts Service::redis_parts() {
           .limits = limits_,
           .exec_needs_one_slot = options_.exec_needs_one_slot,
           .flush_needs_operate = options_.flush_needs_operate,
+          .full_collection_is_oom = options_.full_collection_is_oom,
           .cluster_port = cluster_address(options_).port,
           .now = steady_now,
           .wall_us = wall_us,
@@ -347,6 +350,7 @@ std::string Service::metrics_page() const {
   const std::uint64_t free_bytes = std::filesystem::space(options_.data_dir, has_no_disk).available;
   dht::DurationHistogram loop_steps;
   listener_->add_step_times_to(loop_steps);
+  const std::size_t collection_bytes = node_->inspection().large_values.largest_collection_bytes();
   return metrics::metrics_page({.version = DHTD_VERSION,
                                 .status = current_status(*admin_, state_),
                                 .node = node_->metrics(),
@@ -366,7 +370,8 @@ std::string Service::metrics_page() const {
                                 .has_refused_file = credentials_.has_refused_file(),
                                 .process = metrics::read_process_usage(),
                                 .open_descriptors = metrics::count_open_descriptors(),
-                                .started = started_});
+                                .started = started_,
+                                .collection_fill_ratio = collection_fill_.ratio(collection_bytes)});
 }
 
 void Service::repeat(asio::steady_timer& timer, std::chrono::milliseconds interval, std::function<void()> task) {
@@ -473,6 +478,8 @@ std::optional<dht::Status> Service::run() {
   if (!credentials_.empty())
     repeat(credentials_timer_, CredentialFiles::kPollInterval, [this] { credentials_.poll(); });
   repeat(large_values_timer_, kLargeValuesPeriod, [this] { node_->inspection().large_values.begin_period(); });
+  repeat(collection_fill_timer_, kCollectionFillInterval,
+         [this] { collection_fill_.check(node_->inspection().large_values.largest_collection_bytes(), steady_now()); });
   const auto until_the_end = asio::make_work_guard(control_);
   control_.run();
   return result_;

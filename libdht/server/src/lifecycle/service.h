@@ -33,6 +33,7 @@
 #include "lifecycle/stop_sequence.h"
 #include "listener/listener.h"
 #include "lua/script_threads.h"
+#include "metrics/collection_fill.h"
 #include "net/own_loop.h"
 #include "net/own_threads.h"
 #include "redis/scripts/script_router.h"
@@ -98,6 +99,7 @@ class Service {
   metrics::RequestMetrics redis_requests_;
   metrics::RequestMetrics native_requests_;
   dht::DurationHistogram storage_syncs_;
+  metrics::CollectionFill collection_fill_{options_.max_value_bytes, log_};
   asio::io_context control_;  ///< the loop of `run`
   std::list<dht::net::OwnLoop> serving_;
   dht::net::OwnThreads membership_thread_{1};
@@ -105,6 +107,7 @@ class Service {
   asio::steady_timer members_timer_{control_};
   asio::steady_timer credentials_timer_{control_};
   asio::steady_timer large_values_timer_{control_};
+  asio::steady_timer collection_fill_timer_{control_};
   std::unique_ptr<StopSequence> stop_sequence_;
   /// The scheduler runs on the first serving loop. So messages of other nodes that arrive on this loop need no other
   /// thread.

@@ -9,6 +9,7 @@
 #include "redis/commands/support/table_walk.h"
 #include "redis/protocol/error_texts.h"
 #include "redis/scripts/script_command.h"
+#include "redis/transactions/full_collection.h"
 
 namespace dhtd::redis {
 namespace {
@@ -155,12 +156,14 @@ void check_key(const listener::ConnectionLimits& limits, access::Database databa
 Translation checked_translation(const KeyCall& call) {
   Translation translation = call.command.translate(call);
   const listener::ConnectionLimits& limits = call.service.limits;
+  const bool is_oom = call.service.full_collection_is_oom;
   for (const Step& step : translation.steps) {
     const bool is_edit = step.action == Step::Action::edit;
     check_entry(limits, step.key, is_edit ? "" : step.value);
     const std::error_code error = dht::base::check_steps({&step, 1}, limits.max_key_bytes, limits.max_value_bytes);
-    if (error) throw CommandError(is_edit ? kCollectionTooLarge : error_text(error));
+    if (error) throw CommandError(is_edit ? full_collection_text(is_oom) : error_text(error));
   }
+  if (is_oom) report_full_collection_as_oom(translation);
   return translation;
 }
 

@@ -92,7 +92,9 @@ void ReplyQueue::note_complete(CommandNumber number, std::string& text, std::siz
   if (reply.is_refusable && !memory_.try_add(text.size() - begin)) {
     text.replace(begin, std::string::npos, error_reply(error_text(dht::Errc::overloaded))).shrink_to_fit();
   }
-  meter_.end(reply.ticket, result_of({text.data() + begin, text.size() - begin}, reply.is_refusable));
+  const std::string_view bytes(text.data() + begin, text.size() - begin);
+  if (bytes.starts_with('-')) unsupported_.note_error(bytes, host_.client());
+  meter_.end(reply.ticket, result_of(bytes, reply.is_refusable));
   if (reply.key) {
     meter_.time_last(host_.client(), reply.rest,
                      [&reply] { return activity::ShownKey::in(reply.database, reply.key.view()); });

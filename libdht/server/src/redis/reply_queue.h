@@ -22,6 +22,7 @@
 #include "listener/protocol.h"
 #include "redis/protocol/reply_writer.h"
 #include "redis/slot_use.h"
+#include "redis/unsupported.h"
 
 namespace dhtd::redis {
 
@@ -39,11 +40,12 @@ class ReplyQueue {
   using CommandNumber = std::uint64_t;
 
   ReplyQueue(listener::SessionHost& host, const ClusterAdmin& admin, const listener::ConnectionLimits& limits,
-             metrics::RequestMeter& meter) noexcept
+             metrics::RequestMeter& meter, UnsupportedLog& unsupported) noexcept
       : host_(host),
         admin_(admin),
         memory_(host.memory()),
         meter_(meter),
+        unsupported_(unsupported),
         limits_(limits),
         expected_reply_(limits.max_value_bytes) {}
 
@@ -123,6 +125,7 @@ class ReplyQueue {
   const ClusterAdmin& admin_;
   listener::MemoryShare& memory_;
   metrics::RequestMeter& meter_;
+  UnsupportedLog& unsupported_;
   const listener::ConnectionLimits& limits_;
   listener::OutputBuffer output_;
   dht::SharedBytes attached_;

@@ -1,4 +1,4 @@
-// LargeValues: the largest values that primaries have recently read or written. It notes nothing before the first
+// LargeValues: the largest values that primaries have recently read or written. It notes no key before the first
 // `begin_period`, and remembers two periods.
 //
 // Thread rule: all methods may be called from any thread, also under a partition's lock.
@@ -32,8 +32,20 @@ class LargeValues {
     if (bytes >= least_bytes_.load(std::memory_order_relaxed)) add(key, bytes);
   }
 
+  /// Collections have a maximum of their own, because larger strings may displace them from `recent`.
+  void note_collection(std::size_t bytes) noexcept {
+    std::size_t known = collection_bytes_.load(std::memory_order_relaxed);
+    while (bytes > known && !collection_bytes_.compare_exchange_weak(known, bytes)) {
+    }
+  }
+  std::size_t largest_collection_bytes() const {
+    const Lock lock(mutex_);
+    return std::max(collection_bytes_.load(), former_collection_bytes_);
+  }
+
   void begin_period() {
     const Lock lock(mutex_);
+    former_collection_bytes_ = collection_bytes_.exchange(0);
     former_ = std::exchange(present_, {});
     for (std::atomic<std::size_t>& hash : seen_)
       hash.store(0, std::memory_order_relaxed);
@@ -69,7 +81,9 @@ class LargeValues {
 
   std::atomic<std::size_t> least_bytes_ = SIZE_MAX;
   std::array<std::atomic<std::size_t>, 256> seen_{};  ///< hashes of key and size
+  std::atomic<std::size_t> collection_bytes_ = 0;
   mutable Mutex mutex_;
+  std::size_t former_collection_bytes_ DHT_GUARDED_BY(mutex_) = 0;
   std::vector<Touched> present_ DHT_GUARDED_BY(mutex_);
   std::vector<Touched> former_ DHT_GUARDED_BY(mutex_);
 };

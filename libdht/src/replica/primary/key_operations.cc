@@ -56,7 +56,7 @@ std::optional<ReadOutcome> KeyOperations::finish_get(const ReadRequest& request,
   if (read.error || !sequencer_.may_answer()) return ReadOutcome{Errc::not_applied, std::nullopt};
   if (read.entry) {
     effects.touched_bytes += read.entry->value.size();
-    copy_.options.note_value(request.key, read.entry->value.size());
+    copy_.options.note_value(request.key, read.entry->value.view());
     if (read.entry->expires_at_ms != 0 && expiry_.may_end(*read.entry, time)) {
       get_after_expiry(request, time, std::move(handler), effects);
       return std::nullopt;
@@ -176,7 +176,7 @@ std::optional<WriteOutcome> KeyOperations::apply_write(WriteJob& job, const Stor
     return answer_unchanged(job.key(), {{}, {0, false}}, handler);
   }
   effects.touched_bytes += job.request.value.size();
-  copy_.options.note_value(job.key(), job.request.value.size());
+  copy_.options.note_value(job.key(), job.request.value);
   if (copy_.storage.must_refuse(job.request.value.size())) return WriteOutcome{Errc::overloaded, {}};
   if (job.ttl.kind() != Ttl::Kind::none) {
     expiry_.note_lease(job.time.cluster);

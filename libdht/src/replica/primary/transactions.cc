@@ -85,7 +85,7 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
   expiry_.note_lease(job.time.cluster);
   if (job.run.read_bytes() >= base::LargeValues::kLeastBytes) {
     for (const base::TransactionRun::KeyState& state : job.run.keys())
-      copy_.options.note_value(state.key, state.entry ? state.entry->value.size() : 0);
+      copy_.options.note_value(state.key, state.entry ? state.entry->value.view() : "");
   }
   if (job.shortage.exists && job.run.has_read_too_much()) return TransactionOutcome{.error = Errc::out_of_memory};
   std::optional<ShortageCheck> check;
@@ -97,7 +97,7 @@ std::optional<TransactionOutcome> Transactions::run_steps(TransactionJob& job, T
   std::size_t changed_bytes = 0;
   for (const StorageChange& change : changes) {
     changed_bytes += change.value.size();
-    copy_.options.note_value(change.key, change.value.size());
+    copy_.options.note_value(change.key, change.value);
   }
   outcome.result.touched_bytes = job.run.read_bytes() + changed_bytes;
   effects.touched_bytes += outcome.result.touched_bytes;

@@ -128,7 +128,9 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
   } catch (const RefusedScript& error) {
     refusal_ = error_reply(error.what());
   } catch (const CommandError& error) {
-    add(fixed_reply(error_reply(error.what())));
+    std::string reply = error_reply(error.what());
+    context_.service.unsupported.note_error(reply, context_.host.client());
+    add(fixed_reply(std::move(reply)));
   }
 
   void defer(const CommandCall& call) {
@@ -234,6 +236,7 @@ class ExecRun : public std::enable_shared_from_this<ExecRun> {
 
   /// Repeats EXEC's error for each queued command, because phpredis waits for one reply per command.
   void fail(std::string_view error) {
+    context_.service.unsupported.note_error(error, context_.host.client());
     replier_.send([&](ReplyWriter& out) {
       queued_.items.empty() ? out.raw(error) : out.array(queued_.items.size());
       for (std::size_t i = 0; i < queued_.items.size(); ++i)
@@ -304,7 +307,7 @@ bool exec(const CommandCall& call, Replier& replier) {
     check_one_database(call, item);
   }
   const bool needs_one_slot = call.service.exec_needs_one_slot || !client.watched.empty();
-  if (needs_one_slot && slots_of_keys(call).is_several()) throw CommandError(kCrossSlot);
+  if (needs_one_slot && slots_of_keys(call).is_several()) throw CommandError(error_text(dht::Errc::different_slots));
   std::make_shared<ExecRun>(call, std::move(replier))->start();
   return true;
 }

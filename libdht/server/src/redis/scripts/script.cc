@@ -6,6 +6,7 @@
 #include "base/accounting/memory_budgets.h"
 #include "redis/protocol/arguments.h"
 #include "redis/protocol/error_texts.h"
+#include "redis/scripts/script_text.h"
 
 namespace dhtd::redis {
 namespace {
@@ -48,6 +49,7 @@ Script::Script(std::string digest, std::string_view source, const KnownScript* e
     : sha1(std::move(digest)), known(equivalent) {
   if (source.size() > kMaxScriptBytes) throw RefusedScript(limit_text("a script has at most 256 KiB"));
   text = source;
+  counts_receivers = may_use_publish_result(source);
   if (!source.starts_with("#!")) return;
   shebang_bytes = source.find('\n');
   if (shebang_bytes == std::string_view::npos) throw CommandError("ERR Invalid script shebang");

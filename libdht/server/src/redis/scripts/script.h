@@ -37,7 +37,8 @@ struct Script {
   std::string text;          ///< empty on a node without Lua
   const KnownScript* known;  ///< runs instead of the text, if it is not null
   std::size_t shebang_bytes = 0;
-  bool is_read_only = false;  ///< by the flag no-writes
+  bool is_read_only = false;      ///< by the flag no-writes
+  bool counts_receivers = false;  ///< see `may_use_publish_result`
   /// How its next call on this node begins.
   mutable std::atomic<ScriptPace> pace = ScriptPace::untried;
   mutable std::atomic<std::int64_t> estimate_bytes = -1;  ///< as in dht::base::Flow, for the calls of other members

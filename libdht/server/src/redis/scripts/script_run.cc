@@ -13,6 +13,7 @@
 #include "pubsub/subscriber_table.h"
 #include "redis/command_table.h"
 #include "redis/protocol/error_texts.h"
+#include "redis/scripts/receiver_counts.h"
 
 namespace dhtd::redis {
 namespace {
@@ -51,7 +52,7 @@ const Command& find_script_command(RedisService& service, Arguments words) try {
   return find_command(words);
 } catch (const UnknownCommand& error) {
   service.unsupported.note_command(error.name());
-  throw CommandError("ERR Unknown Redis command called from script");
+  throw CommandError(unknown_script_command_text(error.name()));
 } catch (const CommandError&) {
   throw CommandError("ERR Wrong number of args calling Redis command from script");
 }
@@ -102,7 +103,7 @@ class ScriptRun::Attempt final : public ScriptHost {
     if (publishes) return collect_message(call, out);
     if (command.name == "time") return write_time(service_, out);
     if (command.name != "ping" && command.name != "echo")
-      throw CommandError("ERR This Redis command is not allowed from script");
+      throw CommandError("ERR This Redis command is not allowed from script: '" + std::string(command.name) + "'.");
     if (call.size() > 2) throw wrong_number_of_arguments(command.name);
     call.size() == 2 ? out.bulk(call[1]) : out.status("PONG");
   }
@@ -168,7 +169,6 @@ class ScriptRun::Attempt final : public ScriptHost {
     }
   }
 
-  /// The number of receivers is not known before the commit.
   void collect_message(const KeyCall& call, ReplyWriter& out) {
     using dht::pubsub::TopicKind;
     if (!call[1].starts_with(request_.prefix) || call[1] == access::kSentinelChannel)
@@ -180,7 +180,8 @@ class ScriptRun::Attempt final : public ScriptHost {
     message_bytes_ += call[2].size();
     if (run_.messages_.size() > kMostMessages || message_bytes_ > kMostMessageBytes)
       abort_text = aborted_text("a script publishes at most 1024 messages and 8 MiB");
-    out.integer(0);
+    if (request_.script->counts_receivers && !run_.receivers_) run_.receivers_ = std::make_shared<ReceiverCounts>();
+    out.integer(run_.receivers_ ? run_.receivers_->count(run_.messages_.back()) : 0);
   }
 
   [[noreturn]] void refuse(const std::string& text) {
@@ -208,6 +209,17 @@ std::optional<std::uint32_t> ScriptRequest::slot() const {
   return key ? std::optional(database.slot_of(*key)) : std::nullopt;
 }
 
+bool ScriptRun::is_waiting() const { return receivers_ && receivers_->is_waiting(); }
+
+void ScriptRun::post(ScriptExecutor& executor, ScriptExecutor::Task task) const {
+  if (!receivers_) return executor.post(pace_, request_.tenant, std::move(task));
+  // The task may destroy this run before the call returns.
+  const std::shared_ptr<ReceiverCounts> receivers = receivers_;
+  receivers->when_answered([&executor, pace = pace_, tenant = request_.tenant, task = std::move(task)]() mutable {
+    executor.post(pace, tenant, std::move(task));
+  });
+}
+
 ScriptLimits ScriptRun::limits_of(const RedisService& service, dht::Duration time_left) const noexcept {
   const std::size_t value_bytes = service.limits.max_value_bytes;
   return {.cpu_time = milliseconds(pace_ == ScriptPace::slow ? 1000 : 5),
@@ -232,6 +244,7 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
                                               const EntryCopies& entries, dht::Instant deadline, dht::Instant& now) {
   outcome_ = {.run_time = outcome_.run_time};
   messages_.clear();
+  if (is_waiting()) return std::nullopt;
   Attempt attempt(*this, service, entries);
   const Arguments words = request_.words.get();
   const ScriptEnd end =
@@ -244,6 +257,11 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
   outcome_.is_malformed = end == ScriptEnd::malformed;
   if (outcome_.is_malformed) service.scripts.erase(request_.script->sha1);
   if (!request_.only_compiles) note_pace(end, pace_ == ScriptPace::slow && now - began > kLongRun);
+  if (receivers_ && receivers_->ask_members(dht::pubsub::broker_of(service.unchecked_table))) {
+    messages_.clear();
+    outcome_.reply = std::string();
+    return std::nullopt;
+  }
   if (end == ScriptEnd::replied && !attempt.has_found_keys()) {
     outcome_.has_written = attempt.used.has_changes();
     for (const Step& step : request_.reports_changes ? attempt.used.changing_steps() : std::vector<Step>())

@@ -22,6 +22,8 @@
 
 namespace dhtd::redis {
 
+class ReceiverCounts;
+
 /// A task begins no further script after this time, so that other slots get their turn.
 inline constexpr std::chrono::milliseconds kScriptTaskTime{5};
 
@@ -78,15 +80,15 @@ class ScriptRun {
   const ScriptRequest& request() const noexcept { return request_; }
   std::optional<std::uint32_t> slot() const noexcept { return slot_; }
   ScriptPace pace() const noexcept { return pace_; }
-  void post(ScriptExecutor& executor, ScriptExecutor::Task task) const {
-    executor.post(pace_, request_.tenant, std::move(task));
-  }
+  /// True while other members count subscribers. Meanwhile `attempt` returns nullopt, and `post` holds its task back.
+  bool is_waiting() const;
+  void post(ScriptExecutor& executor, ScriptExecutor::Task task) const;
   void add_keys_to(OptimisticTransaction& transaction) const {
     request_.for_each_key([&transaction](std::string_view key) { transaction.need(key); });
   }
 
   /// Returns the entries that the script has used, as it has left them. They are none if it was aborted. Returns
-  /// nullopt if it needs another attempt, because it has found further keys, or has become slow. Advances `now`.
+  /// nullopt if it needs another attempt, because it has found new keys or channels, or is slow. Advances `now`.
   std::optional<EntryCopies> attempt(Interpreter& interpreter, RedisService& service, const EntryCopies& entries,
                                      dht::Instant deadline, dht::Instant& now);
 
@@ -107,6 +109,7 @@ class ScriptRun {
   unsigned restarts_ = 0;  ///< for further keys
   ScriptOutcome outcome_;
   std::vector<dht::pubsub::Message> messages_;
+  std::shared_ptr<ReceiverCounts> receivers_;  ///< null until the script needs the result of a PUBLISH
 };
 
 /// `handler` gets an empty text, or the error reply that must replace the script's own. `messages` must not be empty.

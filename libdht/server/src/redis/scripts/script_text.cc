@@ -31,6 +31,31 @@ std::size_t size_of_token(std::string_view text) {
   return std::max<std::size_t>(1, static_cast<std::size_t>(std::ranges::find_if_not(text, is_in_name) - text.begin()));
 }
 
+/// True if an expression must follow the token.
+bool precedes_expression(std::string_view token) {
+  constexpr std::string_view kKeywords[] = {"and", "elseif", "if", "in", "not", "or", "return", "until", "while"};
+  return std::ranges::count(kKeywords, token) != 0 || token.find_first_of("=({[,.+-*/%^#<>") == 0;
+}
+
+/// Removes the next token from `text`, with the blanks and comments before it. Empty at the end.
+std::string_view take_token(std::string_view& text) {
+  while (!text.empty()) {
+    const std::string_view token = text.substr(0, size_of_token(text));
+    text.remove_prefix(token.size());
+    if (!token.starts_with("--") && !dht::base::is_space(token.front())) return token;
+  }
+  return {};
+}
+
+/// `rest` follows the name `redis`.
+bool may_be_publish_call(std::string_view rest) {
+  if (take_token(rest) != ".") return true;
+  if (!take_token(rest).ends_with("call")) return false;
+  if (take_token(rest) != "(") return true;
+  const std::string command = to_lower(take_token(rest));
+  return command.find_first_of("'\"") != 0 || command.find("publish") != std::string::npos || take_token(rest) == ".";
+}
+
 }  // namespace
 
 std::string sha1_of(std::string_view text) {
@@ -69,6 +94,24 @@ std::string normal_form_of(std::string_view script) {
     previous = token;
   }
   return form;
+}
+
+bool may_use_publish_result(std::string_view script) {
+  // `size_of_token` knows neither escaped quotes nor long strings.
+  for (const std::string_view unclear : {"\\'", "\\\"", "[[", "[="}) {
+    if (script.find(unclear) != std::string_view::npos) return true;
+  }
+  int open_tables = 0;
+  for (std::string_view previous; !script.empty();) {
+    const std::string_view token = take_token(script);
+    if (token == "_G") return true;
+    if (token == "{") ++open_tables;
+    if (token == "}") --open_tables;
+    if (token == "redis" && (open_tables > 0 || precedes_expression(previous)) && may_be_publish_call(script))
+      return true;
+    previous = token;
+  }
+  return false;
 }
 
 }  // namespace dhtd::redis

@@ -15,4 +15,7 @@ std::string sha1_of(std::string_view text);
 /// semicolons, the kind of quotes, the letter case of quoted text and the names of local variables.
 std::string normal_form_of(std::string_view script);
 
+/// False if each call that could be a PUBLISH is a statement, so that the script ignores the number of receivers.
+bool may_use_publish_result(std::string_view script);
+
 }  // namespace dhtd::redis

@@ -89,7 +89,7 @@ RedisSession::RedisSession(RedisProtocol& protocol, RedisService& service, View 
       memory_(host.memory()),
       commands_(all_commands()),
       reader_(service.limits.max_batch_bytes),
-      replies_(host, service.admin, service.limits, protocol.meter()),
+      replies_(host, service.admin, service.limits, protocol.meter(), service.unsupported),
       client_{.view = view, .port = protocol.port(), .id = observed_.id()} {
   ++service.connections;
 }

@@ -146,9 +146,10 @@ std::string SlotTransaction::stop_reply() const {
 
 SlotTransaction::Progress SlotTransaction::run_scripts(Interpreter& interpreter) {
   const auto is_slow = [this] { return present_script().pace() == ScriptPace::slow; };
+  const auto may_run_here = [&] { return !is_slow() && !present_script().is_waiting(); };
   const dht::Instant end = service_.now() + (is_slow() ? dht::Duration() : kScriptTaskTime);
   Progress progress = run_script(interpreter);
-  while ((progress == Progress::deciding || (progress == Progress::needs_interpreter && !is_slow())) &&
+  while ((progress == Progress::deciding || (progress == Progress::needs_interpreter && may_run_here())) &&
          service_.now() < end)
     progress = progress == Progress::deciding ? decide_next() : run_script(interpreter);
   return progress;
