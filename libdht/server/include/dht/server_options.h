@@ -101,6 +101,7 @@ struct ServerOptions {
   std::optional<std::uint16_t> sentinel_port{};
   std::string advertise_sentinel{};     ///< empty: the host that Sentinel names for this node, and `sentinel_port`
   bool full_collection_is_oom = false;  ///< --full-collection-error oom
+  bool query_plus_is_blank = false;     ///< --query-plus blank
 };
 
 /// Each audit line in `ServerOptions::log` begins with this text. dhtd writes these lines at any --log-level.
@@ -112,6 +113,7 @@ struct FlagHelp {
   std::string names{};       ///< such as "-p,--port"
   std::string value_name{};  ///< such as "PORT"; empty if the flag takes no value
   std::string description{};
+  std::string group{};  ///< the heading above the flag in --help
 };
 
 /// The parts of the text of --help.
