@@ -219,15 +219,18 @@ TEST_CASE("decoded collections: the index stays open, and its memory is bounded 
   }
 }
 
-TEST_CASE("decoded collections: each edit of a transaction counts with the whole value") {
-  const std::string set = large_sorted_set();
-  const dht::Edit edit = dht::Edit::find_score("absent");
-  const std::vector steps(dht::kMaxTransactionSteps, edit.on("k"));
-  dht::base::TransactionRun run(steps);
-  run.set_entry(0, dht::StoredEntry{.value = dht::Value(set)});
-  CHECK(run.run(1, set.size(), [] { return dht::Version{1}; }) == dht::Errc::too_large);
-  CHECK(run.result().failed_step == dht::kMaxEditedBytes / set.size() + 1);
-  CHECK(run.keys()[0].index->is_open());
+TEST_CASE("decoded collections: an edit of a sorted set counts with the number of members, not their bytes") {
+  for (const int members : {16'000, 40'000}) {
+    dht::base::CollectionWriter out(ValueType::sorted_set);
+    for (int i = 0; i < members; ++i)
+      out.add(std::to_string(i), encode_score(i));
+    const dht::Edit edit = dht::Edit::erase_score("7");
+    const std::vector steps(dht::kMaxTransactionSteps, edit.on("k"));
+    dht::base::TransactionRun run(steps);
+    run.set_entry(0, dht::StoredEntry{.value = dht::Value(std::move(out).finish().value())});
+    CHECK(run.run(1, dht::kDefaultMaxValueBytes, [] { return dht::Version{1}; }) ==
+          (members == 16'000 ? std::error_code() : dht::Errc::too_large));
+  }
 }
 
 }  // namespace

@@ -14,6 +14,8 @@ namespace {
 
 /// Each element scans and moves the index, so one pass over the stored form is faster for more elements than this.
 constexpr std::size_t kMostIndexedNames = 64;
+/// For each name of an edit, because each scans and moves the index.
+constexpr std::size_t kCountedBytesPerMember = 2;
 
 bool is_range_edit(std::optional<SortedSetEdit> kind) noexcept {
   return kind == SortedSetEdit::erase_scores || kind == SortedSetEdit::erase_ranks || kind == SortedSetEdit::pop_ranks;
@@ -104,6 +106,14 @@ std::optional<ValueType> indexed_type_for(std::string_view edit) noexcept {
   std::size_t names = 0;
   if (!type || !visit_edited_names(edit, [&names](std::string_view) { ++names; })) return std::nullopt;
   return names <= kMostIndexedNames ? type : std::nullopt;
+}
+
+std::size_t bytes_saved_by_index(std::string_view edit, const IndexedCollection& collection) noexcept {
+  if (!sorted_set_kind_of(edit)) return 0;
+  std::size_t names = 0;
+  visit_edited_names(edit, [&names](std::string_view) { ++names; });
+  return collection.value_bytes() -
+         std::min(collection.value_bytes(), names * collection.size() * kCountedBytesPerMember);
 }
 
 std::optional<EditResult> apply_indexed_edit(std::string_view edit, IndexedCollection& collection,

@@ -16,6 +16,9 @@ namespace dht::base {
 /// The type that the edit works on, or nullopt if an index does not make the edit faster.
 std::optional<ValueType> indexed_type_for(std::string_view edit) noexcept;
 
+/// How much less than the whole value an indexed edit counts for kMaxEditedBytes.
+std::size_t bytes_saved_by_index(std::string_view edit, const IndexedCollection& collection) noexcept;
+
 /// Like `apply_edit`, but changes `collection` and leaves `EditResult::value` empty. Returns nullopt, and changes
 /// nothing, if the edit must run on the stored form.
 std::optional<EditResult> apply_indexed_edit(std::string_view edit, IndexedCollection& collection,

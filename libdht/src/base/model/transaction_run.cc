@@ -13,6 +13,7 @@
 #include "base/model/collection_query.h"
 #include "base/model/edit.h"
 #include "base/model/entry_index.h"
+#include "base/model/indexed_edit.h"
 #include "base/model/indexed_query.h"
 
 bool dht::TransactionStep::may_write() const noexcept {
@@ -305,7 +306,9 @@ EditResult TransactionRun::edit_value(const TransactionStep& step, KeyState& sta
 /// Returns true if the entry has changed.
 bool TransactionRun::edit(const TransactionStep& step, KeyState& state, StepResult& result, std::uint64_t now_ms) {
   std::optional<StoredEntry>& entry = state.entry;
+  const std::size_t saved_bytes = is_indexed(state) ? bytes_saved_by_index(step.value, state.index->collection()) : 0;
   EditResult edited = edit_value(step, state);
+  if (is_indexed(state)) edited_bytes_ -= saved_bytes;
   result.error = edited.error;
   result.is_done = !edited.error;
   if (edited.answer) result.value = Value(*std::move(edited.answer));
