@@ -246,7 +246,7 @@ void ClusterBroker::end_censuses(Effects& effects) {
     if (open.census.is_complete(members_)) {
       effects.call(std::move(open.handler), std::error_code(), std::move(open.census.counts()));
     } else if (open.deadline <= parts_.scheduler.now()) {
-      effects.call(std::move(open.handler), make_error_code(Errc::not_applied), SubscriberCounts());
+      effects.call(std::move(open.handler), make_error_code(Errc::not_applied), std::move(open.census.counts()));
     }
   }
   std::erase_if(censuses_, [](const auto& item) { return !item.second.handler; });

@@ -54,13 +54,13 @@ TEST_CASE_FIXTURE(Publishing, "PUBLISH in a script counts the subscribers of all
   CHECK(ask(plain, "GET " + key) == "$1\r\n4\r\n");
 }
 
-TEST_CASE_FIXTURE(Publishing, "while a member is silent, a script counts the subscribers of its own node") {
+TEST_CASE_FIXTURE(Publishing, "while a member is silent, a script counts the subscribers of the others") {
   confirm(local, "SUBSCRIBE news");
   confirm(remote, "SUBSCRIBE news");
   cluster.pause(0);
   eval("redis.call('set', KEYS[1], redis.call('publish', 'news', 'x'))");
   cluster.resume(0);
-  CHECK(ask(plain, "GET " + key) == "$1\r\n1\r\n");
+  CHECK(ask(plain, "GET " + key) == "$1\r\n2\r\n");
 }
 
 TEST_CASE_FIXTURE(Publishing, "a script runs again only if it uses the result of PUBLISH, and at most three times") {
@@ -68,6 +68,12 @@ TEST_CASE_FIXTURE(Publishing, "a script runs again only if it uses the result of
   CHECK(service.scripts_begun.exchange(0) == 1);
   CHECK(eval("return redis.call('publish', math.random(1e9), 'x')") == ":0\r\n");
   CHECK(service.scripts_begun.load() == 4);
+}
+
+TEST_CASE_FIXTURE(Publishing, "restarts for undeclared keys do not use up the rounds of counting") {
+  confirm(remote, "SUBSCRIBE c300");
+  CHECK(eval("local n for i = 1, 300 do redis.call('get', '{' .. KEYS[1] .. '}' .. i) "
+             "n = redis.call('publish', 'c' .. i, 'x') end return n") == ":1\r\n");
 }
 
 TEST_CASE("a use of the result of PUBLISH is found among other statements") {

@@ -21,7 +21,9 @@ constexpr std::chrono::milliseconds kCountingDeadline{250};
 
 /// The pattern may come from another member.
 bool pattern_covers(const std::string& pattern, const std::string& channel) try {
-  return dht::base::GlobPattern(pattern).matches(channel);
+  // Compiling is slow, and the literal start rules out most patterns.
+  return channel.starts_with(std::string_view(pattern).substr(0, pattern.find_first_of("*?[\\"))) &&
+         dht::base::GlobPattern(pattern).matches(channel);
 } catch (const std::invalid_argument&) {
   return false;
 }
@@ -59,12 +61,12 @@ bool ReceiverCounts::ask_members(const std::shared_ptr<dht::pubsub::Broker>& bro
   return true;
 }
 
-/// If a member does not answer, only the subscribers of this node count.
+/// A timeout comes with the counts of the members that have answered. After other errors this node's subscribers count.
 void ReceiverCounts::ask(const std::shared_ptr<dht::pubsub::Broker>& broker, const TopicQuery& query) {
   broker->count(
       query, kCountingDeadline,
       [self = shared_from_this(), broker, own = query](std::error_code error, const SubscriberCounts& counts) mutable {
-        if (!error || own.only_own) return self->take(own.kind, counts);
+        if (!error || !counts.empty() || own.only_own) return self->take(own.kind, counts);
         own.only_own = true;
         self->ask(broker, own);
       });

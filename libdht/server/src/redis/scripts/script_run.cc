@@ -257,12 +257,12 @@ std::optional<EntryCopies> ScriptRun::attempt(Interpreter& interpreter, RedisSer
   outcome_.is_malformed = end == ScriptEnd::malformed;
   if (outcome_.is_malformed) service.scripts.erase(request_.script->sha1);
   if (!request_.only_compiles) note_pace(end, pace_ == ScriptPace::slow && now - began > kLongRun);
-  if (receivers_ && receivers_->ask_members(dht::pubsub::broker_of(service.unchecked_table))) {
-    messages_.clear();
-    outcome_.reply = std::string();
-    return std::nullopt;
-  }
   if (end == ScriptEnd::replied && !attempt.has_found_keys()) {
+    if (receivers_ && receivers_->ask_members(dht::pubsub::broker_of(service.unchecked_table))) {
+      messages_.clear();
+      outcome_.reply = std::string();
+      return std::nullopt;
+    }
     outcome_.has_written = attempt.used.has_changes();
     for (const Step& step : request_.reports_changes ? attempt.used.changing_steps() : std::vector<Step>())
       outcome_.changes.push_back({std::string(step.key), step.action == Step::Action::erase});
