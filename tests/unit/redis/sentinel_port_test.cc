@@ -150,6 +150,21 @@ TEST_CASE_FIXTURE(Sentinels, "a stopping master tells its own subscribers the su
     CHECK(subscribers[i]->receive() == switch_message(before, master_at(before % 3 + 1)));
 }
 
+TEST_CASE_FIXTURE(Sentinels, "a leaving master tells its own subscribers the successor") {
+  const std::size_t before = master_at(1);
+  run_for(1s);
+  RedisWire subscriber(nodes[before]->service, redis::View::sentinel);
+  subscriber.ask("PSUBSCRIBE *master");
+  cluster.network().set_latency(30ms, 30ms);  // so that the leave outlasts the election
+  cluster.node(before).leave([](auto&&...) {});
+  std::string heard;
+  for (int step = 0; step < 30; ++step) {
+    run_for(100ms);
+    heard += subscriber.receive();
+  }
+  CHECK(heard == switch_message(before, master_at(before % 3 + 1)));
+}
+
 TEST_CASE_FIXTURE(Sentinels, "an unready Sentinel closes connections without a reply") {
   RedisWire subscriber(nodes[1]->service, redis::View::sentinel);
   subscriber.ask("SUBSCRIBE +switch-master");
@@ -162,7 +177,8 @@ TEST_CASE_FIXTURE(Sentinels, "an unready Sentinel closes connections without a r
   }
   run_for(nodes[1]->admin.deadline() + 2s);
   RedisWire client(nodes[1]->service, view);
-  CHECK(client.ask("PING").empty());
+  if (view == redis::View::one_redis) CHECK(client.ask("PING") == "+PONG\r\n");
+  CHECK(client.ask(view == redis::View::sentinel ? "PING" : "GET k").empty());
   CHECK(client.session().end() != listener::SessionEnd::none);
   CHECK(subscriber.receive().empty());
   CHECK(subscriber.session().end() != listener::SessionEnd::none);

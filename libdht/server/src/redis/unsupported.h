@@ -34,7 +34,7 @@ class UnsupportedLog {
   /// `name` comes from the client. A subcommand is named like "client|list".
   void note_command(std::string_view name);
   void note_script(std::string_view sha1);
-  /// Logs only a channel or pattern of keyspace notifications.
+  /// Logs only keyspace notifications, and the channels that go-redis expects of a Sentinel.
   void note_subscription(std::string_view topic);
   /// Logs advice if the reply is CROSSSLOT, once for each client name. Call this on the client's thread.
   void note_error(std::string_view reply, const activity::Client& client);

@@ -253,7 +253,7 @@ bool RedisSession::needs_slots() const noexcept {
 bool RedisSession::passes_sentinel(const Command& command) {
   SentinelPort& sentinel = *service_.sentinel_port;
   if (client_.view != View::sentinel) {
-    if (client_.view == View::cluster || !sentinel.has_left()) return true;
+    if (client_.view == View::cluster || command.answer != nullptr || !sentinel.has_left()) return true;
     host_.log_refusal("closed, because this node has left its cluster, and Sentinel clients must go to a member");
     is_closing_ = true;
     return false;

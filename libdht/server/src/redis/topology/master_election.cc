@@ -36,8 +36,10 @@ MasterElection::Recipients MasterElection::advance(Facts facts) {
   } else if (is_due) {
     recipients = regular_recipients();
   }
-  // A stopping node still tells its subscribers the successor.
-  if ((is_in_sync_ || facts_.is_stopping) && !choice_.is_vacant() && is_eligible(choice_.member))
+  // A node that stops or leaves still tells its subscribers the successor.
+  const dht::NodeRecord* const self = facts_.map->find(facts_.self);
+  const bool departs = facts_.is_stopping || (self != nullptr && self->state == dht::NodeState::leaving);
+  if ((is_in_sync_ || departs) && !choice_.is_vacant() && is_eligible(choice_.member))
     master_ = *facts_.map->find(choice_.member);
   return choice_ == before ? recipients : peers();
 }
@@ -70,7 +72,7 @@ MasterElection::Recipients MasterElection::run_poll(bool repeats) {
   // A node that knows nothing and reaches nobody would replace a healthy master.
   const bool is_informed = choice_.term != 0 || !poll_->answered.empty();
   if (!silent.empty() && (facts_.now < poll_->deadline || !is_informed))
-    return begins || repeats ? peers() : Recipients();
+    return begins || repeats ? silent : Recipients();
   is_in_sync_ = true;
   if (choice_.is_vacant() && !poll_->has_better_candidate)
     adopt({std::max(facts_.map->revision, choice_.revision), choice_.term + 1, facts_.self});

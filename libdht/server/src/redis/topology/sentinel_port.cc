@@ -80,8 +80,13 @@ std::vector<dht::NodeRecord> SentinelPort::other_sentinels() const {
 }
 
 void SentinelPort::note_name(std::string_view name) {
+  dht::pubsub::Effects effects;
   const dht::base::Lock lock(mutex_);
   add_announced_name(names_, name, listed_names_);
+  if (!log_ || names_.contains(name) || std::exchange(has_dropped_name_, true)) return;
+  effects.call(log_, dht::LogLevel::warning,
+               std::string("a Sentinel client will hear of no switch, because the name of its master has a blank, is "
+                           "too long, or is one of too many. List the names of your clients in --sentinel-names"));
 }
 
 void SentinelPort::advance(dht::pubsub::Effects& effects) {

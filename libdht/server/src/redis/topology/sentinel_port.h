@@ -69,6 +69,7 @@ class SentinelPort {
   mutable dht::base::Mutex mutex_;
   MasterElection election_ DHT_GUARDED_BY(mutex_);
   AnnouncedNames names_ DHT_GUARDED_BY(mutex_);
+  bool has_dropped_name_ DHT_GUARDED_BY(mutex_) = false;
   std::optional<dht::Address> announced_ DHT_GUARDED_BY(mutex_);
   dht::Instant last_current_ DHT_GUARDED_BY(mutex_){};
   /// Set while this node is ready, but does not know the master.
