@@ -71,7 +71,7 @@ def faults_of(page, examples, most_lines):
 def unfounded_cases(doc):
     """The quotations in the list of what the simulator avoids that guarantees.md does not have."""
     promised = " ".join((doc / "guarantees.md").read_text(encoding="utf-8").split())
-    section = (doc / "contributing.md").read_text(encoding="utf-8").split("### What the simulator avoids")[1]
+    section = (doc / "internals/simulator.md").read_text(encoding="utf-8").split("## What the simulator avoids")[1]
     rows = [row for row in section.split("\n#")[0].splitlines() if row.startswith("| ")][1:]
     return [quote for quote in (row.split(" | ")[-1].strip('" |') for row in rows) if quote not in promised]
 
@@ -87,7 +87,7 @@ def main():
     faults = [(page, fault) for page, most in limits.items() for fault in faults_of(page, examples, most)]
     listed = {file for file, _ in links_of(index)} | {index}
     faults += [(page, "the index does not list it") for page in manual if page not in listed]
-    faults += [(index.parent / "contributing.md", f"guarantees.md does not say: {quote}")
+    faults += [(index.parent / "internals/simulator.md", f"guarantees.md does not say: {quote}")
                for quote in unfounded_cases(index.parent)]
     for page, fault in faults:
         print(f"{page.relative_to(root)}: {fault}")

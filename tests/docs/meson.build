@@ -1,6 +1,7 @@
 # Checks of the manual.
 if get_option('b_sanitize') == 'none'
   test('docs_pages', python, args: ['-B', files('check_pages.py'), meson.project_source_root()], suite: 'docs')
+  test('docs_api_index', python, args: ['-B', files('check_api_index.py'), meson.project_source_root()], suite: 'docs')
   if builds_apps
     test('docs_configuration', python, suite: 'docs',
          args: ['-B', files('configuration.py'), dhtd_exe, files('../../libdht/doc/configuration.md')])
