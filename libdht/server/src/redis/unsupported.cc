@@ -44,7 +44,8 @@ constexpr CommandFamily kMissingFamilies[] = {
 
 /// Anything else may be a value or a password that a confused client has sent in place of a command.
 bool looks_like_name(std::string_view word) noexcept {
-  return word.size() <= kLongestLoggedName && std::ranges::all_of(word, [](char c) {
+  const std::string_view subcommand = word.starts_with("client|") ? word.substr(word.find('|') + 1) : word;
+  return subcommand.size() <= kLongestLoggedName && std::ranges::all_of(word, [](char c) {
            return (c >= 'a' && c <= 'z') || std::string_view("._-|").find(c) != std::string_view::npos;
          });
 }

@@ -132,6 +132,7 @@ bool renew_across_slots(const CommandCall& call, Replier& replier) {
   if (refusal.empty()) return false;
   std::optional<ScriptRequest> request = request_in_any_slots(call);
   if (!request) return false;
+  refusal += " A script over several slots may only read, and lengthen expiries that exist.";
   run_renewal(call.context(), *std::move(request), std::move(refusal), reply_with_result(replier));
   return true;
 }

@@ -54,7 +54,7 @@ inline constexpr const char* kCrossSlot = "CROSSSLOT Keys in request don't hash 
 inline constexpr const char* kStringTooLong = "ERR string exceeds maximum allowed size (option --max-value-bytes)";
 inline constexpr const char* kWrongType = "WRONGTYPE Operation against a key holding the wrong kind of value";
 inline constexpr const char* kCollectionTooLarge =
-    "ERR nothing was changed: a hash or set is one value, and it or this command would be larger than "
+    "ERR this command has changed nothing: a hash, set or sorted set is one value, and would be larger than "
     "--max-value-bytes. Spread the elements over several keys, or raise the limit.";
 inline constexpr const char* kForgedValue =
     "ERR nothing was changed, because this string would look like a hash or set of dhtd. Use HSET or SADD, or copy "

@@ -77,9 +77,9 @@
 //   damage ends no process       a damaged member keeps running
 //   damage is found              after a scrub no copy has a flipped bit that the status does not name
 //   damage loses nothing         no read takes a damaged entry for an absent one
-//   safe replacement             a directory is called replaceable only if each of its partitions has another whole
-//   copy damage is repaired           the cluster gets all its copies back, unless a last copy is damaged readable
-//   entries are served  a damaged last copy refuses only the damaged keys
+//   safe replacement             a directory is called replaceable only if each partition has another whole copy
+//   damage is repaired           the cluster gets all its copies back, unless a last copy is damaged
+//   readable entries are served  a damaged last copy refuses only the damaged keys
 //
 // In a *twin run* copies of data directories start at any moment, or one wall clock jumps while members restart. The
 // originals stay linearizable beside copies with seeds of their own, and if a copy replaces a silent original. Also:
