@@ -3,7 +3,8 @@
 Usage: check_pages.py SOURCE_ROOT
 
 Each block of C++ must be part of a file in examples/, which CI compiles and runs. A line `// ...` stands for omitted
-lines. Links to other sites are not followed.
+lines. Links to other sites are not followed. The pages for users describe the current release, so among them only
+upgrades.md may name an older one.
 """
 import pathlib
 import re
@@ -11,6 +12,7 @@ import sys
 
 MOST_LINES = 500
 MOST_README_LINES = 150
+MAY_NAME_OLD_RELEASES = ("upgrades.md", "contributing.md")
 FENCED = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 
 
@@ -27,7 +29,7 @@ def anchors_of(page):
 def links_of(page):
     """Yields the file and the anchor of each link."""
     prose = re.sub(r"`[^`\n]*`", "", prose_of(page))
-    for link in re.findall(r'(?:\]\(|src=")([^)"\s]+)', prose):
+    for link in re.findall(r'(?m)(?:\]\(|src="|^\[[^\]\n]+\]: )([^)"\s]+)', prose):
         if not re.match(r"\w+:", link):
             path, _, anchor = link.partition("#")
             yield (page.parent / path).resolve() if path else page, anchor
@@ -76,6 +78,20 @@ def unfounded_cases(doc):
     return [quote for quote in (row.split(" | ")[-1].strip('" |') for row in rows) if quote not in promised]
 
 
+def old_releases(root: pathlib.Path) -> set[str]:
+    """The minor releases in the changelog, such as "0.2", except that of meson.build."""
+    released = re.findall(r"(?m)^## (\d+\.\d+)\.\d", (root / "CHANGELOG.md").read_text(encoding="utf-8"))
+    current = re.findall(r"\bversion *: *'(\d+\.\d+)\.", (root / "meson.build").read_text(encoding="utf-8"))[0]
+    return set(released) - {current}
+
+
+def releases_named(page: pathlib.Path) -> set[str]:
+    """The minor releases that a page names, as in "0.2.0" or "release 0.2". "0.2 s" and "10.0.2.0" name none."""
+    text = page.read_text(encoding="utf-8")
+    return {*re.findall(r"(?<![\d.])(\d+\.\d+)\.\d+(?!\.?\d)", text),
+            *re.findall(r"(?i)\b(?:release|version)s?\s+(\d+\.\d+)", text)}
+
+
 def main():
     root = pathlib.Path(sys.argv[1]).resolve()
     index = root / "libdht/doc/README.md"
@@ -89,6 +105,11 @@ def main():
     faults += [(page, "the index does not list it") for page in manual if page not in listed]
     faults += [(index.parent / "internals/simulator.md", f"guarantees.md does not say: {quote}")
                for quote in unfounded_cases(index.parent)]
+    old = old_releases(root)
+    for_users = [root / "README.md", *sorted(index.parent.glob("*.md"))]
+    faults += [(page, f"it names the old release {release}: move this fact to upgrades.md")
+               for page in for_users if page.name not in MAY_NAME_OLD_RELEASES
+               for release in sorted(releases_named(page) & old)]
     for page, fault in faults:
         print(f"{page.relative_to(root)}: {fault}")
     print(f"{len(limits)} pages, {len(faults)} faults")
