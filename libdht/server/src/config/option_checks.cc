@@ -12,6 +12,7 @@
 #include "base/url_scheme.h"
 #include "config/container_limits.h"
 #include "http/allowed_hosts.h"
+#include "node/runtime/option_rules.h"
 
 namespace dhtd {
 namespace {
@@ -46,20 +47,40 @@ void check_security(const dht::ServerOptions& options, std::vector<std::string>&
   }
 }
 
-/// The node checks this too, but cannot name the sources of the options.
 void check_min_copies(const dht::ServerOptions& options, const OptionSources& sources) {
-  const std::uint32_t minimum = options.min_copies.value_or(1);
-  if (minimum <= 1) return;
-  const auto refuse = [&](std::string_view need, const std::string& option) {
-    throw std::invalid_argument(fmt::format("{} {} needs {}, which {} prevents; change one of the two",
-                                            source_of("--min-copies", sources), minimum, need,
-                                            source_of(option, sources)));
-  };
-  if (options.replicas && minimum >= *options.replicas)
-    refuse(fmt::format("{} copies, so that a member can restart", minimum + 1), "--replicas");
-  if (options.keep_protocol) refuse("protocol version 4", "--keep-protocol");
-  if (!options.sync_answers && !options.data_dir.empty())
-    refuse("every write on disk before its answer (--sync always)", "--sync");
+  if (options.min_copies.value_or(1) <= 1) return;
+  const auto conflict =
+      dht::node::find_copy_conflict({.replicas = options.replicas,
+                                     .min_copies = options.min_copies,
+                                     .keeps_protocol = options.keep_protocol,
+                                     .skips_syncs = !options.sync_answers && !options.data_dir.empty()});
+  if (!conflict) return;
+  const std::string need = *options.min_copies >= dht::kMostReplicas
+                               ? "more copies than a cluster can have"
+                               : "another setting of " + source_of(conflict->flag, sources);
+  throw std::invalid_argument(fmt::format("{} {} needs {}: {}", source_of("--min-copies", sources), *options.min_copies,
+                                          need, conflict->message));
+}
+
+void check_wildcard_host(const dht::ServerOptions& options, const OptionSources& sources) {
+  constexpr std::string_view kWildcards[] = {"0.0.0.0", "0", "*", "::", "[::]", "::0", "[::0]"};
+  if (options.join.empty() || !options.advertise.empty() || std::ranges::count(kWildcards, options.host) == 0) return;
+  throw std::invalid_argument(
+      fmt::format("this node cannot join other nodes: {} is {}, which is no address that they can connect to. Add "
+                  "--advertise HOST:PORT",
+                  source_of("--host", sources), options.host));
+}
+
+void warn_of_blank_in_prefix(const std::string& option, const std::vector<std::string>& prefixes,
+                             std::vector<std::string>& warnings) {
+  const auto found = std::ranges::find_if(prefixes, [](const std::string& prefix) {
+    return prefix.find_first_of(" \t") != std::string::npos || prefix.find("\u00a0") != std::string::npos;
+  });
+  if (found == prefixes.end()) return;
+  warnings.push_back(
+      fmt::format("{} '{}' is one prefix with a blank, and matches only keys that have this blank. Separate several "
+                  "prefixes by commas only",
+                  option, *found));
 }
 
 template <typename Number>
@@ -102,6 +123,7 @@ void check_ranges(const dht::ServerOptions& options) {
     if (name.empty() || name.find_first_of(" \t") != std::string::npos)
       throw std::invalid_argument("--sentinel-names must have names without blanks, separated by commas");
   }
+  if (const auto reason = dht::node::why_not_indexable(options.index_prefixes)) throw std::invalid_argument(*reason);
   check_timeout("--idle-timeout", options.idle_timeout);
   check_timeout("--header-timeout", options.header_timeout);
   if (options.stop_timeout) check_timeout("--stop-timeout", *options.stop_timeout);
@@ -140,6 +162,7 @@ std::string warning_for_https(std::string_view subject, dht::TlsMode tls) {
 }
 
 std::vector<std::string> check_together(const dht::ServerOptions& options, const OptionSources& sources) {
+  check_ranges(options);
   const auto called = [&](const std::string& option) { return source_of(option, sources); };
   if (options.expect != 0 && options.join.empty()) {
     throw std::invalid_argument(called("--expect") + " needs the option --join, the list of the nodes to expect");
@@ -164,7 +187,10 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
                     called("--when-full"), called("--data-dir")));
   }
   check_min_copies(options, sources);
+  check_wildcard_host(options, sources);
   std::vector<std::string> warnings;
+  warn_of_blank_in_prefix(called("--audit-prefix"), options.audit_prefixes, warnings);
+  warn_of_blank_in_prefix(called("--index-prefix"), options.index_prefixes, warnings);
   if (options.when_full == dht::WhenFull::evict && options.max_memory_bytes == 0) {
     warnings.push_back(called("--when-full") +
                        " has no effect on this node's memory without --max-memory: the node has no limit");
@@ -192,7 +218,6 @@ std::vector<std::string> check_together(const dht::ServerOptions& options, const
 }
 
 dht::ServerOptions completed(dht::ServerOptions options) {
-  check_ranges(options);
   check_together(options, {});
   options.tls = tls_mode_of(options);
   if (options.threads == 0) options.threads = default_threads(read_container_limits());

@@ -38,7 +38,8 @@ dht::TlsMode tls_mode_of(const dht::ServerOptions& options) noexcept;
 /// The warning for an address with "https://" in `subject`. Empty if TLS is required, as the scheme suggests.
 std::string warning_for_https(std::string_view subject, dht::TlsMode tls);
 
-/// Throws for options that exclude or need one another. Returns a warning for each option that has no effect.
+/// Throws for options that are out of range, or that exclude or need one another. Returns a warning for each option
+/// that has no effect, or probably not the intended one.
 std::vector<std::string> check_together(const dht::ServerOptions& options, const OptionSources& sources);
 
 /// Checks all options that dht::Node does not check. In the result `tls`, `threads`, `max_request_memory_bytes` and

@@ -1,6 +1,5 @@
 #include "node/runtime/node_setup.h"
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <stdexcept>
@@ -9,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "map/copy_rules.h"
 #include "node/runtime/default_parts.h"
+#include "node/runtime/option_rules.h"
 #include "node/session/operation.h"
 #include "wire/requested_settings.h"
 
@@ -36,11 +35,7 @@ void check_limits(const NodeOptions& options) {
   check_up_to("max_key_bytes", options.max_key_bytes, kMaxKeyBytes);
   check_up_to("max_value_bytes", options.max_value_bytes, kMaxValueBytes);
   if (!options.metadata.empty()) check_up_to("metadata", options.metadata.size(), kMaxMetadataBytes);
-  constexpr std::size_t kMostIndexPrefixes = 16;  // each write is compared with all
-  if (options.index_prefixes.size() > kMostIndexPrefixes || std::ranges::count(options.index_prefixes, "") != 0) {
-    throw std::invalid_argument(
-        fmt::format("at most {} prefixes can be indexed (--index-prefix), and none may be empty", kMostIndexPrefixes));
-  }
+  if (const auto reason = why_not_indexable(options.index_prefixes)) throw std::invalid_argument(*reason);
   check_not_zero("max_requests_in_flight", options.max_requests_in_flight);
   check_not_zero("max_moves_per_node", options.max_moves_per_node.value_or(1));
   check_time("join_step_timeout", options.join_step_timeout, std::chrono::milliseconds(1));
@@ -71,21 +66,9 @@ void check_options(const NodeOptions& options, const std::string& name) {
     throw std::invalid_argument(fmt::format("a lease of {} ms is not possible; it must be from {} to {} ms",
                                             lease.count(), kShortestLeaseMs, kLongestLeaseMs));
   }
-  const std::uint32_t minimum = options.min_copies.value_or(1);
-  if (const auto reason =
-          cluster::why_impossible(options.replicas.value_or(cluster::default_replicas(minimum)), minimum))
-    throw std::invalid_argument(*reason);
-  if (minimum > 1 && options.keep_protocol) {
-    throw std::invalid_argument(
-        "a minimum of more than one copy needs protocol version 4, which --keep-protocol prevents. Remove one of these "
-        "options");
-  }
 }
 
-void check_syncs(std::uint32_t minimum, const Storage& storage, std::string_view cure) {
-  if (minimum > 1 && storage.is_durable() && !storage.syncs_answers())
-    throw std::invalid_argument(fmt::format("{}. {}", wire::kMinimumNeedsSyncs, cure));
-}
+bool skips_syncs(const Storage& storage) { return storage.is_durable() && !storage.syncs_answers(); }
 
 wire::RequestedSettings requested_settings(const NodeOptions& options, const Partitioner& partitioner) {
   wire::RequestedSettings requested{.partitions = options.partitions,
@@ -142,7 +125,11 @@ NodeOptions completed(NodeOptions options, const Address& address, const Partiti
         "a node that keeps its entries on disk cannot ask for eviction: a delete frees no disk space at once. Start it "
         "without this option, or without the directory");
   }
-  check_syncs(options.min_copies.value_or(1), storage, "Remove one of these options");
+  const auto conflict = find_copy_conflict({.replicas = options.replicas,
+                                            .min_copies = options.min_copies,
+                                            .keeps_protocol = options.keep_protocol,
+                                            .skips_syncs = skips_syncs(storage)});
+  if (conflict) throw std::invalid_argument(conflict->message);
   check_name_of("partitioner", partitioner.name());
   return options;
 }
@@ -159,8 +146,10 @@ std::optional<cluster::StoredMembership> recall(Storage& storage, const NodeOpti
                     "with an empty directory",
                     conflict->own, conflict->of_cluster(), conflict->cure));
   }
-  check_syncs(past->map->copies.wanted_minimum, storage,
-              "This node's cluster has such a minimum. Start the node without that option");
+  if (past->map->copies.wanted_minimum > 1 && skips_syncs(storage)) {
+    throw std::invalid_argument(fmt::format(
+        "{}. This node's cluster has such a minimum. Start the node without that option", wire::kMinimumNeedsSyncs));
+  }
   return past;
 }
 
