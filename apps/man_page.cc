@@ -28,7 +28,11 @@ std::string paragraphs(const std::string& text) {
 
 std::string option_list(const dht::CommandLineHelp& command) {
   std::string roff;
+  // The first group stands directly below the heading of the section.
+  std::string group = command.flags.empty() ? "" : command.flags.front().group;
   for (const dht::FlagHelp& flag : command.flags) {
+    if (flag.group != group) roff += fmt::format(".SS {}\n", escape(flag.group));
+    group = flag.group;
     roff += fmt::format(".TP\n\\fB{}\\fR \\fI{}\\fR\n{}\n", escape(flag.names),
                         flag.value_name.empty() ? "" : escape(flag.value_name), escape(flag.description));
   }

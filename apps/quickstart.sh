@@ -141,15 +141,15 @@ start() {
   echo
   show curl -sS "http://$a/dht/peers"
   echo
-  show curl -sS --fail-with-body -d 'Hello from b' "http://$b/db/greeting" || fail 'the write failed'
-  show curl -sS --fail-with-body "http://$c/db/greeting" || fail 'the read failed'
+  show curl -sS --fail-with-body -X PUT -d 'Hello from b' "http://$b/kv/greeting" || fail 'the write failed'
+  show curl -sS --fail-with-body "http://$c/kv/greeting" || fail 'the read failed'
   echo
   cat <<EOF
 
 Three nodes form one table. What to try next:
-  store a file, through node a       curl -T FILE http://$a/db/my/file
-  read the file, through node b      curl http://$b/db/my/file
-  the keys that node a holds         curl http://$a/db
+  store a file, through node a       curl -T FILE http://$a/kv/my/file
+  read the file, through node b      curl http://$b/kv/my/file
+  list the entries of the cluster    curl http://$a/kv
   the members, as a table            ${build#"$root"/}/apps/dht/dht --server $a status
   the cluster, in a browser          http://$a/ui/
   node c leaves; no entry is lost    curl -X POST http://$c/dht/leave

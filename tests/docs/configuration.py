@@ -14,6 +14,7 @@ END = "<!-- END flags -->\n"
 ACTIONS = ("--help", "--version", "--man")
 # The description of a long flag begins on the next line.
 FLAG_LINE = re.compile(r"  (?:(-\w),)?(--[a-z0-9-]+)(?: ([A-Z][A-Z:]*))?(?: +(.*))?")
+GROUP = re.compile(r"^(\w[\w ]*):\n(  -.*?)\n\n", re.MULTILINE | re.DOTALL)
 # Flags, and names with a wildcard, which Markdown would take for emphasis.
 CODE = re.compile(r"--[a-z][a-z0-9-]*|\*[.\w]*")
 
@@ -25,9 +26,9 @@ class Flag(NamedTuple):
     description: list[str]  # the lines of the help
 
 
-def parse_flags(help_text: str) -> list[Flag]:
+def parse_flags(lines: str) -> list[Flag]:
     flags: list[Flag] = []
-    for line in help_text.partition("\nOptions:\n")[2].partition("\n\n")[0].splitlines():
+    for line in lines.splitlines():
         if match := FLAG_LINE.fullmatch(line):
             short_name, name, value_name, description = match.groups("")
             flags.append(Flag(short_name, name, value_name, [description]))
@@ -35,8 +36,6 @@ def parse_flags(help_text: str) -> list[Flag]:
             flags[-1].description.append(line.strip())
         else:
             sys.exit(f"Cannot parse this line of --help: {line!r}")
-    if not flags:
-        sys.exit("The output of --help has no flags below 'Options:'.")
     return flags
 
 
@@ -50,6 +49,13 @@ def render_row(flag: Flag) -> str:
 
 def render_table(flags: list[Flag]) -> str:
     return "| flag | meaning | environment variable |\n|---|---|---|\n" + "".join(map(render_row, flags))
+
+
+def render_groups(help_text: str) -> str:
+    groups = GROUP.findall(help_text)
+    if not groups:
+        sys.exit("The output of --help has no heading with flags below it.")
+    return "\n".join(f"### {heading}\n\n{render_table(parse_flags(lines))}" for heading, lines in groups)
 
 
 def replace_table(page: str, table: str) -> str:
@@ -70,7 +76,7 @@ def main() -> int:
 
     help_text = subprocess.run([arguments.dhtd, "--help"], check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout
     present = path.read_text(encoding="utf-8")
-    expected = replace_table(present, render_table(parse_flags(help_text)))
+    expected = replace_table(present, render_groups(help_text))
     if present == expected:
         return 0
     if arguments.write:

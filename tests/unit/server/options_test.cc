@@ -270,6 +270,37 @@ TEST_CASE("a minimum of copies that another option prevents is a usage error") {
   CHECK(parse({"--min-copies=2", "--replicas=3", "--sync=none"}).options);
 }
 
+TEST_CASE("options with which no node can start are a usage error") {
+  const std::vector<std::vector<std::string>> cases{{"--min-copies=7"},
+                                                    {"--host=0.0.0.0", "--join=a:1"},
+                                                    {"--host=::", "--join=a:1"},
+                                                    {"--sentinel-names=a b"},
+                                                    {"--index-prefix=a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q"}};
+  for (const auto& arguments : cases)
+    CHECK_MESSAGE(parse(arguments).exit_code == 2, arguments.front());
+  CHECK(parse({"--min-copies=6", "--host=0.0.0.0", "--join=a:1", "--advertise=b:1"}).options);
+}
+
+TEST_CASE("a plus in a query is a blank only on request") {
+  CHECK_FALSE(parse({}).options.value().query_plus_is_blank);
+  CHECK_FALSE(parse({"--query-plus=plus"}).options.value().query_plus_is_blank);
+  CHECK(parse({"--query-plus=Blank"}).options.value().query_plus_is_blank);
+  CHECK(parse({"--query-plus=yes"}).exit_code == 2);
+}
+
+TEST_CASE("a prefix with a blank gets a warning") {
+  for (const std::string option : {"--audit-prefix", "--index-prefix"}) {
+    CHECK(parse({option + "=a:,b:"}).warnings.empty());
+    CHECK(parse({option + "=a: b:"}).warnings.at(0).starts_with(option + " 'a: b:' is one prefix"));
+  }
+}
+
+TEST_CASE("a mistyped command gets a suggestion") {
+  for (const char* typed : {"mkae-cluster", "make_cluster", "create-cluster", "cluster"})
+    CHECK_MESSAGE(parse({typed}).err.find("Did you mean 'make-cluster'?") != std::string::npos, typed);
+  CHECK(parse({"status"}).err.find("'dht --help'") != std::string::npos);
+}
+
 TEST_CASE("options that have no effect without a data directory are named in a warning") {
   const auto parsed = parse({"--cache", "1G"}, {{"DHTD_SYNC", "none"}});
   REQUIRE(parsed.options);

@@ -16,6 +16,7 @@
 #include <dht/types.h>
 #include <dht/units.h>
 
+#include "access/command_names.h"
 #include "access/make_commands.h"
 #include "config/flag_checks.h"
 #include "config/option_checks.h"
@@ -32,12 +33,15 @@ constexpr const char* kDescription =
     "\n"
     "Start a node, put a value and get it back:\n"
     "  dhtd --port 9876\n"
-    "  curl -X PUT --data-binary 'a value' http://localhost:9876/db/a-key\n"
-    "  curl http://localhost:9876/db/a-key\n"
+    "  curl -X PUT --data-binary 'a value' http://localhost:9876/kv/a-key\n"
+    "  curl http://localhost:9876/kv/a-key\n"
     "\n"
     "Add a second node to the cluster, and list the members:\n"
     "  dhtd --port 9877 --join localhost:9876\n"
     "  curl http://localhost:9877/dht/peers\n"
+    "\n"
+    "For production, write safe options and credentials for three or more hosts:\n"
+    "  dhtd make-cluster DIR HOST...\n"
     "\n"
     "Point a Redis client at --port of any node, as if the cluster were one Redis:\n"
     "  redis-cli -p 9876 SET a-key 'a value' EX 60\n"
@@ -54,7 +58,8 @@ constexpr const char* kFooter =
     "\n"
     "SIGTERM, SIGINT and SIGQUIT drain the node, then end the process. A second signal ends it at once. A node in\n"
     "memory hands its entries over and leaves the cluster. With --data-dir the node stays a member and keeps its\n"
-    "data, and backups take over. SIGHUP, SIGUSR1 and SIGUSR2 reload nothing: restart to apply changed options.\n"
+    "data, and the backup replicas take over.\n"
+    "SIGHUP, SIGUSR1 and SIGUSR2 reload nothing: restart to apply changed options.\n"
     "Exit codes: 0 clean stop, 1 could not start, 2 wrong usage, 3 the hand-over was not completed,\n"
     "4 the disk failed or is full, or the data directory must not be used.\n"
     "\n"
@@ -88,11 +93,15 @@ class CommandLineParser {
 
  private:
   void add_identity();
+  void add_cluster();
   void add_security();
+  void add_http();
   void add_redis();
   void add_storage();
   void add_limits();
   void add_log();
+  /// The options that are added from now on stand below this heading in --help.
+  void begin_group(const std::string& heading) { app_.option_defaults()->group(heading); }
   /// `description` has a {} for each of `defaults`.
   template <typename Value, typename... Defaults>
   CLI::Option* add(const std::string& names, Value& value, const std::string& type, std::string_view description,
@@ -119,6 +128,7 @@ class CommandLineParser {
   std::string slow_;
   std::string redis_exec_;
   std::string full_collection_error_;
+  std::string query_plus_;
   std::string sync_;
   std::string index_prefixes_;
   std::string audit_prefixes_;
@@ -149,7 +159,9 @@ CommandLineParser::CommandLineParser() {
   app_.option_defaults()->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
   add("--config", config_, "FILE", "Read options from this file");
   add_identity();
+  add_cluster();
   add_security();
+  add_http();
   add_redis();
   add_storage();
   add_limits();
@@ -157,6 +169,7 @@ CommandLineParser::CommandLineParser() {
 }
 
 void CommandLineParser::add_identity() {
+  begin_group("This node");
   add("-n,--name", options_.name, "NAME", "Name of this node, unique in its cluster (default: host:port)")
       ->check(check_name);
   add("-k,--host", options_.host, "HOST", "Listen on every address that HOST resolves to (default: {})", options_.host);
@@ -175,13 +188,14 @@ void CommandLineParser::add_identity() {
       "members: 1 to {} (default: {})",
       dht::kMostWeight, options_.weight)
       ->check(in_range(1, dht::kMostWeight));
-  add("--allowed-hosts", options_.allowed_hosts, "LIST",
-      "Host names by which browsers and local clients may address this node,\n"
-      "besides localhost, IP addresses, the machine's name and the names in\n"
-      "--name, --host, --advertise and --join. Separated by commas. *.NAME:\n"
-      "all names below NAME. *: every name")
-      ->check(check_hosts)
-      ->join(',');
+  add("--threads", options_.threads, "N",
+      "Threads that serve requests (default: one for each core that the CPU\n"
+      "affinity and the quota of the control group allow)")
+      ->check(in_range(0u, dht::kMostThreads));
+}
+
+void CommandLineParser::add_cluster() {
+  begin_group("Cluster");
   add("--join", options_.join, "LIST",
       "Seed addresses: HOST:PORT, separated by commas. A name may have several\n"
       "addresses. Give all nodes the same list. A node refuses clients until it\n"
@@ -221,13 +235,19 @@ void CommandLineParser::add_identity() {
                 "Keep the option of going back to an older release: while this node is a\n"
                 "member, refuse the cluster's first watch, consistent export or\n"
                 "change of the copies");
-  add("--threads", options_.threads, "N",
-      "Threads that serve requests (default: one for each core that the CPU\n"
-      "affinity and the quota of the control group allow)")
-      ->check(in_range(0u, dht::kMostThreads));
+  add("--stop-timeout", stop_seconds_, "SECONDS",
+      "Time limit for the hand-over after SIGTERM (default: none while it makes\n"
+      "progress, and 60 s without progress)")
+      ->check(check_seconds);
+  add("--move-rate", options_.move_bytes_per_s, "BYTES",
+      "Fixed rate for rebalancing and repair, in bytes that this node sends per\n"
+      "second: 16K or more (default: 0, full speed under light load, and\n"
+      "throttled under heavy load)")
+      ->check(check_move_rate);
 }
 
 void CommandLineParser::add_security() {
+  begin_group("Security");
   add("--tokens", options_.tokens_file, "FILE",
       "Require a token from this file of every client, also of local ones\n"
       "(default: no tokens, and only local clients are served)")
@@ -257,7 +277,29 @@ void CommandLineParser::add_security() {
       ->check(check_file_name);
 }
 
+void CommandLineParser::add_http() {
+  begin_group("HTTP clients");
+  add("--allowed-hosts", options_.allowed_hosts, "LIST",
+      "Host names by which browsers and local clients may address this node,\n"
+      "besides localhost, IP addresses, the machine's name and the names in\n"
+      "--name, --host, --advertise and --join. Separated by commas. *.NAME:\n"
+      "all names below NAME. *: every name")
+      ->check(check_hosts)
+      ->join(',');
+  add("--query-plus", query_plus_, "MODE",
+      "What + means in the query of a URL: plus or blank. Most HTTP libraries\n"
+      "send a blank as +. Give all nodes the same (default: plus)")
+      ->check(CLI::IsMember({"plus", "blank"}).description(""));
+  add("--idle-timeout", idle_seconds_, "SECONDS", "Time until an idle HTTP connection is closed (default: {})",
+      options_.idle_timeout / kSecond)
+      ->check(check_seconds);
+  add("--header-timeout", header_seconds_, "SECONDS", "Time limit for receiving the headers of a request (default: {})",
+      options_.header_timeout / kSecond)
+      ->check(check_seconds);
+}
+
 void CommandLineParser::add_redis() {
+  begin_group("Redis clients");
   add("--redis-port", options_.redis_port, "PORT",
       "An extra port only for Redis clients, such as 6379. Unlike --port, it\n"
       "also accepts inline commands (default: none)")
@@ -294,6 +336,7 @@ void CommandLineParser::add_redis() {
 }
 
 void CommandLineParser::add_storage() {
+  begin_group("Storage on disk");
   add("--data-dir", options_.data_dir, "DIR",
       "Store entries in this directory, so that they survive a restart. It is\n"
       "created if it is missing. An eighth of the disk, at most 128M, is\n"
@@ -329,6 +372,7 @@ void CommandLineParser::add_storage() {
 }
 
 void CommandLineParser::add_limits() {
+  begin_group("Memory and limits");
   add("--max-key-bytes", options_.max_key_bytes, "BYTES", "Largest key (default and maximum: {})",
       options_.max_key_bytes)
       ->check(in_range(1, dht::kMaxKeyBytes));
@@ -377,24 +421,10 @@ void CommandLineParser::add_limits() {
       "requests, to save CPU time. 0: never (default: {}, maximum: {})",
       options_.max_batching_delay.count(), kLongestBatchingDelay.count())
       ->check(in_range(0, kLongestBatchingDelay.count()));
-  add("--idle-timeout", idle_seconds_, "SECONDS", "Time until an idle HTTP connection is closed (default: {})",
-      options_.idle_timeout / kSecond)
-      ->check(check_seconds);
-  add("--header-timeout", header_seconds_, "SECONDS", "Time limit for receiving the headers of a request (default: {})",
-      options_.header_timeout / kSecond)
-      ->check(check_seconds);
-  add("--stop-timeout", stop_seconds_, "SECONDS",
-      "Time limit for the hand-over after SIGTERM (default: none while it makes\n"
-      "progress, and 60 s without progress)")
-      ->check(check_seconds);
-  add("--move-rate", options_.move_bytes_per_s, "BYTES",
-      "Fixed rate for rebalancing and repair, in bytes that this node sends per\n"
-      "second: 16K or more (default: 0, full speed under light load, and\n"
-      "throttled under heavy load)")
-      ->check(check_move_rate);
 }
 
 void CommandLineParser::add_log() {
+  begin_group("Log");
   add("--slow", slow_, "TIME", "Log requests that take longer, such as 100ms (default: none)")->check(check_time);
   app_.add_flag("--log-slow-keys", options_.logs_slow_keys,
                 "With --slow, also log the key. Keys can be secrets, such as session ids");
@@ -415,6 +445,7 @@ dht::ServerOptions CommandLineParser::collect() const {
   dht::ServerOptions options = options_;
   options.exec_needs_one_slot = redis_exec_ == "one-slot";
   options.full_collection_is_oom = full_collection_error_ == "oom";
+  options.query_plus_is_blank = query_plus_ == "blank";
   if (!index_prefixes_.empty()) options.index_prefixes = CLI::detail::split(index_prefixes_, ',');
   if (!audit_prefixes_.empty()) options.audit_prefixes = CLI::detail::split(audit_prefixes_, ',');
   if (!sentinel_names_.empty()) options.sentinel_names = CLI::detail::split(sentinel_names_, ',');
@@ -438,13 +469,16 @@ dht::CommandLineHelp CommandLineParser::help() const {
   dht::CommandLineHelp help{.description = app_.get_description(), .footer = app_.get_footer()};
   for (const CLI::Option* option : app_.get_options()) {
     help.flags.push_back({option->get_name(true, true), option->get_expected_max() > 0 ? option->get_type_name() : "",
-                          option->get_description()});
+                          option->get_description(), option->get_group()});
   }
   return help;
 }
 
 dht::ParsedCommandLine CommandLineParser::parse(std::vector<std::string> arguments, const dht::Environment& environment,
                                                 std::span<const std::string> variables) try {
+  if (!arguments.empty() && !arguments.front().starts_with('-')) {
+    if (const auto message = why_no_command(arguments.front())) throw std::invalid_argument(*message);
+  }
   values_.set_home(environment("HOME"));
   std::reverse(arguments.begin(), arguments.end());  // CLI11 takes the last argument first
   app_.parse(std::move(arguments));

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
-#include <numeric>
 #include <stdexcept>
 #include <string_view>
 #include <utility>
@@ -11,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "base/edit_distance.h"
 #include "base/letter_case.h"
 #include "base/read_file.h"
 #include "config/config_file.h"
@@ -67,18 +67,6 @@ void set(CLI::Option& option, const std::string& value, const std::string& sourc
   }
 }
 
-std::size_t edit_distance(std::string_view from, std::string_view to) {
-  std::vector<std::size_t> row(to.size() + 1);
-  std::iota(row.begin(), row.end(), 0);
-  for (const char letter : from) {
-    std::size_t diagonal = row[0]++;
-    for (std::size_t i = 1; i < row.size(); ++i)
-      diagonal =
-          std::exchange(row[i], std::min({row[i] + 1, row[i - 1] + 1, diagonal + (letter == to[i - 1] ? 0 : 1)}));
-  }
-  return row.back();
-}
-
 /// Returns the option whose name differs from `name` only by case, separators, a typing error or a word; or null.
 const CLI::Option* find_similar(CLI::App& options, std::string_view name) {
   const auto letters_of = [](std::string_view text) {
@@ -94,7 +82,7 @@ const CLI::Option* find_similar(CLI::App& options, std::string_view name) {
     const bool differs_by_word = (typed.size() >= 4 && letters.find(typed) != std::string::npos) ||
                                  (letters.size() >= 6 && typed.starts_with(letters));
     if (differs_by_word && similar == nullptr) similar = option;
-    const std::size_t distance = edit_distance(typed, letters);
+    const std::size_t distance = dht::base::edit_distance(typed, letters);
     if (distance < std::exchange(least, std::min(least, distance))) similar = option;
   }
   return similar;
