@@ -42,21 +42,18 @@ one_node_needs_no_options() {
   expect a 'stat -c %U /proc/$(systemctl show -P MainPID dhtd)' '^dhtd$'
 }
 
-# Runs the commands in the comments of the packaged example.
-example_makes_a_protected_cluster() {
-  recipe=$(on a 'sed -n "s/^#   //p" /usr/share/doc/dhtd/examples/dhtd.conf')
-  echo 'CREDENTIALS=/mnt/credentials' >"$work/shared/environment"
-  on a "$(echo "$recipe" | grep 'dhtd make-')"'; echo "ADMIN=$ADMIN" >>/mnt/environment' >/dev/null
-  echo "$recipe" | grep '^export ' >>"$work/shared/environment"
-  for machine in $machines; do
-    on "$machine" "$(echo "$recipe" | grep -E '^(install|cp) ')"
-    on "$machine" "sed -i -E 's/^(name|advertise) = a/\1 = $machine/' /etc/dhtd.conf"
-    on "$machine" "sed -i -E 's/^(replicas|min-copies) =/#later &/' /etc/dhtd.conf"  # a has already run alone
-    on "$machine" "$(echo "$recipe" | grep '^systemctl ')"
-  done
+# Follows "Grow a single node into a cluster" of clustering.md, because a has already run alone.
+make_cluster_makes_a_protected_cluster() {
+  on a 'dhtd make-cluster /mnt/cluster a b c' >/dev/null
+  expect a '! sh /mnt/cluster/a/install.sh' 'Nothing was changed'
+  on a "sed -i -E 's/^(replicas|min-copies) =/#later &/' /mnt/cluster/*/dhtd.conf"
+  expect a 'sh /mnt/cluster/a/install.sh --force; systemctl restart dhtd' '^Installed node a'
+  for machine in b c; do expect "$machine" "sh /mnt/cluster/$machine/install.sh" "^Installed node $machine"; done
+  echo '. /mnt/cluster/operator/env; unset DHT_SERVER' >"$work/shared/environment"  # each machine asks its own node
   wait_for_cluster
   expect a 'dht set-copies --replicas 3 --min 2' 'at least 2'
-  for machine in $machines; do on "$machine" "sed -i 's/^#later //' /etc/dhtd.conf"; done
+  on a "sed -i 's/^#later //' /mnt/cluster/*/dhtd.conf"
+  for machine in $machines; do expect "$machine" "sh /mnt/cluster/$machine/install.sh" 'options have changed'; done
   on b 'for i in $(seq 20); do dht put key$i value$i; done' >/dev/null
   expect_entries c
 }
@@ -105,7 +102,7 @@ remove_and_purge_keep_entries() {
 }
 
 boot_machines
-for check in installation_makes_user_and_directory one_node_needs_no_options example_makes_a_protected_cluster \
+for check in installation_makes_user_and_directory one_node_needs_no_options make_cluster_makes_a_protected_cluster \
   upgrade_hands_over_first remove_and_purge_keep_entries; do
   "$check"
   echo "$check: OK"

@@ -1,0 +1,98 @@
+#include "access/cluster_hosts.h"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <set>
+#include <stdexcept>
+
+#include <arpa/inet.h>
+#include <fmt/core.h>
+
+#include <dht/server_options.h>
+#include <dht/text.h>
+
+#include "base/letter_case.h"
+
+namespace dhtd::access {
+namespace {
+
+constexpr std::size_t kLeastClusterHosts = 3;
+
+bool is_ipv6_host(std::string_view host) noexcept { return host.find(':') != std::string_view::npos; }
+
+bool is_numeric_host(std::string_view host) noexcept {
+  return is_ipv6_host(host) || host.find_first_not_of("0123456789.") == std::string_view::npos;
+}
+
+/// Returns one spelling for each host, so that a repeated host is noticed. Nullopt if the host is malformed.
+std::optional<std::string> canonical_host(const std::string& host) {
+  if (!is_numeric_host(host))
+    return dht::base::is_alphanumeric(host.front()) ? std::optional(dht::base::to_lower(host)) : std::nullopt;
+  const int family = is_ipv6_host(host) ? AF_INET6 : AF_INET;
+  in6_addr bytes{};
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  if (inet_pton(family, host.c_str(), &bytes) != 1) return std::nullopt;
+  return inet_ntop(family, &bytes, text.data(), text.size());
+}
+
+dht::Address parse_host_word(const std::string& word) {
+  const std::uint16_t default_port = dht::ServerOptions().port;
+  std::optional<dht::Address> address = dht::parse_address(word);
+  if (!address) address = dht::parse_address(fmt::format("{}:{}", word, default_port));
+  if (!address) address = dht::parse_address(fmt::format("[{}]:{}", word, default_port));
+  const std::optional<std::string> host = address ? canonical_host(address->host) : std::nullopt;
+  if (!host) {
+    throw std::invalid_argument(
+        fmt::format("'{}' is not a host such as db1, 192.0.2.1:7000 or [2001:db8::1]:7000. Separate hosts by blanks",
+                    dht::escape_controls(word)));
+  }
+  if (*host == "0.0.0.0" || *host == "::")
+    throw std::invalid_argument(fmt::format("'{}' is no address that other nodes can connect to", word));
+  return {.host = *host, .port = address->port};
+}
+
+bool is_loopback_host(std::string_view host) noexcept {
+  return host == "localhost" || host == "::1" || (is_numeric_host(host) && host.starts_with("127."));
+}
+
+std::string node_name_for(const dht::Address& address, bool is_host_repeated) {
+  std::string name = is_ipv6_host(address.host) ? "ip6_" + address.host : address.host;
+  std::ranges::replace(name, ':', '_');
+  return is_host_repeated || name == kOperatorFolder ? fmt::format("{}-{}", name, address.port) : name;
+}
+
+}  // namespace
+
+std::vector<ClusterHost> parse_cluster_hosts(std::span<const std::string> words) {
+  std::vector<dht::Address> addresses(words.size());
+  std::ranges::transform(words, addresses.begin(), parse_host_word);
+  if (addresses.size() < kLeastClusterHosts) {
+    throw std::invalid_argument(
+        fmt::format("a cluster needs at least {} hosts to survive the loss of one, but the command names {}. The "
+                    "directory comes first, for example: dhtd make-cluster cluster db1 db2 db3",
+                    kLeastClusterHosts, addresses.size()));
+  }
+  std::vector<ClusterHost> hosts;
+  std::set<std::string> names;
+  for (const dht::Address& address : addresses) {
+    const bool is_repeated = std::ranges::count(addresses, address.host, &dht::Address::host) > 1;
+    const bool is_loopback = is_loopback_host(address.host);
+    if (is_loopback != is_loopback_host(addresses.front().host)) {
+      throw std::invalid_argument(
+          fmt::format("other machines cannot connect to {}. Name this machine as the other hosts know it",
+                      (is_loopback ? address : addresses.front()).host));
+    }
+    // A machine's own name may resolve to a loopback address there, or to the outer address of a NAT.
+    const char* const wildcard = is_ipv6_host(address.host) ? "::" : "0.0.0.0";
+    hosts.push_back({.name = node_name_for(address, is_repeated),
+                     .address = address,
+                     .listen_host = is_loopback ? address.host : wildcard,
+                     .shares_machine = is_repeated || is_loopback});
+    if (!names.insert(hosts.back().name).second)
+      throw std::invalid_argument(to_string(address) + " is named twice. Give each node a host or a port of its own");
+  }
+  return hosts;
+}
+
+}  // namespace dhtd::access

@@ -1,0 +1,208 @@
+#include "access/cluster_recipe.h"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <string_view>
+
+#include <fmt/core.h>
+
+#include <dht/gnutls.h>
+
+#include "access/token.h"
+#include "base/letter_case.h"
+
+namespace dhtd::access {
+namespace {
+
+// The paths are relative, so that a node can run in its folder on any machine. kInstallScript makes them absolute.
+constexpr std::string_view kNodeConfig =
+    R"(# Written by "dhtd make-cluster". "dhtd --help" lists all options. A change needs a restart of the node.
+
+# This node. Its certificate must be valid for the host in "advertise".
+name = {name}
+advertise = {address}
+port = {port}
+
+# The address to listen on. 0.0.0.0 means all IPv4 addresses, and :: means all IPv4 and IPv6 addresses.
+host = {listen_host}
+
+# All nodes, and their number. The first start waits for all of them, so that they cannot form two clusters.
+join = {seeds}
+expect = {count}
+
+# A write is acknowledged only when it is on at least two disks, and one node may be down. A cluster that starts with
+# this minimum can also take snapshots at once, so each backup file is of one instant.
+data-dir = ./data
+replicas = 3
+min-copies = 2
+
+# A node that was removed from the cluster would otherwise accept writes that the cluster never gets.
+refuse-after-leave = true
+
+# Read + in the query of a URL as a blank, because requests, fetch and curl send a blank that way.
+# Clients must send a real plus sign as %2B.
+query-plus = blank
+
+# phpredis would otherwise hide the error of a full hash, set or sorted set from its caller.
+full-collection-error = oom
+
+# The node reads these files again when they change, without a restart.
+tokens = ./tokens
+cluster-secret-file = ./secret
+tls-certificate = ./certificate.pem
+tls-key = ./key.pem
+tls-authority = ./authority.pem
+)";
+
+constexpr std::string_view kInstallScript = R"script(#!/bin/sh
+# Installs the files of this folder for the systemd service dhtd, and starts the service unless it runs.
+#
+#   sh install.sh [--force] root@HOST    on another machine, over ssh
+#   sh install.sh [--force]              on this machine, as root
+#
+# Run it again after you have changed a file here. --force also installs on a machine that has another node's data.
+set -eu
+CDPATH='' cd -- "$(dirname -- "$0")"
+credentials='tokens secret authority.pem certificate.pem key.pem'
+
+refuse() {
+  echo "Nothing was changed on $(uname -n): $*" >&2
+  exit 1
+}
+
+force=
+if [ "${1:-}" = --force ]; then force=$1 && shift; fi
+case $#:${1:-} in 0: | 1:[!-]*) ;; *) refuse 'the usage is: sh install.sh [--force] [root@HOST]' ;; esac
+for file in dhtd.conf $credentials; do [ -r "$file" ] || refuse "$PWD/$file cannot be read."; done
+
+if [ $# -eq 1 ]; then
+  tar -cf - install.sh dhtd.conf $credentials |
+    ssh "$1" 'd=$(mktemp -d) && trap "rm -r $d" EXIT && tar -xmof - -C "$d" && sh "$d/install.sh"' $force
+  exit
+fi
+
+[ "$(id -u)" -eq 0 ] || refuse 'only root can install the files. Copy the folder there, and use sudo.'
+getent group dhtd >/dev/null || refuse 'there is no group dhtd. Install the package dhtd first.'
+has_data() { ls /var/lib/dhtd 2>/dev/null | grep -qvx lost+found; }
+is_same_node() {
+  grep '^[^#]' secret | grep -qsxFf - /etc/dhtd/secret && grep '^name *=' dhtd.conf | grep -qsxFf - /etc/dhtd.conf
+}
+if [ -z "$force" ] && has_data && ! is_same_node; then
+  refuse '/var/lib/dhtd has the data of a node with another name or cluster secret. Check the host.' \
+    'If that node has run alone, see "Grow a single node into a cluster" in the manual (clustering.md).'
+fi
+
+install -d -m 750 -g dhtd /etc/dhtd
+for file in $credentials; do
+  # A running node must never find a file missing or unreadable.
+  install -m 640 -g dhtd "$file" "/etc/dhtd/$file.new"
+  mv "/etc/dhtd/$file.new" "/etc/dhtd/$file"
+done
+sed 's|= \./data$|= /var/lib/dhtd|; s|= \./|= /etc/dhtd/|' dhtd.conf >/etc/dhtd.conf.new
+chmod 644 /etc/dhtd.conf.new
+if [ -e /etc/dhtd.conf ] && ! cmp -s /etc/dhtd.conf.new /etc/dhtd.conf; then
+  cp -p /etc/dhtd.conf /etc/dhtd.conf.old
+  if has_data; then echo 'The options have changed, and apply at the next start. /etc/dhtd.conf.old has the old ones.'; fi
+fi
+mv /etc/dhtd.conf.new /etc/dhtd.conf
+systemctl enable --quiet --now dhtd
+echo "Installed node $(sed -n 's/^name *= *//p' dhtd.conf)."
+)script";
+
+constexpr std::string_view kOperatorEnvironment =
+    R"script(# Points the command dht at the cluster, with the role operate. Read this file into a shell with the command "."
+# If you move this folder, change the next line.
+dht_operator={folder}
+export DHT_SERVER={seeds}
+export DHT_TLS_AUTHORITY="$dht_operator/authority.pem"
+export DHT_TOKEN="$(cat "$dht_operator/admin.token")"
+)script";
+
+struct RecipeToken {
+  std::string_view name;
+  std::string_view role;
+  std::string_view prefix;
+};
+
+// Monitoring needs no entry, so its prefix is one that no key is meant to have.
+constexpr std::array<RecipeToken, 4> kRecipeTokens{
+    {{"admin", "operate", "*"}, {"app", "write", "*"}, {"monitor", "read", "no-key/"}, {"backup", "observe", "*"}}};
+
+std::string shell_word(const std::string& text) {
+  const auto is_plain = [](char c) {
+    return dht::base::is_alphanumeric(c) || std::string_view("-_./:,@").find(c) != std::string_view::npos;
+  };
+  if (std::ranges::all_of(text, is_plain)) return text;
+  std::string quoted = "'";
+  for (const char c : text)
+    quoted += c == '\'' ? R"('\'')" : std::string(1, c);
+  return quoted + '\'';
+}
+
+std::string next_steps_for(std::span<const ClusterHost> hosts, const std::filesystem::path& directory) {
+  const auto start_in_folder = [&](const ClusterHost& host) {
+    return fmt::format("  (cd {} && exec dhtd --config dhtd.conf) &\n", shell_word(directory / host.name));
+  };
+  std::string text = fmt::format(
+      "Wrote a folder for each of the {} nodes, and {} with the access tokens.\n"
+      "All folders contain secrets. The certificates are valid for a year.\n\n",
+      hosts.size(), (directory / kOperatorFolder).string());
+  if (std::ranges::any_of(hosts, &ClusterHost::shares_machine)) {
+    text +=
+        "Warning: several nodes share a machine, so the cluster may not survive its loss.\n"
+        "Start each node in its folder, on its machine:\n";
+    for (const ClusterHost& host : hosts)
+      text += start_in_folder(host);
+  } else {
+    text += "Install the package dhtd on each host. Then copy the files and start the nodes:\n";
+    for (const ClusterHost& host : hosts)
+      text += fmt::format("  sh {} root@{}\n", shell_word(directory / host.name / "install.sh"), host.address.host);
+    text += "Without the package, copy each folder to its host, and run in it: dhtd --config dhtd.conf\n";
+  }
+  return text +
+         fmt::format("\nThen check the cluster:\n  . {}\n  dht status --wait healthy --members {}\n  dht doctor\n",
+                     shell_word(directory / kOperatorFolder / "env"), hosts.size());
+}
+
+}  // namespace
+
+ClusterRecipe make_cluster_recipe(std::span<const ClusterHost> hosts, const std::string& directory,
+                                  const std::string& absolute_directory) {
+  std::string seeds;
+  for (const ClusterHost& host : hosts)
+    seeds.append(seeds.empty() ? "" : ",").append(to_string(host.address));
+  const std::string authority = dht::make_authority();
+  const std::string secret = random_secret() + '\n';
+
+  ClusterRecipe recipe{.next_steps = next_steps_for(hosts, directory)};
+  ClusterRecipe::Folder& of_operator = recipe.folders[std::string(kOperatorFolder)];
+  of_operator["authority-key.pem"] = authority;
+  of_operator["env"] =
+      fmt::format(fmt::runtime(kOperatorEnvironment), fmt::arg("seeds", shell_word(seeds)),
+                  fmt::arg("folder", shell_word(std::filesystem::path(absolute_directory) / kOperatorFolder)));
+  for (const auto& [name, role, prefix] : kRecipeTokens) {
+    const std::string token = "dht_" + random_secret();
+    of_operator[fmt::format("{}.token", name)] = token + '\n';
+    of_operator["tokens"] += fmt::format("{} {} {} {}\n", name, role, prefix, sha256_of(token));
+  }
+  for (const ClusterHost& host : hosts) {
+    const dht::TlsCredentials tls =
+        dht::issue_certificate(authority, {host.address.host, "localhost", "127.0.0.1", "::1"});
+    const std::string config = fmt::format(
+        fmt::runtime(kNodeConfig), fmt::arg("name", host.name), fmt::arg("address", to_string(host.address)),
+        fmt::arg("port", host.address.port), fmt::arg("listen_host", host.listen_host), fmt::arg("seeds", seeds),
+        fmt::arg("count", hosts.size()));
+    of_operator["authority.pem"] = tls.authorities;
+    recipe.folders[host.name] = {{"dhtd.conf", config},
+                                 {"install.sh", std::string(kInstallScript)},
+                                 {"tokens", of_operator["tokens"]},
+                                 {"secret", secret},
+                                 {"certificate.pem", tls.certificate},
+                                 {"key.pem", tls.key},
+                                 {"authority.pem", tls.authorities}};
+  }
+  return recipe;
+}
+
+}  // namespace dhtd::access

@@ -1,0 +1,87 @@
+"""The files of dhtd make-cluster. tests/deploy/production_test.py runs such a cluster as a service."""
+import ipaddress
+import os
+import pathlib
+import random
+import re
+import subprocess
+import unittest
+
+from support import DHTD
+from support.case import NodeTest
+from harness import PATIENCE, free_ports
+
+
+class MakeClusterTest(NodeTest):
+
+    def make(self, *arguments, exit_code=0):
+        done = subprocess.run([DHTD, "make-cluster", *arguments], cwd=self.directory, umask=0, capture_output=True,
+                              text=True, timeout=PATIENCE, check=False)
+        self.assertEqual(done.returncode, exit_code, done.stderr)
+        return done.stderr if exit_code else done.stdout
+
+    def files(self):
+        return {path: path.is_file() and path.read_text() for path in self.directory.rglob("*")}
+
+    def option(self, name):
+        """The option's value for each folder."""
+        return {path.parent.name: re.search(rf"^{name} = (.*)", path.read_text(), re.M)[1]
+                for path in self.directory.glob("site/*/dhtd.conf")}
+
+    def test_secrets_are_private_and_stand_once(self):
+        printed = self.make("site", "a", "b", "c")
+        files = self.files()
+        for path in self.directory.glob("site/**/*"):
+            self.assertEqual(path.stat().st_mode & 0o077, 0o044 if path.name == "authority.pem" else 0, path)
+            if path.name.endswith((".token", "key.pem")):
+                secret = files[path].split("PRIVATE KEY-----", 1)[-1].strip()
+                self.assertEqual([other for other, text in files.items() if text and secret in text], [path])
+                self.assertNotIn(secret, printed)
+
+    def test_forms_of_a_host(self):
+        self.make("site", "DB1", "192.0.2.1:7000", "192.0.2.1", "2001:db8::1", "operator")
+        self.assertEqual(self.option("advertise"), {
+            "db1": "db1:9876", "192.0.2.1-7000": "192.0.2.1:7000", "192.0.2.1-9876": "192.0.2.1:9876",
+            "ip6_2001_db8__1": "[2001:db8::1]:9876", "operator-9876": "operator:9876"})
+        self.assertEqual(self.option("host")["ip6_2001_db8__1"], "::")
+
+    def test_all_spellings_of_an_address_mean_the_same(self):
+        chance = random.Random(1)
+        expected = {}
+        for number in range(1, 20):
+            address = ipaddress.ip_address("2001:db8::") + (chance.getrandbits(16) << chance.randrange(8, 80)) + number
+            host = chance.choice([str(address), address.exploded, str(address).upper()])
+            port = chance.randrange(1, 65536)
+            word, port = chance.choice([(host, 9876), (f"[{host}]", 9876), (f"[{host}]:{port}", port)])
+            expected[word] = f"[{address}]:{port}"
+        self.make("site", *expected)
+        self.assertCountEqual(self.option("advertise").values(), expected.values())
+
+    def test_a_refusal_changes_nothing(self):
+        self.make("site", "a", "b", "c")
+        before = self.files()
+        for host in ("..", "../c", "c,d", "root@c", "c:0", "c:70000", "192.0.2.256", "*", "c\nlua = true"):
+            self.assertIn("is not a host", self.make("new", "a", "b", host, exit_code=1))
+        for words, message in {"a b c": "at least 3", "new a b A:9876": "twice", "new a b 0::0": "no address",
+                               "new a b localhost": "cannot connect", "site d e f": "exists already",
+                               "site/a/secret a b c": "cannot be created"}.items():
+            self.assertIn(message, self.make(*words.split(), exit_code=1))
+        self.assertEqual(self.files(), before)
+
+    def test_printed_commands_start_a_cluster_without_the_package(self):
+        printed = self.make("the team's site", *(f"127.0.0.1:{port}" for port in free_ports(3)))
+        self.assertIn("share a machine", printed)
+        *commands, last = re.findall(r"^  (.*)", printed, re.M)
+        self.assertEqual(last, "dht doctor")
+        apps = pathlib.Path(DHTD).resolve().parents[1]
+        script = "\n".join(["trap 'kill -KILL $(jobs -p); wait' EXIT", *commands, "cd /; dht put k v; dht get k"])
+        output = subprocess.check_output(
+            ["timeout", str(2 * PATIENCE), "bash", "-ec", script], cwd=self.directory, text=True,
+            env={"PATH": f"{apps}/dhtd:{apps}/dht:{os.environ['PATH']}", "DHTD_THREADS": "1", "DHTD_PARTITIONS": "16",
+                 "DHTD_LEASE": "3000", "DHTD_LOG_LEVEL": "error"})
+        self.assertEqual(output.splitlines()[-1], "v")
+        self.assertEqual(len(list(self.directory.glob("*/*/data"))), 3)
+
+
+if __name__ == "__main__":
+    unittest.main()
