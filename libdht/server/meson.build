@@ -209,6 +209,8 @@ server_operations_sources = files(
   'src/routes/readiness.cc',
   'src/routes/status_json.cc',
   'src/routes/ui.cc',
+  'src/access/cluster_hosts.cc',
+  'src/access/cluster_recipe.cc',
 )
 
 server_uses = [asio_dep, cli11_dep, crypto_dep, fmt_dep, json_dep, llhttp_dep]

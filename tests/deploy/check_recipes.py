@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Starts the nodes of each recipe in examples/deploy, without Docker, Kubernetes and systemd.
+"""Starts the nodes of each recipe for containers in examples/deploy, without Docker and Kubernetes.
 
 Usage: unshare --user --map-root-user --net --mount check_recipes.py DHTD
 
 Each node runs in a network namespace of its own, with the options, the environment and the host names that the recipe
 gives it, and with the credentials that the recipe's commands make. The nodes must form one cluster, pass the recipe's
-health checks, refuse strangers, and take a new token. The settings that only Docker, Kubernetes or systemd can follow
+health checks, refuse strangers, and take a new token. The settings that only Docker or Kubernetes can follow
 are compared with what dhtd needs.
 """
 import contextlib
@@ -24,7 +24,7 @@ import yaml
 
 from harness import require, wait_for
 from harness.nodes import Servers
-from support import RECIPES, ROOT, Credentials, commands_of, get
+from support import RECIPES, Credentials, commands_of, get
 
 CREDENTIALS = "/etc/dhtd"
 # dhtd's wait for a hand-over without progress, and time for its last answers.
@@ -99,16 +99,6 @@ def kubernetes_nodes():
                       health_paths=list(probes.values()))
 
 
-def systemd_nodes():
-    unit = (ROOT / "apps/dhtd/dhtd.service.in").read_text(encoding="utf-8")
-    require(int(re.search(r"^TimeoutStopSec=(\d+)$", unit, re.M)[1]) >= LONGEST_STOP, "TimeoutStopSec is too short")
-    command = re.search(r"^ExecStart=\S+ (.*)$", unit, re.M)[1]
-    peers = re.search(r"^join = (.*)$", (RECIPES / "dhtd.conf").read_text(encoding="utf-8"), re.M)[1]
-    for name in re.findall(r"(\w+):9876", peers):
-        yield Service(name, [name], shlex.split(command.replace("%S", "/data")),
-                      environment={"DHTD_NAME": name, "DHTD_ADVERTISE": f"{name}:9876"})
-
-
 class Machines:
     """Network namespaces, which reach each other and this process over a bridge."""
 
@@ -166,8 +156,6 @@ def check_cluster(recipe, nodes, dhtd, machines, directory):
     """`directory` takes the place of /etc."""
     credentials = Credentials(recipe, dhtd, directory)
     publish(credentials, directory / "dhtd")
-    config = (RECIPES / "dhtd.conf").read_text(encoding="utf-8")
-    (directory / "dhtd.conf").write_text(config.replace("/etc/", f"{directory}/"), encoding="utf-8")
     with started(nodes, dhtd, machines.addresses, directory):
         wait_for_cluster(nodes, machines.addresses, credentials.login("MONITOR"))
         check_health(nodes, machines.addresses)
@@ -240,7 +228,7 @@ def main():
         sys.exit(__doc__)
     check_image(sys.argv[1])
     machines = Machines(3)
-    recipes = {"compose.yaml": compose_nodes, "kubernetes.yaml": kubernetes_nodes, "dhtd.conf": systemd_nodes}
+    recipes = {"compose.yaml": compose_nodes, "kubernetes.yaml": kubernetes_nodes}
     for title, nodes in recipes.items():
         with tempfile.TemporaryDirectory() as directory:
             check_cluster(title, list(nodes()), sys.argv[1], machines, pathlib.Path(directory))

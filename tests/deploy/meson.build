@@ -27,3 +27,5 @@ foreach storage : ['memory', 'disk']
   test('deploy_rolling_restart_' + storage, system_python, args: ['-B', files('rolling_restart.py'), dhtd_exe, storage],
        kwargs: deploy_test)
 endforeach
+test('deploy_production', sh, kwargs: deploy_test,
+     args: [only_isolated, system_python.full_path(), '-B', files('production_test.py'), dhtd_exe, dht_exe])

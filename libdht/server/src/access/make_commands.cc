@@ -10,10 +10,13 @@
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <dht/text.h>
 
+#include "access/cluster_recipe.h"
+#include "access/command_names.h"
 #include "access/credential_files.h"
 #include "access/secret_file.h"
 
@@ -132,6 +135,39 @@ void make_certificate(const std::filesystem::path& directory, std::span<const st
   }
 }
 
+void make_cluster(const std::filesystem::path& directory, std::span<const std::string> hosts) {
+  namespace fs = std::filesystem;
+  const access::ClusterRecipe recipe =
+      access::make_cluster_recipe(access::parse_cluster_hosts(hosts), directory, fs::absolute(directory));
+  std::vector<fs::path> created;
+  std::error_code error;
+  if (fs::create_directories(directory, error)) created.push_back(directory);
+  if (error) throw std::system_error(error, directory.string() + " cannot be created");
+  try {
+    for (const auto& [name, files] : recipe.folders) {
+      const fs::path folder = directory / name;
+      if (::mkdir(folder.c_str(), S_IRWXU) != 0) {
+        error.assign(errno, std::generic_category());
+        if (error == std::errc::file_exists)
+          throw std::invalid_argument(folder.string() +
+                                      " exists already. For a new cluster name another directory. To add a host, see "
+                                      "production.md in the manual");
+        throw std::system_error(error, folder.string() + " cannot be created");
+      }
+      created.push_back(folder);
+      for (const auto& [file, text] : files) {
+        created.push_back(folder / file);
+        append_to_file(created.back(), text, file == "authority.pem" ? kReadableForAll : kOnlyForOwner);
+      }
+    }
+    fmt::print("{}", recipe.next_steps);
+  } catch (const std::exception&) {
+    for (; !created.empty(); created.pop_back())
+      fs::remove(created.back(), error);
+    throw;
+  }
+}
+
 /// Removes `OPTION VALUE` or `OPTION=VALUE` from `words`, and returns the value.
 std::string take_option(std::vector<std::string>& words, const std::string& option) {
   for (auto word = words.begin(); word != words.end(); ++word) {
@@ -159,6 +195,8 @@ bool run_if_well_formed(std::vector<std::string> words) {
     make_secret(words[1]);
   } else if (words[0] == "make-certificate" && words.size() >= 2) {
     make_certificate(words[1], std::span(words).subspan(2), authority);
+  } else if (words[0] == "make-cluster" && words.size() >= 3) {
+    make_cluster(words[1], std::span(words).subspan(2));
   } else {
     return false;
   }
@@ -171,6 +209,8 @@ bool run_if_well_formed(std::vector<std::string> words) {
 int dht::run_make_command(std::span<const std::string> arguments) try {
   if (!arguments.empty() && dhtd::run_if_well_formed({arguments.begin(), arguments.end()})) return 0;
   const bool wants_help = !arguments.empty() && (arguments.back() == "--help" || arguments.back() == "-h");
+  if (const auto message = arguments.empty() ? std::nullopt : dhtd::why_no_command(arguments.front()))
+    fmt::print(stderr, "{}\n", *message);
   fmt::print(wants_help ? stdout : stderr, "Usage:\n{}", dhtd::kMakeCommandsUsage);
   return wants_help ? 0 : 2;
 } catch (const std::exception& error) {

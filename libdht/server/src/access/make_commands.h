@@ -1,15 +1,17 @@
-// The usage of `dhtd make-token`, `dhtd make-secret` and `dhtd make-certificate`.
+// The usage of `dhtd make-cluster`, `dhtd make-token`, `dhtd make-secret` and `dhtd make-certificate`.
 #pragma once
 
 namespace dhtd {
 
 inline constexpr const char* kMakeCommandsUsage =
+    "  dhtd make-cluster DIR HOST...            writes a folder with safe options and credentials for each of three\n"
+    "                                           or more hosts, and one for the operator. HOST may have a :PORT\n"
     "  dhtd make-token FILE NAME ROLE [PREFIX]  prints a new token, and adds it to the file of --tokens.\n"
     "                                           ROLE: read, write or operate. PREFIX: the key prefix it may use\n"
     "  dhtd make-secret FILE                    adds a new secret to the file of --cluster-secret-file\n"
-    "  dhtd make-certificate DIR [HOST...]      writes certificate.pem, key.pem and authority.pem, for development:\n"
+    "  dhtd make-certificate DIR [HOST...]      writes certificate.pem, key.pem and authority.pem:\n"
     "                                           valid for one year, for localhost and these names or addresses\n"
     "      --keep-authority FILE                also writes the new authority with its key into FILE, outside of DIR\n"
-    "      --authority FILE                     signs with the authority in such a FILE, for a further node\n";
+    "      --authority FILE                     signs with the authority in such a FILE, for a new node or a renewal\n";
 
 }  // namespace dhtd
