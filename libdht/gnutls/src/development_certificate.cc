@@ -122,7 +122,7 @@ TlsCredentials make_development_certificate(const std::vector<std::string>& host
 }
 
 std::string make_authority(std::chrono::seconds lifetime) {
-  gnutls::CertificateDraft authority("libdht development authority", lifetime);
+  gnutls::CertificateDraft authority("libdht authority", lifetime);
   gnutls::check(gnutls_x509_crt_set_basic_constraints(authority.get(), 1, 0));
   gnutls::check(gnutls_x509_crt_set_key_usage(authority.get(), GNUTLS_KEY_KEY_CERT_SIGN));
   return authority.sign_by(authority) + authority.key_pem();
