@@ -21,11 +21,9 @@ using Operations = std::set<std::string>;
 constexpr std::string_view kUndescribedRoutes[] = {"/dht/peer", "/dht/client", "*"};
 
 /// OPTIONS is missing, because every path takes it.
-constexpr std::pair<http::Method, std::string_view> kMethodNames[] = {{http::Method::get, "get"},
-                                                                      {http::Method::head, "head"},
-                                                                      {http::Method::put, "put"},
-                                                                      {http::Method::post, "post"},
-                                                                      {http::Method::del, "delete"}};
+constexpr std::pair<http::Method, std::string_view> kMethodNames[] = {
+    {http::Method::get, "get"},   {http::Method::head, "head"},  {http::Method::put, "put"},
+    {http::Method::post, "post"}, {http::Method::del, "delete"}, {http::Method::patch, "patch"}};
 
 Json read_description() {
   std::ifstream file("libdht/doc/openapi.json");  // run the test in the repository's root

@@ -59,6 +59,17 @@ std::optional<http::HttpFailure> read_parameters(const http::Request& request, b
   return reader.failure();
 }
 
+/// The same for a PATCH.
+std::optional<http::HttpFailure> read_new_ttl(const http::Request& request, EntryParameters& parameters) {
+  ParameterReader reader(request.query);
+  const auto ttl = reader.seconds("ttl", dht::Ttl::kLongest);
+  reader.refuse_others();
+  if (!ttl || !request.body.empty())
+    reader.refuse("PATCH changes only the TTL, so it needs ?ttl=SECONDS and takes no body. PUT stores a value.");
+  if (ttl) parameters.ttl = *ttl;
+  return reader.failure();
+}
+
 }  // namespace
 
 void EntryHandler::handle(const http::Request& request, Responder&& responder) {
@@ -83,7 +94,9 @@ void EntryHandler::handle(const http::Request& request, Responder&& responder) {
   const AnswerContext context{KeyLocator(admin_, request.database.value_or(access::Database())).group_of(*key),
                               request.path[1] == kStrictPrefix[1]};
   EntryParameters parameters;
-  if (!request.query.empty()) {
+  if (request.method == Method::patch) {
+    if (const auto failure = read_new_ttl(request, parameters)) return responder.fail(*failure);
+  } else if (!request.query.empty()) {
     if (context.is_strict && asks_for_elements(request.query))
       return serve_elements(*key, admin_, limits_.max_value_bytes, request, std::move(responder));
     const auto failure = read_parameters(request, context.is_strict, parameters);
@@ -100,9 +113,10 @@ void EntryHandler::handle(const http::Request& request, Responder&& responder) {
                            "Nothing was changed: a value cannot be written in parts. Send it without Content-Range."});
   }
   using Step = dht::TransactionStep;
-  Step step = parameters.add                  ? Step::add(*key, *parameters.add, parameters.ttl)
-              : request.method == Method::del ? Step::erase(*key)
-                                              : Step::put(*key, request.body, {}, parameters.ttl);
+  Step step = parameters.add                    ? Step::add(*key, *parameters.add, parameters.ttl)
+              : request.method == Method::del   ? Step::erase(*key)
+              : request.method == Method::patch ? Step::expire(*key, parameters.ttl)
+                                                : Step::put(*key, request.body, {}, parameters.ttl);
   dht::Table& table = request.account->table();
   if (!has_conditions(request)) return write(table, step, context, std::move(responder));
   EntityConditions conditions(request);
@@ -175,8 +189,9 @@ void EntryHandler::read_then_write(dht::Table& table, const dht::TransactionStep
 
 void EntryHandler::write(dht::Table& table, const dht::TransactionStep& step, AnswerContext context,
                          Responder&& responder) {
-  if (step.action == dht::TransactionStep::Action::add) return add(table, step, context, std::move(responder));
   const bool is_put = step.action == dht::TransactionStep::Action::put;
+  if (!is_put && step.action != dht::TransactionStep::Action::erase)
+    return update(table, step, context, std::move(responder));
   table.write(
       {is_put ? dht::WriteRequest::Kind::put : dht::WriteRequest::Kind::erase, step.key, step.value},
       {.deadline = admin_.deadline(), .precondition = step.condition, .ttl = step.ttl},
@@ -188,14 +203,16 @@ void EntryHandler::write(dht::Table& table, const dht::TransactionStep& step, An
       });
 }
 
-void EntryHandler::add(dht::Table& table, const dht::TransactionStep& step, AnswerContext context,
-                       Responder&& responder) {
+void EntryHandler::update(dht::Table& table, const dht::TransactionStep& step, AnswerContext context,
+                          Responder&& responder) {
   table.transact(
       {&step, 1}, {admin_.deadline()},
       [this, context, responder = std::move(responder)](std::error_code error, dht::TransactionResult result) mutable {
         if (error) return send_error(responder, error, context);
-        dht::StepResult& added = result.steps.front();
-        send_entry(responder, {}, dht::Entry{*std::move(added.value), added.version, added.ttl}, context);
+        dht::StepResult& updated = result.steps.front();
+        if (updated.version == 0) return responder.fail(no_such_key());
+        send_entry(responder, {},
+                   dht::Entry{std::move(updated.value).value_or(dht::Value()), updated.version, updated.ttl}, context);
       });
 }
 

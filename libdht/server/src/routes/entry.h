@@ -1,9 +1,7 @@
 // EntryHandler: reads, writes and deletes one entry of the table: `/kv/KEY` and `/db/KEY`.
 //
-// Both routes take the same requests. They differ in the status of their answers. `/kv` follows the usual rules of
-// REST.
-// `/db` always answers 200, also for an absent key, because its clients rely on that. `/db` also ignores parameters
-// that it does not know.
+// `/kv` follows the usual rules of REST. `/db` always answers 200, also for an absent key, because its clients rely on
+// that. `/db` also ignores parameters that it does not know, and takes no PATCH.
 //
 // Thread rule: called from many threads at once; keeps no state of its own.
 #pragma once
@@ -49,11 +47,12 @@ class EntryHandler {
   void get(std::string_view key, const http::Request& request, AnswerContext context, http::Responder&& responder);
   void wait(std::string_view key, std::chrono::milliseconds time, const http::Request& request, AnswerContext context,
             http::Responder&& responder);
-  /// `step` is a put, an erase or an addition.
+  /// `step` is a put, an erase, an addition or a new TTL.
   void write(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder&& responder);
   void read_then_write(dht::Table& table, const dht::TransactionStep& step, EntityConditions conditions,
                        AnswerContext context, http::Responder&& responder);
-  void add(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder&& responder);
+  /// For an addition or a new TTL, which only a transaction can express.
+  void update(dht::Table& table, const dht::TransactionStep& step, AnswerContext context, http::Responder&& responder);
 
   void send_error(http::Responder& responder, std::error_code error, AnswerContext context) const;
   void send_entry(http::Responder& responder, std::error_code error, const std::optional<dht::Entry>& entry,
