@@ -21,6 +21,7 @@
 #include "file.h"
 #include "man_flag.h"
 #include "token.h"
+#include "usage_error.h"
 
 namespace dht_tool {
 namespace {
@@ -52,6 +53,10 @@ constexpr const char* kFooter =
     "     an older one, so nothing was deleted";
 
 std::string check_not_empty(const std::string& text) { return text.empty() ? "it must not be empty" : ""; }
+
+std::string check_ascii(const std::string& text) {
+  return std::ranges::all_of(text, [](unsigned char c) { return c < 0x80; }) ? "" : "it takes only ASCII characters";
+}
 
 std::string check_address(const std::string& text) {
   return dht::parse_address(text) ? "" : fmt::format("'{}' is not of the form HOST:PORT", text);
@@ -103,12 +108,12 @@ class ToolParser {
  private:
   void add_common_options();
   void add_entry_commands();
+  void add_lookup_commands();
   void add_cluster_commands();
   void add_activity_commands();
   void add_plan_commands();
   void add_file_commands();
   void finish_server_options();
-  std::string explain(const CLI::ParseError& error) const;
 
   /// Adds a command. The methods below add options to the last command.
   void command(const char* name, CommandFunction function, const char* summary, const char* details = "") {
@@ -175,6 +180,7 @@ ToolParser::ToolParser(Invocation& call) : call_(call) {
   app_.get_formatter()->label("Positionals", "Arguments");
   add_common_options();
   add_entry_commands();
+  add_lookup_commands();
   add_cluster_commands();
   add_activity_commands();
   add_plan_commands();
@@ -200,9 +206,10 @@ void ToolParser::add_common_options() {
   option("--token-file", server.token_file, "FILE", "Read the token from this file (default: the token in $DHT_TOKEN)");
   option("--tls-authority", server.tls_authority_file, "FILE",
          "Use TLS, and trust the CA in this PEM file\n(default: $DHT_TLS_AUTHORITY, or the system's trust store)");
-  option("--timeout", server.timeout_s, "SECONDS",
-         "How long to wait for an answer (default: 30), and for the cluster\nin --wait, stop-next, verify, join, leave "
-         "and forget (default: no limit)")
+  option(
+      "--timeout", server.timeout_s, "SECONDS",
+      "How long to wait for an answer (default: 30), and for the cluster\nin --wait, stop-next, verify, join, leave, "
+      "forget and del --prefix (default: no limit)")
       ->check(check_seconds);
   flag("-q,--quiet", call_.quiet, "Show no progress and no summary");
 }
@@ -224,15 +231,31 @@ void ToolParser::add_entry_commands() {
   flag("--if-absent", call_.if_absent, "Only if the key has no entry")->excludes("--if-version");
   json("Print the new version as JSON");
 
-  command("del", run_del, "Delete an entry", "It is not an error if the key has no entry.");
-  key();
+  command("del", run_del, "Delete an entry, or all entries with a prefix",
+          "It is not an error if there is no such entry. With --prefix the command is a flush: it needs the role of "
+          "dhtd's --flush-role, and is not atomic. Ctrl-C stops it. 'dht ls PREFIX' shows what it would delete.");
+  option("KEY", call_.key, "", "The key of the entry")->check(check_not_empty);
+  database();
   add_if_version();
+  option("--prefix", call_.prefix, "TEXT", "Delete all keys that begin with this text, which must not be empty")
+      ->check(check_not_empty)
+      ->excludes("KEY", "--if-version");
+  flag("--json", call_.json, "Print the number of deleted entries as JSON")->needs("--prefix");
+
+  command("expire", run_expire, "Give an entry a new TTL, and keep its value",
+          "The entry gets a new version. The exit code is 1 if the key has no entry.");
+  key();
+  option("TTL", call_.ttl, "SECONDS", "The entry expires after this time, such as 90 or 5m")->required();
+  add_if_version();
+  json("Print the new version and TTL as JSON");
 
   command("add", run_add, "Add to a counter, and print the sum", "An absent key counts as 0.");
   key();
   option("AMOUNT", call_.amount, "", "An integer, which may be negative (default: 1)");
   option("--ttl", call_.ttl, "SECONDS", "A new counter expires after this time (default: never)");
+}
 
+void ToolParser::add_lookup_commands() {
   command("ls", run_ls, "List keys, in no particular order unless you give --sort",
           "Control characters and backslashes are printed as \\xHH.");
   option("PREFIX", call_.prefix, "", "Only keys that begin with this text");
@@ -241,6 +264,16 @@ void ToolParser::add_entry_commands() {
   flag("--sort", call_.sorts, "Sort the keys by their bytes. Refused for more than 50,000 keys or 4 MiB");
   option("--limit", call_.limit, "N", "Stop after N entries");
   json("Print a line of JSON for each entry");
+
+  command("du", run_du, "Show the entries and bytes of each prefix, the largest first",
+          "A prefix ends at the first separator after PREFIX. The bytes are those of keys and values, in one copy. The "
+          "command reads all these entries, as an export does.");
+  option("PREFIX", call_.prefix, "", "Only keys that begin with this text");
+  database("Only this database (default: all; 0 with PREFIX, or if the token has a prefix)");
+  option("--separators", call_.separators, "TEXT", "Each of these characters ends a prefix (default: /:)")
+      ->check(check_ascii);
+  option("--limit", call_.count, "N", "Show the N largest prefixes (default: 20)")->check(up_to(1'000'000));
+  json("Print the figures as JSON");
 
   command("watch", run_watch, "Print an entry, or the entries with a prefix, and then each change",
           "With KEY, a line is the value. An absent entry is an empty line, and of several quick changes only the last "
@@ -324,14 +357,15 @@ void ToolParser::add_activity_commands() {
   command(
       "top", run_top, "Show the hottest keys, the largest values and the busiest clients",
       "Rates are those of the whole cluster in the last five seconds. Those of keys and prefixes are estimated from "
-      "samples. Needs the role operate. Ctrl-C ends the command.");
+      "samples. Needs the role observe. Ctrl-C ends the command.");
   flag("--once", call_.once, "Print one report and exit; the default for a table in a pipe");
   order("The order of tokens and clients (default: requests)");
   option("--limit", call_.limit, "N", "Rows of each table, up to 100 (default: 10; fewer on a small terminal)");
   json("Print each report as a line of JSON");
 
   command("slow", run_slow, "Show the last slow requests of all members, and where the time went",
-          "Needs the role operate. The parts of the time, in milliseconds:\n"
+          "Needs the role observe, and operate for --set-threshold.\n"
+          "The parts of the time, in milliseconds:\n"
           "  QUEUE     waiting for its turn on the client's node\n"
           "  FORWARD   the way to the key's primary and back\n"
           "  BACKUP    waiting for the backups\n"
@@ -384,7 +418,7 @@ void ToolParser::add_file_commands() {
   option("FILE", call_.file, "", "The file, or - for the standard output")->required()->check(check_not_empty);
   option("--prefix", call_.prefix, "TEXT", "Only keys of database 0 that begin with this text");
   flag("--consistent", call_.is_consistent,
-       "Write the entries as they are at one instant. Needs the role operate,\nand room for the entries in $TMPDIR");
+       "Write the entries as they are at one instant. Needs the role observe,\nand room for the entries in $TMPDIR");
   flag("--salvage", call_.is_salvage,
        "Write only what the damaged member at --server can still read of the\npartitions of which it is the primary")
       ->excludes("--consistent");
@@ -452,23 +486,6 @@ void ToolParser::finish_server_options() {
   server.token = read_token(server.token_file);
 }
 
-std::string ToolParser::explain(const CLI::ParseError& error) const {
-  std::string path = "dht";
-  const CLI::App* command = &app_;
-  while (!command->get_subcommands().empty()) {
-    command = command->get_subcommands().front();
-    path += " " + command->get_name();
-  }
-  const std::vector<std::string> unknown = app_.remaining(/*recurse=*/true);
-  if (!unknown.empty() && unknown.front().starts_with("--") && command->get_option_no_throw(unknown.front()) != nullptr)
-    return fmt::format("Write '{}' after '{}'.", unknown.front(), path);
-  return fmt::format("{}. See '{} --help'.",
-                     unknown.empty() || unknown.front() == "--"
-                         ? error.what()
-                         : fmt::format("'{}' is not understood here", unknown.front()),
-                     path);
-}
-
 CommandFunction ToolParser::parse(int argc, const char* const* argv) {
   const auto* const options_end = std::find(argv, argv + argc, std::string_view("--"));
   if (const auto* const misread = std::find_if(argv, options_end, would_be_misread); misread != options_end) {
@@ -484,7 +501,7 @@ CommandFunction ToolParser::parse(int argc, const char* const* argv) {
     write_standard_output(out.str());
     return nullptr;
   } catch (const CLI::ParseError& error) {
-    throw CommandError(ExitCode::bad_usage, explain(error));
+    throw CommandError(ExitCode::bad_usage, explain_usage_error(app_, error));
   }
   finish_server_options();
   return chosen_;

@@ -29,6 +29,13 @@ class CommandLine(ToolTest):
                            "watch k --from t": "--prefix", "watch": "--prefix"}.items():
             self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says=says)
 
+    def test_a_mistyped_command_gets_a_suggestion(self):
+        for line, meant in {"stauts": "status", "GET k": "get", "set k v": "put", "-q bakcupp d": "backup",
+                            "exp": "expire' or 'dht export", "plan jion": "plan join"}.items():
+            self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says=f"Did you mean 'dht {meant}'?")
+        for line in ("frobnicate", "get k stauts"):
+            self.dht(NOWHERE, *line.split(), code=BAD_USAGE, says="is not understood here. See")
+
     def test_another_server_is_not_taken_for_a_node(self):
         class Handler(http.server.BaseHTTPRequestHandler):
             def answer(self):
@@ -37,12 +44,13 @@ class CommandLine(ToolTest):
                 self.end_headers()
                 self.wfile.write(b"[" * 1_000_000 + b"]" * 1_000_000)
 
-            do_GET = do_PUT = do_POST = do_DELETE = answer
+            do_GET = do_PUT = do_POST = do_DELETE = do_PATCH = answer
 
         server = self.enterContext(http.server.HTTPServer((HOST, 0), Handler))
         threading.Thread(target=server.serve_forever).start()
         self.addCleanup(server.shutdown)
         for line in ("get k", "put k", "del k", "add k", "where k --json", "status --json", "ls",
+                     "du", "del --prefix p", "expire k 1",
                      "watch --prefix p", "export --consistent -", "raise-protocol", "set-copies --min 2"):
             self.dht(f"{HOST}:{server.server_port}", *line.split(), code=REFUSED, says="Check --server", stdin=b"")
 
@@ -68,6 +76,7 @@ class CommandLine(ToolTest):
     def test_completion(self):
         self.assertEqual(complete("dht st"), ["status", "stop-next"])
         self.assertEqual(complete("dht ra"), ["raise-protocol"])
+        self.assertEqual(complete("dht del --p"), ["--prefix"])
         self.assertEqual(complete("dht -q plan "), ["join", "leave"])
         self.assertEqual(complete("dht plan join --z"), ["--zone"])
         self.assertEqual(complete("dht import --if a"), ["absent", "always"])

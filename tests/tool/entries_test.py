@@ -40,6 +40,21 @@ class Entries(ToolTest):
         self.dht(self.a, "add", "n", code=REFUSED, says="integer")
         self.dht(self.a, "put", "n", "v", "--ttl", "soon", code=BAD_USAGE, says="ttl")
 
+    def test_expire_changes_only_the_ttl(self):
+        self.dht(self.a, "expire", "k", "1h", code=NO)
+        first = self.json(self.a, "put", "k", "v")["version"]
+        renewed = self.json(self.a, "expire", "k", "1h", "--if-version", first)
+        self.assertEqual(renewed["ttl"], 3600)
+        self.dht(self.a, "expire", "k", "1", "--if-version", first, code=NO)
+        self.dht(self.a, "expire", "k", "1", "--db=3", code=NO)
+        self.dht(self.a, "expire", "k", "0", code=BAD_USAGE, says="above 0")
+        for query, body in (("", ""), ("?ttl=1", "new"), ("?ttl=1&field=f", ""), ("?keep-ttl", "")):
+            self.assertEqual(self.a.request("PATCH", "/kv/k" + query, body).status, 400)
+        entry = self.json(self.a, "get", "k")
+        self.assertEqual((entry["value"], entry["version"]), ("v", renewed["version"]))
+        self.assertGreater(entry["ttl"], 3000)
+        self.assertIn(b'operation="expire"', self.a.get("/metrics"))
+
     def test_listing(self):
         self.fill(self.a, 12)
         self.assertEqual(sorted(self.dht(self.a, "ls", "key-1").split()), [b"key-1", b"key-10", b"key-11"])

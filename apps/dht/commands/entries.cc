@@ -1,4 +1,5 @@
-// The commands for entries: get, put, del, add, ls and watch.
+// The commands for entries: get, put, del, expire, add, ls and watch.
+#include <limits>
 #include <string>
 #include <thread>
 #include <utility>
@@ -16,7 +17,7 @@
 #include "file.h"
 #include "http_client.h"
 #include "json_line.h"
-#include "line_splitter.h"
+#include "listing.h"
 #include "output.h"
 #include "stopwatch.h"
 #include "value_text.h"
@@ -103,6 +104,31 @@ NodeAnswer wait_for_change(HttpClient& client, const Invocation& call, const std
   }
 }
 
+/// Replaces the error of a node that does not know the request's method.
+[[noreturn]] void explain_old_node(const CommandError& error, std::string_view command) {
+  if (error.http_status() != 405) throw CommandError(error);
+  throw CommandError(ExitCode::refused,
+                     fmt::format("Nothing was changed: 'dht {}' needs dhtd 0.5.0 or later at --server. Name an "
+                                 "upgraded member, or check that no proxy refuses the request's method.",
+                                 command));
+}
+
+void delete_prefix(const Invocation& call) try {
+  NodeRequest request{.method = "DELETE", .target = "/kv"};
+  add_parameter(request.target, "prefix", call.prefix);
+  add_database(request.target, call);
+  // The node is silent until it has deleted the last entry.
+  if (!call.server.timeout_s) request.wait_s = std::numeric_limits<double>::infinity();
+  const Json result = parse_json(HttpClient(call.server).send(request).body);
+  const auto deleted = result.at("deleted").get<std::uint64_t>();
+  if (call.json) return print_line(result.dump());
+  if (!call.quiet)
+    print_notice(
+        fmt::format("Deleted {} in database {}.", counted(deleted, "entry", "entries"), call.database.value_or(0)));
+} catch (const CommandError& error) {
+  explain_old_node(error, "del --prefix");
+}
+
 }  // namespace
 
 void run_get(const Invocation& call) {
@@ -125,8 +151,18 @@ void run_put(const Invocation& call) {
 }
 
 void run_del(const Invocation& call) {
+  if (!call.prefix.empty()) return delete_prefix(call);
+  if (call.key.empty()) throw CommandError(ExitCode::bad_usage, "KEY is required, or --prefix. See 'dht del --help'.");
   const NodeAnswer answer = HttpClient(call.server).send(entry_request("DELETE", call));
   if (answer.status != 204) throw to_command_error(answer.status, "");
+}
+
+void run_expire(const Invocation& call) try {
+  HttpClient client(call.server);
+  const NodeAnswer answer = ask_for_entry(client, entry_request("PATCH", call));
+  if (call.json) print_result_of_write(entry_to_json(call.key, answer, /*with_value=*/false));
+} catch (const CommandError& error) {
+  explain_old_node(error, "expire");
 }
 
 void run_add(const Invocation& call) {
@@ -137,47 +173,34 @@ void run_add(const Invocation& call) {
 }
 
 void run_ls(const Invocation& call) {
-  NodeRequest request{.target = "/kv"};
-  add_parameter(request.target, "prefix", call.prefix);
-  if (call.with_values) add_parameter(request.target, "values", "true");
-  if (call.sorts) add_parameter(request.target, "sorted", "true");
-  add_parameter(request.target, "limit", call.limit);
-  LineSplitter lines;
-  JsonLineParser parser;
-  bool is_complete = false;
+  std::string target = "/kv";
+  add_parameter(target, "prefix", call.prefix);
+  if (call.with_values) add_parameter(target, "values", "true");
+  if (call.sorts) add_parameter(target, "sorted", "true");
+  add_parameter(target, "limit", call.limit);
+  std::string text;
+  const auto take = [&](const JsonLine& entry, std::string_view line) {
+    if (call.json) {
+      text += dht::escape_controls_as_json(line);
+    } else if (call.database || !dht::RedisDatabase::is_reserved(entry.key)) {
+      text += bytes_as_line(entry.key) + (entry.value ? "\t" + value_as_line(*entry.value) : "") + "\n";
+    }
+  };
   bool has_listed = false;
-  request.take_body = [&](std::string_view piece) {
-    std::string text;
-    lines.feed(piece, [&](std::string_view line) {
-      const JsonLine entry = parser.parse(line).value_or(JsonLine{});
-      if (entry.key.empty()) {
-        const Json last = parse_json(line);
-        if (!last.is_object()) throw to_command_error(200, "");
-        if (last.contains("error")) throw to_command_error(503, line);
-        is_complete = true;
-      } else if (call.json) {
-        text += dht::escape_controls_as_json(line);
-      } else if (call.database || !dht::RedisDatabase::is_reserved(entry.key)) {
-        text += bytes_as_line(entry.key) + (entry.value ? "\t" + value_as_line(*entry.value) : "") + "\n";
-      }
-    });
+  const auto print = [&] {
     has_listed = has_listed || !text.empty();
-    write_standard_output(text);
+    write_standard_output(std::exchange(text, {}));
   };
   HttpClient client(call.server);
-  const std::string cluster = fetch_cluster_id(client);
-  const std::string for_all_databases = request.target;
-  if (call.database || !call.json) add_parameter(request.target, "db", std::to_string(call.database.value_or(0)));
+  const std::string for_all_databases = target;
+  if (call.database || !call.json) add_parameter(target, "db", std::to_string(call.database.value_or(0)));
   try {
-    client.send(request);
+    read_listing(client, call.server, target, take, print);
   } catch (const CommandError& error) {
     // Release 0.3.0 does not know the parameter `db`.
     if (error.http_status() != 400 || call.database || call.json) throw;
-    request.target = for_all_databases;
-    client.send(request);
+    read_listing(client, call.server, for_all_databases, take, print);
   }
-  if (fetch_cluster_id(client) != cluster) throw cluster_changed_error(call.server);
-  if (!is_complete) throw CommandError(ExitCode::unavailable, "The list is cut off. Try again.");
   if (!has_listed && !call.database && !call.json && !call.quiet && ::isatty(STDOUT_FILENO) == 1)
     print_notice("Database 0 has no such key. --db N lists another database.");
 }
