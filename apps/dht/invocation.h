@@ -52,6 +52,7 @@ struct Invocation {
   std::string key;
   std::optional<std::string> value;
   std::string prefix;
+  std::string separators = "/:";
   bool as_table = false;
   bool with_values = false;
   bool sorts = false;

@@ -4,6 +4,7 @@ simdjson_dep = dependency('simdjson', version: '>=3', include_type: 'system')
 
 # CLI11 takes long to optimize, and its speed does not matter.
 dht_command_line_lib = static_library('dht_command_line', 'bash_completion.cc', 'command_line.cc', 'man_flag.cc',
+  'usage_error.cc',
   include_directories: server_headers, cpp_args: version_args,
   dependencies: [cli11_dep, fmt_dep, man_page_dep], override_options: barely_optimized + in_units)
 
@@ -34,6 +35,7 @@ dht_exe = executable('dht',
     'cluster_status.cc',
     'commands/activity.cc',
     'commands/backup.cc',
+    'commands/du.cc',
     'commands/entries.cc',
     'commands/export.cc',
     'commands/import.cc',
@@ -46,6 +48,7 @@ dht_exe = executable('dht',
     'entry_importer.cc',
     'export_download.cc',
     'http_client.cc',
+    'listing.cc',
     'main.cc',
     'progress_bar.cc',
     'snapshot_spool.cc',

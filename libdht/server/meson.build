@@ -103,6 +103,7 @@ server_http_sources = files(
   'src/routes/table_errors.cc',
   'src/routes/watch.cc',
   'src/routes/web_pages.cc',
+  'src/routes/prefix_deletion.cc',
 ) + [server_ui_source]
 server_redis_sources = files(
   'src/redis/command.cc',

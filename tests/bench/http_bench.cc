@@ -74,6 +74,7 @@ class SessionSink final : public http::ResponseSink {
   void respond(http::RequestTag tag, const http::Response& response) override { session_.respond(tag, response); }
   void stream(http::RequestTag, http::ContentType, http::BodyPiece, std::unique_ptr<http::BodySource>) override {}
   void send_piece(http::RequestTag, http::BodyPiece) override {}
+  void post(dht::Function<void()> /*task*/) override {}
   void upgrade(http::RequestTag, std::string_view) override {}
 
  private:

@@ -10,13 +10,13 @@ test('tool_incident', python, args: ['-B', files('incident_test.py')],
      env: tool_env + {'SLOW_SYNC': slow_sync.full_path()}, depends: [dht_exe, dhtd_exe, slow_sync], suite: 'tool',
      timeout: 300)
 foreach name : ['advice', 'backup', 'cluster', 'command_line', 'copies', 'databases', 'entries', 'export', 'restart',
-                'room', 'servers', 'surroundings', 'symptoms', 'watch']
+                'room', 'servers', 'surroundings', 'symptoms', 'watch', 'prefixes']
   test('tool_' + name, python, args: ['-B', files(name + '_test.py')], env: tool_env,
        depends: [dht_exe, dhtd_exe], suite: 'tool', timeout: 300)
 endforeach
 tenant_server_exe = executable('tenant_server', 'tenant_server.cc', cpp_args: light_test_args,
                                dependencies: dht_server_dep)
-foreach name : ['databases', 'export', 'partitioner']
+foreach name : ['databases', 'export', 'partitioner', 'prefixes']
   test('tool_tenant_' + name, python, args: ['-B', files(name + '_test.py')],
        env: tool_env + {'DHTD': tenant_server_exe.full_path()}, depends: [dht_exe, tenant_server_exe], suite: 'tool',
        timeout: 300)

@@ -13,9 +13,13 @@ using CommandFunction = void (*)(const Invocation&);
 void run_get(const Invocation& call);
 void run_put(const Invocation& call);
 void run_del(const Invocation& call);
+void run_expire(const Invocation& call);
 void run_add(const Invocation& call);
 void run_ls(const Invocation& call);
 void run_watch(const Invocation& call);
+
+// du.cc
+void run_du(const Invocation& call);
 
 // watch_prefix.cc
 void run_watch_prefix(const Invocation& call);

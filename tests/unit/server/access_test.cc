@@ -22,7 +22,7 @@ const std::map<std::string_view, std::pair<Role, Role>> kRouteRules{
     {"/dht/peer", {Role::nobody, Role::nobody}},
     {"*", {Role::read, Role::read}},
     {"/db", {Role::read, Role::read}},
-    {"/kv", {Role::read, Role::read}},
+    {"/kv", {Role::read, Role::write}},
     {"/metrics", {Role::read, Role::read}},
     {"/dht/peers", {Role::read, Role::read}},
     {"/dht/status", {Role::read, Role::read}},
@@ -70,8 +70,9 @@ void check_rule(const std::string& line, Role needed, Role role) {
 
 TEST_CASE("every role against every route") {
   using enum http::Method;
-  const std::map<http::Method, std::string> names{{get, "GET"},   {head, "HEAD"},  {put, "PUT"},
-                                                  {post, "POST"}, {del, "DELETE"}, {options, "OPTIONS"}};
+  const std::map<http::Method, std::string> names{{get, "GET"},        {head, "HEAD"},  {put, "PUT"},
+                                                  {post, "POST"},      {del, "DELETE"}, {patch, "PATCH"},
+                                                  {options, "OPTIONS"}};
   const std::map<std::string_view, std::string> endings{
       {"/db/", "k"}, {"/kv/", "k"}, {"/batch", "?atomic"}, {"/dht/forget", "?name=a"}, {"/dht/recover", "?force=true"}};
   CHECK(all_routes().size() == kRouteRules.size());

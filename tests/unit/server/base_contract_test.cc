@@ -136,8 +136,8 @@ TEST_CASE("unknown routes are 404, unknown methods of known ones 405 with Allow"
     const char* allow;
   };
   for (const Case& each : {Case{"PATCH /db/key", "GET, HEAD, PUT, POST, DELETE, OPTIONS"},
-                           Case{"PATCH /kv/key", "GET, HEAD, PUT, POST, DELETE, OPTIONS"},
-                           Case{"POST /kv", "GET, HEAD, OPTIONS"}, Case{"GET /batch", "POST, OPTIONS"},
+                           Case{"TRACE /kv/key", "GET, HEAD, PUT, POST, DELETE, PATCH, OPTIONS"},
+                           Case{"POST /kv", "GET, HEAD, DELETE, OPTIONS"}, Case{"GET /batch", "POST, OPTIONS"},
                            Case{"PUT /db", "GET, HEAD, OPTIONS"}, Case{"DELETE /", "GET, HEAD, OPTIONS"},
                            Case{"POST /dht/peers", "GET, HEAD, OPTIONS"}, Case{"GET /dht/join", "PUT, POST, OPTIONS"},
                            Case{"PUT /dht/leave", "GET, POST, OPTIONS"}, Case{"HEAD /dht/leave", "GET, POST, OPTIONS"},
@@ -155,11 +155,12 @@ TEST_CASE("OPTIONS is answered like GET / and lists the methods, also for the fi
     const char* target;
     const char* allow;
   };
-  for (const Case& each : {Case{"*", "OPTIONS"}, Case{"/", "GET, HEAD, OPTIONS"}, Case{"/db", "GET, HEAD, OPTIONS"},
-                           Case{"/db/key", "GET, HEAD, PUT, POST, DELETE, OPTIONS"},
-                           Case{"/kv/key", "GET, HEAD, PUT, POST, DELETE, OPTIONS"}, Case{"/batch", "POST, OPTIONS"},
-                           Case{"/dht/status", "GET, HEAD, OPTIONS"}, Case{"/dht/forget", "POST, OPTIONS"},
-                           Case{"/healthz", "GET, HEAD, OPTIONS"}, Case{"/readyz", "GET, HEAD, OPTIONS"}}) {
+  for (const Case& each :
+       {Case{"*", "OPTIONS"}, Case{"/", "GET, HEAD, OPTIONS"}, Case{"/db", "GET, HEAD, OPTIONS"},
+        Case{"/db/key", "GET, HEAD, PUT, POST, DELETE, OPTIONS"},
+        Case{"/kv/key", "GET, HEAD, PUT, POST, DELETE, PATCH, OPTIONS"}, Case{"/batch", "POST, OPTIONS"},
+        Case{"/dht/status", "GET, HEAD, OPTIONS"}, Case{"/dht/forget", "POST, OPTIONS"},
+        Case{"/healthz", "GET, HEAD, OPTIONS"}, Case{"/readyz", "GET, HEAD, OPTIONS"}}) {
     for (const char* rest :
          {" HTTP/1.0\r\n\r\n", " HTTP/1.1\r\nHost: a\r\n\r\n",
           " HTTP/1.1\r\nHost: localhost\r\nOrigin: http://evil\r\nAccess-Control-Request-Method: PUT\r\n\r\n"}) {

@@ -92,6 +92,7 @@ class HostedSession final : public listener::ProtocolSession, public ResponseSin
     upgrade_ = answer.empty() ? SessionEnd::hand_over : SessionEnd::upgrade;
     session_.upgrade(tag, answer);
   }
+  void post(dht::Function<void()> task) override { host_.post(std::move(task)); }
   void when_unwanted(RequestTag tag, dht::Function<void()> action) override {
     session_.when_unwanted(tag, std::move(action));
   }

@@ -24,6 +24,8 @@ Method to_method(std::uint8_t method) noexcept {
       return Method::post;
     case HTTP_DELETE:
       return Method::del;
+    case HTTP_PATCH:
+      return Method::patch;
     case HTTP_OPTIONS:
       return Method::options;
     default:

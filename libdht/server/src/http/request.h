@@ -20,7 +20,7 @@ struct Route;
 
 namespace dhtd::http {
 
-enum class Method : std::uint8_t { get, head, put, post, del, options, other };
+enum class Method : std::uint8_t { get, head, put, post, del, patch, options, other };
 
 constexpr bool is_read(Method method) noexcept { return method == Method::get || method == Method::head; }
 

@@ -30,6 +30,8 @@ class ResponseSink {
   /// Sends `answer`, after which the connection goes on with another protocol. If `answer` is empty, passes the socket
   /// to the `UpgradeHandler`, which sends the answer. Call this only inside RequestHandler::handle.
   virtual void upgrade(RequestTag tag, std::string_view answer) = 0;
+  /// Runs `task` in a later turn of the connection, on its thread, even if the connection is closed by then.
+  virtual void post(dht::Function<void()> task) = 0;
   /// See Responder::when_unwanted.
   virtual void when_unwanted(RequestTag /*tag*/, dht::Function<void()> /*action*/) {}
   /// See SessionHost::admit_client.
@@ -62,6 +64,8 @@ class Responder {
   /// requests that wait long. The request must then be answered soon. Call this only inside RequestHandler::handle.
   void when_unwanted(dht::Function<void()> action) { sink_->when_unwanted(ticket_, std::move(action)); }
   void upgrade(std::string_view answer = {}) { std::exchange(sink_, nullptr)->upgrade(ticket_, answer); }
+  /// For `ResponseSink::post`. Null after the answer.
+  std::shared_ptr<ResponseSink> sink() const noexcept { return sink_; }
   /// True if the connection ends after this answer.
   bool is_last() const noexcept { return ticket_.close; }
 

@@ -14,6 +14,7 @@
 #include "routes/key_listing.h"
 #include "routes/long_answer.h"
 #include "routes/parameter_reader.h"
+#include "routes/prefix_deletion.h"
 #include "routes/snapshot.h"
 #include "routes/table_errors.h"
 #include "routes/ui.h"
@@ -121,6 +122,10 @@ void HttpRouter::serve(HttpOperation operation, const http::Request& request, ht
     case HttpOperation::get:
       return entry_.handle(request, std::move(responder));
     case HttpOperation::list:
+      if (request.method == http::Method::del) {
+        return delete_prefix(parts_.admin, parts_.limits, parts_.audit, parts_.flush_needs_operate, request,
+                             std::move(responder));
+      }
       return send_entry_listing(table, parts_.admin, parts_.limits, request, std::move(responder));
     case HttpOperation::list_own:
       return send_long_answer(std::move(responder), http::ContentType::text,

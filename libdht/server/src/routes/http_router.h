@@ -37,6 +37,7 @@ struct RouterParts {
   WallClock wall_clock = [] { return std::chrono::system_clock::now(); };
   ProgramRoutes* program_routes = nullptr;
   std::function<void()> before_database_write = [] {};  ///< for a database other than 0
+  bool flush_needs_operate = false;
 };
 
 class HttpRouter final : public http::RequestHandler {

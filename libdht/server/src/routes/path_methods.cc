@@ -9,11 +9,9 @@ namespace {
 
 using http::Method;
 
-constexpr std::pair<Method, std::string_view> kNames[] = {{Method::get, "GET"},
-                                                          {Method::head, "HEAD"},
-                                                          {Method::put, "PUT"},
-                                                          {Method::post, "POST"},
-                                                          {Method::del, "DELETE"}};
+constexpr std::pair<Method, std::string_view> kNames[] = {{Method::get, "GET"},    {Method::head, "HEAD"},
+                                                          {Method::put, "PUT"},    {Method::post, "POST"},
+                                                          {Method::del, "DELETE"}, {Method::patch, "PATCH"}};
 
 std::string allow_line(const PathMethods& methods) {
   std::string line = "Allow: ";

@@ -16,12 +16,13 @@ constexpr PathMethods kGetForAnyHost{.reads = kGet.reads, .any_host = true};
 constexpr PathMethods kPost{.changes = PathMethods::set_of(Method::post)};
 constexpr PathMethods kEntry{.reads = kGet.reads,
                              .changes = PathMethods::set_of(Method::put, Method::post, Method::del)};
+constexpr PathMethods kStrictEntry{.reads = kGet.reads, .changes = kEntry.changes | PathMethods::set_of(Method::patch)};
 
 constexpr Route kRoutes[] = {
     {"/db/", HttpOperation::get, Role::read, kEntry},
-    {"/kv/", HttpOperation::get, Role::read, kEntry},
+    {"/kv/", HttpOperation::get, Role::read, kStrictEntry},
     {"/db", HttpOperation::list_own, Role::read, kGet},
-    {"/kv", HttpOperation::list, Role::read, kGet},
+    {"/kv", HttpOperation::list, Role::read, {.reads = kGet.reads, .changes = PathMethods::set_of(Method::del)}},
     // A batch may have only reads. The account's table refuses each line that writes.
     {"/batch", HttpOperation::batch, Role::read, kPost},
     {"/watch", HttpOperation::watch, Role::read, kGet},
@@ -67,6 +68,8 @@ constexpr metrics::OperationLabel kLabels[] = {{"other"},
                                                {"put"},
                                                {"post"},
                                                {"delete"},
+                                               {"delete_prefix", kUntimed},
+                                               {"expire"},
                                                {"list", kUntimed},
                                                {"list_own", kUntimed},
                                                {"batch", kUntimed},
@@ -113,11 +116,13 @@ const Route& find_route(std::string_view path) noexcept {
 }
 
 HttpOperation Route::operation_of(const http::Request& request) const noexcept {
-  if (!has_key()) return operation;
+  if (!has_key())
+    return operation == HttpOperation::list && request.method == Method::del ? HttpOperation::erase_prefix : operation;
   if (http::is_read(request.method))
     return request.query.find("wait=") == std::string_view::npos ? HttpOperation::get : HttpOperation::wait;
   if (request.method == Method::put) return HttpOperation::put;
   if (request.method == Method::post) return HttpOperation::post;
+  if (request.method == Method::patch && methods.takes(Method::patch)) return HttpOperation::expire;
   return request.method == Method::del ? HttpOperation::erase : HttpOperation::other;
 }
 

@@ -21,6 +21,8 @@ enum class HttpOperation : std::uint8_t {
   put,
   post,
   erase,
+  erase_prefix,
+  expire,
   list,
   list_own,
   batch,
@@ -75,6 +77,7 @@ struct Route {
            (has_key() || operation == list || operation == batch || operation == watch || operation == where);
   }
   access::Role role_for(http::Method method) const noexcept {
+    if (method == http::Method::del && operation == HttpOperation::list) return access::Role::write;
     return has_key() && methods.may_change(method) ? access::Role::write : role;
   }
   HttpOperation operation_of(const http::Request& request) const noexcept;

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "http/request_batch.h"
 #include "http/session.h"
@@ -82,7 +83,19 @@ class Wire {
    public:
     explicit Sink(http::HttpSession* session) : session_(session) {}
     /// Later answers are dropped, as with a closed connection.
-    void close() { session_ = nullptr; }
+    void close() {
+      session_ = nullptr;
+      tasks_.clear();
+    }
+    void post(dht::Function<void()> task) override {
+      if (session_ != nullptr) tasks_.push_back(std::move(task));
+    }
+    void run_tasks() {
+      while (!tasks_.empty()) {
+        for (dht::Function<void()>& task : std::exchange(tasks_, {}))
+          task();
+      }
+    }
     void respond(http::RequestTag tag, const http::Response& response) override {
       if (session_ != nullptr) session_->respond(tag, response);
     }
@@ -103,14 +116,17 @@ class Wire {
 
    private:
     http::HttpSession* session_;  ///< null once the wire is gone
+    std::vector<dht::Function<void()>> tasks_;
   };
 
   void feed() {
+    sink_->run_tasks();
     while (!unread_.empty() && session_.wants_input()) {
       const std::string input = std::exchange(unread_, {});
       const auto taken = session_.take(input, sink_, *batch_);
       batch_->handle();
       session_.release_handled_request();
+      sink_->run_tasks();
       unread_ = input.substr(taken) + unread_;
     }
     memory_.hold(session_.held_bytes());
