@@ -116,7 +116,7 @@ void append_hot_keys(std::string& out, const Question& question, const Activity&
     auto [samples, covered] = recorder->samples();
     for (const KeySample& sample : kept.emplace_back(std::move(samples))) {
       const ShownKey shown = ShownKey::of(sample.key);
-      if (!is_visible(shown, question)) continue;
+      if (!is_visible(shown, question) || !sample.sender->identity.overlaps(question.prefix)) continue;
       const double per_s = sample.weight / std::chrono::duration<double>(covered).count();
       operations_per_s += per_s;
       keys[{sample.key, sample.rest_hash}].add(sample, per_s);

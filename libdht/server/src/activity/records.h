@@ -81,6 +81,10 @@ struct Identity {
   std::string name{};                        ///< from CLIENT SETNAME
 
   bool is_within(std::string_view prefix) const noexcept { return account->token().prefix.starts_with(prefix); }
+  /// False for the client of another team. Its refused requests can name keys with `prefix`, but must not reveal it.
+  bool overlaps(std::string_view prefix) const noexcept {
+    return is_within(prefix) || prefix.starts_with(account->token().prefix);
+  }
   auto operator<=>(const Identity&) const = default;
 };
 
@@ -117,7 +121,7 @@ struct SlowRequest {
   dht::base::Delays delays{};
 
   bool is_within(std::string_view prefix) const noexcept {
-    return key.bytes.empty() ? identity.is_within(prefix) : key.bytes.starts_with(prefix);
+    return key.bytes.empty() ? identity.is_within(prefix) : key.bytes.starts_with(prefix) && identity.overlaps(prefix);
   }
 };
 
