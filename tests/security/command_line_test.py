@@ -40,9 +40,21 @@ class CommandLineTest(NodeTest):
         self.assertRegex(tokens[0], "^dht_[0-9a-f]{64}$")
         self.assertEqual(self.private_text("tokens"), f"a read * {first}\nb write shop/ {second}\n")
 
+    def test_make_token_warns(self):
+        for words, warning in (("operate shop/", "can still remove members"), ("Observe", "0.4.0 .* whole tokens file"),
+                               ("write '\"shop/\"'", "begins with a quote"), ("operate", "^$"), ("write shop/", "^$")):
+            with self.subTest(words):
+                done = self.dhtd(f"make-token tokens a {words}")
+                self.assertRegex(done.stderr, warning)
+                self.assertIn(hashlib.sha256(done.stdout.strip().encode()).hexdigest(), self.private_text("tokens"))
+
+    def test_a_node_warns_of_a_prefix_in_quotes(self):
+        self.dhtd("make-token tokens shop write '\"shop/\"'")
+        self.wait_for_log(self.launch(f"--tokens={self.directory / 'tokens'}"), 'token "shop" begins with a quote')
+
     def test_make_token_refuses(self):
         self.dhtd("make-token tokens a read")
-        self.check_refused("make-token tokens b root", "read, write or operate")
+        self.check_refused("make-token tokens b root", "read, observe, write or operate")
         self.check_refused("make-token tokens b read shop*", "wildcards are not allowed")
         self.check_refused("make-token tokens 'b\nc' read", "no blanks")
         self.check_refused("make-token tokens '#b' read", "must not begin with #")

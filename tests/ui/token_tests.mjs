@@ -18,6 +18,7 @@ export function tokenTests() {
     const makeToken = (...words) =>
       execFileSync(process.env.DHTD, ['make-token', tokens, ...words], { encoding: 'utf8', stdio: 'pipe' }).trim();
     const admin = makeToken('admin', 'operate');
+    const observer = makeToken('engineer', 'observe', 'shop/');
     const withoutShop = readFileSync(tokens);
     const shop = makeToken('shop', 'read', 'shop/');
     const node = await startNode(test, { tokens });
@@ -35,12 +36,19 @@ export function tokenTests() {
       await shows(page, '[role=option]', 'salary|shop/today');
       await page.getByRole('button', { name: 'Sign out' }).click();
 
+      await signIn(page, observer);
+      await shows(page, '[role=option]', 'shop/today');
+      await page.getByRole('link', { name: 'Activity' }).click();
+      await shows(page, '#top-summary', /operations a second on 1 member/);
+      await page.goBack();
+      await page.getByRole('button', { name: 'Sign out' }).click();
+
       await signIn(page, shop);
       await shows(page, '[role=option]', 'shop/today');
       await selectKey(page, 'shop/today');
       await shows(page, '#entry-value', 'bread');
       await page.getByRole('link', { name: 'Activity' }).click();
-      await shows(page, '#top-summary', /needs a token with the role operate/);
+      await shows(page, '#top-summary', /needs a token with the role observe or operate/);
       await page.goBack();
       await listPrefix(page, 'sal');
       await shows(page, '#key-count', 'The token does not allow this prefix.');

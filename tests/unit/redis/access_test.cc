@@ -43,7 +43,8 @@ std::map<std::string, Role> command_rules() {
        "append decr decrby del eval evalsha expire expireat flushall flushdb getdel getex getset incr incrby "
        "incrbyfloat mset msetnx persist pexpire pexpireat psetex script|flush script|load set setex setnx setrange "
        "unlink"},
-      {Role::operate, "client|kill client|list slowlog|get slowlog|len slowlog|reset"}};
+      {Role::observe, "slowlog|get slowlog|len"},
+      {Role::operate, "client|kill client|list slowlog|reset"}};
   std::map<std::string, Role> rules;
   for (const auto& [role, names] : lists) {
     std::istringstream stream(names);
@@ -86,8 +87,9 @@ TEST_CASE("every role against every command") {
     const std::string line = name == "hello" ? "hello 3 auth read read" : shortest_use(command);
     CAPTURE(line);
     for (const bool is_queued : {false, true}) {
-      for (const Role role : {Role::nobody, Role::read, Role::write, Role::operate}) {
-        const std::string expected = role >= rules.at(name) ? "" : role == Role::nobody ? "NOAUTH" : "NOPERM";
+      for (const Role role : {Role::nobody, Role::read, Role::observe, Role::write, Role::operate}) {
+        const bool is_allowed = role_includes(role, rules.at(name));
+        const std::string expected = is_allowed ? "" : role == Role::nobody ? "NOAUTH" : "NOPERM";
         CHECK(refusal_of(line, to_string(role), is_queued) == expected);
       }
       const bool names_keys = command.access != redis::Access::none && command.walk == nullptr;

@@ -40,11 +40,11 @@ const std::map<std::string_view, std::pair<Role, Role>> kRouteRules{
     {"/dht/forget", {Role::operate, Role::operate}},
     {"/dht/verify", {Role::operate, Role::operate}},
     {"/dht/recover", {Role::operate, Role::operate}},
-    {"/dht/snapshot", {Role::operate, Role::operate}},
+    {"/dht/snapshot", {Role::observe, Role::observe}},
     {"/dht/raise-protocol", {Role::operate, Role::operate}},
     {"/dht/set-copies", {Role::operate, Role::operate}},
-    {"/dht/top", {Role::operate, Role::operate}},
-    {"/dht/slow", {Role::operate, Role::operate}},
+    {"/dht/top", {Role::observe, Role::observe}},
+    {"/dht/slow", {Role::observe, Role::operate}},
     {"/dht/clients", {Role::operate, Role::operate}},
 };
 
@@ -56,7 +56,7 @@ void check_rule(const std::string& line, Role needed, Role role) {
   server.table.on_call = [&] { has_used_table = true; };
   const std::string answer = server.exchange(
       http_request(line, R"({"op":"put","key":"k","value":"v"})", role == Role::nobody ? "" : bearer(to_string(role))));
-  if (role >= needed) {
+  if (role_includes(role, needed)) {
     CHECK(status_of(answer) != "401");
     CHECK(status_of(answer) != "403");
     return;
@@ -66,6 +66,21 @@ void check_rule(const std::string& line, Role needed, Role role) {
   const FakeAdmin& admin = server.admin;
   CHECK(admin.joins.size() + admin.leave_handlers.size() + admin.forgotten.size() + admin.recover_handlers.size() == 0);
   CHECK(contains(server.shared.log, "access refused"));
+}
+
+TEST_CASE("neither of write and observe includes the other") {
+  const auto included_in = [](Role held) {
+    std::string names;
+    for (const Role needed : {Role::nobody, Role::read, Role::observe, Role::write, Role::operate}) {
+      if (role_includes(held, needed)) names.append(" ").append(to_string(needed));
+    }
+    return names;
+  };
+  CHECK(included_in(Role::nobody) == " nobody");
+  CHECK(included_in(Role::read) == " nobody read");
+  CHECK(included_in(Role::observe) == " nobody read observe");
+  CHECK(included_in(Role::write) == " nobody read write");
+  CHECK(included_in(Role::operate) == " nobody read observe write operate");
 }
 
 TEST_CASE("every role against every route") {
@@ -83,7 +98,7 @@ TEST_CASE("every role against every route") {
     for (const auto& [method, name] : names) {
       if (method != options && !route.methods.takes(method)) continue;
       const std::string line = name + " " + path + (endings.contains(path) ? endings.at(path) : "");
-      for (const Role role : {Role::nobody, Role::read, Role::write, Role::operate})
+      for (const Role role : {Role::nobody, Role::read, Role::observe, Role::write, Role::operate})
         check_rule(line, http::is_read(method) || method == options ? to_read : to_change, role);
     }
   }

@@ -296,7 +296,8 @@ TEST_CASE("tokens and certificates apply to a client, and each refusal names its
   const dht::TlsCredentials credentials = dht::make_development_certificate({"127.0.0.1"});
   dht::ServerOptions options = small_server();
   options.tokens_file = saved(folder / "tokens", "shop write shop/ " + access::sha256_of("secret") +
-                                                     "\nreader read * " + access::sha256_of("reader") + "\n");
+                                                     "\nreader read * " + access::sha256_of("reader") +
+                                                     "\nobserver observe * " + access::sha256_of("observer") + "\n");
   options.tls_certificate_file = saved(folder / "cert", credentials.certificate);
   options.tls_key_file = saved(folder / "key", credentials.key);
   options.tls_authority_file = saved(folder / "ca", credentials.authorities);
@@ -310,9 +311,11 @@ TEST_CASE("tokens and certificates apply to a client, and each refusal names its
   client.put("shop/cart", value);
   CHECK(client.get("shop/cart").value_or(dht::Entry{}).value == value);
   CHECK_THROWS_WITH(client.get("bank/gold"), doctest::Contains("role or prefix"));
-  dht::Client reader{{.servers = where, .token = "reader", .tls = tls}};
-  CHECK(reader.get("shop/cart"));
-  CHECK_THROWS_WITH(reader.erase("shop/cart"), doctest::Contains("role or prefix"));
+  for (const char* token : {"reader", "observer"}) {
+    dht::Client reader{{.servers = where, .token = token, .tls = tls}};
+    CHECK(reader.get("shop/cart"));
+    CHECK_THROWS_WITH(reader.erase("shop/cart"), doctest::Contains("role or prefix"));
+  }
 
   const auto stranger = dht::make_client_tls_context(dht::make_development_certificate({"127.0.0.1"}).authorities);
   check_failure(failure_of({.servers = where, .token = "wrong", .tls = tls}), Errc::access_denied,

@@ -19,9 +19,10 @@ namespace dht {
 
 /// The views are valid only during the handler's call.
 struct HttpRequest {
-  std::string_view path;   ///< percent-decoded
-  std::string_view query;  ///< the text after the `?`, still percent-encoded
-  std::string_view body;   ///< at most `ServerOptions::max_value_bytes`
+  std::string_view path;  ///< percent-decoded
+  /// The text after the `?`, still percent-encoded. With `ServerOptions::query_plus_is_blank`, each `+` is `%20` here.
+  std::string_view query;
+  std::string_view body;  ///< at most `ServerOptions::max_value_bytes`
   /// Like `Server::table`, with the role and the prefix of the client's token. Use it only in
   /// the route's handler and in the handlers of its own operations. Other threads use `Server::table`.
   Table& table;
@@ -45,8 +46,9 @@ struct HttpResponse {
 /// handler throws before the call, or if the response is no valid HTTP.
 using HttpResponder = Function<void(HttpResponse)>;
 
-/// The roles of tokens. `anyone` admits every client, also without a token and from other machines.
-enum class HttpRole : std::uint8_t { anyone, read, write, operate };
+/// The roles of tokens. `anyone` admits every client, also without a token and from other machines. `write` and
+/// `observe` both include `read`, but not each other, and `operate` includes all roles. So the values are not ranks.
+enum class HttpRole : std::uint8_t { anyone, read, write, operate, observe };
 
 struct HttpRoute {
   std::string method = "GET";  ///< GET, PUT, POST or DELETE. A route for GET also answers HEAD
@@ -55,7 +57,7 @@ struct HttpRoute {
   /// /dht/ are reserved.
   std::string path{};
   std::function<void(const HttpRequest&, HttpResponder)> handler{};
-  std::optional<HttpRole> role{};  ///< the least role of a client; by default `read` for GET, otherwise `write`
+  std::optional<HttpRole> role{};  ///< the role that a client needs; by default `read` for GET, otherwise `write`
 };
 
 }  // namespace dht

@@ -64,7 +64,8 @@ std::string Account::explain_refusal(Role needed) const {
       return "this node does not know the token, or the token has another name. Ask the operator for a valid token.";
     default:
       return "the token '" + token_.name + "' has the role " + std::string(to_string(token_.role)) +
-             ". Use a token with the role " + std::string(to_string(needed)) + ".";
+             ". Use a token with the role " + std::string(to_string(needed)) +
+             (needed == Role::observe ? " or the role operate." : ".");
   }
 }
 

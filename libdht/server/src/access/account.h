@@ -29,7 +29,7 @@ class Account final : private dht::TableDecorator {
 
   const Token& token() const noexcept { return token_; }
   bool is_authenticated() const noexcept { return token_.role != Role::nobody; }
-  bool has_role(Role role) const noexcept { return token_.role >= role; }
+  bool has_role(Role role) const noexcept { return role_includes(token_.role, role); }
   bool may_use(std::string_view key) const noexcept { return key.starts_with(token_.prefix); }
   /// True while the token is removed, or has other rights. An answer that does not end by itself must check this.
   bool is_revoked() const noexcept { return *is_revoked_; }

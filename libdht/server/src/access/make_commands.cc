@@ -68,6 +68,8 @@ void make_token(const std::string& path, const std::string& name, const std::str
   fmt::print("{}\n", token);
   if (std::fflush(stdout) != 0) throw std::system_error(errno, std::generic_category(), "the token cannot be printed");
   append_to_file(path, line, kOnlyForOwner);
+  for (const std::string& warning : access::warnings_for_new_token(access::parse_tokens(line).at(0)))
+    fmt::print(stderr, "Warning: {}.\n", warning);
 }
 
 void make_secret(const std::string& path) {

@@ -7,7 +7,7 @@ inline constexpr const char* kMakeCommandsUsage =
     "  dhtd make-cluster DIR HOST...            writes a folder with safe options and credentials for each of three\n"
     "                                           or more hosts, and one for the operator. HOST may have a :PORT\n"
     "  dhtd make-token FILE NAME ROLE [PREFIX]  prints a new token, and adds it to the file of --tokens.\n"
-    "                                           ROLE: read, write or operate. PREFIX: the key prefix it may use\n"
+    "                                           ROLE: read, observe, write or operate. PREFIX: limits its keys\n"
     "  dhtd make-secret FILE                    adds a new secret to the file of --cluster-secret-file\n"
     "  dhtd make-certificate DIR [HOST...]      writes certificate.pem, key.pem and authority.pem:\n"
     "                                           valid for one year, for localhost and these names or addresses\n"

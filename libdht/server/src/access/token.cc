@@ -17,7 +17,7 @@
 namespace dhtd::access {
 namespace {
 
-constexpr std::array<std::string_view, 4> kRoleNames{"nobody", "read", "write", "operate"};
+constexpr std::array<std::string_view, 5> kRoleNames{"nobody", "read", "write", "operate", "observe"};
 constexpr std::string_view kHexDigits = "0123456789abcdef";
 constexpr std::size_t kLongestTokenName = 64;
 
@@ -42,7 +42,7 @@ Token to_token(std::vector<std::string> words) {
   for (std::string* word : {&words[1], &words[3]})
     *word = dht::base::to_lower(*word);
   const auto role = std::find(kRoleNames.begin() + 1, kRoleNames.end(), words[1]);
-  if (role == kRoleNames.end()) throw std::invalid_argument("the role must be read, write or operate");
+  if (role == kRoleNames.end()) throw std::invalid_argument("the role must be read, observe, write or operate");
   Token token{words[0], static_cast<Role>(role - kRoleNames.begin()), words[2] == "*" ? "" : words[2], words[3]};
   if (!is_token_name(token.name))
     throw std::invalid_argument("a name has up to 64 letters, digits and characters of -_.@");
@@ -53,6 +53,11 @@ Token to_token(std::vector<std::string> words) {
     throw std::invalid_argument("the last word must be the SHA-256 of the token, as 64 hexadecimal digits");
   if (token.sha256 == sha256_of("")) throw std::invalid_argument("this is the SHA-256 of an empty token");
   return token;
+}
+
+bool has_quoted_prefix(const Token& token) {
+  constexpr auto kQuotes = std::to_array<std::string_view>({"\"", "'", "`", "“", "”", "„", "‘", "«"});
+  return std::ranges::any_of(kQuotes, [&token](std::string_view quote) { return token.prefix.starts_with(quote); });
 }
 
 }  // namespace
@@ -101,6 +106,32 @@ std::string describe_changes(const std::vector<Token>& before, const std::vector
   name_missing("removed", before, after);
   name_missing("added", after, before);
   return text.empty() ? "the tokens are the same" : text;
+}
+
+std::string quoted_prefix_warning(const std::vector<Token>& tokens) {
+  const auto first = std::ranges::find_if(tokens, has_quoted_prefix);
+  if (first == tokens.end()) return {};
+  const auto others = std::count_if(first + 1, tokens.end(), has_quoted_prefix);
+  return "the prefix of the token \"" + first->name + '"' +
+         (others == 0 ? "" : " (and of " + std::to_string(others) + " more)") +
+         " begins with a quote, so the token may use only keys that begin with this quote. Write the prefix without "
+         "quotes in the tokens file";
+}
+
+std::vector<std::string> warnings_for_new_token(const Token& token) {
+  std::vector<std::string> warnings;
+  if (token.role == Role::operate && !token.prefix.empty()) {
+    warnings.emplace_back(
+        "a prefix limits only the keys, so this token with the role operate can still remove members and change the "
+        "number of copies. For dht top, dht slow and dht backup, the role observe is enough");
+  }
+  if (token.role == Role::observe) {
+    warnings.emplace_back(
+        "release 0.4.0 and older ones refuse a whole tokens file that has the role observe. Upgrade all nodes before "
+        "you give them this file, and remove the line before a downgrade");
+  }
+  if (has_quoted_prefix(token)) warnings.push_back(quoted_prefix_warning({token}));
+  return warnings;
 }
 
 std::string sha256_of(std::string_view text) {

@@ -11,8 +11,20 @@
 
 namespace dhtd::access {
 
-/// Each role may do everything that the roles before it may do. `nobody` is a client that is not authenticated.
-enum class Role : std::uint8_t { nobody, read, write, operate };
+/// `nobody` is a client that is not authenticated. The values are those of dht::HttpRole.
+enum class Role : std::uint8_t { nobody, read, write, operate, observe };
+
+// Roles have no total order, because neither of `write` and `observe` includes the other. Use `role_includes`.
+bool operator<(Role, Role) = delete;
+bool operator<=(Role, Role) = delete;
+bool operator>(Role, Role) = delete;
+bool operator>=(Role, Role) = delete;
+
+/// True if the role `held` may do everything that the role `needed` may do.
+constexpr bool role_includes(Role held, Role needed) noexcept {
+  return held == Role::operate || held == needed || needed == Role::nobody ||
+         (needed == Role::read && held != Role::nobody);
+}
 
 std::string_view to_string(Role role) noexcept;
 
@@ -31,6 +43,11 @@ struct Token {
 std::vector<Token> parse_tokens(std::string_view text);
 /// For the audit line, such as `added "shop" (write), removed "old" (read)`. Has no hash.
 std::string describe_changes(const std::vector<Token>& before, const std::vector<Token>& after);
+/// Returns a warning about the first token whose prefix begins with a quote, or an empty text. Such a prefix is valid,
+/// but is hardly ever meant.
+std::string quoted_prefix_warning(const std::vector<Token>& tokens);
+/// Returns what the maker of a new token must know before the token is used.
+std::vector<std::string> warnings_for_new_token(const Token& token);
 
 std::string sha256_of(std::string_view text);
 /// Returns 256 random bits in hexadecimal digits.

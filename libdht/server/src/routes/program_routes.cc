@@ -161,6 +161,7 @@ ProgramRoutes::ProgramRoutes(std::span<const dht::HttpRoute> routes, dht::Table&
                              dht::LogSink log)
     : given_(routes), table_(table), audit_(audit), waiting_(std::make_shared<Waiting>(std::move(log))) {
   static_assert(static_cast<int>(dht::HttpRole::operate) == static_cast<int>(access::Role::operate));
+  static_assert(static_cast<int>(dht::HttpRole::observe) == static_cast<int>(access::Role::observe));
   for (const dht::HttpRoute& route : routes) {
     PathMethods methods;  // of all routes with this path, for the Allow field
     for (const dht::HttpRoute& other : routes) {

@@ -38,7 +38,7 @@ constexpr Route kRoutes[] = {
     {"/dht/where", HttpOperation::where, Role::read, kGet},
     {"/dht/export", HttpOperation::export_entries, Role::read, kGet},
     // It delays the clients of all members, so a web page must not be able to ask for it.
-    {"/dht/snapshot", HttpOperation::snapshot, Role::operate, kPost},
+    {"/dht/snapshot", HttpOperation::snapshot, Role::observe, kPost},
     {"/dht/safe-to-stop", HttpOperation::safe_to_stop, Role::read, kGet},
     {"/dht/join", HttpOperation::join, Role::operate, {.changes = PathMethods::set_of(Method::post, Method::put)}},
     {"/dht/leave", HttpOperation::leave, Role::operate, {.changes = PathMethods::set_of(Method::get, Method::post)}},
@@ -47,8 +47,8 @@ constexpr Route kRoutes[] = {
     {"/dht/raise-protocol", HttpOperation::raise_protocol, Role::operate, kPost},
     {"/dht/set-copies", HttpOperation::set_copies, Role::operate, kPost},
     {"/dht/verify", HttpOperation::verify, Role::operate, kPost},
-    {"/dht/top", HttpOperation::top, Role::operate, kGet},
-    {"/dht/slow", HttpOperation::slow, Role::operate, {.reads = kGet.reads, .changes = kPost.changes}},
+    {"/dht/top", HttpOperation::top, Role::observe, kGet},
+    {"/dht/slow", HttpOperation::slow, Role::observe, {.reads = kGet.reads, .changes = kPost.changes}},
     {"/dht/clients", HttpOperation::clients, Role::operate, {.reads = kGet.reads, .changes = kPost.changes}},
     // The transport checks the cluster secret. Nodes send no real host name, and no browser can ask for this upgrade.
     {dht::kPeerPath, HttpOperation::peer, Role::nobody, {.reads = PathMethods::set_of(Method::get), .any_host = true}},

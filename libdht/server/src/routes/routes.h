@@ -78,6 +78,7 @@ struct Route {
   }
   access::Role role_for(http::Method method) const noexcept {
     if (method == http::Method::del && operation == HttpOperation::list) return access::Role::write;
+    if (operation == HttpOperation::slow && methods.may_change(method)) return access::Role::operate;
     return has_key() && methods.may_change(method) ? access::Role::write : role;
   }
   HttpOperation operation_of(const http::Request& request) const noexcept;

@@ -5,7 +5,7 @@ import { byId, element, fill } from './dom.js';
 import { UNKNOWN, counted, formatBytes, formatRate } from './format.js';
 import { repeat } from './repeat.js';
 
-const NEEDS_OPERATE = 'This view needs a token with the role operate, because keys can be secrets.';
+const NEEDS_OBSERVE = 'This view needs a token with the role observe or operate, because keys can be secrets.';
 
 let running = null;
 
@@ -69,7 +69,7 @@ async function update(controller) {
     // The node logs each refusal.
     if (error.status === 401 || error.status === 403) controller.abort();
     byId('top-tables').hidden = true;
-    fill(byId('top-summary'), error.code === 'forbidden' ? NEEDS_OPERATE : explain(error));
+    fill(byId('top-summary'), error.code === 'forbidden' ? NEEDS_OBSERVE : explain(error));
   }
 }
 

@@ -31,7 +31,7 @@ inline access::Token test_token(const std::string& name, access::Role role, std:
 }
 
 struct SharedParts {
-  /// If the policy has tokens, they are "read", "write", "operate", and "shop", which may write below "shop/".
+  /// If the policy has tokens, each role has one of its name, and "shop" may write below "shop/".
   explicit SharedParts(dht::Table& table, const SharedOptions& options = {})
       : audit(
             sink(), [this] { return time; }, options.audit_prefixes),
@@ -40,7 +40,7 @@ struct SharedParts {
     using enum access::Role;
     if (!options.policy.has_tokens) return;
     control.set_tokens({test_token("read", read), test_token("write", write), test_token("operate", operate),
-                        test_token("shop", write, "shop/")});
+                        test_token("observe", observe), test_token("shop", write, "shop/")});
   }
 
   dht::LogSink sink() {

@@ -151,8 +151,8 @@ constexpr Command kActivityCommands[] = {
     {.name = "client|kill", .arity = -3, .answer = client_kill, .least_role = access::Role::operate},
     {.name = "client|list", .arity = -2, .answer = client_list, .least_role = access::Role::operate},
     {.name = "slowlog", .arity = -2},
-    {.name = "slowlog|get", .arity = -2, .answer = slowlog_get, .least_role = access::Role::operate},
-    {.name = "slowlog|len", .arity = 2, .answer = slowlog_len, .least_role = access::Role::operate},
+    {.name = "slowlog|get", .arity = -2, .answer = slowlog_get, .least_role = access::Role::observe},
+    {.name = "slowlog|len", .arity = 2, .answer = slowlog_len, .least_role = access::Role::observe},
     {.name = "slowlog|reset", .arity = 2, .answer = slowlog_reset, .least_role = access::Role::operate},
 };
 
