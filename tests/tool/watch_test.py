@@ -78,7 +78,7 @@ class Stream(WatchTest):
         version = self.json(node, "put", "c/old", "1")["version"]
         put(node, "other", "1")
         watch = self.watch(node, "c/")
-        self.assertEqual(watch.lines.getheader("Content-Type"), "application/x-ndjson")
+        self.assertEqual(watch.lines.getheader("Content-Type"), "application/x-ndjson; charset=utf-8")
         self.assertEqual(watch.listing()[0],
                          [{"event": "put", "key": "c/old", "version": version, "value": "1", "cause": "listing"}])
         put(node, "other", "2")
@@ -181,7 +181,7 @@ class Stream(WatchTest):
         def messages(last_id):
             """Returns the id that a browser would have, and the data, of each message up to the synced event."""
             response = self.request(node, "c/", headers={"Accept": "text/event-stream", "Last-Event-ID": last_id})
-            self.assertEqual(response.getheader("Content-Type"), "text/event-stream")
+            self.assertEqual(response.getheader("Content-Type"), "text/event-stream; charset=utf-8")
             received = []
             while not received or received[-1][1]["event"] != "synced":
                 name, _, text = response.readline().decode().partition(": ")

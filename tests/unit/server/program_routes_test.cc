@@ -52,6 +52,16 @@ TEST_CASE("a route gets the path, the query and a body as large as a value") {
   CHECK(fetch(server, "POST /echo/", "", "Origin: http://other.example\r\n").starts_with("HTTP/1.1 403"));
 }
 
+TEST_CASE("a route reads a plus in its query as the server's option says") {
+  for (const bool is_blank : {false, true}) {
+    dht::ServerOptions options = small_server();
+    options.query_plus_is_blank = is_blank;
+    dht::Server server{options, {.routes = {{"POST", "/echo/", echo}}}};
+    server.start();
+    CHECK(fetch(server, "POST /echo/a+b?q=+1%2B2+", "c+d").ends_with(is_blank ? "a+b| 1+2 |c+d" : "a+b|+1+2+|c+d"));
+  }
+}
+
 TEST_CASE("the longest path with the method wins, and a program's route wins over a built-in one") {
   dht::Server server{small_server(),
                      {.routes = {answering("GET", "/a/", {.body = "short"}), answering("PUT", "/a/b", {.body = "put"}),

@@ -146,13 +146,17 @@ TEST_CASE("times in seconds are read exactly, and written with the decimals that
     append_seconds(text, milliseconds(ms));
     return text;
   };
-  for (int ms = 1; ms < 3000; ++ms)
-    CHECK(parse_seconds(text_of(ms), milliseconds(3000)) == milliseconds(ms));
+  for (int ms = 1; ms < 3000; ++ms) {
+    for (const std::string& text : {text_of(ms), text_of(ms) + "s", std::to_string(ms) + "ms"})
+      CHECK(parse_seconds(text, milliseconds(3000)) == milliseconds(ms));
+  }
+  CHECK(parse_seconds("1h30m", std::chrono::hours(2)) == milliseconds(5'400'000));
+  CHECK(parse_seconds("1us", milliseconds(3000)) == milliseconds(1));
   CHECK(text_of(0) == "0");
   CHECK(text_of(10'050) == "10.05");
   CHECK(text_of(600'000) == "600");
   CHECK(parse_seconds("0.0001", milliseconds(3000)) == milliseconds(1));
-  for (const char* bad : {"", "0", "-1", "3.001", "1s", " 1", "1e3", "inf", "nan"})
+  for (const char* bad : {"", "0", "-1", "3.001", "0s", "-1s", "3001ms", "1x", "s", "1s1", " 1", "1e3", "inf", "nan"})
     CHECK_FALSE(parse_seconds(bad, milliseconds(3000)));
 }
 

@@ -79,9 +79,9 @@ std::string_view type_lines(ContentType type) noexcept {
     case ContentType::metrics:
       return "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n";
     case ContentType::event_stream:
-      return "Content-Type: text/event-stream\r\n";
+      return "Content-Type: text/event-stream; charset=utf-8\r\n";
     case ContentType::json_lines:
-      return "Content-Type: application/x-ndjson\r\nX-Content-Type-Options: nosniff\r\n";
+      return "Content-Type: application/x-ndjson; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n";
   }
   return {};
 }

@@ -53,6 +53,16 @@ std::optional<std::string_view> decode_escapes(std::string_view encoded, std::st
   return space;
 }
 
+std::string with_plus_as_blank(std::string_view query) {
+  std::string result;
+  for (auto plus = query.find('+'); plus != std::string_view::npos; plus = query.find('+')) {
+    result.append(query.substr(0, plus)).append("%20");
+    query.remove_prefix(plus + 1);
+  }
+  result.append(query);
+  return result;
+}
+
 QueryItem take_query_item(std::string_view& query) noexcept {
   const auto end = std::min(query.find('&'), query.size());
   const auto item = query.substr(0, end);

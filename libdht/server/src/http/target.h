@@ -42,6 +42,9 @@ inline std::optional<std::string_view> percent_decode(std::string_view encoded, 
   return decode_escapes(encoded, space);
 }
 
+/// Returns `query` with `%20` in place of each `+`, which is how HTML forms and most HTTP libraries send a blank.
+std::string with_plus_as_blank(std::string_view query);
+
 /// One item of a query: `name=value`. Both parts are still percent-encoded.
 struct QueryItem {
   std::string_view name;

@@ -71,10 +71,34 @@ void HttpRouter::handle(const http::Request& request, http::Responder responder)
   }
   if (is_health_check) return answer_health_check(parts_.admin, parts_.state, route, request, std::move(responder));
   if (asks_for_methods) return send_methods(responder, route.methods);
+  if (!request.query.empty() && request.query.find('+') != std::string_view::npos) {
+    if (parts_.query_plus_is_blank) return handle_with_blanks(request, std::move(responder));
+    warn_of_first_plus(request);
+  }
   if (route.is_of_program) return parts_.program_routes->handle(route, request, std::move(responder));
   if (!request.query.empty() && route.takes_database() && request.query.find("db=") != std::string_view::npos)
     return serve_in_database(route, request, std::move(responder));
   serve(route.operation, request, std::move(responder));
+}
+
+/// Rewrites the query, so that no handler needs to know the option, not even that of a program.
+void HttpRouter::handle_with_blanks(http::Request request, http::Responder responder) {
+  const std::string query = http::with_plus_as_blank(request.query);
+  request.query = query;
+  handle(request, std::move(responder));
+}
+
+/// The line does not quote the query, because keys can be secrets.
+void HttpRouter::warn_of_first_plus(const http::Request& request) {
+  const Route& route = *request.route;
+  // The built-in routes that are open to everybody read no query, so they must not use up the one line.
+  if (route.role == access::Role::nobody && !route.is_of_program) return;
+  if (has_warned_of_plus_.exchange(true, std::memory_order_relaxed)) return;
+  parts_.log(dht::LogLevel::warning,
+             "a + in the query of a request to " + std::string(route.path) + " by " + request.client_name() +
+                 " was read as a plus sign, but most HTTP libraries send + for a blank. Start all nodes with "
+                 "--query-plus=blank, or send %20 for a blank and %2B for a plus sign. Further such requests are not "
+                 "logged");
 }
 
 /// Takes the parameter `db` out of the query, so that the handlers need not know it.

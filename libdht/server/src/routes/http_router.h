@@ -1,14 +1,17 @@
 // HttpRouter: passes each request to the handler of its Route. It refuses clients without the route's role, methods
 // that the route does not take, and requests that web pages of other sites must not send.
 //
-// Thread rule: called from many threads at once; keeps no state of its own.
+// Thread rule: called from many threads at once.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <span>
 #include <string>
 #include <utility>
+
+#include <dht/log.h>
 
 #include "access/audit_log.h"
 #include "activity/reporter.h"
@@ -38,6 +41,8 @@ struct RouterParts {
   ProgramRoutes* program_routes = nullptr;
   std::function<void()> before_database_write = [] {};  ///< for a database other than 0
   bool flush_needs_operate = false;
+  bool query_plus_is_blank = false;
+  dht::LogSink log = [](dht::LogLevel, std::string_view) {};
 };
 
 class HttpRouter final : public http::RequestHandler {
@@ -51,12 +56,15 @@ class HttpRouter final : public http::RequestHandler {
  private:
   const Route& route_of(const http::Request& request) const;
   void deny(const Route& route, const http::Request& request, http::Responder& responder);
+  void handle_with_blanks(http::Request request, http::Responder responder);
+  void warn_of_first_plus(const http::Request& request);
   void serve_in_database(const Route& route, http::Request request, http::Responder responder);
   void serve(HttpOperation operation, const http::Request& request, http::Responder&& responder);
 
   const RouterParts parts_;
   EntryHandler entry_{parts_.admin, parts_.limits, parts_.audit};
   ClusterHandler cluster_{parts_.admin, parts_.state, parts_.audit};
+  std::atomic<bool> has_warned_of_plus_ = false;
 };
 
 }  // namespace dhtd

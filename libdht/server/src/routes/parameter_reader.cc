@@ -59,8 +59,10 @@ std::optional<std::chrono::milliseconds> ParameterReader::seconds(std::string_vi
   if (!value) return std::nullopt;
   const auto time = parse_seconds(*value, longest);
   if (!time) {
-    refuse(fmt::format("'{}' must be a number of seconds above 0 and up to {}, such as 30 or 0.5, and not '{}'.", name,
-                       longest.count() / 1000, shown(*value)));
+    refuse(
+        fmt::format("'{}' must be a number of seconds above 0 and up to {}, such as 30 or 0.5, or such a time with a "
+                    "unit, as in 500ms or 5m, and not '{}'.",
+                    name, longest.count() / 1000, shown(*value)));
   }
   return time;
 }

@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 
+#include <dht/units.h>
+
 namespace dhtd {
 
 using std::chrono::milliseconds;
@@ -24,8 +26,11 @@ std::optional<milliseconds> parse_seconds(std::string_view text, milliseconds lo
   double seconds = 0;
   const char* const end = text.data() + text.size();
   const auto parsed = std::from_chars(text.data(), end, seconds, std::chars_format::fixed);
-  if (parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
-  return to_milliseconds(seconds, longest);
+  if (parsed.ec == std::errc() && parsed.ptr == end) return to_milliseconds(seconds, longest);
+  const auto time = dht::parse_duration(text, /*bare_unit=*/std::chrono::microseconds(0));
+  if (!time || time->count() <= 0) return std::nullopt;
+  const auto rounded = std::chrono::ceil<milliseconds>(*time);
+  return rounded <= longest ? std::optional(rounded) : std::nullopt;
 }
 
 void append_seconds(std::string& out, milliseconds time) {

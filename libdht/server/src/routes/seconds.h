@@ -14,7 +14,8 @@ namespace dhtd {
 /// `longest`.
 std::optional<std::chrono::milliseconds> to_milliseconds(double seconds, std::chrono::milliseconds longest) noexcept;
 
-/// Reads a decimal number of seconds. Returns nullopt for other text, and for the times that `to_milliseconds` refuses.
+/// Reads a decimal number of seconds, or a duration with units such as `5m`. Returns nullopt for other text, and for
+/// the times that `to_milliseconds` refuses.
 std::optional<std::chrono::milliseconds> parse_seconds(std::string_view text,
                                                        std::chrono::milliseconds longest) noexcept;
 
