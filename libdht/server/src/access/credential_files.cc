@@ -55,6 +55,8 @@ void CredentialFiles::poll() {
 std::string CredentialFiles::apply_tokens(const std::vector<std::string>& texts) {
   const std::vector<access::Token> before = std::exchange(tokens_, access::parse_tokens(texts.front()));
   if (control_ != nullptr) control_->set_tokens(tokens_);
+  if (const std::string warning = access::quoted_prefix_warning(tokens_); !warning.empty())
+    log_(dht::LogLevel::warning, warning);
   return access::describe_changes(before, tokens_);
 }
 

@@ -198,7 +198,9 @@ Service::Service(const dht::ServerOptions& options, const dht::ServerParts& part
                   .hosts = allowed_hosts(options),
                   .program_routes = added,
                   .before_database_write = [this] { redis_->database_marker.note_write(*table_, steady_now()); },
-                  .flush_needs_operate = options.flush_needs_operate});
+                  .flush_needs_operate = options.flush_needs_operate,
+                  .query_plus_is_blank = options.query_plus_is_blank,
+                  .log = log_});
   redis_.emplace(redis_parts());
   redis_->accounts = &*access_;
   if (script_threads_) redis_->lua = &script_router_.emplace(*redis_, *script_threads_, node_->inspection().queries);
